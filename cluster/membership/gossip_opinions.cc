@@ -50,6 +50,8 @@ void Gossip::hear_opinion(NodeNumber from, const Opinion& opinion) {
     adopt(*member, said, opinion.accusers, from);
   } else if (said < member->standing) {
     corrections_.push_back(member->number);
+    // Nobody confirms a suspicion of a member that is down, so the sender would wait its longest.
+    if (said.health == Health::suspect && member->is_down()) owes_answer_ = true;
   } else if (member->suspicion) {
     bool is_news = false;
     for (const Accuser& accuser : opinion.accusers) {
@@ -84,6 +86,8 @@ void Gossip::hear_of_self(NodeNumber from, Standing said) {
   if (!is_accused) return;
   figures_.refutations++;
   health_.on_refuted();
+  // Others have not heard this node, and so they have missed whom it suspects.
+  for (const NodeNumber suspect : members_.suspects()) dissemination_.tell_opinion_of(suspect);
   emit(EventKind::accused, self, from);
 }
 

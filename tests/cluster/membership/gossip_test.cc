@@ -167,6 +167,40 @@ TEST_CASE("gossip: a node that was cut off comes back when the partition heals")
   CHECK(swarm.all_well());
 }
 
+TEST_CASE("gossip: a node that nobody heard tells its suspicions again") {
+  LoneCore core(5);
+  core.silent().insert(node(4));
+  while (core.health(node(4)) == Health::alive) core.advance(kPeriod);
+  core.advance(5 * kPeriod);  // told often enough, to nobody
+  core.clear();
+  core.advance(kPeriod);
+  const auto is_told = [&core] {
+    return std::ranges::any_of(core.sent<Rumors>(), [](const auto& sent) {
+      const std::vector<Opinion>& opinions = sent.second.piggyback.opinions;
+      return std::ranges::find(opinions, node(4), &Opinion::member) != opinions.end();
+    });
+  };
+  REQUIRE(core.health(node(4)) == Health::suspect);
+  REQUIRE_FALSE(is_told());
+  core.tell(node(2), {LoneCore::opinion(1, 1, Health::down)});
+  core.advance(kPeriod);
+  CHECK(is_told());
+}
+
+TEST_CASE("gossip: a node that suspects one that is down is told so at once") {
+  LoneCore core(5);
+  core.silent().insert(node(4));
+  core.tell(node(2), {LoneCore::opinion(4, 1, Health::down)});
+  core.advance(10 * kUsPerSecond);  // told often enough
+  core.clear();
+  core.tell(node(3), {LoneCore::opinion(4, 1, Health::suspect, {{.member = node(3)}})});
+  const auto answers = core.sent<Rumors>();
+  REQUIRE(answers.size() == 1);
+  CHECK(answers[0].first == node(3));
+  REQUIRE(answers[0].second.piggyback.opinions.size() == 1);
+  CHECK(answers[0].second.piggyback.opinions[0].health == Health::down);
+}
+
 TEST_CASE("gossip: two halves of a cluster find each other again") {
   Swarm swarm(40, 7);
   settle_gossip(swarm);
