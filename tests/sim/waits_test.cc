@@ -1,4 +1,6 @@
-// A client that waits for a key whose primary is another node.
+// Clients that wait for a key whose primary is another node.
+#include <fmt/format.h>
+
 #include <catch2/catch.hpp>
 #include <string>
 
@@ -22,6 +24,8 @@ struct WaitBench {
     run(5 * kUsPerSecond);
     waiter.connect(0);
     beside.connect(0);
+    second.connect(0);
+    third.connect(0);
     elsewhere.connect(1);
     run(10 * kUsPerMs);
   }
@@ -35,15 +39,15 @@ struct WaitBench {
     return client.received;
   }
 
-  // The first node doesn't lead its partition.
+  // A key whose primary is the second node.
   std::string far_key() {
-    const member::Member& first = *world.machine(0).member();
-    const auto& partitions = first.map().partitions;
+    const member::Member& primary = *world.machine(1).member();
+    const auto& partitions = primary.map().partitions;
     for (int number = 0;; ++number) {
       const std::string key = std::to_string(number);
       const PartitionIndex partition =
           topology::partition_of(topology::slot_of(key), static_cast<uint32_t>(partitions.size()));
-      if (partitions[raw(partition)].primary.node != first.number()) return key;
+      if (partitions[raw(partition)].primary.node == primary.number()) return key;
     }
   }
 
@@ -51,7 +55,13 @@ struct WaitBench {
   Asker waiter{world, "10.9.0.1"};
   Asker beside{world, "10.9.0.2"};
   Asker elsewhere{world, "10.9.0.3"};
+  Asker second{world, "10.9.0.4"};
+  Asker third{world, "10.9.0.5"};
 };
+
+bool got(const Asker& client, const std::string& element) {
+  return client.received.ends_with("\r\n" + element + "\r\n");
+}
 
 }  // namespace
 
@@ -79,6 +89,77 @@ TEST_CASE("waits: whenever a wait is ended, the element is given or stays", "[si
   }
   CHECK(given > 0);
   CHECK(kept > 0);
+}
+
+TEST_CASE("waits: one that begins while the key is filled is served behind the others", "[sim]") {
+  WaitBench bench;
+  const std::string key = bench.far_key();
+  int waited = 0;
+  for (uint64_t after_us = 0; after_us <= 2 * kUsPerMs; after_us += 20) {
+    REQUIRE(bench.ask(bench.waiter, "BLPOP " + key + " 0").empty());
+    REQUIRE(bench.ask(bench.second, "BLPOP " + key + " 0").empty());
+    bench.third.received.clear();
+    bench.third.send("BLPOP " + key + " 0");
+    bench.run(after_us);
+    REQUIRE(bench.ask(bench.beside, "RPUSH " + key + " a b c") == ":3\r\n");
+    CAPTURE(after_us, bench.waiter.received, bench.second.received, bench.third.received);
+    if (got(bench.third, "a")) continue;  // it came behind the RPUSH, and had not to wait
+    ++waited;
+    CHECK((got(bench.waiter, "a") && got(bench.second, "b") && got(bench.third, "c")));
+  }
+  CHECK(waited > 50);
+}
+
+TEST_CASE("waits: one that asks for another key is not overtaken meanwhile", "[sim]") {
+  WaitBench bench;
+  const std::string key = bench.far_key();
+  const std::string other = "{" + key + "}other";
+  for (uint64_t after_us = 0; after_us <= 2 * kUsPerMs; after_us += 20) {
+    REQUIRE(bench.ask(bench.waiter, fmt::format("BLPOP {} {} 0", other, key)).empty());
+    REQUIRE(bench.ask(bench.second, "BLPOP " + key + " 0").empty());
+    // The first one asks for that in vain.
+    bench.elsewhere.send(fmt::format("MULTI\r\nRPUSH {0} x\r\nDEL {0}\r\nEXEC", other));
+    bench.run(after_us);
+    bench.ask(bench.beside, "RPUSH " + key + " a b");
+    CAPTURE(after_us, bench.waiter.received, bench.second.received);
+    CHECK((got(bench.waiter, "a") && got(bench.second, "b")));
+  }
+}
+
+TEST_CASE("waits: when the first one leaves, the next one is served at once", "[sim]") {
+  WaitBench bench;
+  const std::string key = bench.far_key();
+  const std::string other = "{" + key + "}other";
+  const bool is_closed = GENERATE(false, true);
+  for (uint64_t after_us = 0; after_us <= 2 * kUsPerMs; after_us += 20) {
+    bench.waiter.connect(0);
+    bench.run(10 * kUsPerMs);
+    const std::string id =
+        std::to_string(std::stoi(bench.ask(bench.waiter, "CLIENT ID").substr(1)));
+    REQUIRE(bench.ask(bench.waiter, fmt::format("BLPOP {} {} 0", other, key)).empty());
+    REQUIRE(bench.ask(bench.second, "BLPOP " + key + " 0").empty());
+    bench.elsewhere.send(
+        fmt::format("MULTI\r\nRPUSH {0} x\r\nDEL {0}\r\nRPUSH {1} a b\r\nEXEC", other, key));
+    bench.run(after_us);
+    bench.ask(bench.beside, (is_closed ? "CLIENT KILL ID " : "CLIENT UNBLOCK ") + id);
+    CAPTURE(is_closed, after_us, bench.second.received);
+    CHECK((got(bench.second, "a") || got(bench.second, "b")));
+    bench.ask(bench.beside, "DEL " + key);
+  }
+}
+
+TEST_CASE("waits: one at ALL that lacks a copy holds up nobody behind it", "[sim]") {
+  WaitBench bench;
+  const std::string key = bench.far_key();
+  REQUIRE(bench.ask(bench.waiter, "CONSISTENCY ALL") == "+OK\r\n");
+  REQUIRE(bench.ask(bench.waiter, "BLPOP " + key + " 0").empty());
+  REQUIRE(bench.ask(bench.second, "BLPOP " + key + " 0").empty());
+  bench.world.machine(2).pause();
+  bench.run(3 * kUsPerSecond);
+  bench.ask(bench.beside, "RPUSH " + key + " a");
+  bench.run(kUsPerSecond);
+  CHECK(got(bench.second, "a"));
+  CHECK(bench.waiter.received.empty());
 }
 
 }  // namespace quoris::sim

@@ -54,22 +54,21 @@ void FarWaits::ask(Session& session, PartitionIndex partition, const command::Co
             .reply = {}};
   const SlotId slot = node_.replies().open_slot(session);
   node_.replies().hold(session);
-  ++beginning_;
   const bool is_read = wait.is_read;
-  router_.ask(
-      session, partition, is_read, request.take(),
-      [this, slot, wait = std::move(wait)](member::Outcome outcome, std::string&& reply) mutable {
-        TakerAnswer answer;
-        FieldReader reader(reply);
-        if (outcome != member::Outcome::done || !reader.get(answer)) {
-          answer = TakerAnswer();
-          answer.reply = std::move(reply);
-        } else if (!reader.at_end() && !reader.get(wait.again)) {
-          wait.again = {};
-        }
-        begin(slot, std::move(wait), answer);
-        if (--beginning_ == 0) filled_early_.clear();
-      });
+  beginning_.emplace(last_ticket_, std::move(wait));
+  router_.ask(session, partition, is_read, request.take(),
+              [this, slot, ticket = last_ticket_](member::Outcome outcome, std::string&& reply) {
+                Wait begun = std::move(beginning_.extract(ticket).mapped());
+                TakerAnswer answer;
+                FieldReader reader(reply);
+                if (outcome != member::Outcome::done || !reader.get(answer)) {
+                  answer = TakerAnswer();
+                  answer.reply = std::move(reply);
+                } else if (!reader.at_end() && !reader.get(begun.again)) {
+                  begun.again = {};
+                }
+                begin(slot, std::move(begun), answer);
+              });
 }
 
 void FarWaits::begin(SlotId slot, Wait wait, const TakerAnswer& answer) {
@@ -86,6 +85,10 @@ void FarWaits::begin(SlotId slot, Wait wait, const TakerAnswer& answer) {
   for (const uint32_t key : answer.keys) {
     if (key < wait.words.size()) wait.keys.push_back(key);
   }
+  std::erase_if(wait.filled, [&](const std::string& word) { return !wait.awaits(word); });
+  const Line line = wait.line();
+  std::deque<std::string> for_line;
+  if (!wait.is_reader()) for_line.swap(wait.filled);
   waits_.insert_or_assign(id, std::move(wait));
   node_.clients().block(
       *session, 0,
@@ -96,11 +99,8 @@ void FarWaits::begin(SlotId slot, Wait wait, const TakerAnswer& answer) {
   if (answer.timeout_ms > 0) {
     end_after(static_cast<uint64_t>(answer.timeout_ms) * kUsPerMs, id, ticket);
   }
-  Wait& begun = waits_.at(id);
-  for (const size_t key : begun.keys) {
-    if (filled_early_.contains(begun.words[key])) begun.note_filled(begun.words[key]);
-  }
   ask_again(id);
+  for (const std::string& key : for_line) wake_line(key, line);
 }
 
 void FarWaits::end_after(uint64_t timeout_us, SessionId id, uint64_t ticket) {
@@ -129,28 +129,27 @@ void FarWaits::look_again_later() {
   }));
 }
 
-// Of those that wait for the same, only the first asks: others would overtake it.
 void FarWaits::look_again() {
-  std::map<std::pair<uint8_t, std::string_view>, std::pair<uint64_t, SessionId>> first;
-  std::vector<std::string> streams;
-  for (const auto& [id, wait] : waits_) {
+  std::map<std::pair<std::string_view, Line>, Waits::iterator> first;
+  std::map<uint64_t, SessionId> asking;  // by ticket
+  for (auto at = waits_.begin(); at != waits_.end(); ++at) {
+    Wait& wait = at->second;
     for (const size_t key : wait.keys) {
-      if (wait.is_for_stream()) {
-        streams.push_back(wait.words[key]);
+      if (wait.is_reader()) {
+        wait.note_filled(wait.words[key]);
+        asking.emplace(wait.ticket, at->first);
         continue;
       }
-      const std::pair of(wait.type, std::string_view(wait.words[key]));
-      const auto [place, is_new] = first.try_emplace(of, wait.ticket, id);
-      if (!is_new && wait.ticket < place->second.first) place->second = {wait.ticket, id};
+      Waits::iterator& longest =
+          first.try_emplace({wait.words[key], wait.line()}, at).first->second;
+      if (wait.ticket < longest->second.ticket) longest = at;
     }
   }
-  for (const auto& [of, longest] : first) waits_.at(longest.second).note_filled(of.second);
   for (const auto& [of, longest] : first) {
-    if (!waits_.at(longest.second).asks) ask_again(longest.second);
+    longest->second.note_filled(of.first);
+    asking.emplace(longest->second.ticket, longest->first);
   }
-  std::ranges::sort(streams);
-  streams.erase(std::unique(streams.begin(), streams.end()), streams.end());
-  for (const std::string& key : streams) wake_readers(key);
+  for (const auto& [ticket, id] : asking) ask_again(id);
 }
 
 bool FarWaits::Wait::awaits(std::string_view key) const {
@@ -161,57 +160,39 @@ void FarWaits::Wait::note_filled(std::string_view key) {
   if (std::ranges::find(filled, key) == filled.end()) filled.emplace_back(key);
 }
 
-// A stream's entries are for all who read it: one doesn't take them from another. Consumers of a
-// group do: so of those only who waits for longest asks, and the next one when he was served.
-void FarWaits::wake_readers(std::string_view key) {
-  std::vector<std::pair<uint64_t, SessionId>> readers;  // the ticket, whose it is
-  std::set<std::string> groups;
-  for (auto& [id, wait] : waits_) {
-    if (!wait.is_for_stream() || !wait.awaits(key)) continue;
-    if (!wait.again.group().empty()) {
-      groups.emplace(wait.again.group());
-      continue;
-    }
-    wait.note_filled(key);
-    if (!wait.asks) readers.emplace_back(wait.ticket, id);
-  }
-  std::ranges::sort(readers);
-  for (const auto& [ticket, id] : readers) ask_again(id);
-  for (const std::string& group : groups) wake_group(key, group);
-}
-
-void FarWaits::wake_group(std::string_view key, std::string_view group) {
+// A first one that is asking already keeps its place, and asks again when it has its answer.
+void FarWaits::wake_line(std::string_view key, const Line& line, uint64_t behind) {
   auto first = waits_.end();
   for (auto at = waits_.begin(); at != waits_.end(); ++at) {
     const Wait& wait = at->second;
-    if (!wait.is_for_stream() || wait.again.group() != group || !wait.awaits(key)) continue;
-    if (!wait.asks && node_.clients().find(at->first)->is_leaving()) continue;
-    if (first == waits_.end() || wait.ticket < first->second.ticket) first = at;
+    if (wait.ticket <= behind || wait.type != line.type) continue;
+    if (first != waits_.end() && wait.ticket > first->second.ticket) continue;
+    if (wait.again.group() != line.group || !wait.awaits(key)) continue;
+    if (wait.asks || !node_.clients().find(at->first)->is_leaving()) first = at;
   }
   if (first == waits_.end()) return;
   first->second.note_filled(key);
-  if (!first->second.asks) ask_again(first->first);
+  ask_again(first->first);
 }
 
-// Whoever waits for longest asks, of each type: it is not said what the key holds.
+// Wakes the lines of all types, since the primary doesn't say what the key holds.
 void FarWaits::wake(std::string_view key) {
-  if (beginning_ > 0) filled_early_.emplace(key);
-  wake_readers(key);
-  std::map<uint8_t, std::pair<uint64_t, SessionId>> first;  // the ticket, whose it is
+  for (auto& [ticket, wait] : beginning_) {
+    if (std::ranges::find(wait.words, key) != wait.words.end()) wait.note_filled(key);
+  }
+  std::map<uint64_t, SessionId> readers;  // by ticket
+  std::set<Line> lines;
   for (auto& [id, wait] : waits_) {
-    if (wait.is_for_stream() || !wait.awaits(key)) continue;
-    if (wait.asks) {
+    if (!wait.awaits(key)) continue;
+    if (wait.is_reader()) {
       wait.note_filled(key);
-      continue;
+      readers.emplace(wait.ticket, id);
+    } else {
+      lines.insert(wait.line());
     }
-    if (node_.clients().find(id)->is_leaving()) continue;
-    const auto [place, is_new] = first.try_emplace(wait.type, wait.ticket, id);
-    if (!is_new && wait.ticket < place->second.first) place->second = {wait.ticket, id};
   }
-  for (const auto& [type, longest] : first) {
-    waits_.at(longest.second).note_filled(key);
-    ask_again(longest.second);
-  }
+  for (const auto& [ticket, id] : readers) ask_again(id);
+  for (const Line& line : lines) wake_line(key, line);
 }
 
 std::vector<std::string_view> FarWaits::words_for(const Wait& wait, const std::string& key) {
@@ -221,16 +202,17 @@ std::vector<std::string_view> FarWaits::words_for(const Wait& wait, const std::s
   return words;
 }
 
-// For the key that was filled first, which stands in place of all.
+// Asks for the key that was filled first, which stands in place of all. One question at a time.
 void FarWaits::ask_again(SessionId id) {
   Session* const session = node_.clients().find(id);
   const auto found = waits_.find(id);
   if (session == nullptr || found == waits_.end() || found->second.filled.empty()) return;
+  if (found->second.asks) return;
   if (session->is_leaving()) return;  // an element would be lost with it
   if (!found->second.is_read && node_.replica().refuses_writes_of(*session)) return;
   Wait& wait = found->second;
   wait.asks = true;
-  const std::string key = std::move(wait.filled.front());
+  wait.asked = std::move(wait.filled.front());
   wait.filled.pop_front();
   std::string refusal = refusal_of_waiter(node_, *session, wait.words);
   if (!refusal.empty()) {  // later: whoever waits behind him asks then, and may be refused as well
@@ -243,8 +225,8 @@ void FarWaits::ask_again(SessionId id) {
   FarRequestWriter request(FarKind::taker, *session);
   request.number(raw(node_.cluster()->number()));
   request.number(wait.type + uint64_t{1});
-  request.word(key);
-  request.words(words_for(wait, key));
+  request.word(wait.asked);
+  request.words(words_for(wait, wait.asked));
   router_.ask(*session, wait.partition, wait.is_read, request.take(),
               [this, id, ticket = wait.ticket](member::Outcome outcome, std::string&& reply) {
                 on_answer(id, ticket, outcome, std::move(reply));
@@ -263,6 +245,10 @@ void FarWaits::on_answer(SessionId id, uint64_t ticket, member::Outcome outcome,
   FieldReader reader(reply);
   if (outcome == member::Outcome::done && !reader.get(answer)) return;
   if (!answer.waits) return serve(id, std::move(answer.reply));
+  if (outcome == member::Outcome::hopeless && !wait.is_reader()) {
+    // Its level lacks a copy, which those behind it may not need.
+    wake_line(wait.asked, wait.line(), ticket);
+  }
   if (wait.over) return node_.clients().unblock(*node_.clients().find(id), *wait.over);
   ask_again(id);
 }
@@ -270,19 +256,26 @@ void FarWaits::on_answer(SessionId id, uint64_t ticket, member::Outcome outcome,
 void FarWaits::serve(SessionId id, std::string&& reply) {
   Wait& wait = waits_.at(id);
   wait.reply = std::move(reply);
-  const bool is_for_stream = wait.is_for_stream();
-  const std::string group(wait.again.group());
+  wait.filled.clear();
+  const Line line = wait.line();
   std::vector<std::string> keys;
-  for (const size_t index : wait.keys) keys.push_back(wait.words[index]);
-  node_.clients().unblock(*node_.clients().find(id), UnblockReason::ready);
-  // There may be more than he took.
-  for (const std::string& key : keys) {
-    if (!is_for_stream) {
-      wake(key);
-    } else if (!group.empty()) {
-      wake_group(key, group);
-    }
+  if (!wait.is_reader()) {
+    for (const size_t index : wait.keys) keys.push_back(wait.words[index]);
   }
+  node_.clients().unblock(*node_.clients().find(id), UnblockReason::ready);
+  // There may be more than it took.
+  for (const std::string& key : keys) wake_line(key, line);
+}
+
+void FarWaits::forget(SessionId id) {
+  const auto left = waits_.extract(id);
+  if (left.empty()) return;
+  const Wait& wait = left.mapped();
+  if (wait.is_reader()) return;
+  // Where it was to ask, the next of the line does in the node's next turn.
+  News& news = node_.shared_data()->news();
+  if (wait.asks) news.tell_filled(node_.cluster()->number(), wait.asked);
+  for (const std::string& key : wait.filled) news.tell_filled(node_.cluster()->number(), key);
 }
 
 void FarWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason) {
@@ -294,7 +287,7 @@ void FarWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason)
   } else {
     reply.null_array();
   }
-  if (found != waits_.end()) waits_.erase(found);
+  forget(id);
 }
 
 // --- where the keys are -------------------------------------------------------------------------

@@ -2,12 +2,16 @@
 // node.
 //
 // Such a command is asked at the primary. If it finds nothing there, the client waits here, and the
-// primary remembers for which node a key is waited for; when the key is filled it says so, and the
-// one who waits longest asks again. What is said can get lost with a link or a primary: so
-// everybody asks again by himself now and then. Whose time is up while he asks is answered when
-// that comes back, or an element that was taken for him would be lost. Limits: one command per
-// session. A primary remembers kInterestsMax keys; who waits for others hears of them by asking
-// again.
+// primary remembers for which node a key is waited for; when the key is filled it says so.
+//
+// Clients that would take the same elements stand in one line. Only the first of a line asks again,
+// and the next one when the first has left it: so they are served in the order of their arrival at
+// this node. A primary's word can get lost with a link or with the primary, so each line asks by
+// itself now and then. A client whose time is up while it asks is answered when the answer has
+// come, or an element that was taken for it would be lost.
+//
+// Limits: one command per session. A primary remembers kInterestsMax keys; of other keys clients
+// hear when their line asks by itself.
 #pragma once
 
 #include <cstdint>
@@ -59,7 +63,7 @@ class FarWaits final : public store::KeyWaiters {
   [[nodiscard]] bool end_when_answered(SessionId id, UnblockReason reason);
 
   // The session is going away.
-  void forget(SessionId id) { waits_.erase(id); }
+  void forget(SessionId id);
 
   // --- where the keys are -----------------------------------------------------------------------
   void note_interest(NodeNumber node, DbIndex db, std::span<const std::string_view> keys);
@@ -75,6 +79,14 @@ class FarWaits final : public store::KeyWaiters {
  private:
   static constexpr size_t kInterestsMax = 100'000;
 
+  // What the clients of one line have in common, beside a key.
+  struct Line {
+    uint8_t type = 0;
+    std::string group;  // of a stream's consumers
+
+    auto operator<=>(const Line&) const = default;
+  };
+
   struct Wait {
     uint64_t ticket = 0;  // order of arrival
     PartitionIndex partition{0};
@@ -86,12 +98,18 @@ class FarWaits final : public store::KeyWaiters {
     bool is_read = false;
     bool is_muted = false;
     bool asks = false;
+    std::string asked{};                  // the key that it asks for, or did last
     std::optional<UnblockReason> over{};  // it ends so when what it asks is answered
     std::string reply;                    // what it waited for
 
     [[nodiscard]] bool awaits(std::string_view key) const;
 
     [[nodiscard]] bool is_for_stream() const { return type == raw(store::Type::stream); }
+
+    // True if it reads a stream without a group. It takes nothing from others, so it has no line.
+    [[nodiscard]] bool is_reader() const { return is_for_stream() && again.group().empty(); }
+
+    [[nodiscard]] Line line() const { return {.type = type, .group = std::string(again.group())}; }
 
     void note_filled(std::string_view key);
   };
@@ -107,8 +125,8 @@ class FarWaits final : public store::KeyWaiters {
   void end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason);
   void look_again_later();
   void look_again();
-  void wake_readers(std::string_view key);
-  void wake_group(std::string_view key, std::string_view group);
+  // Lets the first of the line ask for the key. Tickets up to `behind` are passed over.
+  void wake_line(std::string_view key, const Line& line, uint64_t behind = 0);
   void end_after(uint64_t timeout_us, SessionId id, uint64_t ticket);
 
   Node& node_;
@@ -116,10 +134,9 @@ class FarWaits final : public store::KeyWaiters {
   Waits waits_;
   uint64_t last_ticket_ = 0;
   bool looks_again_ = false;
-  // Commands whose first answer is under way, and the keys that were filled meanwhile: what a
-  // primary says of a key may overtake its answer.
-  size_t beginning_ = 0;
-  std::set<std::string, std::less<>> filled_early_;
+  // Commands whose first answer is under way, by ticket. They note which of their words were
+  // filled meanwhile, because what a primary says of a key may overtake its answer.
+  std::map<uint64_t, Wait> beginning_;
   std::map<std::pair<DbIndex, std::string>, std::set<NodeNumber>> interests_;
 };
 
