@@ -162,4 +162,27 @@ TEST_CASE("waits: one at ALL that lacks a copy holds up nobody behind it", "[sim
   CHECK(bench.waiter.received.empty());
 }
 
+TEST_CASE("waits: a client that waits outlives a primary that falls silent", "[sim]") {
+  WaitBench bench;
+  const std::string key = bench.far_key();
+  REQUIRE(bench.ask(bench.waiter, "BLPOP " + key + " 0").empty());
+  bench.world.machine(1).pause();
+  bench.run(5 * kUsPerSecond);
+  CHECK(bench.waiter.received.empty());
+  bench.ask(bench.beside, "RPUSH " + key + " a");
+  CHECK(got(bench.waiter, "a"));
+}
+
+TEST_CASE("waits: a key whose primary doesn't know of the wait is found by a look", "[sim]") {
+  WaitBench bench;
+  const std::string key = bench.far_key();
+  REQUIRE(bench.ask(bench.waiter, "BLPOP " + key + " 0").empty());
+  bench.world.machine(1).stop_cleanly();
+  bench.run(100 * kUsPerMs);
+  REQUIRE(bench.ask(bench.beside, "RPUSH " + key + " a") == ":1\r\n");
+  REQUIRE(bench.waiter.received.empty());
+  bench.run(kUsPerSecond);
+  CHECK(got(bench.waiter, "a"));
+}
+
 }  // namespace quoris::sim

@@ -27,6 +27,7 @@ enum class FarKind : uint8_t {
   versions = 3,     // number of keys, keys: as WATCH remembers them
   // Of one that may wait: number of the node that asks; 0, or the number behind the type of the
   // values that it waits for, if it waited and stands for its first key only; then as `command`.
+  // One that waited and has no words only looks: it runs nothing, and `waits` if the key is empty.
   taker = 4,
   // One word: writes that were made elsewhere (cluster/member/own_keys.h). The reply is empty; if
   // they made no sense it says so.

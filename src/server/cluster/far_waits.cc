@@ -146,7 +146,7 @@ void FarWaits::look_again() {
     }
   }
   for (const auto& [of, longest] : first) {
-    longest->second.note_filled(of.first);
+    longest->second.note_unseen(of.first);
     asking.emplace(longest->second.ticket, longest->first);
   }
   for (const auto& [ticket, id] : asking) ask_again(id);
@@ -158,6 +158,12 @@ bool FarWaits::Wait::awaits(std::string_view key) const {
 
 void FarWaits::Wait::note_filled(std::string_view key) {
   if (std::ranges::find(filled, key) == filled.end()) filled.emplace_back(key);
+}
+
+void FarWaits::Wait::note_unseen(std::string_view key) {
+  // Whether a stream has something for it, only its command can tell.
+  if (is_for_stream()) return note_filled(key);
+  if (std::ranges::find(unseen, key) == unseen.end()) unseen.emplace_back(key);
 }
 
 // A first one that is asking already keeps its place, and asks again when it has its answer.
@@ -206,14 +212,16 @@ std::vector<std::string_view> FarWaits::words_for(const Wait& wait, const std::s
 void FarWaits::ask_again(SessionId id) {
   Session* const session = node_.clients().find(id);
   const auto found = waits_.find(id);
-  if (session == nullptr || found == waits_.end() || found->second.filled.empty()) return;
-  if (found->second.asks) return;
-  if (session->is_leaving()) return;  // an element would be lost with it
-  if (!found->second.is_read && node_.replica().refuses_writes_of(*session)) return;
+  if (session == nullptr || found == waits_.end()) return;
   Wait& wait = found->second;
+  if (wait.asks || (wait.filled.empty() && wait.unseen.empty())) return;
+  if (session->is_leaving()) return;  // an element would be lost with it
+  if (!wait.is_read && node_.replica().refuses_writes_of(*session)) return;
   wait.asks = true;
-  wait.asked = std::move(wait.filled.front());
-  wait.filled.pop_front();
+  wait.only_looks = wait.filled.empty();
+  std::deque<std::string>& keys = wait.only_looks ? wait.unseen : wait.filled;
+  wait.asked = std::move(keys.front());
+  keys.pop_front();
   std::string refusal = refusal_of_waiter(node_, *session, wait.words);
   if (!refusal.empty()) {  // later: whoever waits behind him asks then, and may be refused as well
     static_cast<void>(node_.env().timers.schedule(
@@ -226,11 +234,16 @@ void FarWaits::ask_again(SessionId id) {
   request.number(raw(node_.cluster()->number()));
   request.number(wait.type + uint64_t{1});
   request.word(wait.asked);
-  request.words(words_for(wait, wait.asked));
-  router_.ask(*session, wait.partition, wait.is_read, request.take(),
-              [this, id, ticket = wait.ticket](member::Outcome outcome, std::string&& reply) {
-                on_answer(id, ticket, outcome, std::move(reply));
-              });
+  auto ended = [this, id, ticket = wait.ticket](member::Outcome outcome, std::string&& reply) {
+    on_answer(id, ticket, outcome, std::move(reply));
+  };
+  if (wait.only_looks) {
+    request.words({});
+    router_.ask(*session, wait.partition, Level::one, request.take(), ended);
+  } else {
+    request.words(words_for(wait, wait.asked));
+    router_.ask(*session, wait.partition, wait.is_read, request.take(), ended);
+  }
 }
 
 void FarWaits::on_answer(SessionId id, uint64_t ticket, member::Outcome outcome,
@@ -244,7 +257,10 @@ void FarWaits::on_answer(SessionId id, uint64_t ticket, member::Outcome outcome,
   answer.waits = true;
   FieldReader reader(reply);
   if (outcome == member::Outcome::done && !reader.get(answer)) return;
-  if (!answer.waits) return serve(id, std::move(answer.reply));
+  if (!answer.waits) {
+    if (!wait.only_looks) return serve(id, std::move(answer.reply));
+    wait.note_filled(wait.asked);
+  }
   if (outcome == member::Outcome::hopeless && !wait.is_reader()) {
     // Its level lacks a copy, which those behind it may not need.
     wake_line(wait.asked, wait.line(), ticket);

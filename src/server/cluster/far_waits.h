@@ -6,12 +6,15 @@
 //
 // Clients that would take the same elements stand in one line. Only the first of a line asks again,
 // and the next one when the first has left it: so they are served in the order of their arrival at
-// this node. A primary's word can get lost with a link or with the primary, so each line asks by
-// itself now and then. A client whose time is up while it asks is answered when the answer has
-// come, or an element that was taken for it would be lost.
+// this node. A client whose time is up while it asks is answered when the answer has come, or an
+// element that was taken for it would be lost.
 //
-// Limits: one command per session. A primary remembers kInterestsMax keys; of other keys clients
-// hear when their line asks by itself.
+// A primary's word can get lost with a link or with the primary, so each line looks at its key now
+// and then. A look takes nothing, so it can't end as uncertain. Consumers of a stream's group have
+// to run their command for it.
+//
+// Limits: one command per session. A primary remembers kInterestsMax keys; others are found filled
+// by the next look.
 #pragma once
 
 #include <cstdint>
@@ -93,11 +96,13 @@ class FarWaits final : public store::KeyWaiters {
     std::vector<std::string> words;  // of the command
     std::vector<size_t> keys;        // which of them
     WaitAgain again;
-    uint8_t type = 0;                // of the values that it waits for
-    std::deque<std::string> filled;  // keys that it is to ask for, in the order in which they were
+    uint8_t type = 0;                  // of the values that it waits for
+    std::deque<std::string> filled;    // keys that it is to ask for, in the order of filling
+    std::deque<std::string> unseen{};  // keys that it is to look at, behind those
     bool is_read = false;
     bool is_muted = false;
     bool asks = false;
+    bool only_looks = false;
     std::string asked{};                  // the key that it asks for, or did last
     std::optional<UnblockReason> over{};  // it ends so when what it asks is answered
     std::string reply;                    // what it waited for
@@ -112,6 +117,7 @@ class FarWaits final : public store::KeyWaiters {
     [[nodiscard]] Line line() const { return {.type = type, .group = std::string(again.group())}; }
 
     void note_filled(std::string_view key);
+    void note_unseen(std::string_view key);
   };
 
   using Waits = std::map<SessionId, Wait>;
