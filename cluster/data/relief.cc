@@ -76,6 +76,15 @@ void Relief::begin_round(uint64_t excess) {
   if (awaited_.empty() || is_in_vain) own_share_ = kAll;
 }
 
+// Nodes that were asked to evict know whether they can. Answers to this belong to no round.
+void Relief::tell_stuck() {
+  for (const topology::Member& member : around_.map().members) {
+    const NodeNumber node = member.number;
+    if (node == around_.self() || !can_ask(node) || !told_.insert(node).second) continue;
+    around_.send(node, Full{.round = 0, .is_full = true, .bytes = 0});
+  }
+}
+
 void Relief::on_eased(NodeNumber from, const Eased& message) {
   if (message.round != round_ || awaited_.erase(from) == 0) return;
   if (!message.is_stuck) has_eased_ = true;

@@ -8,7 +8,8 @@
 // several nodes are full, one evicted key counts for all that had a copy.
 //
 // A primary that may evict nothing says so, and refuses writes that need memory in the partitions
-// that the full node copies, until that node is below its limit again or can't be reached.
+// that the full node copies, until that node is below its limit again or can't be reached. A full
+// node that may evict nothing tells all other nodes too, because any of them takes writes at ANY.
 //
 // Invariants: one round of questions at a time. Nodes that don't know of this are asked nothing.
 // The server measures memory and evicts (server/memory_limit.h).
@@ -35,6 +36,8 @@ class Relief {
   [[nodiscard]] uint64_t own_share() const { return own_share_; }
 
   [[nodiscard]] bool awaits_others() const { return !awaited_.empty(); }
+
+  void tell_stuck();
 
   [[nodiscard]] std::optional<NodeNumber> next_full() const;
   [[nodiscard]] bool is_copied_at(NodeNumber node, PartitionIndex partition) const;

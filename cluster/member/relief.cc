@@ -10,6 +10,8 @@ uint64_t Relief::own_share() const { return relief_.own_share(); }
 
 bool Relief::awaits_others() const { return relief_.awaits_others(); }
 
+void Relief::tell_stuck() { relief_.tell_stuck(); }
+
 std::optional<NodeNumber> Relief::next_full() const { return relief_.next_full(); }
 
 bool Relief::is_copied_at(NodeNumber node, PartitionIndex partition) const {

@@ -25,6 +25,8 @@ class Relief {
   [[nodiscard]] uint64_t own_share() const;
   // Others evict for this node.
   [[nodiscard]] bool awaits_others() const;
+  // Tells the nodes that were not asked to evict that nothing may go here. Behind note_excess().
+  void tell_stuck();
 
   // --- others are -------------------------------------------------------------------------------
   // One for which a key is to go now.

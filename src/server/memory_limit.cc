@@ -79,6 +79,7 @@ bool MemoryLimit::make_room() {
   if (!may_evict_now()) return true;
   const Outcome outcome = evict();
   if (outcome == Outcome::running) go_on_later();
+  if (outcome == Outcome::stuck && relief() != nullptr) relief()->tell_stuck();
   return outcome != Outcome::stuck;
 }
 

@@ -81,6 +81,12 @@ bool Owing::is_any_open(const Session& session, const std::vector<std::string_vi
   });
 }
 
+bool Owing::is_any_full(const std::vector<std::string_view>& keys) const {
+  return std::ranges::any_of(keys, [this](std::string_view key) {
+    return !node_.memory_limit().copies_have_room(node_.shared_data()->database_of(key));
+  });
+}
+
 void Owing::run_in(DbIndex db, Session& session, const command::Command& command,
                    Arguments arguments, resp::ReplyWriter& reply) {
   LocalCaller caller(session, db);
@@ -99,7 +105,9 @@ bool Owing::write(Session& session, const command::Command& command, Arguments a
   if (!replication_.requests().may_owe()) return false;
   const std::vector<std::string_view> keys = keys_in(command, arguments);
   if (!replication_.is_cut_off() && is_any_open(session, keys)) return false;
-  const bool waits_for_primary = session.consistency.write == Level::one;
+  // A primary refuses nothing that is owed, so it is asked first where memory is full.
+  const bool waits_for_primary =
+      session.consistency.write == Level::one || (is_put && is_any_full(keys));
   if (waits_for_primary && !is_any_away(keys)) return false;
   if (is_put) {
     put(session, command, arguments, reply);

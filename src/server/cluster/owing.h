@@ -1,11 +1,12 @@
 // Owing: what this node does for clients at ANY and ONE in the place of primaries.
 //
 // At ANY a node takes blind writes itself: SET without conditions, SETEX, PSETEX, MSET, DEL,
-// UNLINK. At ONE it does so once the primary can't be reached. They run on a database of their own,
-// from which cluster/data gives them to the primaries (offers.h). Removals wait for a moment to
-// learn from the primary how many keys there were. While a primary can't be reached, reads at ANY
-// and ONE are answered from what this node owes and from its copies. All that has to see what it
-// changes takes the usual way, and so does what this node can't know.
+// UNLINK. At ONE, and where a copy's memory is full, it does so once the primary can't be reached.
+// They run on a database of their own, from which cluster/data gives them to the primaries
+// (offers.h). Removals wait for a moment to learn from the primary how many keys there were. While
+// a primary can't be reached, reads at ANY and ONE are answered from what this node owes and from
+// its copies. All that has to see what it changes takes the usual way, and so does what this node
+// can't know.
 // docs/protocol.md, "Owed writes".
 #pragma once
 
@@ -53,6 +54,8 @@ class Owing {
   // The connection has requests about one of them under way.
   [[nodiscard]] bool is_any_open(const Session& session,
                                  const std::vector<std::string_view>& keys) const;
+  // One of them has a copy on a node whose memory is full.
+  [[nodiscard]] bool is_any_full(const std::vector<std::string_view>& keys) const;
   // Where this node sees the key. Nothing: it has no copy that could tell.
   [[nodiscard]] std::optional<DbIndex> seen_in(std::string_view key) const;
   [[nodiscard]] bool is_seen(std::string_view key) const;

@@ -85,4 +85,27 @@ TEST_CASE("full copies: a limit that no data can meet costs only what its node l
   CHECK(members.evicted(2) > 0);
 }
 
+TEST_CASE("full copies: writes at ANY are refused as well, by whichever node", "[server]") {
+  FullCopies members;
+  // With one copy of each key, the node that is asked leads nothing that the full one holds.
+  const std::string_view factor = GENERATE("3", "1");
+  members.set_factor(factor);
+  const std::string key = members.key_led_by(2);
+  const auto put = [&] { return members.ask(0, {"CONSISTENCY", "ANY", "SET", key, "value"}); };
+  REQUIRE(put() == "+OK\r\n");
+  members.machine(2).set("maxmemory", fmt::format("{}", members.used(2) * 3 / 4));
+  members.run(100);
+  CHECK(put().starts_with("-OOM "));
+  CHECK(members.ask(0, {"CONSISTENCY", "ANY", "DEL", key}) == ":1\r\n");
+  SECTION("until there is room") {
+    members.machine(2).set("maxmemory", "0");
+    members.run(100);
+  }
+  SECTION("unless the full node is away") {
+    members.kill(2);
+    members.run(3'000);
+  }
+  CHECK(put() == "+OK\r\n");
+}
+
 }  // namespace quoris::server

@@ -17,10 +17,24 @@ class ThreeMembers : public Members {
     REQUIRE(run_until([this] { return is_settled(); }, 60'000));
   }
 
-  [[nodiscard]] bool is_settled() {
+  [[nodiscard]] bool is_settled(std::string_view copies = "3") {
     const std::string plan = ask(0, {"CLUSTER", "PLAN"});
     return plan.find("\r\nsettled\r\n") != std::string::npos &&
-           plan.find("copies-of-each\r\n:3\r\n") != std::string::npos;
+           plan.find("copies-of-each\r\n:" + std::string(copies) + "\r\n") != std::string::npos;
+  }
+
+  // Sets the replication factor, and waits until it is in force.
+  void set_factor(std::string_view copies) {
+    REQUIRE(ask(0, {"CONFIG", "SET", "replication-factor", copies}) == "+OK\r\n");
+    REQUIRE(run_until([&] { return is_settled(copies); }, 30'000));
+  }
+
+  // A key whose primary is that node.
+  [[nodiscard]] std::string key_led_by(size_t index) {
+    const SharedData& data = *machine(index).node().shared_data();
+    int number = 0;
+    while (!data.is_led_here(data.database_of(std::to_string(number)))) ++number;
+    return std::to_string(number);
   }
 
   // All copies are compared with their primaries', and none differs. `nodes`: that are members.
