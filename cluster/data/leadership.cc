@@ -49,7 +49,7 @@ constexpr uint64_t kOwingMaxUs = 1'000'000;
 // It was removed for good, so no answer will come.
 bool is_gone(const topology::ClusterMap& map, NodeNumber node) {
   const topology::Member* member = map.find(node);
-  return member == nullptr || (member->departs && member->state == topology::MemberState::down);
+  return member == nullptr || member->is_given_up();
 }
 
 bool is_above(const Place& one, const Place& other) {
@@ -192,7 +192,11 @@ void Leadership::choose_the_rest(size_t lacking) {
   const bool had_data = std::ranges::any_of(
       standings_, [](const auto& standing) { return standing.second.mark.claim != Place(); });
   const Choice choice = choose(true);
-  const bool is_lost = choice.best != NodeNumber{0} || had_data || copy_.mark().claim != Place();
+  // A majority of removed nodes may have answered writes that no other node has heard of.
+  const auto gone = static_cast<size_t>(std::ranges::count_if(
+      entry_.replicas, [this](NodeNumber node) { return is_gone(around_.map(), node); }));
+  const bool is_lost = choice.best != NodeNumber{0} || had_data || copy_.mark().claim != Place() ||
+                       gone > entry_.replicas.size() / 2;
   if (is_lost && lacking > entry_.replicas.size() / 2) around_.report_loss(index_);
   if (choice.best != NodeNumber{0}) return take(choice);
   // None has ever had anything, or what there was is gone.

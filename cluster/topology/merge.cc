@@ -17,11 +17,6 @@ SetSetting data_is(std::string_view value) {
   return {.name = std::string(kDataSetting), .value = std::string(value)};
 }
 
-// Nobody waits for it any more.
-bool is_given_up(const Member& member) {
-  return member.departs && member.state == MemberState::down;
-}
-
 }  // namespace
 
 SetSetting handed_over(NodeNumber member) { return {.name = name_of(member), .value = "yes"}; }
@@ -33,7 +28,7 @@ bool has_handed_over(const ClusterMap& map, NodeNumber member) {
 std::vector<NodeNumber> awaited_members(const ClusterMap& map) {
   std::vector<NodeNumber> awaited;
   for (const Member& member : map.members) {
-    if (is_given_up(member) || has_handed_over(map, member.number)) continue;
+    if (member.is_given_up() || has_handed_over(map, member.number)) continue;
     awaited.push_back(member.number);
   }
   return awaited;
@@ -55,7 +50,7 @@ MergeStep next_merge_step(const ClusterMap& map,
     return step;
   }
   for (const Member& member : map.members) {
-    if (!is_given_up(member) && !can_merge(member)) step.awaited.push_back(member.number);
+    if (!member.is_given_up() && !can_merge(member)) step.awaited.push_back(member.number);
   }
   if (step.awaited.empty()) step.changes.emplace_back(data_is(kMergingData));
   return step;

@@ -113,9 +113,8 @@ class PrimaryPlacement {
 bool is_hopeless(const ClusterMap& map, const Partition& partition) {
   return std::ranges::any_of(partition.future, [&](NodeNumber node) {
     const Member& member = *map.find(node);
-    const bool is_down = member.state == MemberState::down;
-    return contains(partition.replicas, node) ? is_down && member.departs
-                                              : is_down || member.departs;
+    if (contains(partition.replicas, node)) return member.is_given_up();
+    return member.state == MemberState::down || member.departs;
   });
 }
 

@@ -6,6 +6,7 @@
 #include <iterator>
 
 #include "cluster/topology/tls_ports.h"
+#include "server/cluster/failures.h"
 
 namespace quoris::server {
 namespace {
@@ -191,23 +192,28 @@ void write_cluster_shards(resp::ReplyWriter& reply, const ClusterView& view) {
 ClusterFigures cluster_figures(const ClusterView& view) {
   const ClusterMap& map = view.map();
   ClusterFigures figures;
-  const std::vector<std::vector<SlotRange>> slots = slots_by_member(map);
+  const std::vector<topology::Holding> holdings = topology::holdings(map);
   const std::vector<Epoch> epochs = epochs_by_member(map);
   figures.known_nodes = map.members.size();
   for (size_t i = 0; i < map.members.size(); ++i) {
-    uint32_t count = 0;
-    for (const SlotRange& range : slots[i]) count += raw(range.last) - raw(range.first) + 1U;
+    figures.nodes_with_slots += holdings[i].primary > 0 ? 1 : 0;
+    figures.current_epoch = std::max(figures.current_epoch, epochs[i]);
+    if (map.members[i].number == view.self) figures.own_epoch = epochs[i];
+  }
+  for (const topology::Partition& partition : map.partitions) {
+    const Member* const primary = map.find(partition.primary.node);
+    if (primary == nullptr) continue;
+    const uint32_t count = topology::kSlots / static_cast<uint32_t>(map.partitions.size());
+    const auto index = static_cast<size_t>(primary - map.members.data());
+    const bool lacks_copies = map.shares_data() && !has_majority(map, partition);
     figures.slots_assigned += count;
-    figures.nodes_with_slots += count > 0 ? 1 : 0;
-    if (map.members[i].state == MemberState::down) {
+    if (primary->state == MemberState::down || lacks_copies) {
       figures.slots_down += count;
-    } else if (view.shown[i].state == member::ShownState::suspect) {
+    } else if (view.shown[index].state == member::ShownState::suspect) {
       figures.slots_suspect += count;
     } else {
       figures.slots_ok += count;
     }
-    figures.current_epoch = std::max(figures.current_epoch, epochs[i]);
-    if (map.members[i].number == view.self) figures.own_epoch = epochs[i];
   }
   figures.is_ok = view.leader != topology::kNoNode && figures.slots_down == 0 &&
                   figures.slots_assigned == topology::kSlots;

@@ -32,7 +32,7 @@ void write_cluster_shards(resp::ReplyWriter& reply, const ClusterView& view);
 
 // Slots by how their primary fares, and the epochs, as CLUSTER INFO counts them.
 struct ClusterFigures {
-  bool is_ok = false;  // a leader is known, and no slot is without a primary
+  bool is_ok = false;  // a leader is known, and no slot lacks its primary or its majority
   uint32_t slots_assigned = 0;
   uint32_t slots_ok = 0;
   uint32_t slots_suspect = 0;  // Redis: pfail

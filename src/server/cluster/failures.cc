@@ -28,6 +28,14 @@ bool is_bare_majority(size_t some, size_t all) {
   return is_majority(some, all) && !is_majority(some - 1, all);
 }
 
+template <class Counts>
+bool is_majority_on(const topology::ClusterMap& map, const topology::Partition& partition,
+                    const Counts& counts) {
+  const auto counted = std::ranges::count_if(
+      partition.replicas, [&](NodeNumber node) { return counts(*map.find(node)); });
+  return is_majority(static_cast<size_t>(counted), partition.replicas.size());
+}
+
 }  // namespace
 
 size_t failures_tolerated(const topology::ClusterMap& map,
@@ -41,6 +49,20 @@ size_t failures_tolerated_then(const topology::ClusterMap& map) {
   const auto staying = static_cast<size_t>(std::ranges::count_if(
       map.members, [](const topology::Member& member) { return !member.departs; }));
   return most_gone(std::min<size_t>(map.replication_wanted, staying));
+}
+
+size_t partitions_lost(const topology::ClusterMap& map) {
+  const auto is_given_up = [](const topology::Member& member) { return member.is_given_up(); };
+  return static_cast<size_t>(
+      std::ranges::count_if(map.partitions, [&](const topology::Partition& partition) {
+        return is_majority_on(map, partition, is_given_up);
+      }));
+}
+
+bool has_majority(const topology::ClusterMap& map, const topology::Partition& partition) {
+  return is_majority_on(map, partition, [](const topology::Member& member) {
+    return member.state != topology::MemberState::down;
+  });
 }
 
 std::vector<std::string_view> effects_of_failures(

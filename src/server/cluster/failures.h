@@ -23,6 +23,13 @@ inline constexpr std::string_view kNothingStops = "-";
 // many copies as they can.
 [[nodiscard]] size_t failures_tolerated_then(const topology::ClusterMap& map);
 
+// Counts the partitions that have a majority of their copies on nodes that were given up.
+[[nodiscard]] size_t partitions_lost(const topology::ClusterMap& map);
+
+// True if a majority of the partition's copies is on nodes that are not down.
+[[nodiscard]] bool has_majority(const topology::ClusterMap& map,
+                                const topology::Partition& partition);
+
 // By member, what its failure would stop now, or what waits for it if it is gone. Of a single one
 // there is nothing to say. `details`: of the view's members, in their order.
 [[nodiscard]] std::vector<std::string_view> effects_of_failures(

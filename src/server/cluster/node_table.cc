@@ -226,6 +226,7 @@ void write_plan(resp::ReplyWriter& reply, const ClusterMap& map, const ShownPlan
   fields.number("seconds-left", shown.moves.seconds_left);
   fields.begin("nodes");
   write_changes(reply, map, plan);
+  fields.number("lost", partitions_lost(map));
 }
 
 void write_ring_key(resp::ReplyWriter& reply, const ClusterMap& map, std::string_view key) {

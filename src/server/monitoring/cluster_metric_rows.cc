@@ -141,7 +141,7 @@ constexpr auto kClusterMetrics = std::to_array<Metric>({
      .help = "Whether the node runs in a cluster.",
      .value = [](const Scrape& scrape) { return as_number(scrape.node.cluster() != nullptr); }},
     {.name = "redis_cluster_state",
-     .help = "Whether a leader is known and every key has a primary.",
+     .help = "Whether a leader is known and every key has a primary and most of its copies.",
      .of_cluster = true,
      .value = [](const Scrape& scrape) { return as_number(scrape.cluster.is_ok); }},
     {.name = "redis_cluster_known_nodes",

@@ -10,16 +10,8 @@ namespace quoris::server {
 
 TEST_CASE("without a primary: blind writes at ANY are taken, all else is refused", "[server]") {
   ThreeMembers members;
-  REQUIRE(members.ask(0, {"CONFIG", "SET", "replication-factor", "1"}) == "+OK\r\n");
-  REQUIRE(members.run_until(
-      [&] {
-        const std::string plan = members.ask(0, {"CLUSTER", "PLAN"});
-        return has(plan, "\r\nsettled\r\n") && has(plan, "copies-of-each\r\n:1\r\n");
-      },
-      30'000));
-  const SharedData& lost = *members.machine(2).node().shared_data();
-  std::string key = "0";
-  for (int i = 0; !lost.is_led_here(lost.database_of(key)); ++i) key = fmt::format("{}", i);
+  members.set_factor("1");
+  const std::string key = members.key_led_by(2);
   REQUIRE(members.ask(0, {"SET", key, "1"}) == "+OK\r\n");
   members.kill(2);
   members.run(5'000);
@@ -42,9 +34,7 @@ TEST_CASE("a primary that dies with a command: an error, or with close-on-uncert
           "[server]") {
   const bool closes = GENERATE(false, true);
   ThreeMembers members;
-  const SharedData& lost = *members.machine(2).node().shared_data();
-  std::string key = "0";
-  for (int i = 0; !lost.is_led_here(lost.database_of(key)); ++i) key = fmt::format("{}", i);
+  const std::string key = members.key_led_by(2);
   members.machine(0).set("close-on-uncertain", closes ? "yes" : "no");
   DurableMachine::Client client = members.machine(0).connect();
   members.machine(0).send(client, {"INCR", key});
@@ -55,6 +45,40 @@ TEST_CASE("a primary that dies with a command: an error, or with close-on-uncert
   CHECK(record->destroyed == closes);
   CHECK(record->received.starts_with("-UNCERTAIN ") == !closes);
   if (!closes) client.handler->on_closed();
+}
+
+TEST_CASE("a node with the only copies is removed: the plan warns, the loss counts", "[server]") {
+  ThreeMembers members;
+  const std::string_view factor = GENERATE("1", "3");
+  const bool is_lost = factor == "1";
+  members.set_factor(factor);
+  const std::string key = members.key_led_by(2);
+  REQUIRE(members.ask(0, {"SET", key, "1"}) == "+OK\r\n");
+  const std::string number = fmt::format("{}", members.number_of(2));
+  members.kill(2);
+  REQUIRE(members.run_until([&] { return has(members.ask(0, {"NODES"}), "DOWN"); }));
+  constexpr std::string_view kNoneLost = "\r\nlost\r\n:0\r\n";
+  CHECK(has(members.ask(0, {"CLUSTER", "PLAN"}), kNoneLost));
+  CHECK(has(members.ask(0, {"CLUSTER", "PLAN", "REMOVE", number}), kNoneLost) == !is_lost);
+  REQUIRE(members.ask(0, {"CLUSTER", "REMOVE", number}) == "+OK\r\n");
+  REQUIRE(members.run_until([&] { return members.is_settled(is_lost ? "1" : "2"); }, 30'000));
+  CHECK(members.ask(0, {"EXISTS", key}) == (is_lost ? ":0\r\n" : ":1\r\n"));
+  uint64_t losses = 0;
+  for (const size_t index : {0, 1}) {
+    losses += members.machine(index).node().shared_data()->replication().shown().total.losses;
+  }
+  CHECK((losses > 0) == is_lost);
+}
+
+TEST_CASE("CLUSTER INFO: slots whose copies have no majority have failed", "[server]") {
+  ThreeMembers members;
+  const std::string_view factor = GENERATE("2", "3");
+  members.set_factor(factor);
+  members.kill(2);
+  members.run(5'000);
+  const std::string info = members.ask(0, {"CLUSTER", "INFO"});
+  CHECK(has(info, "cluster_state:ok") == (factor == "3"));
+  CHECK(has(info, "cluster_slots_fail:0") == (factor == "3"));
 }
 
 }  // namespace quoris::server
