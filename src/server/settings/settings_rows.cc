@@ -603,10 +603,9 @@ constexpr SettingRow kRows[] = {
     {.name = "repl-backlog-size",
      .group = SettingGroup::cluster,
      .kind = MemorySize{.field = &V::repl_backlog_size, .low = 1, .high = kUint64Max},
-     .help =
-         "Memory for the last changes of this node's partitions, which counts towards `maxmemory`. "
-         "A copy that comes back gets what it missed from there. One that missed more compares "
-         "its keys, which takes longer and costs both nodes time."},
+     .help = "Memory for the last changes of this node's partitions, on top of `maxmemory`. "
+             "A copy that comes back gets what it missed from there. One that missed more compares "
+             "its keys, which takes longer and costs both nodes time."},
     {.name = "repair-interval",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,
