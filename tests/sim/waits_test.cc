@@ -185,4 +185,15 @@ TEST_CASE("waits: a key whose primary doesn't know of the wait is found by a loo
   CHECK(got(bench.waiter, "a"));
 }
 
+TEST_CASE("waits: a look that gets no answer holds up neither timeout nor connection", "[sim]") {
+  WaitBench bench;
+  const std::string key = bench.far_key();
+  REQUIRE(bench.ask(bench.waiter, "BLPOP " + key + " 1.2").empty());
+  bench.run(900 * kUsPerMs);
+  bench.world.machine(1).pause();
+  bench.run(300 * kUsPerMs);
+  CHECK(bench.waiter.received == "*-1\r\n");
+  CHECK(bench.ask(bench.waiter, "CONSISTENCY ANY SET " + key + " value") == "+OK\r\n");
+}
+
 }  // namespace quoris::sim

@@ -115,7 +115,7 @@ void FarWaits::end_after(uint64_t timeout_us, SessionId id, uint64_t ticket) {
 
 bool FarWaits::end_when_answered(SessionId id, UnblockReason reason) {
   const auto found = waits_.find(id);
-  if (found == waits_.end() || !found->second.asks) return false;
+  if (found == waits_.end() || !found->second.may_take()) return false;
   if (!found->second.over) found->second.over = reason;
   return true;
 }
@@ -134,6 +134,7 @@ void FarWaits::look_again() {
   std::map<uint64_t, SessionId> asking;  // by ticket
   for (auto at = waits_.begin(); at != waits_.end(); ++at) {
     Wait& wait = at->second;
+    if (node_.clients().find(at->first)->is_leaving()) continue;
     for (const size_t key : wait.keys) {
       if (wait.is_reader()) {
         wait.note_filled(wait.words[key]);
@@ -239,7 +240,7 @@ void FarWaits::ask_again(SessionId id) {
   };
   if (wait.only_looks) {
     request.words({});
-    router_.ask(*session, wait.partition, Level::one, request.take(), ended);
+    router_.look(*session, wait.partition, request.take(), ended);
   } else {
     request.words(words_for(wait, wait.asked));
     router_.ask(*session, wait.partition, wait.is_read, request.take(), ended);
@@ -290,7 +291,7 @@ void FarWaits::forget(SessionId id) {
   if (wait.is_reader()) return;
   // Where it was to ask, the next of the line does in the node's next turn.
   News& news = node_.shared_data()->news();
-  if (wait.asks) news.tell_filled(node_.cluster()->number(), wait.asked);
+  if (wait.may_take()) news.tell_filled(node_.cluster()->number(), wait.asked);
   for (const std::string& key : wait.filled) news.tell_filled(node_.cluster()->number(), key);
 }
 

@@ -58,7 +58,7 @@ class FarWaits final : public store::KeyWaiters {
   // The session waits, and a primary may be taking an element for it at this moment.
   [[nodiscard]] bool asks(SessionId id) const {
     const auto found = waits_.find(id);
-    return found != waits_.end() && found->second.asks;
+    return found != waits_.end() && found->second.may_take();
   }
 
   // Ends the session's wait when the primary has answered, unless it gives an element: that would
@@ -108,6 +108,8 @@ class FarWaits final : public store::KeyWaiters {
     std::string reply;                    // what it waited for
 
     [[nodiscard]] bool awaits(std::string_view key) const;
+
+    [[nodiscard]] bool may_take() const { return asks && !only_looks; }
 
     [[nodiscard]] bool is_for_stream() const { return type == raw(store::Type::stream); }
 

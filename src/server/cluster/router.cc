@@ -374,6 +374,17 @@ void Router::ask(const Session& session, PartitionIndex partition, Level level, 
          std::nullopt, std::move(ended));
 }
 
+void Router::look(const Session& session, PartitionIndex partition, std::string content,
+                  Ended ended) {
+  submit({.connection = ~raw(session.id()),  // no session has that number
+          .partition = partition,
+          .read = Level::one,
+          .write = Level::one,
+          .is_read = true,
+          .content = std::move(content)},
+         std::nullopt, std::move(ended));
+}
+
 void Router::submit(member::Command command, std::optional<AskedAt> counted, Ended ended) {
   if (node_.tracer().is_between()) [[unlikely]]
     ended = node_.tracer().sent(command, std::move(ended));

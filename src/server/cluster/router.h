@@ -93,6 +93,8 @@ class Router {
   // A read at another level than the connection's. It is not counted.
   void ask(const Session& session, PartitionIndex partition, Level level, std::string content,
            Ended ended);
+  // A read at ONE that is not counted, and that the connection's requests don't wait for.
+  void look(const Session& session, PartitionIndex partition, std::string content, Ended ended);
 
   // True, and an error is written: this node has heard no majority for so long that the request can
   // only wait in vain, or be taken back later. What a node may do all the same is asked before.
