@@ -30,7 +30,7 @@ bool Relief::can_ask(NodeNumber node) const {
 
 void Relief::note_excess(uint64_t bytes) {
   if (bytes == 0) {
-    for (const NodeNumber node : told_) {
+    for (const auto& [node, round] : told_) {
       if (around_.map().find(node) != nullptr) around_.send(node, Full{.is_full = false});
     }
     told_.clear();
@@ -70,18 +70,22 @@ void Relief::begin_round(uint64_t excess) {
       continue;
     }
     around_.send(primary, Full{.round = round_, .is_full = true, .bytes = is_in_vain ? 0 : share});
-    told_.insert(primary);
+    told_[primary] = round_;
     awaited_.insert(primary);
   }
   if (awaited_.empty() || is_in_vain) own_share_ = kAll;
 }
 
-// Nodes that were asked to evict know whether they can. Answers to this belong to no round.
+// Nodes that were asked to evict in this round know whether they can.
 void Relief::tell_stuck() {
+  constexpr uint64_t kNoRound = 0;
   for (const topology::Member& member : around_.map().members) {
     const NodeNumber node = member.number;
-    if (node == around_.self() || !can_ask(node) || !told_.insert(node).second) continue;
-    around_.send(node, Full{.round = 0, .is_full = true, .bytes = 0});
+    if (node == around_.self() || !can_ask(node)) continue;
+    const auto told = told_.find(node);
+    if (told != told_.end() && (told->second == round_ || told->second == kNoRound)) continue;
+    told_[node] = kNoRound;
+    around_.send(node, Full{.round = kNoRound, .is_full = true, .bytes = 0});
   }
 }
 

@@ -71,7 +71,8 @@ class Relief {
 
   Surroundings& around_;
 
-  std::set<NodeNumber> told_;     // they take this node for full
+  // Nodes that take this one for full, and the round in which each was told last.
+  std::map<NodeNumber, uint64_t> told_;
   std::set<NodeNumber> awaited_;  // their answers, in this round
   uint64_t round_ = 0;
   uint64_t next_round_us_ = 0;

@@ -7,6 +7,7 @@
 
 #include "cluster/member/replication.h"
 #include "command/args.h"
+#include "command/errors.h"
 #include "server/cluster/gathering.h"
 #include "server/cluster/merging.h"
 #include "server/cluster/shared_data.h"
@@ -105,10 +106,13 @@ bool Owing::write(Session& session, const command::Command& command, Arguments a
   if (!replication_.requests().may_owe()) return false;
   const std::vector<std::string_view> keys = keys_in(command, arguments);
   if (!replication_.is_cut_off() && is_any_open(session, keys)) return false;
-  // A primary refuses nothing that is owed, so it is asked first where memory is full.
-  const bool waits_for_primary =
-      session.consistency.write == Level::one || (is_put && is_any_full(keys));
+  const bool waits_for_primary = session.consistency.write == Level::one;
   if (waits_for_primary && !is_any_away(keys)) return false;
+  // A primary refuses nothing that is owed.
+  if (is_put && is_any_full(keys)) {
+    reply.error(command::errors::kOutOfMemory);
+    return true;
+  }
   if (is_put) {
     put(session, command, arguments, reply);
   } else {

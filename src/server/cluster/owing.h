@@ -1,12 +1,12 @@
 // Owing: what this node does for clients at ANY and ONE in the place of primaries.
 //
 // At ANY a node takes blind writes itself: SET without conditions, SETEX, PSETEX, MSET, DEL,
-// UNLINK. At ONE, and where a copy's memory is full, it does so once the primary can't be reached.
-// They run on a database of their own, from which cluster/data gives them to the primaries
-// (offers.h). Removals wait for a moment to learn from the primary how many keys there were. While
-// a primary can't be reached, reads at ANY and ONE are answered from what this node owes and from
-// its copies. All that has to see what it changes takes the usual way, and so does what this node
-// can't know.
+// UNLINK. At ONE it does so once the primary can't be reached. They run on a database of their own,
+// from which cluster/data gives them to the primaries (offers.h). Removals wait for a moment to
+// learn from the primary how many keys there were. While a primary can't be reached, reads at ANY
+// and ONE are answered from what this node owes and from its copies. All that has to see what it
+// changes takes the usual way, and so does what this node can't know. Writes that need memory are
+// refused where a copy's node has said that it is full.
 // docs/protocol.md, "Owed writes".
 #pragma once
 

@@ -97,6 +97,12 @@ TEST_CASE("full copies: writes at ANY are refused as well, by whichever node", "
   members.run(100);
   CHECK(put().starts_with("-OOM "));
   CHECK(members.ask(0, {"CONSISTENCY", "ANY", "DEL", key}) == ":1\r\n");
+  SECTION("also while another copy is away") {
+    members.kill(1);
+    members.run(3'000);
+    CHECK(put().starts_with("-OOM "));
+    return;
+  }
   SECTION("until there is room") {
     members.machine(2).set("maxmemory", "0");
     members.run(100);
