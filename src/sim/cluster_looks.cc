@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <map>
+#include <vector>
 
 #include "cluster/topology/planner.h"
 #include "server/cluster/shared_data.h"
@@ -61,6 +63,20 @@ Machine* machine_of(World& world, NodeNumber number) {
 const topology::Member* member_of(Machine& machine, const topology::ClusterMap& map) {
   const control::Control* control = machine.control();
   return control == nullptr ? nullptr : map.find_identity(control->identity());
+}
+
+bool has_good_clock(World& world, Machine& machine) {
+  // Of a clock that is this far off nobody can say on which side of the limit it is seen.
+  constexpr int64_t kSureUs = 350'000;
+  std::vector<int64_t> errors;
+  for (size_t i = 0; i < world.nodes(); ++i) {
+    if (world.machine(i).is_deployed()) errors.push_back(world.machine(i).clock().wall_error_us());
+  }
+  std::ranges::sort(errors);
+  // Of two in the middle: whichever is further away.
+  const int64_t error = machine.clock().wall_error_us();
+  return std::max(std::abs(error - errors[errors.size() / 2]),
+                  std::abs(error - errors[(errors.size() - 1) / 2])) < kSureUs;
 }
 
 const data::Replicator* replicator_of(Machine& machine) {

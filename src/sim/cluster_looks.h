@@ -26,6 +26,10 @@ namespace quoris::sim {
 // The member that the machine's process is in this map; null: none (yet, or any more).
 [[nodiscard]] const topology::Member* member_of(Machine& machine, const topology::ClusterMap& map);
 
+// True if its clock is so near to most others that the cluster surely takes it for right.
+// REQUIRES: the machine is deployed.
+[[nodiscard]] bool has_good_clock(World& world, Machine& machine);
+
 // Null: the machine has no part in shared data at this moment.
 [[nodiscard]] const data::Replicator* replicator_of(Machine& machine);
 

@@ -161,6 +161,21 @@ TEST_CASE("cluster: who lost its disk comes back under its name with another num
   CHECK(bench.complaints() == 0);
 }
 
+TEST_CASE("cluster: a node that loses its disk while its clock is wrong counts as away", "[sim]") {
+  const bool is_wrong = GENERATE(false, true);
+  Bench bench(3, 7,
+              {{.kind = FaultKind::wipe,
+                .node = 2,
+                .at_us = 5 * kUsPerSecond,
+                .lasts_us = 200 * kUsPerMs}});
+  bench.run(5 * kUsPerSecond - kUsPerMs);
+  if (is_wrong) bench.world.machine(2).clock().jump_wall_us(2'000'000);
+  bench.run(10 * kUsPerSecond);
+  const uint64_t now_us = bench.world.now_us();
+  CHECK(bench.world.machine(2).control()->is_member() == !is_wrong);
+  CHECK(bench.faults.disturbances().of_node(2, now_us, now_us) == is_wrong);
+}
+
 TEST_CASE("cluster: a clean stop hands leadership over, and the node is back", "[sim]") {
   Bench bench(3);
   REQUIRE(bench.comes_to_rest());

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdlib>
 
 #include "cluster/topology/cluster_views.h"
 #include "sim/cluster_looks.h"
@@ -13,9 +12,6 @@ namespace quoris::sim {
 namespace {
 
 using topology::MemberState;
-
-// Of a clock that is this far off nobody can say on which side of the limit it is seen.
-constexpr int64_t kClockSureUs = 350'000;
 
 // REQUIRES: it has a Raft.
 const raft::Configuration& configuration_of(Machine& machine) {
@@ -101,7 +97,7 @@ std::vector<size_t> ClusterChecker::group_among(const std::vector<size_t>& machi
   for (const size_t each : machines) {
     Machine& machine = world().machine(each);
     const bool is_sound = is_well(machine) && machine.control()->is_member() &&
-                          !machine.is_leaving() && clock_error_us(machine) < kClockSureUs;
+                          !machine.is_leaving() && has_good_clock(world(), machine);
     if (is_sound) sound.push_back(each);
   }
   for (const size_t each : sound) {
@@ -174,25 +170,12 @@ void ClusterChecker::look_at_group() {
 
 // --- nodes and proposals -----------------------------------------------------------------------
 
-int64_t ClusterChecker::clock_error_us(Machine& machine) {
-  std::vector<int64_t> errors;
-  for (size_t i = 0; i < world().nodes(); ++i) {
-    if (!world().machine(i).is_deployed()) continue;
-    errors.push_back(world().machine(i).clock().wall_error_us());
-  }
-  std::ranges::sort(errors);
-  // Of two in the middle: whichever is further away.
-  const int64_t error = machine.clock().wall_error_us();
-  return std::max(std::abs(error - errors[errors.size() / 2]),
-                  std::abs(error - errors[(errors.size() - 1) / 2]));
-}
-
 void ClusterChecker::check_alive(const topology::ClusterMap& map) {
   const uint64_t now_us = world().now_us();
   for (size_t i = 0; i < world().nodes(); ++i) {
     Machine& machine = world().machine(i);
     const bool is_to_be_alive = is_well(machine) && machine.control()->is_member() &&
-                                !machine.is_leaving() && clock_error_us(machine) < kClockSureUs;
+                                !machine.is_leaving() && has_good_clock(world(), machine);
     const topology::Member* member =
         is_to_be_alive ? map.find(machine.control()->number()) : nullptr;
     const bool is_alive = member != nullptr && (member->state == MemberState::up ||

@@ -86,7 +86,6 @@ class ClusterChecker final : public Checker {
   [[nodiscard]] uint64_t answerable_since_us(const Proposal& proposal) const;
   void check_alive(const topology::ClusterMap& map);
   void check_proposals();
-  [[nodiscard]] int64_t clock_error_us(Machine& machine);
   void check_member(Machine& machine, const topology::ClusterMap& map,
                     std::vector<std::string>& wrong);
   void check_gossip(Machine& machine, const topology::ClusterMap& map,

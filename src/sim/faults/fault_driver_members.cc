@@ -147,6 +147,8 @@ void FaultDriver::empty_disk(const Planned& planned) {
   ++played_[static_cast<size_t>(planned.kind)];
   tell(planned, true);
   down_us_[planned.node] = planned.lasts_us;
+  // A newcomer with a wrong clock is not let in before that is set right, when all faults end.
+  if (!has_good_clock(world_, machine)) disturb(planned.node, world_.now_us(), until_us_);
   machine.kill();
   machine.wipe();
 }
