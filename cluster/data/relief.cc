@@ -48,7 +48,8 @@ void Relief::begin_round(uint64_t excess) {
   const std::vector<topology::Partition>& partitions = around_.map().partitions;
   std::map<NodeNumber, uint64_t> led;  // bytes here, by the primary
   uint64_t all = 0;
-  for (uint16_t i = 0; i < partitions.size(); ++i) {
+  const auto count = static_cast<uint16_t>(partitions.size());
+  for (uint16_t i = 0; i < count; ++i) {
     const NodeNumber primary = partitions[i].primary.node;
     if (!has_copy(partitions[i], self) || (primary != self && !can_ask(primary))) continue;
     const uint64_t bytes = around_.copies().memory(PartitionIndex{i});

@@ -9,7 +9,12 @@ namespace quoris::server {
 
 namespace {
 
-enum Flag : uint8_t { kResp3 = 1, kNoTouch = 2, kNumbered = 4, kBound = 8, kTraced = 16 };
+// Bits of the flags.
+constexpr uint8_t kResp3 = 1;
+constexpr uint8_t kNoTouch = 2;
+constexpr uint8_t kNumbered = 4;
+constexpr uint8_t kBound = 8;
+constexpr uint8_t kTraced = 16;
 
 }  // namespace
 

@@ -79,7 +79,7 @@ void FarWaits::begin(SlotId slot, Wait wait, const TakerAnswer& answer) {
   const uint64_t ticket = wait.ticket;
   const bool is_muted = wait.is_muted;
   size_t bytes = sizeof(Wait);
-  for (const std::string& word : wait.words) bytes += sizeof(word) + word.capacity();
+  for (const std::string& word : wait.words) bytes += sizeof(std::string) + word.capacity();
   bytes += wait.again.memory();
   wait.type = answer.type;
   for (const uint32_t key : answer.keys) {

@@ -146,6 +146,7 @@ void Owing::remove(Session& session, const command::Command& command, Arguments 
   std::ranges::sort(keys);
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   std::vector<bool> were_seen;
+  were_seen.reserve(keys.size());
   for (const std::string_view key : keys) were_seen.push_back(is_seen(key));
   ByteChain bytes;
   resp::ReplyWriter scratch(bytes, session.protocol);
