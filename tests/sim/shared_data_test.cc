@@ -37,6 +37,16 @@ TEST_CASE("shared data: writes at ANY come to their primaries", "[sim]") {
   CHECK(report.shared.owed > 50);
 }
 
+TEST_CASE("shared data: crashes within starts lose nothing under appendfsync always", "[sim]") {
+  const SimOptions options =
+      options_of({"--shared", "--faults", "crash_in_recovery,kill_at_step", "--appendfsync",
+                  "always", "--time", "10s", "--clients", "1"});
+  constexpr uint64_t kSeed = 94;  // a takeover finds two copies in doubt
+  const SimReport report = run_simulation(options, kSeed);
+  INFO(complaints_of(report) << "\n" << replay_command(options, kSeed));
+  CHECK(report.passed());
+}
+
 TEST_CASE("shared data: the same seed gives the same hash", "[sim]") {
   const SimOptions options = options_of({"--shared", "--faults", "network", "--time", "10s"});
   CHECK(run_simulation(options, 5).hash == run_simulation(options, 5).hash);

@@ -19,6 +19,9 @@ namespace {
 // A copy that a power cut has shortened is whole again after that time, if there is a primary.
 constexpr uint64_t kOutUs = 15'000'000;
 
+// So long after its data is loaded a node has fsynced what its start wrote.
+constexpr uint64_t kStartUs = 100'000;
+
 }  // namespace
 
 std::optional<std::string> stored_value(Machine& machine, const std::string& target) {
@@ -65,7 +68,7 @@ void RegisterChecker::on_operation(const Operation& operation) {
 void RegisterChecker::on_process(Machine& machine, ProcessEvent event) {
   if (world().shares_data()) {
     if (event == ProcessEvent::power_cut) power_cuts_us_.push_back(world().now_us());
-    return;
+    return follow_start(machine.index(), event);
   }
   if (event == ProcessEvent::ready) return look_at_recovered(machine);
   if (event != ProcessEvent::power_cut || options_.policy == server::AppendFsync::always) return;
@@ -79,12 +82,21 @@ void RegisterChecker::on_process(Machine& machine, ProcessEvent event) {
   cut.cut_us = world().now_us();
 }
 
+void RegisterChecker::follow_start(size_t machine, ProcessEvent event) {
+  const uint64_t now_us = world().now_us();
+  uint64_t& until_us = starts_until_us_[machine];
+  if (event == ProcessEvent::started) until_us = ~uint64_t{0};
+  if (event == ProcessEvent::ready) until_us = now_us + kStartUs;
+  const bool is_crash = event == ProcessEvent::killed || event == ProcessEvent::power_cut;
+  if (is_crash && now_us < until_us) has_broken_start_ = true;
+}
+
 void RegisterChecker::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view line) {
   const std::optional<PartitionIndex> partition = partition_taken_in_doubt(line);
   if (!world().shares_data() || !partition) return;
   const uint64_t now_us = world().now_us();
   if (options_.policy == server::AppendFsync::always || power_cuts_us_.empty()) {
-    if (options_.disks_fail) return;
+    if (options_.disks_fail || has_broken_start_) return;
     return complain(fmt::format("{} us: {} takes data for lost that can't be: {}", now_us,
                                 machine.name(), line));
   }
