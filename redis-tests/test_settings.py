@@ -82,6 +82,7 @@ class Settings(unittest.TestCase):
 
         client = wait_until(connect, "the server answers")
         self.addCleanup(client.close)
+        client.ask("PING")  # a connection is made before the server listens at all its addresses
         return client
 
     def start_with_file(self, path, *arguments, **environment):
