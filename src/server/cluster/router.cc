@@ -339,7 +339,8 @@ void Router::settle(const member::Ticket& ticket, PartitionIndex partition, memb
     count(asked_by(ticket), outcome, since(ticket.began_ns));
     return node_.replies().fill(slot, error_of(outcome));
   }
-  ask(*session, partition, true, std::move(content),
+  // A write that has changed nothing may change something when it runs again.
+  ask(*session, partition, !asked_by(ticket).is_write, std::move(content),
       [this, slot](member::Outcome /*outcome*/, std::string&& reply) {
         node_.replies().fill(slot, std::string_view(reply));
       });

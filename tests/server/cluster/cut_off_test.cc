@@ -72,4 +72,32 @@ TEST_CASE("cut off: a node whose disk fails as well refuses like any other", "[s
   CHECK(members.run_until([&] { return members.ask(2, {"GET", "foo"}) == "$-1\r\n"; }, 30'000));
 }
 
+TEST_CASE("cut off: a write without effect that is asked again is no read", "[server]") {
+  ThreeMembers members;
+  const std::string key = members.key_led_by(2);
+  REQUIRE(members.ask(0, {"SET", key, "old"}) == "+OK\r\n");
+  members.world.isolate(2);
+  DurableMachine::Client client = members.machine(2).connect();
+  members.machine(2).send(client, {"SET", key, "new", "NX"});
+  members.machine(2).turn();
+  REQUIRE(members.run_until([&] { return has(members.ask(0, {"NODES"}), "DOWN"); }));
+  members.run(100);
+  REQUIRE(members.ask(0, {"DEL", key}) == ":1\r\n");
+  members.world.mend();
+  const auto has_key = [&](size_t index) {
+    Node& node = members.machine(index).node();
+    store::Keyspace& keyspace = node.store().db(node.shared_data()->database_of(key));
+    return keyspace.find(keyspace.hashed(key)) != nullptr;
+  };
+  // The next primary runs it, and its answer is lost.
+  for (int ms = 0; ms < 2'000 && !has_key(0) && !has_key(1); ++ms) members.run(1);
+  REQUIRE((has_key(0) || has_key(1)));
+  members.world.isolate(2);
+  members.run(3'000);
+  const std::string reply = client.received();
+  CAPTURE(reply);
+  CHECK(reply.starts_with("-UNCERTAIN "));
+  client.handler->on_closed();
+}
+
 }  // namespace quoris::server
