@@ -338,8 +338,9 @@ bool Leadership::is_copy_given_up() const {
 void Leadership::serve_held_up() {
   if (lacks_since_us_ == 0) return;
   const bool can_go_on = can_write_all();
-  if (is_open() && !held_up_.empty() && (can_go_on || is_copy_given_up())) serve_waiting();
+  // First: a copy may lack again by the time a write is served, which is then held up anew.
   if (can_go_on) lacks_since_us_ = 0;
+  if (is_open() && !held_up_.empty() && (can_go_on || is_copy_given_up())) serve_waiting();
 }
 
 bool Leadership::has_room() const {

@@ -21,7 +21,7 @@ Bench::Bench(uint16_t partitions, size_t recent_bytes, size_t waiting_bytes, con
   outbox.add_listener(*this);
   replicator.emplace(
       Replicator::Parts{
-          .now_us = [this] { return now_us; },
+          .now_us = [this] { return now_us += us_of_look; },
           .now_ms =
               [this] { return kStartMs + clock_off_ms + static_cast<int64_t>(now_us / 1000); },
           .lease_until_us = [] { return 0; },

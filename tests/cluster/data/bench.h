@@ -84,6 +84,7 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
   [[nodiscard]] std::string batch_of(const store::Mutation& mutation) const;
 
   uint64_t now_us = 1'000'000;
+  uint64_t us_of_look = 0;                 // each look at the clock takes so long
   int64_t clock_off_ms = 0;                // the wall clock is so much ahead
   bool others_know_upkeep = true;          // their programs do
   bool others_know_tracking = true;        // ... too

@@ -161,6 +161,30 @@ TEST_CASE("members: a write that needs all copies is refused while one acknowled
   CHECK(bench.value_of("a") == "6");
 }
 
+TEST_CASE("members: a write that needs all copies ends if one lacks again as it is let go",
+          "[data]") {
+  // The third counts as standing still from one of a tick's looks at the clock on: each in turn.
+  const uint64_t before_us = GENERATE(range(0U, 20U));
+  CAPTURE(before_us);
+  Bench bench;
+  lead(bench);
+  const uint64_t stands_still_us = bench.now_us + 1'000'000;
+  bench.ask(kSecond, 1, "SET a 1");
+  bench.acknowledge(kSecond, 1);
+  bench.pass(900);
+  bench.link(kThird, false);
+  bench.ask(kSecond, 2, "SET a 2", Level::all);
+  bench.link(kThird, true);
+  REQUIRE(bench.value_of("a") == "1");
+
+  bench.now_us = stands_still_us - before_us;
+  bench.us_of_look = 1;
+  bench.replicator->tick();
+  bench.ask(kSecond, 3, "SET b 3");
+  bench.pass(300);
+  CHECK(bench.value_of("b") == "3");
+}
+
 TEST_CASE("members: a partition is given away only to a copy that is in line", "[data]") {
   Bench bench;
   lead(bench);
