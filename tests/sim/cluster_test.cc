@@ -14,6 +14,7 @@
 #include "sim/check/cluster_checker.h"
 #include "sim/check/lease_checker.h"
 #include "sim/check/map_checker.h"
+#include "sim/check/progress_checker.h"
 #include "sim/check/raft_checker.h"
 #include "sim/clients/cluster_operator.h"
 #include "sim/cluster_looks.h"
@@ -174,6 +175,27 @@ TEST_CASE("cluster: a node that loses its disk while its clock is wrong counts a
   const uint64_t now_us = bench.world.now_us();
   CHECK(bench.world.machine(2).control()->is_member() == !is_wrong);
   CHECK(bench.faults.disturbances().of_node(2, now_us, now_us) == is_wrong);
+}
+
+TEST_CASE("cluster: a newcomer may be kept out while the clock of a seed is wrong", "[sim]") {
+  const bool is_wrong = GENERATE(false, true);
+  Bench bench(3);
+  bench.run(10 * kUsPerSecond);
+  if (is_wrong) bench.world.machine(0).clock().jump_wall_us(2'000'000);
+  ProgressChecker progress(bench.world, bench.faults.disturbances());
+  const auto refuse = [&](std::string error) {
+    static_cast<Observer&>(progress).on_operation({.node = 2,
+                                                   .command = "GET",
+                                                   .invoked_us = bench.world.now_us(),
+                                                   .ended_us = bench.world.now_us(),
+                                                   .outcome = Outcome::refused,
+                                                   .error = std::move(error),
+                                                   .actions = {}});
+  };
+  refuse("NOPRIMARY");
+  CHECK(progress.promised() == 1);
+  refuse("LOADING");
+  CHECK(progress.promised() == (is_wrong ? 1 : 2));
 }
 
 TEST_CASE("cluster: a clean stop hands leadership over, and the node is back", "[sim]") {

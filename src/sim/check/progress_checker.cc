@@ -2,12 +2,13 @@
 
 #include <fmt/format.h>
 
+#include "sim/cluster_looks.h"
 #include "sim/world.h"
 
 namespace quoris::sim {
 
-// Shared data may be on any node, and a newcomer waits until a majority lets it in. Where there is
-// no cluster yet nobody serves.
+// Shared data may be on any node, and a newcomer waits until a majority lets it in, by a seed whose
+// clock agrees with its own. Where there is no cluster yet nobody serves.
 bool ProgressChecker::is_excused(const Operation& operation) {
   const uint64_t from_us = operation.invoked_us;
   const uint64_t to_us = operation.ended_us;
@@ -19,8 +20,10 @@ bool ProgressChecker::is_excused(const Operation& operation) {
   if (!world().shares_data() && !is_newcomer) return false;
   if (disturbances_.of_network(from_us, to_us)) return true;
   for (size_t node = 0; node < world().nodes(); ++node) {
-    const bool is_there = world().machine(node).is_deployed();
-    if (is_there && disturbances_.of_node(node, from_us, to_us)) return true;
+    Machine& machine = world().machine(node);
+    if (!machine.is_deployed()) continue;
+    if (disturbances_.of_node(node, from_us, to_us)) return true;
+    if (is_newcomer && !has_good_clock(world(), machine)) return true;
   }
   return false;
 }
