@@ -175,7 +175,7 @@ void FarWaits::wake_line(std::string_view key, const Line& line, uint64_t behind
     if (wait.ticket <= behind || wait.type != line.type) continue;
     if (first != waits_.end() && wait.ticket > first->second.ticket) continue;
     if (wait.again.group() != line.group || !wait.awaits(key)) continue;
-    if (wait.asks || !node_.clients().find(at->first)->is_leaving()) first = at;
+    if (wait.may_take() || !node_.clients().find(at->first)->is_leaving()) first = at;
   }
   if (first == waits_.end()) return;
   first->second.note_filled(key);
