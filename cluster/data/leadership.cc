@@ -407,7 +407,7 @@ bool Leadership::is_settled(const LocalRun& ran, uint64_t connection, uint64_t n
   return true;
 }
 
-void Leadership::note_change(uint64_t connection) { note_done(connection, ++runs_); }
+void Leadership::note_request(uint64_t connection) { note_done(connection, ++runs_); }
 
 void Leadership::note_done(uint64_t connection, uint64_t run) {
   if (tickets_ == 0) return;

@@ -110,8 +110,9 @@ class Leadership {
   // Otherwise Surroundings::settle() follows. `content`: the command, to ask for it again if it
   // changed nothing. REQUIRES: is_settled() was the last call.
   void settle_later(const LocalRun& ran, const Ticket& ticket, std::string&& content);
-  // The connection has asked for a change in another way.
-  void note_change(uint64_t connection);
+  // The connection has asked something in another way. What ran before is not asked again: it would
+  // stand behind that.
+  void note_request(uint64_t connection);
 
   // --- time -------------------------------------------------------------------------------------
   void tick();
@@ -225,8 +226,8 @@ class Leadership {
   size_t pending_bytes_ = 0;
   uint64_t lacks_since_us_ = 0;  // a copy, for writes at ALL; 0: none
   uint64_t runs_ = 0;
-  // The last run of each connection that changed something or is answered, while a ticket may be
-  // asked again.
+  // The last run of each connection that changed something, is answered or went by the coordinator,
+  // while a ticket may be asked again.
   std::map<uint64_t, uint64_t> last_done_;
   size_t tickets_ = 0;  // pending ones that may
 

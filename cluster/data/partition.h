@@ -45,6 +45,11 @@ class Partition {
   // REQUIRES: is_led_here().
   [[nodiscard]] Leadership& leadership() { return *leadership_; }
 
+  // A connection of this node asks something by the coordinator.
+  void note_request(uint64_t connection) {
+    if (leadership_ != nullptr) leadership_->note_request(connection);
+  }
+
   void enter(const topology::Partition& entry, BootNumber boot);
   void open();
   // Without a tick nothing is missed.

@@ -100,8 +100,7 @@ void Replicator::log_marks() {
 // --- clients ------------------------------------------------------------------------------------
 
 void Replicator::submit(Command command, Ended ended) {
-  const bool is_led_here = !command.is_read && at(command.partition).is_led_here();
-  if (is_led_here) at(command.partition).leadership().note_change(command.connection);
+  at(command.partition).note_request(command.connection);
   coordinator_.submit(std::move(command), std::move(ended));
 }
 

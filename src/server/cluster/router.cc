@@ -26,25 +26,35 @@ namespace {
 constexpr std::string_view kCopyMissing =
     "-UNAVAILABLE nothing was done: ALL needs every copy of these keys, and one is missing\r\n";
 
-AskedAt asked_at(const Session& session, bool is_write) {
-  const Consistency& levels = session.consistency;
+AskedAt asked_at(const Consistency& levels, bool is_write) {
   return {.level = is_write ? levels.write : levels.read, .is_write = is_write};
 }
 
-// The place of a Ticket: a slot's number above these bits, which tell what is counted.
-constexpr unsigned kAskedBits = 4;
-constexpr uint64_t kWriteBit = 8;
-static_assert(LevelCounts::kLevels <= kWriteBit);
+// What the place of a Ticket tells. The connection may have other levels by the time it is settled.
+struct TicketPlace {
+  static constexpr unsigned kLevelBits = 3;
+  static constexpr uint64_t kLevelMask = (1U << kLevelBits) - 1;
+  static_assert(LevelCounts::kLevels <= kLevelMask + 1);
 
-uint64_t ticket_place(const SlotId& slot, const AskedAt& asked) {
-  const uint64_t kind = static_cast<uint64_t>(asked.level) | (asked.is_write ? kWriteBit : 0);
-  return slot.number << kAskedBits | kind;
-}
+  uint64_t slot = 0;  // its number
+  Consistency levels;
+  bool is_write = false;
 
-AskedAt asked_by(const member::Ticket& ticket) {
-  return {.level = static_cast<Level>(ticket.place % kWriteBit),
-          .is_write = (ticket.place & kWriteBit) != 0};
-}
+  [[nodiscard]] uint64_t packed() const {
+    const uint64_t with_read = slot << kLevelBits | static_cast<uint64_t>(levels.read);
+    const uint64_t with_write = with_read << kLevelBits | static_cast<uint64_t>(levels.write);
+    return with_write << 1U | (is_write ? 1U : 0U);
+  }
+
+  [[nodiscard]] static TicketPlace of(const member::Ticket& ticket) {
+    const uint64_t with_write = ticket.place >> 1U;
+    const uint64_t with_read = with_write >> kLevelBits;
+    return {.slot = with_read >> kLevelBits,
+            .levels = {.read = static_cast<Level>(with_read & kLevelMask),
+                       .write = static_cast<Level>(with_write & kLevelMask)},
+            .is_write = (ticket.place & 1U) != 0};
+  }
+};
 
 // It always has one key, at the same place.
 bool has_one_key(const command::Command& command) {
@@ -59,9 +69,18 @@ const access::User* user_of(const Session& session, const command::Command& comm
 
 // Writes at ANY that this node can't take itself are on a majority before their answer: at no time
 // is one lost.
-Level write_level(const Session& session) {
-  const Level level = session.consistency.write;
-  return level == Level::any ? Level::quorum : level;
+Level write_level(const Consistency& levels) {
+  return levels.write == Level::any ? Level::quorum : levels.write;
+}
+
+member::Command request_of(SessionId session, const Consistency& levels, PartitionIndex partition,
+                           bool is_read, std::string content) {
+  return {.connection = raw(session),
+          .partition = partition,
+          .read = levels.read,
+          .write = write_level(levels),
+          .is_read = is_read,
+          .content = std::move(content)};
 }
 
 }  // namespace
@@ -122,7 +141,7 @@ Routed Router::route(Session& session, const command::Command& command,
   if (spec.routing == Routing::node_local || spec.routing == Routing::refused) return Routed::here;
   const bool is_debugged = Scripts::is_debugged(session, command);
   if (!serves_slots(session) && !is_debugged && owing_.run(session, command, arguments, reply)) {
-    count(asked_at(session, command.may_change_data()), member::Outcome::done,
+    count(asked_at(session.consistency, command.may_change_data()), member::Outcome::done,
           since(node_.dispatcher().clock_ns()));
     if (node_.tracking().is_on()) [[unlikely]]
       node_.tracking().note_unfollowed(session, command, arguments);
@@ -233,16 +252,13 @@ void Router::ask(const Session& session, PartitionIndex partition, const command
   FarRequestWriter content(FarKind::command, session, user_of(session, command));
   std::vector<std::string_view> scratch;
   content.words(node_.scripts().for_others(command, arguments, scratch));
-  member::Command request{.connection = raw(session.id()),
-                          .partition = partition,
-                          .read = session.consistency.read,
-                          .write = write_level(session),
-                          .is_read = !command.may_change_data(),
-                          .content = content.take()};
+  member::Command request = request_of(session.id(), session.consistency, partition,
+                                       !command.may_change_data(), content.take());
   // Copies don't tell what changes.
   const bool is_kept = session.tracking() != nullptr && session.tracking()->keeps_reads();
   if (!is_kept) name_keys(session, request, command, arguments);
-  submit(std::move(request), asked_at(session, command.may_change_data()), std::move(ended));
+  submit(std::move(request), asked_at(session.consistency, command.may_change_data()),
+         std::move(ended));
 }
 
 void Router::name_keys(const Session& session, member::Command& request,
@@ -274,7 +290,7 @@ std::optional<member::LocalRun> Router::begin_run(const Session& session,
   // Within another command's batch (CONSISTENCY ALL SET k v) nobody could tell what it changed.
   if (node_.outbox().is_open()) return std::nullopt;
   return replication_.requests().begin_run(partition, raw(session.id()), session.consistency.read,
-                                           write_level(session));
+                                           write_level(session.consistency));
 }
 
 std::string Router::no_debug(const Session& session, PartitionIndex partition) const {
@@ -299,7 +315,7 @@ void Router::run_here(Session& session, PartitionIndex partition, const member::
   const uint64_t began_ns = node_.dispatcher().clock_ns();
   resp::ReplyWriter writer(is_apart ? apart : reply.out(), session.protocol);
   node_.dispatcher().run_for(caller, command, arguments, writer, key);
-  const AskedAt asked = asked_at(session, command.may_change_data());
+  const AskedAt asked = asked_at(session.consistency, command.may_change_data());
   const uint64_t now_us = node_.dispatcher().clock_ns() / kNsPerUs;
   member::Requests& requests = replication_.requests();
   if (requests.is_settled(partition, run, raw(session.id()), now_us)) {
@@ -320,30 +336,33 @@ void Router::run_here(Session& session, PartitionIndex partition, const member::
     request.words(node_.scripts().for_others(command, arguments, scratch));
     content = request.take();
   }
+  const TicketPlace place{
+      .slot = slot.number, .levels = session.consistency, .is_write = asked.is_write};
   requests.settle_later(
       partition, run,
-      {.connection = raw(slot.session), .place = ticket_place(slot, asked), .began_ns = began_ns},
+      {.connection = raw(slot.session), .place = place.packed(), .began_ns = began_ns},
       std::move(content));
 }
 
 void Router::settle(const member::Ticket& ticket, PartitionIndex partition, member::Outcome outcome,
                     std::string&& content) {
-  const SlotId slot{.session = SessionId{ticket.connection}, .number = ticket.place >> kAskedBits};
+  const TicketPlace place = TicketPlace::of(ticket);
+  const SlotId slot{.session = SessionId{ticket.connection}, .number = place.slot};
+  const AskedAt asked = asked_at(place.levels, place.is_write);
   if (outcome == member::Outcome::done) {
-    count(asked_by(ticket), outcome, since(ticket.began_ns));
+    count(asked, outcome, since(ticket.began_ns));
     return node_.replies().fill(slot, std::string_view());
   }
   node_.replies().retract(slot);
-  Session* const session = node_.clients().find(slot.session);
-  if (content.empty() || session == nullptr) {
-    count(asked_by(ticket), outcome, since(ticket.began_ns));
+  if (content.empty() || node_.clients().find(slot.session) == nullptr) {
+    count(asked, outcome, since(ticket.began_ns));
     return node_.replies().fill(slot, error_of(outcome));
   }
   // A write that has changed nothing may change something when it runs again.
-  ask(*session, partition, !asked_by(ticket).is_write, std::move(content),
-      [this, slot](member::Outcome /*outcome*/, std::string&& reply) {
-        node_.replies().fill(slot, std::string_view(reply));
-      });
+  submit(request_of(slot.session, place.levels, partition, !place.is_write, std::move(content)),
+         asked, [this, slot](member::Outcome /*outcome*/, std::string&& reply) {
+           node_.replies().fill(slot, std::string_view(reply));
+         });
 }
 
 std::string_view Router::error_of(member::Outcome outcome) const {
@@ -355,13 +374,8 @@ std::string_view Router::error_of(member::Outcome outcome) const {
 
 void Router::ask(const Session& session, PartitionIndex partition, bool is_read,
                  std::string content, Ended ended) {
-  submit({.connection = raw(session.id()),
-          .partition = partition,
-          .read = session.consistency.read,
-          .write = write_level(session),
-          .is_read = is_read,
-          .content = std::move(content)},
-         asked_at(session, !is_read), std::move(ended));
+  submit(request_of(session.id(), session.consistency, partition, is_read, std::move(content)),
+         asked_at(session.consistency, !is_read), std::move(ended));
 }
 
 void Router::ask(const Session& session, PartitionIndex partition, Level level, std::string content,
@@ -425,7 +439,7 @@ bool Router::refuse_if_cut_off(const Session& session, bool is_write, resp::Repl
   if (!replication_.is_cut_off()) [[likely]]
     return false;
   if (!is_write && session.consistency.read < Level::quorum) return false;
-  count(asked_at(session, is_write), member::Outcome::refused, 0);
+  count(asked_at(session.consistency, is_write), member::Outcome::refused, 0);
   reply.error(serves_slots(session) ? errors::kClusterCutOff : errors::kCutOff);
   return true;
 }

@@ -72,17 +72,31 @@ TEST_CASE("cut off: a node whose disk fails as well refuses like any other", "[s
   CHECK(members.run_until([&] { return members.ask(2, {"GET", "foo"}) == "$-1\r\n"; }, 30'000));
 }
 
-TEST_CASE("cut off: a write without effect that is asked again is no read", "[server]") {
-  ThreeMembers members;
-  const std::string key = members.key_led_by(2);
+namespace {
+
+// The third node is cut off and deposed, while a SET NX of its client that changed nothing there
+// waits to be confirmed, and the command `behind` it. The next primary removes the key, which is
+// returned.
+std::string begin_at_deposed(ThreeMembers& members, DurableMachine::Client& client,
+                             std::initializer_list<std::string_view> behind = {}) {
+  std::string key = members.key_led_by(2);
   REQUIRE(members.ask(0, {"SET", key, "old"}) == "+OK\r\n");
   members.world.isolate(2);
-  DurableMachine::Client client = members.machine(2).connect();
   members.machine(2).send(client, {"SET", key, "new", "NX"});
+  if (behind.size() > 0) members.machine(2).send(client, behind);
   members.machine(2).turn();
   REQUIRE(members.run_until([&] { return has(members.ask(0, {"NODES"}), "DOWN"); }));
   members.run(100);
   REQUIRE(members.ask(0, {"DEL", key}) == ":1\r\n");
+  return key;
+}
+
+}  // namespace
+
+TEST_CASE("cut off: a write without effect that is asked again is no read", "[server]") {
+  ThreeMembers members;
+  DurableMachine::Client client = members.machine(2).connect();
+  const std::string key = begin_at_deposed(members, client);
   members.world.mend();
   const auto has_key = [&](size_t index) {
     Node& node = members.machine(index).node();
@@ -97,6 +111,34 @@ TEST_CASE("cut off: a write without effect that is asked again is no read", "[se
   const std::string reply = client.received();
   CAPTURE(reply);
   CHECK(reply.starts_with("-UNCERTAIN "));
+  client.handler->on_closed();
+}
+
+TEST_CASE("cut off: what is asked again doesn't run behind a later read", "[server]") {
+  ThreeMembers members;
+  DurableMachine::Client client = members.machine(2).connect();
+  // MGET goes by the coordinator even where the key is led, and SET doesn't.
+  const std::string key = begin_at_deposed(members, client, {"MGET", members.key_led_by(2)});
+  members.world.mend();
+  members.run(3'000);
+  const std::string reply = client.received();
+  CAPTURE(reply);
+  CHECK(reply.starts_with("-NOPRIMARY "));
+  CHECK(reply.ends_with("*1\r\n$-1\r\n"));
+  CHECK(members.ask(0, {"GET", key}) == "$-1\r\n");
+  client.handler->on_closed();
+}
+
+TEST_CASE("cut off: what is asked again keeps the level at which it came", "[server]") {
+  ThreeMembers members;
+  DurableMachine::Client client = members.machine(2).connect();
+  static_cast<void>(begin_at_deposed(members, client, {"CONSISTENCY", "ONE"}));
+  members.world.mend();
+  members.run(3'000);
+  CHECK(client.received() == "+OK\r\n+OK\r\n");
+  LevelCounts& levels = members.machine(2).node().stats().levels;
+  CHECK(levels.at({.level = Level::quorum, .is_write = true}).answered == 1);
+  CHECK(levels.at({.level = Level::one, .is_write = true}).answered == 0);
   client.handler->on_closed();
 }
 
