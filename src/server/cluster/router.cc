@@ -389,6 +389,13 @@ void Router::ask(const Session& session, PartitionIndex partition, Level level, 
          std::nullopt, std::move(ended));
 }
 
+void Router::read(const Session& session, PartitionIndex partition, Level level,
+                  std::string content, Ended ended) {
+  const Consistency levels{.read = level, .write = session.consistency.write};
+  submit(request_of(session.id(), levels, partition, true, std::move(content)),
+         asked_at(levels, false), std::move(ended));
+}
+
 void Router::look(const Session& session, PartitionIndex partition, std::string content,
                   Ended ended) {
   submit({.connection = ~raw(session.id()),  // no session has that number

@@ -93,6 +93,9 @@ class Router {
   // A read at another level than the connection's. It is not counted.
   void ask(const Session& session, PartitionIndex partition, Level level, std::string content,
            Ended ended);
+  // A read at the level that its command came at, which the connection may have no more.
+  void read(const Session& session, PartitionIndex partition, Level level, std::string content,
+            Ended ended);
   // A read at ONE that is not counted, and that the connection's requests don't wait for.
   void look(const Session& session, PartitionIndex partition, std::string content, Ended ended);
 

@@ -72,7 +72,9 @@ void Scatter::run(Session& session, const command::Command& command, Arguments a
   if (command::takes_keys(command)) return split_keys(session, command, arguments, reply);
   if (name == "SCAN") return scan(session, arguments, reply);
   if (name == "RANDOMKEY") {
-    return pick_random(session, kPicksMax, node_.replies().open_slot(session));
+    return pick_random(session, {.slot = begin_rounds(session),
+                                 .level = session.consistency.read,
+                                 .tries_left = kPicksMax});
   }
   ask_all(session, command, arguments);
 }
@@ -81,6 +83,12 @@ std::string Scatter::request(const Session& session, Arguments arguments) const 
   FarRequestWriter request(FarKind::command, session);
   request.words(arguments);
   return request.take();
+}
+
+SlotId Scatter::begin_rounds(Session& session) {
+  const SlotId slot = node_.replies().open_slot(session);
+  node_.replies().hold(session);
+  return slot;
 }
 
 void Scatter::answer(SlotId slot, std::string_view reply) { node_.replies().fill(slot, reply); }
@@ -153,7 +161,8 @@ void Scatter::scan(Session& session, Arguments arguments, resp::ReplyWriter& rep
   const auto options = command::parse_scan_options(arguments.subspan(2), command::ScanKind::keys);
   if (!options) return reply.error(options.error());
   const Cursor from = read_cursor(*number, router_.partitions());
-  const auto walk = std::make_shared<Walk>(Walk{.slot = node_.replies().open_slot(session),
+  const auto walk = std::make_shared<Walk>(Walk{.slot = begin_rounds(session),
+                                                .level = session.consistency.read,
                                                 .words = {arguments.begin(), arguments.end()},
                                                 .wanted = options->count,
                                                 .partition = from.partition,
@@ -190,7 +199,7 @@ void Scatter::walk_on(const Session& session, const std::shared_ptr<Walk>& walk)
   for (size_t i = 0; i < asked.size(); ++i) {
     const std::string place = std::to_string(raw(asked[i]) == walk->partition ? walk->place : 0);
     words[1] = place;
-    router_.ask(session, asked[i], true, request(session, words), gathering->part(i));
+    router_.read(session, asked[i], walk->level, request(session, words), gathering->part(i));
   }
 }
 
@@ -202,41 +211,41 @@ void Scatter::end_walk(const Walk& walk) {
 }
 
 // A partition by its number of keys, then a key of it.
-void Scatter::pick_random(Session& session, unsigned tries_left, SlotId slot) {
+void Scatter::pick_random(const Session& session, const Pick& pick) {
   const std::vector<PartitionIndex> partitions = router_.asked_partitions(session);
-  if (partitions.empty()) return answer(slot, null_of(session));
+  if (partitions.empty()) return answer(pick.slot, null_of(session));
   const auto gathering = Gathering::of(
-      partitions.size(),
-      [this, slot, tries_left, partitions, id = session.id()](std::vector<Gathering::Part>& parts) {
-        if (const auto error = error_of(parts, false)) return answer(slot, *error);
-        pick_in(id, partitions, parts, tries_left, slot);
+      partitions.size(), [this, pick, partitions](std::vector<Gathering::Part>& parts) {
+        if (const auto error = error_of(parts, false)) return answer(pick.slot, *error);
+        pick_in(pick, partitions, parts);
       });
   constexpr std::string_view kSize = "DBSIZE";
   const std::string content = request(session, {&kSize, 1});
   for (size_t i = 0; i < partitions.size(); ++i) {
-    router_.ask(session, partitions[i], true, content, gathering->part(i));
+    router_.read(session, partitions[i], pick.level, content, gathering->part(i));
   }
 }
 
-void Scatter::pick_in(SessionId id, std::span<const PartitionIndex> partitions, Parts sizes,
-                      unsigned tries_left, SlotId slot) {
-  Session* const session = node_.clients().find(id);
+void Scatter::pick_in(const Pick& pick, std::span<const PartitionIndex> partitions, Parts sizes) {
+  const Session* const session = node_.clients().find(pick.slot.session);
   if (session == nullptr) return;
   const std::string_view null = null_of(*session);
   const auto keys = static_cast<uint64_t>(number_of(sum_of(sizes)));
-  if (keys == 0 || tries_left == 0) return answer(slot, null);
+  if (keys == 0 || pick.tries_left == 0) return answer(pick.slot, null);
   uint64_t chosen = node_.env().rng.below(keys);
   size_t index = 0;
   while (chosen >= static_cast<uint64_t>(number_of(sizes[index].reply))) {
     chosen -= static_cast<uint64_t>(number_of(sizes[index++].reply));
   }
   constexpr std::string_view kPick = "RANDOMKEY";
-  router_.ask(*session, partitions[index], true, request(*session, {&kPick, 1}),
-              [this, slot, id, tries_left, null](member::Outcome /*outcome*/, std::string&& reply) {
-                Session* const asker = node_.clients().find(id);
-                if (reply != null || asker == nullptr) return answer(slot, reply);
-                pick_random(*asker, tries_left - 1, slot);
-              });
+  router_.read(*session, partitions[index], pick.level, request(*session, {&kPick, 1}),
+               [this, pick, null](member::Outcome /*outcome*/, std::string&& reply) {
+                 const Session* const asker = node_.clients().find(pick.slot.session);
+                 if (reply != null || asker == nullptr) return answer(pick.slot, reply);
+                 pick_random(
+                     *asker,
+                     {.slot = pick.slot, .level = pick.level, .tries_left = pick.tries_left - 1});
+               });
 }
 
 }  // namespace quoris::server

@@ -41,6 +41,7 @@ class Scatter {
   // A SCAN on its way through the partitions.
   struct Walk {
     SlotId slot;
+    Level level = Level::quorum;
     std::vector<std::string> words;  // of the command
     size_t wanted = 0;               // keys, more or less
     uint32_t partition = 0;          // where it goes on
@@ -50,15 +51,24 @@ class Scatter {
     std::string keys;  // as they are sent
   };
 
+  // A RANDOMKEY on its way.
+  struct Pick {
+    SlotId slot;
+    Level level = Level::quorum;
+    unsigned tries_left = 0;
+  };
+
+  // For a command that asks in several rounds: the connection's next one waits for the last.
+  [[nodiscard]] SlotId begin_rounds(Session& session);
   void split_keys(Session& session, const command::Command& command, Arguments arguments,
                   resp::ReplyWriter& reply);
   void ask_all(Session& session, const command::Command& command, Arguments arguments);
   void scan(Session& session, Arguments arguments, resp::ReplyWriter& reply);
   void walk_on(const Session& session, const std::shared_ptr<Walk>& walk);
   void end_walk(const Walk& walk);
-  void pick_random(Session& session, unsigned tries_left, SlotId slot);
-  void pick_in(SessionId id, std::span<const PartitionIndex> partitions,
-               std::span<const Gathering::Part> sizes, unsigned tries_left, SlotId slot);
+  void pick_random(const Session& session, const Pick& pick);
+  void pick_in(const Pick& pick, std::span<const PartitionIndex> partitions,
+               std::span<const Gathering::Part> sizes);
   [[nodiscard]] std::string request(const Session& session, Arguments arguments) const;
   void answer(SlotId slot, std::string_view reply);
 
