@@ -226,7 +226,7 @@ class Leadership {
   size_t pending_bytes_ = 0;
   uint64_t lacks_since_us_ = 0;  // a copy, for writes at ALL; 0: none
   uint64_t runs_ = 0;
-  // The last run of each connection that changed something, is answered or went by the coordinator,
+  // The last run of each connection that changed something, is answered or went another way,
   // while a ticket may be asked again.
   std::map<uint64_t, uint64_t> last_done_;
   size_t tickets_ = 0;  // pending ones that may

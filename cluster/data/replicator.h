@@ -160,6 +160,11 @@ class Replicator final : public store::BatchListener,
     return coordinator_.has_open(partition, connection);
   }
 
+  // The connection asks something of the partition, other than by a command that runs here.
+  void note_request(PartitionIndex partition, uint64_t connection) {
+    at(partition).note_request(connection);
+  }
+
   // The node's program has all that came with owed writes (bus::kOwedVersion).
   [[nodiscard]] bool is_up_to_date(NodeNumber node) const {
     return node == parts_.self || knows_owed(node).value_or(false);

@@ -14,6 +14,10 @@ bool Requests::has_open(PartitionIndex partition, uint64_t connection) const {
   return replicator_.has_open(partition, connection);
 }
 
+void Requests::note_request(PartitionIndex partition, uint64_t connection) {
+  replicator_.note_request(partition, connection);
+}
+
 bool Requests::is_silent(PartitionIndex partition) const {
   return replicator_.is_silent(partition);
 }

@@ -31,6 +31,9 @@ class Requests {
 
   // The connection has requests under way that go to the partition's primary.
   [[nodiscard]] bool has_open(PartitionIndex partition, uint64_t connection) const;
+  // It asks something of the partition in a way that is neither submit() nor a run here: what ran
+  // here before is not asked again, for it would stand behind that.
+  void note_request(PartitionIndex partition, uint64_t connection);
   // The partition's primary can't be reached, or has not answered for a while.
   [[nodiscard]] bool is_silent(PartitionIndex partition) const;
 

@@ -66,19 +66,21 @@ bool Owing::run(Session& session, const command::Command& command, Arguments arg
                   : read(session, command, arguments, reply);
 }
 
+PartitionIndex Owing::partition_of(std::string_view key) const {
+  return PartitionIndex{raw(node_.shared_data()->database_of(key))};
+}
+
 bool Owing::is_any_away(const std::vector<std::string_view>& keys) const {
   if (replication_.is_cut_off()) return true;
   return replication_.is_let_in() && std::ranges::any_of(keys, [this](std::string_view key) {
-           const PartitionIndex partition{raw(node_.shared_data()->database_of(key))};
-           return replication_.requests().is_silent(partition);
+           return replication_.requests().is_silent(partition_of(key));
          });
 }
 
-// What is asked behind them would overtake them. (On a node that is cut off they come to nothing.)
+// What is asked behind them would overtake them.
 bool Owing::is_any_open(const Session& session, const std::vector<std::string_view>& keys) const {
   return std::ranges::any_of(keys, [&](std::string_view key) {
-    const PartitionIndex partition{raw(node_.shared_data()->database_of(key))};
-    return replication_.requests().has_open(partition, raw(session.id()));
+    return replication_.requests().has_open(partition_of(key), raw(session.id()));
   });
 }
 
@@ -105,13 +107,17 @@ bool Owing::write(Session& session, const command::Command& command, Arguments a
   if (!is_put && !is_removal(name)) return false;
   if (!replication_.requests().may_owe()) return false;
   const std::vector<std::string_view> keys = keys_in(command, arguments);
-  if (!replication_.is_cut_off() && is_any_open(session, keys)) return false;
+  // Also on a node that is cut off: they run if the cut ends in time.
+  if (is_any_open(session, keys)) return false;
   const bool waits_for_primary = session.consistency.write == Level::one;
   if (waits_for_primary && !is_any_away(keys)) return false;
   // A primary refuses nothing that is owed.
   if (is_put && is_any_full(keys)) {
     reply.error(command::errors::kOutOfMemory);
     return true;
+  }
+  for (const std::string_view key : keys) {
+    replication_.requests().note_request(partition_of(key), raw(session.id()));
   }
   if (is_put) {
     put(session, command, arguments, reply);
@@ -206,6 +212,7 @@ bool Owing::read(Session& session, const command::Command& command, Arguments ar
   if (keys.empty() || (keys.size() > 1 && !is_of_many) || !is_any_away(keys)) return false;
   // Its patterns may name keys of other partitions.
   if (name == "SORT_RO") return false;
+  // On a node that is cut off the answer may be stale in any case.
   if (!replication_.is_cut_off() && is_any_open(session, keys)) return false;
   std::vector<DbIndex> databases;
   for (const std::string_view key : keys) {

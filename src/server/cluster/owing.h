@@ -50,6 +50,7 @@ class Owing {
   [[nodiscard]] bool read(Session& session, const command::Command& command, Arguments arguments,
                           resp::ReplyWriter& reply);
 
+  [[nodiscard]] PartitionIndex partition_of(std::string_view key) const;
   [[nodiscard]] bool is_any_away(const std::vector<std::string_view>& keys) const;
   // The connection has requests about one of them under way.
   [[nodiscard]] bool is_any_open(const Session& session,

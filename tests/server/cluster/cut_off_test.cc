@@ -142,4 +142,42 @@ TEST_CASE("cut off: what is asked again keeps the level at which it came", "[ser
   client.handler->on_closed();
 }
 
+TEST_CASE("cut off: what is asked again doesn't run behind a later write at ANY", "[server]") {
+  ThreeMembers members;
+  member::Replication& replication = members.machine(2).node().shared_data()->replication();
+  REQUIRE(members.run_until([&] { return replication.requests().may_owe(); }));
+  DurableMachine::Client client = members.machine(2).connect();
+  const std::string key =
+      begin_at_deposed(members, client, {"CONSISTENCY", "ANY", "DEL", members.key_led_by(2)});
+  members.world.mend();
+  members.run(3'000);
+  const std::string reply = client.received();
+  CAPTURE(reply);
+  CHECK(reply.starts_with("-NOPRIMARY "));
+  CHECK(members.ask(0, {"GET", key}) == "$-1\r\n");
+  client.handler->on_closed();
+}
+
+TEST_CASE("cut off: a write at ANY doesn't pass what its connection has under way", "[server]") {
+  ThreeMembers members;
+  member::Replication& replication = members.machine(2).node().shared_data()->replication();
+  REQUIRE(members.run_until([&] { return replication.requests().may_owe(); }));
+  const std::string key = members.key_led_by(0);
+  DurableMachine::Client client = members.machine(2).connect();
+  members.world.isolate(2);
+  members.run(500);
+  members.machine(2).send(client, {"INCR", key});
+  REQUIRE(members.run_until([&] { return replication.is_cut_off(); }, 1'500));
+  members.machine(2).send(client, {"CONSISTENCY", "ANY", "SET", key, "100"});
+  members.machine(2).turn();
+  members.world.mend();
+  members.run(3'000);
+  const std::string reply = client.received();
+  CAPTURE(reply);
+  // The INCR did run, when the cut was over.
+  CHECK(reply.starts_with(":1\r\n" + std::string(kUnavailable)));
+  CHECK(members.ask(0, {"GET", key}) == "$1\r\n1\r\n");
+  client.handler->on_closed();
+}
+
 }  // namespace quoris::server
