@@ -38,6 +38,18 @@ void Coordinator::submit(Command command, Ended ended) {
   pump(lane);
 }
 
+bool Coordinator::has_open_write(PartitionIndex partition, uint64_t connection) const {
+  const auto lane = lanes_.find({partition, connection});
+  const auto is_write = [](const Open& request) { return !request.command.is_read; };
+  return lane != lanes_.end() && std::ranges::any_of(lane->second.requests, is_write);
+}
+
+void Coordinator::give_up_reads(PartitionIndex partition, uint64_t connection) {
+  const auto lane = lanes_.find({partition, connection});
+  if (lane == lanes_.end()) return;
+  for (Open& request : lane->second.requests) request.is_given_up = true;
+}
+
 Coordinator::Open* Coordinator::find(const LaneKey& key, uint64_t id) {
   const auto lane = lanes_.find(key);
   if (lane == lanes_.end()) return nullptr;
@@ -55,7 +67,7 @@ void Coordinator::pump(Lane& lane) {
   });
   if (!is_settled && !QUORIS_PLANTED("data: a request overtakes those of the last epoch")) return;
   for (Open& request : lane.requests) {
-    if (request.is_sent) continue;
+    if (request.is_sent || request.is_given_up) continue;
     if (way_.now_us() < request.not_before_us) return;
     const bool is_passed = request.attempt > 0 && request.id < lane.executed;
     if (is_passed && !QUORIS_PLANTED("data: a request is asked again behind a later one")) {
@@ -211,7 +223,7 @@ void Coordinator::tick() {
     const topology::Partition* entry = way_.entry(key.first);
     for (Open& request : lane.requests) {
       const bool is_passed = !request.is_sent && request.attempt > 0 && request.id < lane.executed;
-      if (now_us > request.due_us || is_passed) {
+      if (now_us > request.due_us || is_passed || request.is_given_up) {
         ended.push_back(request.id);
       } else if (entry != nullptr && is_lost(request, *entry)) {
         lost.push_back(request.id);

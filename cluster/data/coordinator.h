@@ -66,6 +66,11 @@ class Coordinator {
     return !lanes_.empty() && lanes_.contains({partition, connection});
   }
 
+  [[nodiscard]] bool has_open_write(PartitionIndex partition, uint64_t connection) const;
+  // A later write of the connection goes another way, and they must not see it: they are sent no
+  // more, and end with the next tick. REQUIRES: !has_open_write().
+  void give_up_reads(PartitionIndex partition, uint64_t connection);
+
  private:
   struct Open {
     uint64_t id = 0;  // grows within a lane
@@ -73,6 +78,7 @@ class Coordinator {
     Ended ended;
     uint32_t attempt = 0;
     bool is_sent = false;
+    bool is_given_up = false;
     Epoch epoch{0};  // of the last attempt
     topology::Primary executor;
     uint64_t sent_us = 0;

@@ -100,7 +100,7 @@ void Replicator::log_marks() {
 // --- clients ------------------------------------------------------------------------------------
 
 void Replicator::submit(Command command, Ended ended) {
-  note_request(command.partition, command.connection);
+  at(command.partition).note_request(command.connection);
   coordinator_.submit(std::move(command), std::move(ended));
 }
 

@@ -160,9 +160,15 @@ class Replicator final : public store::BatchListener,
     return coordinator_.has_open(partition, connection);
   }
 
-  // The connection asks something of the partition, other than by a command that runs here.
-  void note_request(PartitionIndex partition, uint64_t connection) {
+  [[nodiscard]] bool has_open_write(PartitionIndex partition, uint64_t connection) const {
+    return coordinator_.has_open_write(partition, connection);
+  }
+
+  // A write of the connection to the partition is owed: nothing that it asked before is asked from
+  // now on. REQUIRES: !has_open_write().
+  void note_owed(PartitionIndex partition, uint64_t connection) {
     at(partition).note_request(connection);
+    coordinator_.give_up_reads(partition, connection);
   }
 
   // The node's program has all that came with owed writes (bus::kOwedVersion).

@@ -14,8 +14,12 @@ bool Requests::has_open(PartitionIndex partition, uint64_t connection) const {
   return replicator_.has_open(partition, connection);
 }
 
-void Requests::note_request(PartitionIndex partition, uint64_t connection) {
-  replicator_.note_request(partition, connection);
+bool Requests::has_open_write(PartitionIndex partition, uint64_t connection) const {
+  return replicator_.has_open_write(partition, connection);
+}
+
+void Requests::note_owed(PartitionIndex partition, uint64_t connection) {
+  replicator_.note_owed(partition, connection);
 }
 
 bool Requests::is_silent(PartitionIndex partition) const {

@@ -31,9 +31,11 @@ class Requests {
 
   // The connection has requests under way that go to the partition's primary.
   [[nodiscard]] bool has_open(PartitionIndex partition, uint64_t connection) const;
-  // It asks something of the partition in a way that is neither submit() nor a run here: what ran
-  // here before is not asked again, for it would stand behind that.
-  void note_request(PartitionIndex partition, uint64_t connection);
+  // One of them may change something.
+  [[nodiscard]] bool has_open_write(PartitionIndex partition, uint64_t connection) const;
+  // A write of the connection is about to be owed. What it asked before is not asked of a primary
+  // from now on, for it would stand behind the write. REQUIRES: !has_open_write().
+  void note_owed(PartitionIndex partition, uint64_t connection);
   // The partition's primary can't be reached, or has not answered for a while.
   [[nodiscard]] bool is_silent(PartitionIndex partition) const;
 

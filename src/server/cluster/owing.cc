@@ -84,6 +84,15 @@ bool Owing::is_any_open(const Session& session, const std::vector<std::string_vi
   });
 }
 
+// On a node that is cut off reads are given up for the write. Writes may be on their way, and run if
+// the cut ends in time.
+bool Owing::would_pass(const Session& session, const std::vector<std::string_view>& keys) const {
+  if (!replication_.is_cut_off()) return is_any_open(session, keys);
+  return std::ranges::any_of(keys, [&](std::string_view key) {
+    return replication_.requests().has_open_write(partition_of(key), raw(session.id()));
+  });
+}
+
 bool Owing::is_any_full(const std::vector<std::string_view>& keys) const {
   return std::ranges::any_of(keys, [this](std::string_view key) {
     return !node_.memory_limit().copies_have_room(node_.shared_data()->database_of(key));
@@ -107,8 +116,7 @@ bool Owing::write(Session& session, const command::Command& command, Arguments a
   if (!is_put && !is_removal(name)) return false;
   if (!replication_.requests().may_owe()) return false;
   const std::vector<std::string_view> keys = keys_in(command, arguments);
-  // Also on a node that is cut off: they run if the cut ends in time.
-  if (is_any_open(session, keys)) return false;
+  if (would_pass(session, keys)) return false;
   const bool waits_for_primary = session.consistency.write == Level::one;
   if (waits_for_primary && !is_any_away(keys)) return false;
   // A primary refuses nothing that is owed.
@@ -117,7 +125,7 @@ bool Owing::write(Session& session, const command::Command& command, Arguments a
     return true;
   }
   for (const std::string_view key : keys) {
-    replication_.requests().note_request(partition_of(key), raw(session.id()));
+    replication_.requests().note_owed(partition_of(key), raw(session.id()));
   }
   if (is_put) {
     put(session, command, arguments, reply);

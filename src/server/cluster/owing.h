@@ -55,6 +55,9 @@ class Owing {
   // The connection has requests about one of them under way.
   [[nodiscard]] bool is_any_open(const Session& session,
                                  const std::vector<std::string_view>& keys) const;
+  // An owed write of one of them would pass such a request.
+  [[nodiscard]] bool would_pass(const Session& session,
+                                const std::vector<std::string_view>& keys) const;
   // One of them has a copy on a node whose memory is full.
   [[nodiscard]] bool is_any_full(const std::vector<std::string_view>& keys) const;
   // Where this node sees the key. Nothing: it has no copy that could tell.

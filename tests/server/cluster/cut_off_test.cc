@@ -180,4 +180,37 @@ TEST_CASE("cut off: a write at ANY doesn't pass what its connection has under wa
   client.handler->on_closed();
 }
 
+TEST_CASE("cut off: a write at ANY ends the reads that its connection has under way", "[server]") {
+  ThreeMembers members;
+  member::Replication& replication = members.machine(2).node().shared_data()->replication();
+  REQUIRE(members.run_until([&] { return replication.requests().may_owe(); }));
+  const std::string key = members.key_led_by(0);
+  DurableMachine::Client client = members.machine(2).connect();
+  members.world.isolate(2);
+  members.run(3'000);
+  REQUIRE(members.machine(2).at_once(client, {"CONSISTENCY", "ANY"}) == "+OK\r\n");
+
+  SECTION("that nobody waits for") {
+    members.machine(2).send(client, {"WAITCONVERGED", "100"});
+    members.run(200);
+    members.machine(2).send(client, {"SET", key, "1"});
+    members.run(100);
+    CHECK(client.received() == ":0\r\n+OK\r\n");
+  }
+
+  SECTION("that would see it if the cut ended") {
+    members.machine(2).send(client, {"DBSIZE"});
+    members.machine(2).send(client, {"SET", key, "1"});
+    members.machine(2).turn();
+    members.world.mend();
+    members.run(3'000);
+    const std::string reply = client.received();
+    CAPTURE(reply);
+    CHECK(reply.starts_with("-"));
+    CHECK(reply.ends_with("\r\n+OK\r\n"));
+    CHECK(members.ask(0, {"GET", key}) == "$1\r\n1\r\n");
+  }
+  client.handler->on_closed();
+}
+
 }  // namespace quoris::server
