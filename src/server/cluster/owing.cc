@@ -84,8 +84,8 @@ bool Owing::is_any_open(const Session& session, const std::vector<std::string_vi
   });
 }
 
-// On a node that is cut off reads are given up for the write. Writes may be on their way, and run if
-// the cut ends in time.
+// On a node that is cut off reads are given up for the write. Writes may be on their way, and run
+// if the cut ends in time.
 bool Owing::would_pass(const Session& session, const std::vector<std::string_view>& keys) const {
   if (!replication_.is_cut_off()) return is_any_open(session, keys);
   return std::ranges::any_of(keys, [&](std::string_view key) {

@@ -118,6 +118,7 @@ void Scatter::split_keys(Session& session, const command::Command& command, Argu
     share.places.push_back(place);
   }
   std::vector<std::vector<uint32_t>> places;
+  places.reserve(shares.size());
   for (auto& [partition, share] : shares) places.push_back(std::move(share.places));
   const bool is_write = command.may_change_data();
   const std::string_view name = command.spec->name;
