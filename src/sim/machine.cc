@@ -203,7 +203,8 @@ void Machine::kill() {
 }
 
 void Machine::cut_power() {
-  if (state_ == State::off) return;
+  // One that has left since a fault aimed at it is in store, and nobody would switch it on.
+  if (!is_deployed_ || state_ == State::off) return;
   note(ProcessEvent::power_cut);
   note_serving(false);
   world_.queue().cancel(start_event_);

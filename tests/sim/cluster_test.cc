@@ -198,6 +198,16 @@ TEST_CASE("cluster: a newcomer may be kept out while the clock of a seed is wron
   CHECK(progress.promised() == (is_wrong ? 1 : 2));
 }
 
+TEST_CASE("cluster: a power cut that comes too late for a machine doesn't keep it out", "[sim]") {
+  Bench bench(3);
+  Machine& spare = bench.world.machine(3);
+  spare.cut_power();
+  REQUIRE(spare.state() == Machine::State::idle);
+  spare.deploy();
+  bench.run(5 * kUsPerSecond);
+  CHECK(spare.is_serving());
+}
+
 TEST_CASE("cluster: a clean stop hands leadership over, and the node is back", "[sim]") {
   Bench bench(3);
   REQUIRE(bench.comes_to_rest());
