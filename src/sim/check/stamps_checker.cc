@@ -65,7 +65,9 @@ void StampsChecker::note_conflicts(Machine& machine, Heard& heard) {
   if (added == 0) return;
   heard.conflicts = conflicts.total();
   conflicts_ += added;
-  for (size_t i = 0; i < std::min<uint64_t>(added, conflicts.last().size()); ++i) {
+  const uint64_t seen = std::min<uint64_t>(added, conflicts.last().size());
+  unseen_conflicts_ += added - seen;
+  for (size_t i = 0; i < seen; ++i) {
     const data::Conflict& conflict = conflicts.last()[i];
     const auto writes = writes_.find(conflict.key);
     if (writes == writes_.end()) continue;
@@ -199,10 +201,11 @@ bool StampsChecker::is_excused(const Write& write) {
 void StampsChecker::on_rest() {
   const std::string debts = debts_left(world());
   if (!debts.empty()) complain(fmt::format("{} us, all is at rest: {}", world().now_us(), debts));
-  for (const auto& [key, writes] : writes_) judge(key, writes);
+  uint64_t unseen = unseen_conflicts_;
+  for (const auto& [key, writes] : writes_) judge(key, writes, unseen);
 }
 
-void StampsChecker::judge(const std::string& key, const Writes& writes) {
+void StampsChecker::judge(const std::string& key, const Writes& writes, uint64_t& unseen) {
   const topology::ClusterMap* const map = newest_map(world());
   if (map == nullptr) return;
   const PartitionIndex partition = partition_of_key(*map, key);
@@ -223,7 +226,9 @@ void StampsChecker::judge(const std::string& key, const Writes& writes) {
                            shown, write.at_us));
     }
     const bool is_missing = write.taker != Write::kNobody && !write.has_come && !write.is_replaced;
-    if (is_missing) {
+    if (is_missing && stamp < has && unseen > 0) {
+      --unseen;
+    } else if (is_missing) {
       complain(
           fmt::format("{}: {} was answered by node {} at {} us, and came neither to its "
                       "primary nor into CONFLICTS",

@@ -8,7 +8,8 @@
 //  - In the end nobody owes anything, and nobody remembers removals.
 //
 // Excused are writes that were on one node when its power or its disk was lost; and what stood in a
-// partition that was taken over though no copy was sure to have all.
+// partition that was taken over though no copy was sure to have all. Where more writes lost in one
+// turn than the conflict log holds, as many that lost may be missing from it.
 // It hears each batch of each node: there the stamps are.
 #pragma once
 
@@ -77,7 +78,8 @@ class StampsChecker final : public Checker {
   [[nodiscard]] Write* find(const Operation& operation, const Action& action);
   void excuse_owed(const Machine& machine, uint64_t since_us);
   [[nodiscard]] bool is_excused(const Write& write);
-  void judge(const std::string& key, const Writes& writes);
+  // `unseen`: conflicts that no missing write has been taken for yet.
+  void judge(const std::string& key, const Writes& writes, uint64_t& unseen);
 
   server::AppendFsync policy_;
   std::map<std::string, Writes, std::less<>> writes_;  // by key
@@ -85,6 +87,7 @@ class StampsChecker final : public Checker {
   std::vector<std::unique_ptr<Ear>> ears_;
   uint64_t owed_ = 0;
   uint64_t conflicts_ = 0;
+  uint64_t unseen_conflicts_ = 0;  // pushed out of the log in the turn in which they came
 };
 
 }  // namespace quoris::sim
