@@ -86,9 +86,24 @@ void RegisterChecker::follow_start(size_t machine, ProcessEvent event) {
   const uint64_t now_us = world().now_us();
   uint64_t& until_us = starts_until_us_[machine];
   if (event == ProcessEvent::started) until_us = ~uint64_t{0};
-  if (event == ProcessEvent::ready) until_us = now_us + kStartUs;
+  if (event == ProcessEvent::ready) {
+    until_us = now_us + kStartUs;
+    const auto* const report = world().machine(machine).node()->durability().recovered();
+    if (report != nullptr && report->log.torn_bytes > 0) torn_.insert(machine);
+  }
   const bool is_crash = event == ProcessEvent::killed || event == ProcessEvent::power_cut;
   if (is_crash && now_us < until_us) has_broken_start_ = true;
+}
+
+bool RegisterChecker::are_most_torn(PartitionIndex partition) {
+  const topology::ClusterMap* const map = newest_map(world());
+  if (map == nullptr) return false;
+  const std::vector<NodeNumber>& replicas = map->partitions[raw(partition)].replicas;
+  const auto torn = std::ranges::count_if(replicas, [this](NodeNumber node) {
+    const Machine* const machine = machine_of(world(), node);
+    return machine != nullptr && torn_.contains(machine->index());
+  });
+  return static_cast<size_t>(torn) > replicas.size() / 2;
 }
 
 void RegisterChecker::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view line) {
@@ -96,7 +111,7 @@ void RegisterChecker::on_node_log(Machine& machine, LogLevel /*level*/, std::str
   if (!world().shares_data() || !partition) return;
   const uint64_t now_us = world().now_us();
   if (options_.policy == server::AppendFsync::always || power_cuts_us_.empty()) {
-    if (options_.disks_fail || has_broken_start_) return;
+    if (options_.disks_fail || has_broken_start_ || are_most_torn(*partition)) return;
     return complain(fmt::format("{} us: {} takes data for lost that can't be: {}", now_us,
                                 machine.name(), line));
   }

@@ -15,13 +15,15 @@
 // Where data is shared there is one history for all nodes, and no single one's crash may cost it
 // anything. Only when the power of several was cut, and a node says that it takes over a partition
 // though no copy is sure to have all, may its registers go back as above; under `always` never. A
-// node says so only where copies can have lost something, or where a crash within a start has left
-// it in doubt, which excuses no loss. A copy that a power cut has shortened is whole again soon
-// after the partition takes writes; until then the cut may still cost something.
+// node says so only where copies can have lost something; or where a crash within a start, or torn
+// ends of the logs of most copies, have left it in doubt, which excuses no loss. A copy that a
+// power cut has shortened is whole again soon after the partition takes writes; until then the cut
+// may still cost something.
 // See linearizability.h.
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -101,6 +103,7 @@ class RegisterChecker final : public Checker {
   void check(const Name& name, const std::vector<Entry>& entries, const RegisterState& initial,
              std::string_view what);
   void follow_start(size_t machine, ProcessEvent event);
+  [[nodiscard]] bool are_most_torn(PartitionIndex partition);
 
   Options options_;
   std::map<Name, History> histories_;
@@ -113,6 +116,7 @@ class RegisterChecker final : public Checker {
   std::map<Slot, uint64_t> written_us_;               // the last write that was answered
   std::map<uint16_t, std::vector<Recovery>> losses_;  // by partition
   std::map<size_t, uint64_t> starts_until_us_;        // by machine
+  std::set<size_t> torn_;          // machines at which a start has cut a torn end off the log
   bool has_broken_start_ = false;  // a process crashed before its start was fsynced
 };
 
