@@ -38,10 +38,18 @@ void Coordinator::submit(Command command, Ended ended) {
   pump(lane);
 }
 
+template <class Is>
+bool Coordinator::has_any(const LaneKey& key, const Is& is) const {
+  const auto lane = lanes_.find(key);
+  return lane != lanes_.end() && std::ranges::any_of(lane->second.requests, is, &Open::command);
+}
+
+bool Coordinator::has_open_command(PartitionIndex partition, uint64_t connection) const {
+  return has_any({partition, connection}, [](const Command& one) { return !one.is_probe; });
+}
+
 bool Coordinator::has_open_write(PartitionIndex partition, uint64_t connection) const {
-  const auto lane = lanes_.find({partition, connection});
-  const auto is_write = [](const Open& request) { return !request.command.is_read; };
-  return lane != lanes_.end() && std::ranges::any_of(lane->second.requests, is_write);
+  return has_any({partition, connection}, [](const Command& one) { return !one.is_read; });
 }
 
 void Coordinator::give_up_reads(PartitionIndex partition, uint64_t connection) {

@@ -66,6 +66,8 @@ class Coordinator {
     return !lanes_.empty() && lanes_.contains({partition, connection});
   }
 
+  // One of them is no probe.
+  [[nodiscard]] bool has_open_command(PartitionIndex partition, uint64_t connection) const;
   [[nodiscard]] bool has_open_write(PartitionIndex partition, uint64_t connection) const;
   // A later write of the connection goes another way, and they must not see it: they are sent no
   // more, and end with the next tick. REQUIRES: !has_open_write().
@@ -97,6 +99,8 @@ class Coordinator {
 
   using LaneKey = std::pair<PartitionIndex, uint64_t>;
 
+  template <class Is>
+  [[nodiscard]] bool has_any(const LaneKey& key, const Is& is) const;
   void pump(Lane& lane);
   void settle(const LaneKey& key, uint64_t id, Outcome outcome, std::string&& reply);
   // The executor can't say any more what became of it.

@@ -157,7 +157,7 @@ class Replicator final : public store::BatchListener,
 
   // The connection has requests under way that go to the partition's primary.
   [[nodiscard]] bool has_open(PartitionIndex partition, uint64_t connection) const {
-    return coordinator_.has_open(partition, connection);
+    return coordinator_.has_open_command(partition, connection);
   }
 
   [[nodiscard]] bool has_open_write(PartitionIndex partition, uint64_t connection) const {

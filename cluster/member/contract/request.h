@@ -33,6 +33,8 @@ struct Command {
   // Of a read that copies may answer, too: the only key that it is about, or that it has several.
   std::string key = {};
   bool has_keys = false;
+  // It only finds out how far the copies are, and may outlast the wait that it was asked for.
+  bool is_probe = false;
   uint64_t timeout_us = kRequestUs;
 };
 

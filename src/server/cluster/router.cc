@@ -385,7 +385,8 @@ void Router::ask(const Session& session, PartitionIndex partition, Level level, 
           .read = level,
           .write = level,
           .is_read = true,
-          .content = std::move(content)},
+          .content = std::move(content),
+          .is_probe = true},
          std::nullopt, std::move(ended));
 }
 

@@ -213,4 +213,20 @@ TEST_CASE("cut off: a write at ANY ends the reads that its connection has under 
   client.handler->on_closed();
 }
 
+TEST_CASE("cut off: what a wait has left behind holds up no write at ANY", "[server]") {
+  ThreeMembers members;
+  member::Replication& replication = members.machine(2).node().shared_data()->replication();
+  REQUIRE(members.run_until([&] { return replication.requests().may_owe(); }));
+  DurableMachine::Client client = members.machine(2).connect();
+  REQUIRE(members.machine(2).at_once(client, {"CONSISTENCY", "ANY"}) == "+OK\r\n");
+  members.world.isolate(2);
+  members.machine(2).send(client, {"WAIT", "1", "100"});
+  members.run(200);
+  members.machine(2).send(client, {"SET", members.key_led_by(0), "1"});
+  members.run(100);
+  REQUIRE_FALSE(replication.is_cut_off());
+  CHECK(client.received() == ":0\r\n+OK\r\n");
+  client.handler->on_closed();
+}
+
 }  // namespace quoris::server
