@@ -155,8 +155,8 @@ class Replicator final : public store::BatchListener,
   // Reads that copies answered while the primary was silent.
   [[nodiscard]] uint64_t agreed_reads() const { return coordinator_.agreed(); }
 
-  // The connection has requests under way that go to the partition's primary.
-  [[nodiscard]] bool has_open(PartitionIndex partition, uint64_t connection) const {
+  // The connection has requests under way that go to the partition's primary, probes aside.
+  [[nodiscard]] bool has_open_command(PartitionIndex partition, uint64_t connection) const {
     return coordinator_.has_open_command(partition, connection);
   }
 

@@ -10,8 +10,8 @@ void Requests::submit(Command command, Ended ended) {
   replicator_.submit(std::move(command), std::move(ended));
 }
 
-bool Requests::has_open(PartitionIndex partition, uint64_t connection) const {
-  return replicator_.has_open(partition, connection);
+bool Requests::has_open_command(PartitionIndex partition, uint64_t connection) const {
+  return replicator_.has_open_command(partition, connection);
 }
 
 bool Requests::has_open_write(PartitionIndex partition, uint64_t connection) const {

@@ -30,7 +30,7 @@ class Requests {
   void submit(Command command, Ended ended);
 
   // The connection has requests under way that go to the partition's primary, probes aside.
-  [[nodiscard]] bool has_open(PartitionIndex partition, uint64_t connection) const;
+  [[nodiscard]] bool has_open_command(PartitionIndex partition, uint64_t connection) const;
   // One of them may change something.
   [[nodiscard]] bool has_open_write(PartitionIndex partition, uint64_t connection) const;
   // A write of the connection is about to be owed. What it asked before is not asked of a primary

@@ -59,7 +59,7 @@ void Convergence::ask(const Shared& waiter, size_t count) {
       });
   const std::string content = FarRequestWriter(FarKind::in_line, *session).take();
   for (size_t i = 0; i < count; ++i) {
-    router_.ask(*session, waiter->left[i], Level::all, content, gathering->part(i));
+    router_.probe(*session, waiter->left[i], Level::all, content, gathering->part(i));
   }
 }
 

@@ -40,7 +40,7 @@ void CopyCounts::ask(const std::shared_ptr<Waiter>& waiter, Level level) {
   request.words({&kSize, 1});
   const std::string content = request.take();
   for (size_t i = 0; i < partitions.size(); ++i) {
-    router_.ask(*session, partitions[i], level, content, gathering->part(i));
+    router_.probe(*session, partitions[i], level, content, gathering->part(i));
   }
 }
 

@@ -80,7 +80,7 @@ bool Owing::is_any_away(const std::vector<std::string_view>& keys) const {
 // What is asked behind them would overtake them.
 bool Owing::is_any_open(const Session& session, const std::vector<std::string_view>& keys) const {
   return std::ranges::any_of(keys, [&](std::string_view key) {
-    return replication_.requests().has_open(partition_of(key), raw(session.id()));
+    return replication_.requests().has_open_command(partition_of(key), raw(session.id()));
   });
 }
 

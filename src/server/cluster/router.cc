@@ -378,8 +378,8 @@ void Router::ask(const Session& session, PartitionIndex partition, bool is_read,
          asked_at(session.consistency, !is_read), std::move(ended));
 }
 
-void Router::ask(const Session& session, PartitionIndex partition, Level level, std::string content,
-                 Ended ended) {
+void Router::probe(const Session& session, PartitionIndex partition, Level level,
+                   std::string content, Ended ended) {
   submit({.connection = raw(session.id()),
           .partition = partition,
           .read = level,

@@ -90,9 +90,9 @@ class Router {
   // while the primary is silent.
   void ask(const Session& session, PartitionIndex partition, const command::Command& command,
            std::span<const std::string_view> arguments, Ended ended);
-  // A probe at another level than the connection's. It is not counted, and holds up no owed write.
-  void ask(const Session& session, PartitionIndex partition, Level level, std::string content,
-           Ended ended);
+  // A read that finds out how far the copies are. It is not counted, and holds up no owed write.
+  void probe(const Session& session, PartitionIndex partition, Level level, std::string content,
+             Ended ended);
   // A read at the level that its command came at, which the connection may have no more.
   void read(const Session& session, PartitionIndex partition, Level level, std::string content,
             Ended ended);
