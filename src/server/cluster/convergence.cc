@@ -31,7 +31,8 @@ bool cannot_tell(const Gathering::Part& part) {
 void Convergence::wait(Session& session, int64_t timeout_ms) {
   const auto waiter = std::make_shared<Waiter>();
   waiter->slot = node_.replies().open_slot(session);
-  for (uint16_t i = 0; i < router_.partitions(); ++i) waiter->left.push_back(PartitionIndex{i});
+  const auto partitions = static_cast<uint16_t>(router_.partitions());
+  for (uint16_t i = 0; i < partitions; ++i) waiter->left.push_back(PartitionIndex{i});
   node_.replies().hold(session);
   ask(waiter, waiter->left.size());
   if (timeout_ms <= 0) return;
