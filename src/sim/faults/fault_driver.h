@@ -120,12 +120,14 @@ class FaultDriver final : public Observer {
     size_t keyspace = 0;  // of the machine as long as it is the one that was let go
     uint64_t back_us = ~uint64_t{0};
     bool is_called_back = false;
+    LogIndex seen{0};  // the version of the newest map that was looked at
   };
 
   void bring_in(const Planned& planned);
   void let_go(const Planned& planned);
   void begin_leave(size_t node, uint64_t back_us);
   void see_off(Leaver leaver);
+  void look_again(const Leaver& leaver);
   void empty_disk(const Planned& planned);
   [[nodiscard]] bool may_leave(size_t node);
   [[nodiscard]] size_t members_that_stay();

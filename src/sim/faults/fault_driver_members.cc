@@ -105,14 +105,17 @@ void FaultDriver::see_off(Leaver leaver) {
   Machine& machine = world_.machine(leaver.node);
   if (!machine.is_deployed() || machine.keyspace() != leaver.keyspace) return;
   const topology::ClusterMap* map = newest_map(world_);
-  const topology::Member* member = map == nullptr ? nullptr : map->find_name(machine.node_name());
-  if (map != nullptr && member == nullptr) {
+  // Nodes that have just started know an older map, until a leader tells them what is committed.
+  if (map == nullptr || map->version < leaver.seen) return look_again(leaver);
+  leaver.seen = map->version;
+  const topology::Member* member = map->find_name(machine.node_name());
+  if (member == nullptr) {
     world_.queue().schedule(kFindOutUs, [&machine, keyspace = leaver.keyspace] {
       if (machine.keyspace() == keyspace) machine.retire();
     });
     return;
   }
-  const bool departs = member != nullptr && member->departs;
+  const bool departs = member->departs;
   if (leaver.is_called_back && !departs) {
     machine.expect_to_stay();
     return note_presence(leaver.node);
@@ -122,7 +125,7 @@ void FaultDriver::see_off(Leaver leaver) {
     // What was proposed to let it go is out of date from here on.
     leaver.is_called_back = true;
     if (leader != nullptr) tell_node(leader->index(), "CLUSTER CANCEL");
-  } else if (member != nullptr && !departs && leader != nullptr) {
+  } else if (!departs && leader != nullptr) {
     const topology::SetDeparting change{
         .member = {.number = member->number, .boot = member->boot, .version = map->version},
         .departs = true};
@@ -130,6 +133,10 @@ void FaultDriver::see_off(Leaver leaver) {
       control.propose(change, [](const control::ProposalResult& /*result*/) {});
     });
   }
+  look_again(leaver);
+}
+
+void FaultDriver::look_again(const Leaver& leaver) {
   world_.queue().schedule(kSeeOffUs, [this, leaver] { see_off(leaver); });
 }
 
