@@ -5,6 +5,7 @@
 // a closed connection, nothing in between. All on the reactor thread.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 
 #include "base/host_port.h"
@@ -12,6 +13,10 @@
 #include "base/stream.h"
 
 namespace quoris {
+
+// So long an address is tried. A SYN that was lost is repeated after 1 s: less than that gives it
+// no chance. The next comes after 3 s: more keeps a caller waiting when the network is back.
+inline constexpr uint64_t kConnectMs = 1500;
 
 // Begins connections. on_connected() or on_failed() follows connect() once, never inside it;
 // what StreamHandler promises begins with on_connected().

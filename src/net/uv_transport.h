@@ -22,9 +22,7 @@
 namespace quoris::net {
 
 struct ConnectOptions {
-  // Per address. A SYN that was lost is repeated after 1 s: less than that gives it no chance,
-  // more keeps a caller waiting for the dead.
-  uint64_t connect_ms = 1500;
+  uint64_t connect_ms = kConnectMs;  // per address
   // As the bus's silence on its slowest links: it finds out earlier itself where it can.
   unsigned user_timeout_ms = 10'000;
 };

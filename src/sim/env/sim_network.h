@@ -26,6 +26,7 @@
 #include <vector>
 
 #include "base/transport.h"
+#include "base/units.h"
 #include "sim/env/sim_loop.h"
 
 namespace quoris::sim {
@@ -52,7 +53,7 @@ struct NetworkLimits {
   size_t read_per_turn_bytes = 64UL * 1024;
   size_t discarded_unread_bytes = 64UL * 1024;  // at a close; more makes it a reset
   uint64_t user_timeout_us = 20'000'000;        // without an acknowledgement
-  uint64_t connect_timeout_us = 10'000'000;
+  uint64_t connect_timeout_us = kConnectMs * kUsPerMs;
   uint64_t first_retry_us = 200'000;   // of a segment; doubles
   uint64_t last_retry_us = 5'000'000;  // ... up to this
   uint64_t connect_retry_us = 1'000'000;

@@ -189,9 +189,9 @@ TEST_CASE("sim network: nobody answers for a host without power", "[sim]") {
   NetworkBench bench;
   bench.network.power_off(bench.b);
   End& end = bench.connect();
-  bench.run(9 * kUsPerSecond);
+  bench.run((kConnectMs - 1) * kUsPerMs);
   CHECK(end.failure.empty());
-  bench.run(2 * kUsPerSecond);
+  bench.run(2 * kUsPerMs);
   CHECK(end.failure == "connection timed out");
 }
 
@@ -199,10 +199,10 @@ TEST_CASE("sim network: an attempt outlasts a short cut", "[sim]") {
   NetworkBench bench;
   bench.cut();
   End& end = bench.connect();
-  bench.run(2 * kUsPerSecond);
+  bench.run(kUsPerSecond / 2);
   CHECK_FALSE(end.connected);
   bench.mend();
-  bench.run(3 * kUsPerSecond);
+  bench.run(kUsPerSecond);
   CHECK(end.connected);
 }
 
