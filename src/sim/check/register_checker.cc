@@ -48,6 +48,10 @@ std::optional<PartitionIndex> partition_taken_in_doubt(std::string_view line) {
   return PartitionIndex{static_cast<uint16_t>(parse_int64(number).value_or(0))};
 }
 
+void RegisterChecker::on_turn(Machine& machine) {
+  if (torn_.contains(machine.index()) && copies_in_disorder(world()).empty()) torn_.clear();
+}
+
 void RegisterChecker::on_operation(const Operation& operation) {
   if (!operation.complaint.empty() || operation.outcome == Outcome::refused) return;
   const bool is_ok = operation.outcome == Outcome::ok;

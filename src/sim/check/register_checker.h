@@ -85,6 +85,7 @@ class RegisterChecker final : public Checker {
 
   using Name = std::pair<size_t, std::string>;  // keyspace, target
 
+  void on_turn(Machine& machine) override;
   void on_operation(const Operation& operation) override;
   void on_process(Machine& machine, ProcessEvent event) override;
   void on_node_log(Machine& machine, LogLevel level, std::string_view line) override;
@@ -116,7 +117,8 @@ class RegisterChecker final : public Checker {
   std::map<Slot, uint64_t> written_us_;               // the last write that was answered
   std::map<uint16_t, std::vector<Recovery>> losses_;  // by partition
   std::map<size_t, uint64_t> starts_until_us_;        // by machine
-  std::set<size_t> torn_;          // machines at which a start has cut a torn end off the log
+  // Machines at which a start has cut a torn end off the log, since all copies were last in line.
+  std::set<size_t> torn_;
   bool has_broken_start_ = false;  // a process crashed before its start was fsynced
 };
 

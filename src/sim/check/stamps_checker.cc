@@ -65,9 +65,11 @@ void StampsChecker::note_conflicts(Machine& machine, Heard& heard) {
   if (added == 0) return;
   heard.conflicts = conflicts.total();
   conflicts_ += added;
-  const uint64_t seen = std::min<uint64_t>(added, conflicts.last().size());
-  unseen_conflicts_ += added - seen;
-  for (size_t i = 0; i < seen; ++i) {
+  if (added > data::Conflicts::kMax) {
+    unseen_conflicts_ += added - data::Conflicts::kMax;
+    unseen_us_ = world().now_us();
+  }
+  for (size_t i = 0; i < std::min<uint64_t>(added, conflicts.last().size()); ++i) {
     const data::Conflict& conflict = conflicts.last()[i];
     const auto writes = writes_.find(conflict.key);
     if (writes == writes_.end()) continue;
@@ -169,6 +171,7 @@ void StampsChecker::excuse_owed(const Machine& machine, uint64_t since_us) {
 
 void StampsChecker::on_process(Machine& machine, ProcessEvent event) {
   if (event != ProcessEvent::power_cut || policy_ == server::AppendFsync::always) return;
+  may_have_lost_ = true;
   excuse_owed(machine, policy_ == server::AppendFsync::everysec
                            ? machine.served_since_us(RegisterChecker::kEverysecUs)
                            : machine.ready_at_us());
@@ -180,7 +183,7 @@ void StampsChecker::on_node_log(Machine& machine, LogLevel /*level*/, std::strin
   }
   const std::optional<PartitionIndex> partition = partition_taken_in_doubt(line);
   const topology::ClusterMap* const map = partition ? newest_map(world()) : nullptr;
-  if (map == nullptr) return;
+  if (map == nullptr || !may_have_lost_) return;
   for (auto& [key, writes] : writes_) {
     if (partition_of_key(*map, key) != *partition) continue;
     for (auto& [stamp, write] : writes) write.is_excused = true;
@@ -226,7 +229,7 @@ void StampsChecker::judge(const std::string& key, const Writes& writes, uint64_t
                            shown, write.at_us));
     }
     const bool is_missing = write.taker != Write::kNobody && !write.has_come && !write.is_replaced;
-    if (is_missing && stamp < has && unseen > 0) {
+    if (is_missing && stamp < has && write.at_us <= unseen_us_ && unseen > 0) {
       --unseen;
     } else if (is_missing) {
       complain(

@@ -7,9 +7,10 @@
 //    (Or its taker had a newer write to the same key.)
 //  - In the end nobody owes anything, and nobody remembers removals.
 //
-// Excused are writes that were on one node when its power or its disk was lost; and what stood in a
-// partition that was taken over though no copy was sure to have all. Where more writes lost in one
-// turn than the conflict log holds, as many that lost may be missing from it.
+// Excused are writes that were on one node when its power or its disk was lost; and, after a power
+// cut that can have cost something, what stood in a partition that was taken over though no copy
+// was sure to have all. Where more writes lost in one turn than the conflict log holds, as many
+// that were taken before and lost may be missing from it.
 // It hears each batch of each node: there the stamps are.
 #pragma once
 
@@ -88,6 +89,8 @@ class StampsChecker final : public Checker {
   uint64_t owed_ = 0;
   uint64_t conflicts_ = 0;
   uint64_t unseen_conflicts_ = 0;  // pushed out of the log in the turn in which they came
+  uint64_t unseen_us_ = 0;         // when that happened last
+  bool may_have_lost_ = false;     // power was cut, and not all that is answered is fsynced
 };
 
 }  // namespace quoris::sim
