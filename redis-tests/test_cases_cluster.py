@@ -3,6 +3,8 @@ protocol. The oracle stays a single redis-server.
 
 The cluster has one partition, so any keys go together. Its data is asked by way of a node that has
 to pass each command on; what a node tells of itself, by way of the one that runs them.
+
+CASES_NODES: how many nodes (3).
 """
 
 import glob
@@ -15,6 +17,8 @@ from harness import need_oracle, start_oracle
 from resp import as_bytes
 from test_cases import CASES
 from transcript import CaseFile, Player
+
+NODES = int(os.environ.get("CASES_NODES", "3"))
 
 # What a cluster doesn't have, or has otherwise: other databases, its mode, copies, a log that can't
 # be turned off, scripts that a node forgets and others know.
@@ -71,7 +75,7 @@ class ClusterCases(unittest.TestCase):
         need_oracle()
         cls.nodes = Cluster("--partitions", "1", "--enable-debug-command", "yes")
         cls.addClassCleanup(cls.nodes.remove)
-        cls.nodes.start(3)
+        cls.nodes.start(NODES)
         cls.oracle = start_oracle("--enable-debug-command", "yes")
         cls.addClassCleanup(cls.oracle.stop)
 
@@ -79,7 +83,7 @@ class ClusterCases(unittest.TestCase):
         """Asked each time, for another node may have taken over."""
         nodes = self.nodes.nodes
         primary = self.nodes.primary_of("any")
-        node = next(node for node in nodes if (node is primary) == is_primary)
+        node = next(node for node in nodes[::-1] if (node is primary) == is_primary)
         return Entrance(node, [other for other in nodes if other is not node])
 
     def play(self, section, protocol, by_primary):

@@ -1,5 +1,5 @@
-"""Clients as people use them on a cluster of three: redis-py, ioredis and node-redis, plain, as
-cluster clients and by way of Sentinel, with default settings."""
+"""Clients as people use them on clusters of three and five: redis-py, ioredis and node-redis, plain,
+as cluster clients and by way of Sentinel, with default settings."""
 
 import subprocess
 import threading
@@ -31,11 +31,13 @@ def start_script(name, *ports):
 class SideBySide(unittest.TestCase):
     """All of them on one cluster."""
 
+    NODES = 3
+
     @classmethod
     def setUpClass(cls):
         cls.nodes = Cluster()
         cls.addClassCleanup(cls.nodes.remove)
-        cls.nodes.start(3)
+        cls.nodes.start(cls.NODES)
 
     def setUp(self):
         self.plain = [self.connect(redis.Redis, node) for node in self.nodes.nodes]
@@ -56,7 +58,7 @@ class SideBySide(unittest.TestCase):
             self.assertEqual(sorted(client.keys()), sorted(KEYS))
         self.assertEqual(self.plain[2].mget(list(KEYS)), list(KEYS.values()))
         self.routing.flushall()
-        self.assertEqual([client.dbsize() for client in self.plain], [0, 0, 0])
+        self.assertEqual({client.dbsize() for client in self.plain}, {0})
 
     def test_replicas_answer(self):
         self.plain[2].mset(KEYS)
@@ -98,10 +100,11 @@ class SideBySide(unittest.TestCase):
             each.blpop("queue", timeout=10))) for client in self.plain]
         for thread in waiting:
             thread.start()
-        self.routing.rpush("queue", "a", "b", "c")
+        items = "abcde"[:self.NODES]
+        self.routing.rpush("queue", *items)
         for thread in waiting:
             thread.join()
-        self.assertEqual(sorted(popped), [("queue", item) for item in "abc"])
+        self.assertEqual(sorted(popped), [("queue", item) for item in items])
 
     def test_an_item_moves_to_where_it_is_wanted(self):
         moved = []
@@ -156,6 +159,12 @@ class SideBySide(unittest.TestCase):
         script = start_script("cluster_side_by_side.cjs", *ports[1:])
         output, _ = script.communicate(timeout=RUN_DEADLINE_S)
         self.assertEqual(script.returncode, 0, output)
+
+
+class SideBySideOnFive(SideBySide):
+    """No node has a copy of all keys."""
+
+    NODES = 5
 
 
 class Failover(ClusterTest):

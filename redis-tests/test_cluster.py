@@ -6,6 +6,7 @@ import re
 import shutil
 import socket
 import subprocess
+import time
 import unittest
 
 import namespaces
@@ -23,6 +24,9 @@ MOVED_S = 10.0
 # at worst after 0.2 s, then after 0.4 s more: so much more time has what is promised.
 BAD_NETWORK = ("delay", "5ms", "3ms", "loss", "2%", "duplicate", "1%", "reorder", "5%")
 SENT_AGAIN_S = 1.0
+# TCP has just tried in vain, and would do so next after 12.6 s (what was sent) or 15 s (a call).
+BACKED_OFF_S = 7.5
+HEALED_S = 4.0
 
 
 def setUpModule():
@@ -370,6 +374,18 @@ class Network(Failures):
             network.mend(old.place)
 
         self.new_leader_of(cluster, old, lambda: network.cut(old.place), heal)
+
+    def test_links_do_not_wait_for_tcp_after_a_long_cut(self):
+        cluster = self.networked_cluster(5)
+        running, restarted = cluster.others(cluster.leader())[:2]
+        restarted.kill()
+        for node in (running, restarted):
+            cluster.network.cut(node.place)
+        restarted.begin()
+        time.sleep(BACKED_OFF_S)  # the kernel's timers
+        for node in (running, restarted):
+            cluster.network.mend(node.place)
+        cluster.wait_agreed(5, HEALED_S)
 
     def test_a_minority_of_five_is_cut_off_with_the_leader(self):
         cluster = self.networked_cluster(5)

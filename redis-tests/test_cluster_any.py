@@ -66,6 +66,10 @@ class Owing(ClusterTest):
         self.assertEqual(by_key[names[0]]["lost"]["value"], "alone")
         self.assertEqual(by_key[names[0]]["lost"]["node"], "n3")
         self.assertIsNone(by_key[names[20]]["lost"]["value"])
+        self.assertEqual(sum(node.ask("CONFLICTS", "LEN") for node in cluster.nodes), len(by_key))
+        for node in cluster.nodes:
+            self.assertEqual(node.ask("CONFLICTS", "RESET"), "OK")
+            self.assertEqual((node.ask("CONFLICTS", "LEN"), node.ask("CONFLICTS", "GET")), (0, []))
 
     def test_a_restart_keeps_what_is_owed(self):
         cluster = self.cluster(3)

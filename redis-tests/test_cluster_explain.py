@@ -1,8 +1,8 @@
-"""What real nodes tell of their copies: EXPLAIN, WAITCONVERGED, lag, levels, topics of the log."""
+"""What real nodes tell of their copies: EXPLAIN, WAITCONVERGED, REPAIR, lag, levels, the log."""
 
 import unittest
 
-from cluster import Cluster, ClusterTest
+from cluster import DOWN_S, RETURN_S, Cluster, ClusterTest
 from harness import quoris_is_oracle
 
 SILENT_S = 1.0  # a node that doesn't answer holds EXPLAIN up for half of this
@@ -99,6 +99,43 @@ class Explained(ClusterTest):
                      *[f"node {other} has all up to change" for other in others],
                      "a write that needs change [0-9]+ is answered"):
             self.assertRegex(told, f"partition {partition}: {step}")
+
+
+class Watched(ClusterTest):
+    def test_comparisons_pause_happen_at_a_word_and_go_on(self):
+        cluster = self.cluster(3, "--partitions", "1")
+        primary = cluster.primary_of("any")
+        one, other = cluster.others(primary)
+
+        def compared():
+            return [node.ask("REPAIR", "STATUS")["compared"] for node in (one, other)]
+
+        self.assertEqual(primary.ask("REPAIR", "PAUSE"), "OK")
+        self.assertEqual(primary.ask("WAITCONVERGED", "5000"), 1)
+        before = compared()
+        self.assertEqual(primary.ask("CONFIG", "SET", "repair-interval", "1"), "OK")
+        self.assertEqual(primary.ask("BLPOP", "nothing", "2.5"), None)
+        self.assertEqual(compared(), before)
+        self.assertEqual([node.ask("REPAIR", "NOW") for node in (primary, one)], [2, 0])
+        cluster.wait(lambda: compared() == [count + 1 for count in before], "once", RETURN_S)
+        self.assertEqual(primary.ask("REPAIR", "RESUME"), "OK")
+        cluster.wait(lambda: min(compared()) > max(before) + 2, "again and again", RETURN_S)
+
+    def test_the_log_tells_of_a_node_that_fails_and_returns(self):
+        cluster = self.cluster(3, "--partitions", "1", "--log-debug", "gossip repair")
+        primary = cluster.primary_of("any")
+        away = cluster.others(primary)[0]
+        before = len(primary.output())
+        away.kill()
+        cluster.wait(lambda: cluster.all_say(away.name, "DOWN"), "it is down", DOWN_S)
+        self.assertEqual(primary.ask("SET", "missed", "1"), "OK")
+        away.begin()
+        cluster.wait_agreed(3)
+        self.assertEqual(primary.ask("WAITCONVERGED", "20000"), 1)
+        self.assertRegex("".join(node.output() for node in cluster.others(away)),
+                         f"{away.name} is suspected by node [0-9]")
+        self.assertRegex(primary.output()[before:], "partition 0: node [0-9] is at change")
+        self.assertIn("partition 0: the copy here is in line at change", away.output())
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""What scripts/cluster says. Its build is left out: it runs the binary under test."""
+"""What scripts/cluster says and obeys. Its build is left out: it runs the binary under test."""
 
 import os
 import shutil
@@ -9,6 +9,7 @@ import unittest
 
 import harness
 from cluster import steady_port
+from resp import Client
 
 SAID_S = 30
 
@@ -28,30 +29,64 @@ class ClusterScript(unittest.TestCase):
         # The nodes' own ports lie a thousand higher: below those that the system gives to callers.
         self.port = str(next(port for port in iter(steady_port, None) if port < 31_000))
 
-    def run_until(self, count, text):
-        """Starts so many nodes, and ends them once the script says this. Returns the line."""
+    def start(self, count):
         script = subprocess.Popen(
             [os.path.join(self.folder, "scripts/cluster"), str(count), "--base-port", self.port,
              "--dir", os.path.join(self.folder, "data")],
-            env=harness.clean_environment(), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+            env=harness.clean_environment(), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT, text=True)
-        patience = threading.Timer(SAID_S, script.terminate)
-        patience.start()
-        try:
-            said = []
-            for line in script.stdout:
-                said.append(line)
-                if text in line:
-                    return line
-            return self.fail("".join(said))
-        finally:
-            patience.cancel()
+        self.addCleanup(self.end, script)
+        return script
+
+    def end(self, script):
+        if script.returncode is None:
             script.terminate()
             script.communicate()
 
+    def hear(self, script, text):
+        """Waits until the script says this."""
+        patience = threading.Timer(SAID_S, script.terminate)
+        patience.start()
+        said = []
+        for line in script.stdout:
+            said.append(line)
+            if text in line:
+                break
+        patience.cancel()
+        self.assertIn(text, "".join(said))
+
+    def tell(self, script, line, answer):
+        print(line, file=script.stdin, flush=True)
+        self.hear(script, answer)
+
+    def ask(self, number, *words):
+        """The reply of a node; None: nobody listens."""
+        try:
+            with Client(("127.0.0.1", int(self.port) + number - 1)) as client:
+                return client.ask(*words).value
+        except ConnectionError:
+            return None
+
     def test_a_start_without_a_majority_says_whom_it_waits_for(self):
-        self.run_until(3, "ready: 3 nodes")
-        self.run_until(1, "waiting for node2 node3:")
+        script = self.start(3)
+        self.hear(script, "ready: 3 nodes")
+        self.end(script)
+        self.hear(self.start(1), "waiting for node2 node3:")
+
+    def test_nodes_are_killed_stopped_and_started_by_typed_lines(self):
+        script = self.start(3)
+        self.hear(script, "ready: 3 nodes")
+        self.assertEqual(self.ask(1, "SET", "greeting", "hello"), b"OK")
+        self.tell(script, "kill 4", "the number of a node: 1 to 3")
+        self.tell(script, "start 2", "node2 runs already")
+        for word, number in (("kill", 2), ("stop", 3)):
+            self.tell(script, f"{word} {number}", f"node{number} has ended")
+            self.assertIsNone(self.ask(number, "PING"))
+            with open(os.path.join(self.folder, f"data/node{number}.log"), encoding="utf-8") as log:
+                self.assertEqual("SIGTERM" in log.read(), word == "stop")
+            self.tell(script, f"start {number}", f"node{number} starts")
+            harness.wait_until(lambda each=number: self.ask(each, "GET", "greeting") == b"hello",
+                               "it serves again", SAID_S)
 
 
 if __name__ == "__main__":
