@@ -1,6 +1,6 @@
-"""back: a node returns that missed some changes, which are remembered, or not: until all copies are
-in line, what was sent for it, and how long clients of its primary and of itself had to wait
-meanwhile.
+"""back: a node returns that missed a minute's changes, which are remembered, or not: until all
+copies are in line, what was sent for it, and how long clients of its primary and of itself had to
+wait meanwhile.
 equal: what it costs a node to have equal copies compared.
 join: a fourth node joins three that have a quarter of the load that they can bear: which copies
 move, errors and latency of clients.
@@ -21,6 +21,8 @@ from resp import Client
 WATCHED = 10_000  # keys that a watcher asks for
 WATCH_EVERY_S = 0.002
 LOOK_EVERY_S = 0.2  # where nodes are under load
+
+AWAY_S = 60
 
 COMPARISONS = 10
 
@@ -81,7 +83,9 @@ def come_back(options, what, *settings):
                      PATIENCE_S)
         changed = options.keys // 100
         set_keys(first.port, changed)
+        time.sleep(AWAY_S)
         watcher = Watcher(first)
+        returned = time.monotonic()
         away.begin()
         wait_until(lambda: away.info("persistence").get("loading") == "0", "loaded", PATIENCE_S)
         begin = time.monotonic()
@@ -91,8 +95,8 @@ def come_back(options, what, *settings):
         waits = ", ".join(each.stop() for each in watchers)
         times = data_bytes(away) / (changed * (len(key_name(0)) + len(VALUE)))
         row(f"{options.keys:,} keys, 1 % changed, {what}: in line after its data was loaded", 1,
-            f"{took_s:.1f} s", f"{times:.1f} times the bytes that differ; longest PING / GET "
-            f"on another node, on this one: {waits} ms")
+            f"{took_s:.1f} s", f"loaded in {begin - returned:.1f} s; {times:.1f} times the bytes "
+            f"that differ; longest PING / GET on another node, on this one: {waits} ms")
     finally:
         cluster.remove()
 
