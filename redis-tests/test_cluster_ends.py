@@ -78,10 +78,10 @@ class Counter(threading.Thread):
 
 
 class Ends(ClusterTest):
-    def count(self, cluster):
-        """Clients that count from now on, from nothing."""
+    def count(self, cluster, nodes=None):
+        """Clients of these nodes, or of all, that count from now on, from nothing."""
         cluster.up[0].ask("FLUSHALL")
-        counters = [Counter(cluster.nodes, number) for number in range(CLIENTS)]
+        counters = [Counter(nodes or cluster.nodes, number) for number in range(CLIENTS)]
         for counter in counters:
             counter.start()
         self.addCleanup(lambda: [counter.is_over.set() for counter in counters])

@@ -121,7 +121,8 @@ class TwoReleases(Ends):
         joined = cluster.add()
         joined.begin()
         self.wait_in_service(cluster, joined)
-        counters = self.count(cluster)
+        # Not every earlier leader waits until who leaves has answered its own clients.
+        counters = self.count(cluster, cluster.others(joined))
         self.leave(cluster, joined)
         self.end_count(cluster, counters)
 
