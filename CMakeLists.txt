@@ -38,8 +38,8 @@ quoris_library(server DIR src/server DEPS base resp store persistence rdb comman
 quoris_library(sim_env DIR src/sim/env COLD DEPS base)
 quoris_library(sim DIR src/sim COLD DEPS base resp store persistence command fault bus raft membership
                                          topology control data member server sim_env)
-quoris_library(restore DIR src/restore COLD DEPS base resp store persistence raft topology control
-                                                 data)
+quoris_library(restore DIR src/restore COLD DEPS base resp store persistence rdb raft topology
+                                                 control data)
 quoris_library(importing DIR src/importing COLD DEPS base resp store rdb command persistence raft
                                                 topology control data restore)
 quoris_library(http DIR src/http COLD DEPS base resp)

@@ -20,6 +20,8 @@ namespace quoris::persistence {
 
 inline constexpr std::string_view kIdentityName = "quoris.identity";
 inline constexpr std::string_view kCeilingName = "quoris.ceiling";
+// Of a node that runs alone, as FUNCTION DUMP has them.
+inline constexpr std::string_view kFunctionsName = "quoris.functions";
 
 // What replies to writes have waited for since the node started, at the least. Known of nodes whose
 // cluster keeps its data together. Ordinals are persisted: append only.

@@ -233,6 +233,55 @@ class OfACluster(Restoring):
                      *self.backups(other.nodes[0].data), *to)
 
 
+def library(name, answer):
+    """Longer than a piece of a cluster's map."""
+    return (f"#!lua name={name}\n--{'x' * 10_000}\n"
+            f"redis.register_function('{name}', function() return {answer} end)")
+
+
+class OfFunctions(Restoring):
+    def answers(self, server):
+        with server.client() as client:
+            return [client.call("FCALL", name, 0) for name in ("one", "two")]
+
+    def test_they_go_from_a_node_to_a_cluster_and_from_there_to_redis(self):
+        source, cluster = self.server(), self.cluster(3)
+        with source.client() as client:
+            client.call("FUNCTION", "LOAD", library("one", 1))
+            client.call("FUNCTION", "LOAD", library("two", 2))
+        cluster.wait_takes_streams()
+        said = self.restore(*self.backups(source.folder), "--to", cluster.nodes[0].address,
+                            "--replace")
+        self.assertIn("loaded 2 libraries of functions", said)
+        self.assertEqual(self.answers(cluster.nodes[0]), [1, 2])
+
+        older = self.backups(cluster.nodes[1].data)
+        cluster.nodes[0].ask("FUNCTION", "LOAD", "REPLACE", library("two", 22))
+        copies = older + self.backups(cluster.nodes[0].data)
+        target = self.server(start_oracle)
+        with target.client() as client:
+            client.call("FUNCTION", "LOAD", library("one", 0))
+        self.assertIn("Library 'one' already exists: it stays",
+                      self.restore(*copies, "--to", f"127.0.0.1:{target.port}"))
+        self.assertEqual(self.answers(target), [0, 22])
+        self.restore(*copies, "--to", f"127.0.0.1:{target.port}", "--replace")
+        self.assertEqual(self.answers(target), [1, 22])
+
+    def test_none_that_are_left_is_fine_and_one_that_is_lost_an_error(self):
+        source, target = self.server(), self.server()
+        to = ("--to", f"127.0.0.1:{target.port}")
+        with source.client() as client:
+            client.call("FUNCTION", "LOAD", library("one", 1))
+            copy, = self.backups(source.folder)
+            client.call("FUNCTION", "FLUSH")
+        self.assertNotIn("functions", self.restore(*self.backups(source.folder), *to))
+        with target.client() as client:
+            client.call("FUNCTION", "LOAD", library("one", 0).replace("name=one", "name=other"))
+        self.refused("was refused: ERR Function one already exists", copy, *to)
+        os.truncate(os.path.join(copy, "quoris.functions"), 100)
+        self.refused("quoris.functions is damaged", copy, *to)
+
+
 class OfWhatIsOwed(Restoring):
     def test_writes_that_their_primaries_never_had_are_in_the_backup(self):
         cluster = self.cluster(3)

@@ -53,10 +53,7 @@ class Importer {
     const Result<uint64_t> loaded = load_libraries();
     if (!loaded) return filler_.after_some(loaded.error());
     print_(filler_.summary("imported"));
-    if (*loaded > 0) {
-      print_(fmt::format("loaded {} of functions",
-                         *loaded == 1 ? "1 library" : fmt::format("{} libraries", *loaded)));
-    }
+    if (*loaded > 0) print_(restore::libraries_summary(*loaded));
     for (const std::string& line : left_out_.lines()) print_(line);
     return left_out_.empty();
   }

@@ -2,9 +2,7 @@
 
 #include "base/text.h"
 #include "command/args.h"
-#include "rdb/file_codes.h"
 #include "rdb/payload.h"
-#include "rdb/value_reader.h"
 
 namespace quoris::importing {
 
@@ -45,21 +43,9 @@ bool Libraries::apply(std::span<const std::string_view> words) {
   }
   if (!is(subcommand, "RESTORE")) return false;
   if (words.size() > 3 && is(words[3], "FLUSH")) all_.clear();
-  return restore(words[2]);
-}
-
-// What FUNCTION DUMP wrote: each text behind the code that dump.rdb has for it.
-bool Libraries::restore(std::string_view payload) {
-  const auto content = rdb::value_of(payload);
-  if (!content) return false;
-  rdb::ByteReader reader(*content);
-  while (!reader.at_end()) {
-    ByteArena bytes;
-    if (reader.byte() != rdb::function) return false;
-    const std::string_view code = rdb::read_string(reader, bytes);
-    if (!reader.is_good()) return false;
-    load(code);
-  }
+  const auto texts = rdb::libraries_in(words[2]);
+  if (!texts) return false;
+  for (const std::string& code : *texts) load(code);
   return true;
 }
 

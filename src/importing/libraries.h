@@ -23,8 +23,6 @@ class Libraries {
   [[nodiscard]] const std::map<std::string, std::string, std::less<>>& all() const { return all_; }
 
  private:
-  [[nodiscard]] bool restore(std::string_view payload);
-
   std::map<std::string, std::string, std::less<>> all_;
 };
 

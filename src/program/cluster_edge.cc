@@ -11,11 +11,11 @@
 #include "cluster/control/node_file.h"
 #include "cluster/control/options.h"
 #include "net/files.h"
+#include "persistence/identity.h"
 #include "persistence/other_databases.h"
 #include "persistence/paths.h"
 #include "server/cluster/map_functions.h"
 #include "server/cluster/map_settings.h"
-#include "server/scripts/functions.h"
 #include "server/settings/client_port.h"
 #include "server/settings/special_settings.h"
 #include "server/versions.h"
@@ -185,7 +185,7 @@ Status ClusterEdge::make_parts() {
 }
 
 std::string ClusterEdge::functions_path() const {
-  return persistence::join(context_.directory.path(), server::Functions::kFileName);
+  return persistence::join(context_.directory.path(), persistence::kFunctionsName);
 }
 
 std::vector<topology::Setting> ClusterEdge::own_functions() const {

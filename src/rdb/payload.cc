@@ -2,6 +2,8 @@
 
 #include "rdb/byte_reader.h"
 #include "rdb/crc64.h"
+#include "rdb/file_codes.h"
+#include "rdb/value_reader.h"
 
 namespace quoris::rdb {
 
@@ -28,6 +30,24 @@ std::optional<std::string_view> value_of(std::string_view payload) {
   const bool is_known = version <= kNewestOfRedis || version == kNewestOfValkey;
   if (!is_known || checksum != crc64(covered)) return std::nullopt;
   return payload.substr(0, payload.size() - kFooter);
+}
+
+// Each text stands behind the code that dump.rdb has for it.
+std::optional<std::vector<std::string>> libraries_in(std::string_view payload) {
+  std::vector<std::string> texts;
+  std::string none;
+  append_footer(none);
+  if (payload == none) return texts;
+  const std::optional<std::string_view> content = value_of(payload);
+  if (!content) return std::nullopt;
+  ByteReader reader(*content);
+  while (!reader.at_end()) {
+    ByteArena bytes;
+    if (reader.byte() != function) return std::nullopt;
+    texts.emplace_back(read_string(reader, bytes));
+    if (!reader.is_good()) return std::nullopt;
+  }
+  return texts;
 }
 
 }  // namespace quoris::rdb

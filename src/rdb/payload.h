@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace quoris::rdb {
 
@@ -19,5 +20,8 @@ void append_footer(std::string& value);
 
 // The value, its type first. Nothing: the checksum is wrong, or the version too new.
 [[nodiscard]] std::optional<std::string_view> value_of(std::string_view payload);
+
+// The texts of the libraries in what FUNCTION DUMP answers. Nothing: it is something else.
+[[nodiscard]] std::optional<std::vector<std::string>> libraries_in(std::string_view payload);
 
 }  // namespace quoris::rdb

@@ -13,7 +13,10 @@
 #include "cluster/data/copies.h"
 #include "cluster/data/recount.h"
 #include "cluster/raft/raft_files.h"
+#include "cluster/topology/function_texts.h"
 #include "cluster/topology/slot.h"
+#include "persistence/paths.h"
+#include "rdb/payload.h"
 
 namespace quoris::restore {
 
@@ -36,8 +39,8 @@ Result<Recovery::Report> read_all(Disk& disk, store::Store& store, Recovery::Opt
 
 Result<std::unique_ptr<Backup>> Backup::open(Disk& disk, std::string directory, int64_t now_ms) {
   std::unique_ptr<Backup> self(new Backup(disk, std::move(directory), now_ms));
-  for (Status (Backup::*step)() :
-       {&Backup::lock, &Backup::read_small_files, &Backup::find_cluster, &Backup::find_copies}) {
+  for (Status (Backup::*step)() : {&Backup::lock, &Backup::read_small_files, &Backup::find_cluster,
+                                   &Backup::read_own_libraries, &Backup::find_copies}) {
     if (const Status done = (self.get()->*step)(); !done) return done.error();
   }
   return self;
@@ -80,6 +83,8 @@ Status Backup::find_cluster() {
   if (!*state) return ok();
   const Result<topology::ClusterMap> map = control::newest_map(**state);
   if (!map) return map.error();
+  map_version_ = map->version;
+  libraries_ = topology::function_texts(*map);
   if (!map->shares_data()) return ok();
   if (map->is_merging()) {
     return Error{Errc::unsupported,
@@ -90,6 +95,24 @@ Status Backup::find_cluster() {
   cluster_id_ = map->id;
   cluster_name_ = map->name;
   partitions_ = static_cast<uint16_t>(map->partitions.size());
+  return ok();
+}
+
+Status Backup::read_own_libraries() {
+  if (raw(map_version_) > 0) return ok();
+  const std::string path = persistence::join(directory_, persistence::kFunctionsName);
+  const auto file = disk_.open(path, Disk::Open::read);
+  if (!file) return file.error().code == Errc::not_found ? ok() : Status(file.error());
+  const Result<uint64_t> size = (*file)->size();
+  if (!size) return size.error();
+  std::string payload(*size, '\0');
+  if (const Result<size_t> read = (*file)->read_at(0, payload); !read) return read.error();
+  auto texts = rdb::libraries_in(payload);
+  if (!texts) {
+    return Error{Errc::corrupt,
+                 path + " is damaged. Remove it to restore the keys without the functions"};
+  }
+  libraries_ = std::move(*texts);
   return ok();
 }
 

@@ -60,6 +60,12 @@ class Backup {
   // What the node owed. REQUIRES: partitions() > 0.
   [[nodiscard]] data::Owed& owed() const { return *owed_; }
 
+  // The texts of the libraries of functions.
+  [[nodiscard]] const std::vector<std::string>& libraries() const { return libraries_; }
+
+  // Of the cluster's map, which they are from.
+  [[nodiscard]] LogIndex map_version() const { return map_version_; }
+
   struct Loaded {
     std::unique_ptr<store::Store> store;     // a database for each partition
     std::optional<data::Removals> removals;  // of a cluster
@@ -74,6 +80,7 @@ class Backup {
   [[nodiscard]] Status lock();
   [[nodiscard]] Status read_small_files();
   [[nodiscard]] Status find_cluster();
+  [[nodiscard]] Status read_own_libraries();
   [[nodiscard]] Status find_copies();
   [[nodiscard]] persistence::Recovery::Options recovery_options() const;
   [[nodiscard]] std::unique_ptr<store::Store> make_store() const;
@@ -86,6 +93,8 @@ class Backup {
   persistence::Manifest manifest_;
   std::string cluster_id_;
   std::string cluster_name_;
+  LogIndex map_version_{0};
+  std::vector<std::string> libraries_;
   uint16_t partitions_ = 0;
   std::vector<data::Mark> copies_;
   uint64_t bytes_ = 0;

@@ -66,4 +66,8 @@ std::string Filler::summary(std::string_view verb) const {
                      expired_ == 0 ? "" : fmt::format("; the time of {} more is over", expired_));
 }
 
+std::string libraries_summary(uint64_t loaded) {
+  return fmt::format("loaded {} {} of functions", loaded, loaded == 1 ? "library" : "libraries");
+}
+
 }  // namespace quoris::restore

@@ -53,4 +53,7 @@ class Filler {
   uint64_t expired_ = 0;
 };
 
+// "loaded 2 libraries of functions".
+[[nodiscard]] std::string libraries_summary(uint64_t loaded);
+
 }  // namespace quoris::restore

@@ -17,9 +17,9 @@ constexpr LineForm kForm = {
     .flag = "--partial"};
 
 constexpr std::string_view kAbout =
-    "Writes the keys of a backup into a running server or cluster, by way of the node that is\n"
-    "named. DIR is a copy of a data directory (scripts/backup), or that of a node that is "
-    "stopped.\n"
+    "Writes the keys and functions of a backup into a running server or cluster, by way of the\n"
+    "node that is named. DIR is a copy of a data directory (scripts/backup), or that of a node\n"
+    "that is stopped.\n"
     "Give those of all members of a cluster: of each key the newest copy is taken.\n";
 
 }  // namespace

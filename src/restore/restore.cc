@@ -11,6 +11,7 @@
 #include "base/units.h"
 #include "cluster/data/owed.h"
 #include "cluster/data/whole_writes.h"
+#include "resp/refusals.h"
 #include "restore/backup.h"
 #include "restore/choice.h"
 
@@ -38,7 +39,8 @@ class Restorer {
       ++jobs_done_;
     }
     print_(filler_.summary("restored"));
-    return ok();
+    const Status loaded = load_libraries();
+    return loaded ? loaded : Status(filler_.after_some(loaded.error()));
   }
 
  private:
@@ -160,6 +162,27 @@ class Restorer {
       const bool is_good = data::take_writes(*loaded.store, nullptr, db, owed.batch_of(write));
       QUORIS_ASSERT(is_good);
     }
+  }
+
+  // Those of the newest map. One that the target has stays, unless it is to be replaced.
+  Status load_libraries() {
+    const Backup& newest = **std::ranges::max_element(backups_, {}, &Backup::map_version);
+    uint64_t loaded = 0;
+    for (const std::string& code : newest.libraries()) {
+      const Result<resp::Value> reply = filler_.load_library(code);
+      if (!reply) return reply.error();
+      const std::string_view refusal = resp::error_in(*reply);
+      if (refusal.empty()) {
+        ++loaded;
+      } else if (refusal.starts_with("ERR Library ") && refusal.ends_with(" already exists")) {
+        print_(fmt::format("{}: it stays, and --replace replaces it", refusal.substr(4)));
+      } else {
+        return Error{Errc::invalid_argument,
+                     fmt::format("a library of functions was refused: {}", refusal)};
+      }
+    }
+    if (loaded > 0) print_(libraries_summary(loaded));
+    return ok();
   }
 
   // --- progress ---------------------------------------------------------------------------------

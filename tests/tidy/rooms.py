@@ -55,7 +55,7 @@ ROOMS = {
     ),
     "restore": (
         "src/restore",
-        ["base", "resp", "store", "persistence", "raft", "topology", "control", "data"],
+        ["base", "resp", "store", "persistence", "rdb", "raft", "topology", "control", "data"],
     ),
     "importing": (
         "src/importing",

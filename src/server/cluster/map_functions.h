@@ -1,9 +1,7 @@
 // MapFunctions: the libraries of functions that a cluster's map has, so that each node has the
 // same.
 //
-// A library's text stands in settings of the map, in pieces under names that come from the text,
-// and one setting more names the library and its text. That one is written last: a library is there
-// whole or not at all.
+// How they stand there: topology/function_texts.h.
 // Limit: kBytesMax for all texts together, for every node keeps the map and passes it on.
 #pragma once
 

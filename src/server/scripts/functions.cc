@@ -5,6 +5,7 @@
 #include "base/byte_arena.h"
 #include "base/units.h"
 #include "command/errors.h"
+#include "persistence/identity.h"
 #include "persistence/paths.h"
 #include "rdb/payload.h"
 #include "rdb/value_reader.h"
@@ -70,7 +71,8 @@ Result<std::shared_ptr<const script::Library>, std::string> Functions::add(scrip
 
 std::string Functions::path() const {
   const persistence::DataDirectory* const directory = node_.durability().directory();
-  return directory == nullptr ? std::string() : persistence::join(directory->path(), kFileName);
+  return directory == nullptr ? std::string()
+                              : persistence::join(directory->path(), persistence::kFunctionsName);
 }
 
 void Functions::start() {

@@ -21,8 +21,6 @@ class NodeContext;
 
 class Functions {
  public:
-  static constexpr std::string_view kFileName = "quoris.functions";
-
   explicit Functions(Node& node) : node_(node) {}
 
   // Loads what the directory has. REQUIRES: the node's edge can read files.
