@@ -1,5 +1,5 @@
-"""Clients as people use them on clusters of three and five: redis-py, ioredis and node-redis, plain,
-as cluster clients and by way of Sentinel, with default settings."""
+"""Clients as people use them on clusters of three and five: redis-py, ioredis and node-redis,
+plain, as cluster clients and by way of Sentinel, with default settings."""
 
 import subprocess
 import threading

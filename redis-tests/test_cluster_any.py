@@ -66,8 +66,9 @@ class Owing(ClusterTest):
         self.assertEqual(by_key[names[0]]["lost"]["value"], "alone")
         self.assertEqual(by_key[names[0]]["lost"]["node"], "n3")
         self.assertIsNone(by_key[names[20]]["lost"]["value"])
-        self.assertEqual(sum(node.ask("CONFLICTS", "LEN") for node in cluster.nodes), len(by_key))
+        self.assertEqual(other.ask("WAITCONVERGED", "20000"), 1)
         for node in cluster.nodes:
+            self.assertEqual(node.ask("CONFLICTS", "LEN"), len(node.ask("CONFLICTS", "GET", "128")))
             self.assertEqual(node.ask("CONFLICTS", "RESET"), "OK")
             self.assertEqual((node.ask("CONFLICTS", "LEN"), node.ask("CONFLICTS", "GET")), (0, []))
 

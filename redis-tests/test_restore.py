@@ -261,11 +261,21 @@ class OfFunctions(Restoring):
         target = self.server(start_oracle)
         with target.client() as client:
             client.call("FUNCTION", "LOAD", library("one", 0))
-        self.assertIn("Library 'one' already exists: it stays",
+        self.assertIn("Library 'one' already exists, and stays",
                       self.restore(*copies, "--to", f"127.0.0.1:{target.port}"))
         self.assertEqual(self.answers(target), [0, 22])
         self.restore(*copies, "--to", f"127.0.0.1:{target.port}", "--replace")
         self.assertEqual(self.answers(target), [1, 22])
+
+    def test_a_function_that_has_moved_to_another_library_moves_back(self):
+        source, target = self.server(), self.server()
+        with source.client() as client:
+            client.call("FUNCTION", "LOAD", library("one", 1))
+            client.call("FUNCTION", "LOAD", library("two", 2))
+        with target.client() as client:
+            client.call("FUNCTION", "LOAD", library("one", 0).replace("name=one", "name=two"))
+        self.restore(*self.backups(source.folder), "--to", f"127.0.0.1:{target.port}", "--replace")
+        self.assertEqual(self.answers(target), [1, 2])
 
     def test_none_that_are_left_is_fine_and_one_that_is_lost_an_error(self):
         source, target = self.server(), self.server()
@@ -277,7 +287,7 @@ class OfFunctions(Restoring):
         self.assertNotIn("functions", self.restore(*self.backups(source.folder), *to))
         with target.client() as client:
             client.call("FUNCTION", "LOAD", library("one", 0).replace("name=one", "name=other"))
-        self.refused("was refused: ERR Function one already exists", copy, *to)
+        self.refused('"#!lua name=one": ERR Function one already exists', copy, *to)
         os.truncate(os.path.join(copy, "quoris.functions"), 100)
         self.refused("quoris.functions is damaged", copy, *to)
 

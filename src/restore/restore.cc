@@ -39,8 +39,7 @@ class Restorer {
       ++jobs_done_;
     }
     print_(filler_.summary("restored"));
-    const Status loaded = load_libraries();
-    return loaded ? loaded : Status(filler_.after_some(loaded.error()));
+    return load_libraries();
   }
 
  private:
@@ -88,7 +87,7 @@ class Restorer {
       const auto chosen = static_cast<uint64_t>(std::ranges::count(partitions, true));
       if (chosen == 0) continue;
       const uint64_t bytes = backups_[i]->bytes() / partitions.size() * chosen;
-      add_jobs(*backups_[i], std::move(partitions), bytes);
+      add_jobs(*backups_[i], partitions, bytes);
     }
     return ok();
   }
@@ -109,7 +108,7 @@ class Restorer {
     return ok();
   }
 
-  void add_jobs(const Backup& from, std::vector<bool> partitions, uint64_t bytes) {
+  void add_jobs(const Backup& from, const std::vector<bool>& partitions, uint64_t bytes) {
     const uint64_t parts = 1 + bytes / kPartBytes;
     for (uint64_t part = 0; part < parts; ++part) {
       jobs_.push_back(
@@ -164,25 +163,44 @@ class Restorer {
     }
   }
 
-  // Those of the newest map. One that the target has stays, unless it is to be replaced.
+  // --- functions --------------------------------------------------------------------------------
+
+  // Those of the newest map. What is refused is tried again while others are taken: one of these
+  // may have replaced a library that had a function of the same name.
   Status load_libraries() {
     const Backup& newest = **std::ranges::max_element(backups_, {}, &Backup::map_version);
-    uint64_t loaded = 0;
-    for (const std::string& code : newest.libraries()) {
-      const Result<resp::Value> reply = filler_.load_library(code);
-      if (!reply) return reply.error();
-      const std::string_view refusal = resp::error_in(*reply);
-      if (refusal.empty()) {
-        ++loaded;
-      } else if (refusal.starts_with("ERR Library ") && refusal.ends_with(" already exists")) {
-        print_(fmt::format("{}: it stays, and --replace replaces it", refusal.substr(4)));
-      } else {
-        return Error{Errc::invalid_argument,
-                     fmt::format("a library of functions was refused: {}", refusal)};
+    std::vector<std::string> left = newest.libraries();
+    std::string refusals;
+    for (size_t tried = 0; tried != left.size();) {
+      tried = left.size();
+      refusals.clear();
+      for (std::string& code : std::exchange(left, {})) {
+        const Result<std::string> refusal = load_library(code);
+        if (!refusal) return filler_.after_some(refusal.error());
+        if (refusal->empty()) continue;
+        refusals +=
+            fmt::format("\n{}: {}", quote_for_display(code.substr(0, code.find('\n'))), *refusal);
+        left.push_back(std::move(code));
       }
     }
-    if (loaded > 0) print_(libraries_summary(loaded));
-    return ok();
+    if (libraries_loaded_ > 0) print_(libraries_summary(libraries_loaded_));
+    if (left.empty()) return ok();
+    return Error{
+        Errc::invalid_argument,
+        "the keys are restored, but these libraries of functions were refused:" + refusals};
+  }
+
+  // Why it is refused. Empty: the target has a library of its name now.
+  Result<std::string> load_library(std::string_view code) {
+    const Result<resp::Value> reply = filler_.load_library(code);
+    if (!reply) return reply.error();
+    const std::string_view refusal = resp::error_in(*reply);
+    if (refusal.empty()) ++libraries_loaded_;
+    if (!refusal.starts_with("ERR Library ") || !refusal.ends_with(" already exists")) {
+      return std::string(refusal);
+    }
+    print_(fmt::format("{}, and stays as it is", refusal.substr(refusal.find(' ') + 1)));
+    return std::string();
   }
 
   // --- progress ---------------------------------------------------------------------------------
@@ -213,6 +231,7 @@ class Restorer {
   uint64_t keys_of_job_ = 0;
   uint64_t seen_before_job_ = 0;
   uint64_t reported_us_ = 0;
+  uint64_t libraries_loaded_ = 0;
 };
 
 }  // namespace
