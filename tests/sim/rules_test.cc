@@ -13,33 +13,22 @@ namespace {
 struct Rule {
   const char* bug;
   const char* checker;
-  std::vector<std::string> arguments;
+  const char* faults;
   uint64_t first_seed;  // one that finds it
+  std::vector<std::string> more = {};
+  const char* time = "12s";
 };
 
 // Seeds mean other runs whenever the code changes: then one of the next finds it.
 constexpr uint64_t kSeedsMax = 15;
 
-TEST_CASE("rules: one that is taken out of whole nodes shows", "[sim]") {
+constexpr const char* kPower = "power_cut,power_cut_at_reply,crash_in_walk,blackout";
+
+void check_shows(const Rule& rule) {
   if (!kHasPlantedBugs) return;
-  const Rule rule = GENERATE(
-      Rule{"data: one copy decides a takeover",
-           "registers",
-           {"--shared", "--faults", "crash_ahead", "--time", "12s"},
-           1},
-      Rule{"data: a write is sent twice",
-           "registers",
-           {"--shared", "--faults", "crash_at_write", "--workload", "counters", "--time", "12s"},
-           1},
-      Rule{"data: a place is known by its count",
-           "copies",
-           {"--shared", "--faults", "lead_alone", "--clients", "3", "--time", "20s"},
-           3},
-      Rule{"data: removals are not remembered",
-           "stamps",
-           {"--shared", "--faults", "lead_alone", "--workload", "any", "--time", "10s"},
-           4});
-  SimOptions options = options_of(rule.arguments);
+  std::vector<std::string> arguments = {"--shared", "--time", rule.time, "--faults", rule.faults};
+  arguments.insert(arguments.end(), rule.more.begin(), rule.more.end());
+  SimOptions options = options_of(arguments);
   options.plant = rule.bug;
   bool is_found = false;
   for (uint64_t i = 0; i < kSeedsMax && !is_found; ++i) {
@@ -47,6 +36,62 @@ TEST_CASE("rules: one that is taken out of whole nodes shows", "[sim]") {
   }
   INFO(rule.bug);
   CHECK(is_found);
+}
+
+TEST_CASE("rules: one for copies that is taken out of whole nodes shows", "[sim]") {
+  check_shows(GENERATE(
+      Rule{"data: a place is known by its count",
+           "copies",
+           "lead_alone",
+           3,
+           {"--clients", "3"},
+           "20s"},
+      Rule{"topology: a restart keeps the epoch", "copies", "lead_alone", 1, {"--clients", "3"}},
+      Rule{"data: a copy out of line takes changes", "copies", "copies", 2}));
+}
+
+TEST_CASE("rules: one for takeovers that is taken out of whole nodes shows", "[sim]") {
+  check_shows(GENERATE(Rule{"data: one copy decides a takeover", "registers", "crash_ahead", 1},
+                       Rule{"data: a lost end is not noticed", "registers", kPower, 1},
+                       Rule{"data: a shortened copy counts in a takeover", "registers", kPower, 1},
+                       Rule{"data: a majority is enough where none is whole", "registers",
+                            "crash_ahead,crash_in_takeover", 8}));
+}
+
+TEST_CASE("rules: one for replies that is taken out of whole nodes shows", "[sim]") {
+  check_shows(GENERATE(
+      Rule{"data: a write is sent twice",
+           "registers",
+           "crash_at_write",
+           1,
+           {"--workload", "counters"}},
+      Rule{"data: a reply does not wait for a quorum",
+           "registers",
+           "lead_alone",
+           1,
+           {"--clients", "3"}},
+      Rule{"data: a read asks nobody for a newer epoch", "registers", "copies", 4},
+      Rule{"data: one copy answers a read", "registers", "lead_alone", 4, {"--clients", "3"}}));
+}
+
+TEST_CASE("rules: one for owed writes that is taken out of whole nodes shows", "[sim]") {
+  check_shows(GENERATE(Rule{"data: removals are not remembered",
+                            "stamps",
+                            "lead_alone",
+                            4,
+                            {"--workload", "any"},
+                            "10s"},
+                       Rule{"data: a walk brings no memory of removals", "stamps", "network", 4},
+                       Rule{"data: an offer is answered at once",
+                            "stamps",
+                            "lead_alone,long_cut",
+                            2,
+                            {"--workload", "any"}},
+                       Rule{"data: an owed removal of nothing is no change",
+                            "stamps",
+                            "lead_alone",
+                            1,
+                            {"--clients", "3"}}));
 }
 
 // Without them the faults that are aimed at these rules do no harm.
