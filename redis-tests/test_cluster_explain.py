@@ -114,7 +114,9 @@ class Watched(ClusterTest):
         self.assertEqual(primary.ask("WAITCONVERGED", "5000"), 1)
         before = compared()
         self.assertEqual(primary.ask("CONFIG", "SET", "repair-interval", "1"), "OK")
-        self.assertEqual(primary.ask("BLPOP", "nothing", "2.5"), None)
+        unpaused = self.cluster(2, "--partitions", "1", "--repair-interval", "1")
+        unpaused.wait(lambda: sum(node.ask("REPAIR", "STATUS")["compared"]
+                                  for node in unpaused.nodes) > 2, "another compares", RETURN_S)
         self.assertEqual(compared(), before)
         self.assertEqual([node.ask("REPAIR", "NOW") for node in (primary, one)], [2, 0])
         cluster.wait(lambda: compared() == [count + 1 for count in before], "once", RETURN_S)
