@@ -121,8 +121,9 @@ class TwoReleases(Ends):
         joined = cluster.add()
         joined.begin()
         self.wait_in_service(cluster, joined)
-        # Not every earlier leader waits until who leaves has answered its own clients.
-        counters = self.count(cluster, cluster.others(joined))
+        # A leader that knows no owed writes doesn't wait until who leaves has answered its clients.
+        waits = "unknown command" not in cluster.nodes[0].reply("CONFLICTS", "LEN")
+        counters = self.count(cluster, cluster.nodes if waits else cluster.others(joined))
         self.leave(cluster, joined)
         self.end_count(cluster, counters)
 
