@@ -33,7 +33,7 @@ struct ProtocolVersions {
 
 // What this build speaks. A new field or message raises max; min rises once nobody needs the old
 // form.
-inline constexpr ProtocolVersions kProtocolVersions{.min = 1, .max = 9};
+inline constexpr ProtocolVersions kProtocolVersions{.min = 1, .max = 10};
 
 // The first version with which a node can take part in a cluster that shares data, or is about to
 // (topology/merge.h).
@@ -79,6 +79,11 @@ static_assert(kUserRatesVersion <= kProtocolVersions.max);
 // From this one on a node takes large values of a walk in parts (cluster/data/leaf_in_parts.h).
 inline constexpr uint16_t kPartsVersion = 9;
 static_assert(kPartsVersion <= kProtocolVersions.max);
+
+// The version of the release after 0.1.0, which speaks 9. Every message, field and map change that
+// 0.1.0 does not know is sent only to peers that speak at least this version.
+inline constexpr uint16_t kVersionAfterFirstRelease = 10;
+static_assert(kVersionAfterFirstRelease <= kProtocolVersions.max);
 
 inline constexpr size_t kIdentityDigits = 40;
 inline constexpr size_t kNonceBytes = 32;

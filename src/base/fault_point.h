@@ -1,0 +1,44 @@
+// Fault points: legal but rare choices inside the node, which the simulator makes frequent.
+//
+//   if (QUORIS_FAULT_POINT("data: an acknowledgement is delayed")) return try_again_next_turn();
+//   QUORIS_REACHED("data: a takeover begins before the last one has ended");
+//
+// The node must be correct whichever way a fault point goes; a wrong choice is a planted bug
+// (planted.h). QUORIS_REACHED only counts, so that a run can report the rare branches it reached.
+// Outside the simulator no FaultPoints is installed, and both macros cost one load and one
+// predictable branch. The idea is FoundationDB's BUGGIFY.
+#pragma once
+
+#include <string_view>
+
+namespace quoris {
+
+// Names are string literals of the form "<module>: <what happens>".
+class FaultPoints {
+ public:
+  FaultPoints(const FaultPoints&) = delete;
+  FaultPoints& operator=(const FaultPoints&) = delete;
+  virtual ~FaultPoints() = default;
+
+  // Returns true if the caller is to make the rare choice this time.
+  [[nodiscard]] virtual bool fires(std::string_view name) = 0;
+
+  virtual void note_reached(std::string_view name) = 0;
+
+  // Null outside the simulator.
+  static inline FaultPoints* installed = nullptr;
+
+ protected:
+  FaultPoints() = default;
+};
+
+}  // namespace quoris
+
+#define QUORIS_FAULT_POINT(name)                                           \
+  (__builtin_expect(::quoris::FaultPoints::installed != nullptr, false) && \
+   ::quoris::FaultPoints::installed->fires(name))
+
+#define QUORIS_REACHED(name)                                            \
+  (__builtin_expect(::quoris::FaultPoints::installed != nullptr, false) \
+       ? ::quoris::FaultPoints::installed->note_reached(name)           \
+       : static_cast<void>(0))
