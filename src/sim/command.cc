@@ -11,6 +11,7 @@
 #include "base/units.h"
 #include "server/versions.h"
 #include "sim/narrator.h"
+#include "sim/search/swarm.h"
 #include "sim/sim_options.h"
 #include "sim/world.h"
 
@@ -72,11 +73,18 @@ class Command {
   const CommandEdge& edge_;
   SimReport sum_;
   std::vector<uint64_t> failed_;
+  uint64_t time_us_ = 0;  // of the current run
   uint64_t began_ns_ = 0;
   uint64_t next_progress_ns_ = 0;
 };
 
 SimReport Command::run_seed(uint64_t seed) {
+  const SimOptions drawn = draw_options(options_, seed);
+  time_us_ = drawn.time_us;
+  // First, because a failed assertion ends the process.
+  if (options_.is_search && options_.first_seed == options_.last_seed) {
+    line("drawn       {}", describe_options(drawn));
+  }
   MakeObserver make_observer;
   if (options_.trace) {
     make_observer = [this](World& world) { return make_trace(world, edge_.print); };
@@ -106,8 +114,8 @@ void Command::print_progress(uint64_t seed, std::optional<uint64_t> at_us) {
   std::string where;
   if (at_us) {
     // The end of a run, when clients are through, takes some time beside.
-    where = fmt::format(" at {} of {} s", std::min(*at_us, options_.time_us) / kUsPerSecond,
-                        options_.time_us / kUsPerSecond);
+    where = fmt::format(" at {} of {} s", std::min(*at_us, time_us_) / kUsPerSecond,
+                        time_us_ / kUsPerSecond);
   }
   line("... seed {}{}, {:.0f} s, {} failed", seed, where,
        static_cast<double>(now_ns - began_ns_) / kNsPerSecond, failed_.size());
@@ -146,7 +154,10 @@ void Command::print_counts(uint64_t took_ns) {
         "last fault",
         sum_.shared.done, sum_.shared.asked, sum_.shared.settled_us_max / kUsPerMs);
     line("owed writes {}; {} writes stand in CONFLICTS", sum_.shared.owed, sum_.shared.conflicts);
+    line("excused     {} losses that the docs allow, {} checks weakened for them", sum_.losses,
+         sum_.excuses);
   }
+  for (const auto& [name, count] : sum_.reached) line("reached     {:>7} {}", count, name);
   if (sum_.undecided > 0) line("undecided   {} searches were given up", sum_.undecided);
   const double seconds = std::max(static_cast<double>(took_ns) / kNsPerSecond, 1e-9);
   const double simulated = static_cast<double>(sum_.simulated_us) / double{kUsPerSecond};
@@ -194,6 +205,7 @@ std::vector<std::string> verdict_on(const SimOptions& options, const SimReport& 
   }
   std::vector<std::string> lines = {
       fmt::format("seed {} FAILED, hash {:016x}:", report.seed, report.hash)};
+  if (!report.configuration.empty()) lines.push_back("  drawn: " + report.configuration);
   for (const std::string& complaint : report.complaints) lines.push_back("  " + complaint);
   lines.push_back("  replay: " + replay_command(options, report.seed));
   return lines;

@@ -23,16 +23,13 @@ constexpr uint64_t kCostOfLookUs = 20;
 
 // A disk that is well: an fsync of half a millisecond, now and then much more.
 constexpr uint64_t kDiskFastUs = 100;
-constexpr uint64_t kDiskUsualUs = 1'000;
 constexpr uint64_t kDiskHiccupUs = 30'000;
 constexpr uint64_t kHiccupsPermille = 5;
 
 // What remains when somebody has set the clock right: it is less than what drift makes of it.
 constexpr int64_t kClockErrorUs = 100'000;
 
-// Of the cluster. Few partitions, so that maps are looked at in no time; and a log of Raft that is
-// made short every now and then.
-constexpr uint16_t kPartitions = 32;
+// Small limits, so that Raft's log is compacted every now and then.
 constexpr uint64_t kRaftLogBytes = 16UL * 1024;
 constexpr uint64_t kRaftEntriesKept = 32;
 constexpr const char* kClusterName = "orchard";
@@ -61,8 +58,9 @@ Machine::Machine(World& world, Options options)
   disk_.set_watcher(this);
   disk_.set_latency([this] {
     const bool hiccup = hardware_.chance(kHiccupsPermille);
-    return disk_slower_us_ + (hiccup ? hardware_.between(kDiskUsualUs, kDiskHiccupUs)
-                                     : hardware_.between(kDiskFastUs, kDiskUsualUs));
+    const uint64_t usual_us = world_.options().disk_latency_us;
+    return disk_slower_us_ + (hiccup ? hardware_.between(usual_us, kDiskHiccupUs)
+                                     : hardware_.between(kDiskFastUs, usual_us));
   });
 }
 
@@ -160,7 +158,8 @@ member::StartConfig Machine::start_config() {
   config.seeds = world_.seeds_for(*this);
   // The founder says how many there are to be; the others take what there is.
   if (config.seeds.empty()) {
-    config.partitions = kPartitions;
+    config.partitions = world_.options().partitions;
+    config.replication_factor = world_.options().replication_factor;
     config.shares_data = world_.shares_data();
   }
   return config;

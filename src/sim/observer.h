@@ -71,6 +71,9 @@ class Observer {
 
   virtual void on_fault(const FaultEvent& /*fault*/) {}
 
+  // The operator has knowingly given up a member's data (a forced REMOVE).
+  virtual void on_discarded(NodeNumber /*node*/) {}
+
   // When it is asked for, and when it has ended.
   virtual void on_proposal(const Proposal& /*proposal*/) {}
 

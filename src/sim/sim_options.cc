@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 #include <limits>
 
 #include "base/planted.h"
@@ -10,6 +11,7 @@
 #include "base/units.h"
 #include "sim/clients/workload.h"
 #include "sim/narrator.h"
+#include "sim/scenarios/scenario.h"
 
 namespace quoris::sim {
 
@@ -23,6 +25,7 @@ struct Row {
   Status (*set)(SimOptions& options, std::string_view value);
   std::string (*get)(const SimOptions& options);  // null: it is not part of what a run is
   bool is_of_demo = false;                        // the demo says it
+  bool is_printed_if_given = false;               // and not with its default
 };
 
 Error wrong(std::string_view value, std::string_view allowed) {
@@ -87,6 +90,34 @@ Status set_workload(SimOptions& options, std::string_view value) {
   return ok();
 }
 
+Status set_scenarios(SimOptions& options, std::string_view value) {
+  if (value == "none") return ok();
+  const std::vector<std::string_view> names = words_of_faults(value);
+  for (const std::string_view name : names) {
+    const ScenarioRow* const row = find_scenario(name);
+    if (row == nullptr) return wrong(name, "quoris sim --help lists the scenarios");
+    if (row->is_exclusive && names.size() > 1) return wrong(name, "this scenario runs alone");
+    if (std::ranges::count(names, name) > 1) return wrong(name, "it is named twice");
+    options.scenarios.emplace_back(name);
+  }
+  return ok();
+}
+
+Status set_partitions(SimOptions& options, std::string_view value) {
+  constexpr uint64_t kPartitionsMax = 512;
+  const Result<uint64_t> count = number(value, 1, kPartitionsMax);
+  if (!count || !std::has_single_bit(*count)) return wrong(value, "a power of two from 1 to 512");
+  options.partitions = static_cast<uint16_t>(*count);
+  return ok();
+}
+
+Status set_factor(SimOptions& options, std::string_view value) {
+  const Result<uint64_t> factor = number(value, 1, topology::kReplicationFactorMax);
+  if (!factor) return factor.error();
+  options.replication_factor = static_cast<uint8_t>(*factor);
+  return ok();
+}
+
 Status set_acts(SimOptions& options, std::string_view value) {
   Result<std::vector<Act>> acts = parse_acts(value);
   if (!acts) return acts.error();
@@ -126,6 +157,15 @@ constexpr std::array kRows = {
         .value = "A..B",
         .help = "A run from each of these",
         .set = &set_seeds,
+        .get = nullptr,
+        .is_of_demo = true},
+    Row{.name = "search",
+        .value = "",
+        .help = "The seed draws all that no option fixes (the default, see above)",
+        .set = [](SimOptions& options, std::string_view) -> Status {
+          options.is_search = true;
+          return ok();
+        },
         .get = nullptr,
         .is_of_demo = true},
     Row{.name = "nodes",
@@ -184,6 +224,29 @@ constexpr std::array kRows = {
         .help = "The nodes' setting: always, everysec, no (default: everysec)",
         .set = &set_policy,
         .get = [](const SimOptions& options) { return std::string(name_of(options.appendfsync)); }},
+    Row{.name = "partitions",
+        .value = "N",
+        .help = "How many partitions (default: 32)",
+        .set = &set_partitions,
+        .get = [](const SimOptions& options) { return std::to_string(options.partitions); },
+        .is_printed_if_given = true},
+    Row{.name = "replication-factor",
+        .value = "N",
+        .help = "How many replicas of each (default: 3)",
+        .set = &set_factor,
+        .get = [](const SimOptions& options) { return std::to_string(options.replication_factor); },
+        .is_printed_if_given = true},
+    Row{.name = "scenario",
+        .value = "LIST",
+        .help = "Scenarios that run beside the workload, with commas, or none",
+        .set = &set_scenarios,
+        .get =
+            [](const SimOptions& options) {
+              if (options.scenarios.empty()) return std::string("none");
+              return fmt::format("{}", fmt::join(options.scenarios, ","));
+            },
+        .is_of_demo = true,
+        .is_printed_if_given = true},
     Row{.name = "cluster",
         .value = "",
         .help = "The nodes are a cluster, be it of one (default where there are several)",
@@ -254,13 +317,16 @@ std::string quoted(const std::string& value) {
 std::string without_seeds(const SimOptions& options) {
   std::string text;
   if (options.demo) text += " --demo";
+  if (options.is_search) text += " --search";
   for (const Row& row : kRows) {
     if (row.get == nullptr) continue;
     if (options.demo && row.is_of_demo) continue;
+    const bool needs_to_be_given = options.is_search || row.is_printed_if_given;
+    if (needs_to_be_given && !options.is_given(row.name) && row.name != "plant") continue;
     const std::string value = row.get(options);
     if (!value.empty()) text += fmt::format(" --{} {}", row.name, quoted(value));
   }
-  if (options.shared) text += " --shared";
+  if (options.shared && !options.is_search) text += " --shared";
   if (options.cluster && !options.demo) text += *options.cluster ? " --cluster" : " --alone";
   return text;
 }
@@ -300,11 +366,25 @@ Status check_acts(const SimOptions& asked) {
   return ok();
 }
 
+// These options ask for the fixed configuration that their defaults describe.
+bool fixes_configuration(const SimOptions& options) {
+  constexpr std::array kFixing = {"nodes",       "clients", "faults", "workload",
+                                  "appendfsync", "cluster", "shared", "alone",
+                                  "demo",        "by-hand", "serve"};
+  return std::ranges::any_of(kFixing, [&](const char* name) { return options.is_given(name); });
+}
+
 // `said`: rows, in the order of the command line.
 Status check_together(const SimOptions& options, const std::vector<const Row*>& said) {
-  const auto has = [&said](std::string_view name) {
-    return std::ranges::find(said, name, &Row::name) != said.end();
-  };
+  const auto has = [&options](std::string_view name) { return options.is_given(name); };
+  for (const std::string_view other : {"cluster", "alone", "by-hand", "serve"}) {
+    if (has("search") && has(other)) {
+      return contradiction("search", other, "the search draws its own cluster and faults");
+    }
+  }
+  if (has("scenario") && !options.shared) {
+    return Error{Errc::invalid_argument, "sim: --scenario needs --search or --shared"};
+  }
   if (has("seed") && has("seeds")) return contradiction("seed", "seeds", "say which of them");
   if (has("cluster") && has("alone")) return contradiction("cluster", "alone", "say which of them");
   if (has("shared") && has("alone")) {
@@ -355,6 +435,7 @@ Result<SimOptions> parse_sim_options(std::span<const std::string> arguments) {
       return Error{Errc::invalid_argument, fmt::format("sim: --{} is given twice", row->name)};
     }
     said.push_back(&*row);
+    options.given.insert(row->name);
     std::string_view value;
     if (equals < word.size() && row->value.empty()) {
       return Error{Errc::invalid_argument, fmt::format("sim: --{} takes no value", row->name)};
@@ -372,9 +453,10 @@ Result<SimOptions> parse_sim_options(std::span<const std::string> arguments) {
       return Error{set.error().code, fmt::format("sim: --{}: {}", row->name, set.error().message)};
     }
   }
+  if (!fixes_configuration(options)) options.is_search = true;
+  if (options.is_search) options.shared = true;
   if (const Status fits = check_together(options, said); !fits) return fits.error();
-  const bool says_workload = std::ranges::find(said, "workload", &Row::name) != said.end();
-  if (options.shared && !says_workload) options.workload = "shared";
+  if (options.shared && !options.is_given("workload")) options.workload = "shared";
   return options;
 }
 
@@ -399,7 +481,11 @@ std::string sim_help() {
       "usage: quoris sim [--option value]...\n\n"
       "Runs whole nodes with their clients in one thread, with simulated time, network and disk,\n"
       "lets things go wrong, and checks what nodes promise. The same seed and build give the same\n"
-      "run. Exit status: 0 if all is well, 1 if something is not, 2 if an option is wrong.\n\n";
+      "run. Exit status: 0 if all is well, 1 if something is not, 2 if an option is wrong.\n\n"
+      "By default it searches: each seed draws the cluster, its settings, faults and workloads.\n"
+      "--nodes, --clients, --faults, --workload, --appendfsync, --cluster, --shared, --alone,\n"
+      "--by-hand and --serve choose a fixed configuration with the defaults below instead. Beside\n"
+      "--search the first five fix only their own part.\n\n";
   for (const Row& row : kRows) {
     text += fmt::format("  --{:<20} {}\n", fmt::format("{} {}", row.name, row.value), row.help);
   }
@@ -412,6 +498,10 @@ std::string sim_help() {
     text += fmt::format("{}{}", i % 5 == 0 ? "\n  " : " ", name_of(static_cast<FaultKind>(i)));
   }
   text += fmt::format("\n\nWorkloads: {}\n", fmt::join(Workload::names(), " "));
+  text += "\nScenarios:\n";
+  for (const ScenarioRow* row : scenario_rows()) {
+    text += fmt::format("  {:<22} {}\n", row->name, row->help);
+  }
   return text;
 }
 

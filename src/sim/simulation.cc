@@ -14,6 +14,7 @@
 #include "sim/check/convergence_checker.h"
 #include "sim/check/copies_checker.h"
 #include "sim/check/lease_checker.h"
+#include "sim/check/losses.h"
 #include "sim/check/map_checker.h"
 #include "sim/check/order_checker.h"
 #include "sim/check/progress_checker.h"
@@ -22,6 +23,9 @@
 #include "sim/check/stamps_checker.h"
 #include "sim/clients/cluster_operator.h"
 #include "sim/cluster_looks.h"
+#include "sim/scenarios/scenario.h"
+#include "sim/search/seeded_fault_points.h"
+#include "sim/search/swarm.h"
 
 namespace quoris::sim {
 
@@ -36,6 +40,9 @@ constexpr uint64_t kQuietMaxUs = 12 * kUsPerSecond;
 constexpr uint64_t kServesAgainUs = 3 * kUsPerSecond;
 constexpr uint64_t kSettleUs = 3 * kUsPerSecond;
 
+// Clients have this long to get their last replies, retries included.
+constexpr uint64_t kClientsIdleUs = 30 * kUsPerSecond;
+
 // Machines in store, where members are to come.
 constexpr size_t kSpares = 2;
 
@@ -44,13 +51,16 @@ constexpr uint64_t kRestLookUs = kUsPerSecond / 4;
 
 // What a node is started with. Small limits, so that a short run meets what takes days outside.
 std::vector<std::pair<std::string, std::string>> settings_of(const SimOptions& options) {
-  return {{"protected-mode", "no"},
-          {"appendfsync", std::string(name_of(options.appendfsync))},
-          {"save", ""},
-          {"databases", "1"},
-          {"auto-aof-rewrite-min-size", "200000"},
-          {"hash-max-listpack-entries", "32"},
-          {"loglevel", "notice"}};
+  std::vector<std::pair<std::string, std::string>> settings = {
+      {"protected-mode", "no"},
+      {"appendfsync", std::string(name_of(options.appendfsync))},
+      {"save", ""},
+      {"databases", "1"},
+      {"auto-aof-rewrite-min-size", "200000"},
+      {"hash-max-listpack-entries", "32"},
+      {"loglevel", "notice"}};
+  settings.insert(settings.end(), options.settings.begin(), options.settings.end());
+  return settings;
 }
 
 bool has_fault(const SimOptions& options, FaultKind kind) {
@@ -63,7 +73,11 @@ World::Options world_options(const SimOptions& options, uint64_t seed) {
           .spares = options.machines() - options.nodes,
           .is_cluster = options.is_cluster(),
           .shares_data = options.shared,
-          .settings = settings_of(options)};
+          .settings = settings_of(options),
+          .partitions = options.partitions,
+          .replication_factor = options.replication_factor,
+          .link = options.link,
+          .disk_latency_us = options.disk_latency_us};
 }
 
 class Counter final : public Observer {
@@ -93,11 +107,12 @@ class Run {
   // The director has given it up.
   [[nodiscard]] bool is_over_early() { return world_.queue().is_closed(); }
 
+  void add_clients();
   void start();
   void end();
   void make_report();
   [[nodiscard]] bool clients_are_idle() const;
-  void end_clients();
+  void wait_for_clients();
   void stop_and_start(const std::function<void(Machine&)>& stop, std::string_view what);
   void come_to_rest();
   void look_for_spin();
@@ -105,11 +120,13 @@ class Run {
   const SimOptions& options_;
   Director* director_;
   SimReport report_;
+  SeededFaultPoints fault_points_;
   World world_;
   Workload workload_;
   FaultDriver faults_;
   std::unique_ptr<Observer> extra_;
   Counter counter_;
+  Losses losses_;
   RegisterChecker registers_;
   OrderChecker order_;
   ProgressChecker progress_;
@@ -124,24 +141,30 @@ class Run {
   ClusterOperator operator_;
   std::vector<Checker*> checkers_;
   std::vector<std::unique_ptr<SimClient>> clients_;
+  std::vector<std::unique_ptr<Scenario>> scenarios_;
 };
 
 Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver::Planned>& plan,
          const MakeObserver& make_observer, Director* director)
     : options_(options),
       director_(director),
+      fault_points_(seed, options.has_fault_points),
       world_(world_options(options, seed)),
-      workload_(Workload::named(options.workload).value()),
+      workload_(options.weights ? Workload(*options.weights)
+                                : Workload::named(options.workload).value()),
       faults_(world_, {.kinds = options.fault_kinds,
                        .until_us = options.quiet_at_us(),
+                       .gap_us = options.fault_gap_us,
                        .nodes_at_start = options.nodes,
                        .plan = plan}),
       counter_(report_),
-      registers_(world_, {.policy = options.appendfsync,
-                          .clocks_are_wrong = has_fault(options, FaultKind::clock_jump),
-                          .disks_fail = has_fault(options, FaultKind::failing_writes) ||
-                                        has_fault(options, FaultKind::failing_syncs) ||
-                                        has_fault(options, FaultKind::full_disk)}),
+      losses_(world_, {.policy = options.appendfsync,
+                       .disks_fail = has_fault(options, FaultKind::failing_writes) ||
+                                     has_fault(options, FaultKind::failing_syncs) ||
+                                     has_fault(options, FaultKind::full_disk)}),
+      registers_(world_, losses_,
+                 {.policy = options.appendfsync,
+                  .clocks_are_wrong = has_fault(options, FaultKind::clock_jump)}),
       order_(world_),
       progress_(world_, faults_.disturbances()),
       convergence_(world_),
@@ -151,9 +174,10 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
       cluster_(world_, faults_.disturbances()),
       copies_(world_),
       availability_(world_, faults_.disturbances()),
-      stamps_(world_, options.appendfsync),
+      stamps_(world_, losses_, options.appendfsync),
       operator_(world_),
-      checkers_({&registers_, &order_, &progress_, &convergence_}) {
+      checkers_({&losses_, &registers_, &order_, &convergence_}) {
+  if (options.clients > 0) checkers_.push_back(&progress_);
   if (options.is_cluster()) {
     checkers_.insert(checkers_.end(), {&raft_, &maps_, &leases_, &cluster_});
   }
@@ -167,27 +191,42 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
     world_.add_observer(*extra_);
   }
   world_.add_observer(counter_);
+  world_.add_observer(fault_points_);
+  add_clients();
   for (Checker* checker : checkers_) world_.add_observer(*checker);
-  for (size_t node = 0; node < options.nodes; ++node) {
-    for (size_t i = 0; i < options.clients; ++i) {
-      clients_.push_back(std::make_unique<SimClient>(
-          world_, workload_,
-          SimClient::Options{
-              .index = node * options.clients + i, .node = node, .roams = options.shared}));
-      faults_.add_client(*clients_.back());
-    }
+}
+
+void Run::add_clients() {
+  for (size_t index = 0; index < options_.nodes * options_.clients; ++index) {
+    clients_.push_back(std::make_unique<SimClient>(
+        world_, workload_,
+        SimClient::Options{.index = index,
+                           .node = index / options_.clients,
+                           .roams = options_.shared,
+                           .think_us = options_.think_us,
+                           .pipeline_permille = options_.pipeline_permille}));
+    faults_.add_client(*clients_.back());
+  }
+  for (const std::string& name : options_.scenarios) {
+    scenarios_.push_back(find_scenario(name)->make({.world = world_,
+                                                    .options = options_,
+                                                    .disturbances = faults_.disturbances(),
+                                                    .losses = losses_}));
+    checkers_.push_back(scenarios_.back().get());
   }
 }
 
 bool Run::clients_are_idle() const {
-  return std::ranges::all_of(clients_, [](const auto& client) { return client->is_idle(); });
+  const auto is_idle = [](const auto& client) { return client->is_idle(); };
+  return std::ranges::all_of(clients_, is_idle) && std::ranges::all_of(scenarios_, is_idle);
 }
 
-void Run::end_clients() {
-  for (const auto& client : clients_) client->finish();
-  const uint64_t until_us = world_.now_us() + SimClient::kAnswerUs;
+void Run::wait_for_clients() {
+  const uint64_t until_us = world_.now_us() + kClientsIdleUs;
   while (!clients_are_idle() && world_.queue().run_next(until_us)) {
   }
+  if (clients_are_idle() || is_over_early()) return;
+  report_.complaints.emplace_back("progress: a client never finishes");
 }
 
 void Run::stop_and_start(const std::function<void(Machine&)>& stop, std::string_view what) {
@@ -220,7 +259,9 @@ void Run::come_to_rest() {
 // other nodes give a node to do is some hundred events a second for each.
 void Run::look_for_spin() {
   constexpr uint64_t kEventsMax = 2'000;  // a second, for each node and each client
-  const uint64_t parties = world_.nodes() * (1 + options_.clients);
+  constexpr uint64_t kScenarioClients = 4;
+  const uint64_t parties =
+      world_.nodes() * (1 + options_.clients) + kScenarioClients * scenarios_.size();
   const uint64_t seconds = 1 + report_.simulated_us / 1'000'000;
   const uint64_t rate = report_.events / seconds;
   if (rate <= kEventsMax * parties) return;
@@ -231,6 +272,7 @@ void Run::look_for_spin() {
 void Run::start() {
   world_.start();
   for (const auto& client : clients_) client->start();
+  for (const auto& scenario : scenarios_) scenario->start();
   faults_.start();
   for (const Act& act : options_.acts) faults_.add_act(act);
   if (options_.is_cluster()) operator_.start();
@@ -252,8 +294,12 @@ SimReport Run::run() {
 // Everybody comes to rest, and each node is stopped and started again.
 void Run::end() {
   operator_.finish();
-  end_clients();
+  for (const auto& client : clients_) client->finish();
+  for (const auto& scenario : scenarios_) scenario->finish();
+  wait_for_clients();
   come_to_rest();
+  for (const auto& scenario : scenarios_) scenario->audit();
+  wait_for_clients();
   stop_and_start([](Machine& machine) { machine.kill(); }, "a killed process");
   if (options_.appendfsync != server::AppendFsync::no) {
     stop_and_start([](Machine& machine) { machine.cut_power(); }, "a power cut");
@@ -276,6 +322,10 @@ void Run::make_report() {
   report_.faults = faults_.played();
   report_.promised = progress_.promised();
   report_.kept = progress_.kept();
+  if (options_.is_search) report_.configuration = describe_options(options_);
+  report_.losses = losses_.allowed();
+  report_.excuses = losses_.excuses_made();
+  report_.reached = fault_points_.reached();
   report_.cluster = {.elections = raft_.elections(),
                      .entries = raft_.entries(),
                      .map_versions = maps_.figures().versions,
@@ -368,13 +418,17 @@ void SimReport::add(const SimReport& other) {
   shared.conflicts += other.shared.conflicts;
   promised += other.promised;
   kept += other.kept;
+  losses += other.losses;
+  excuses += other.excuses;
+  for (const auto& [name, count] : other.reached) reached[name] += count;
 }
 
 SimReport run_simulation(const SimOptions& options, uint64_t seed,
                          const MakeObserver& make_observer,
                          const std::vector<FaultDriver::Planned>& plan, Director* director) {
   const Planting planting(options.plant);
-  return Run(options, seed, plan, make_observer, director).run();
+  const SimOptions drawn = draw_options(options, seed);
+  return Run(drawn, seed, plan, make_observer, director).run();
 }
 
 }  // namespace quoris::sim

@@ -9,10 +9,13 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/result.h"
@@ -46,6 +49,25 @@ struct SimOptions {
   bool trace = false;
   bool demo = false;
   uint16_t serve = 0;  // the port where the run is shown; 0: it isn't
+  uint16_t partitions = 32;
+  uint8_t replication_factor = topology::kReplicationFactorDefault;
+  std::vector<std::string> scenarios;  // scenarios/scenario.h
+
+  // The seed draws everything that the command line has not given (search/swarm.h).
+  bool is_search = false;
+  std::set<std::string_view> given;  // names of options
+
+  // Only the search and scenarios change these.
+  std::vector<std::pair<std::string, std::string>> settings;  // of every node; the last one counts
+  std::optional<Workload::Weights> weights;                   // instead of `workload`
+  LinkQuality link = World::kUsualLink;
+  uint64_t disk_latency_us = World::kUsualDiskUs;
+  uint64_t fault_gap_us = FaultDriver::Options().gap_us;
+  uint64_t think_us = SimClient::Options().think_us;
+  uint64_t pipeline_permille = SimClient::Options().pipeline_permille;
+  bool has_fault_points = false;
+
+  [[nodiscard]] bool is_given(std::string_view option) const { return given.contains(option); }
 
   [[nodiscard]] bool is_cluster() const { return shared || cluster.value_or(nodes > 1); }
 
@@ -95,6 +117,10 @@ struct SimReport {
   SharedFigures shared;
   uint64_t promised = 0;
   uint64_t kept = 0;
+  std::string configuration;                     // as drawn by the search; empty for other runs
+  uint64_t losses = 0;                           // that the docs allow (check/losses.h)
+  uint64_t excuses = 0;                          // that checkers made for them
+  std::map<std::string_view, uint64_t> reached;  // rare branches and fault points, by name
 
   [[nodiscard]] bool passed() const { return complaints.empty(); }
 

@@ -11,8 +11,6 @@ constexpr uint64_t kNamedStreams = uint64_t{1} << 32;
 
 constexpr size_t kSeeds = 2;
 
-constexpr LinkQuality kUsualLink = {.latency_us = 150, .jitter_us = 100};
-
 }  // namespace
 
 std::string_view name_of(ProcessEvent event) {
@@ -43,13 +41,8 @@ void Checker::complain(std::string text) {
   if (complaints_.size() < kComplaintsMax) complaints_.push_back(std::move(text));
 }
 
-World::World(const Options& options)
-    : seed_(options.seed),
-      is_cluster_(options.is_cluster),
-      shares_data_(options.shares_data),
-      deployed_at_start_(options.nodes),
-      network_(queue_, rng_for("network")) {
-  network_.set_quality(kUsualLink);
+World::World(const Options& options) : options_(options), network_(queue_, rng_for("network")) {
+  network_.set_quality(options.link);
   network_.set_watcher(this);
   for (size_t i = 0; i < options.nodes + options.spares; ++i) {
     machines_.push_back(std::make_unique<Machine>(
@@ -64,7 +57,7 @@ World::World(const Options& options)
 World::~World() = default;
 
 void World::start() {
-  for (size_t i = 0; i < deployed_at_start_; ++i) machines_[i]->deploy();
+  for (size_t i = 0; i < options_.nodes; ++i) machines_[i]->deploy();
 }
 
 std::vector<HostPort> World::seeds_for(const Machine& newcomer) {
@@ -79,8 +72,16 @@ std::vector<HostPort> World::seeds_for(const Machine& newcomer) {
   return seeds;
 }
 
-SimRng World::rng_for(std::string_view name) const {
-  return {seed_, kNamedStreams | (hash_bytes(name, {}) >> 1)};
+SimRng World::rng_for(uint64_t seed, std::string_view name) {
+  return {seed, kNamedStreams | (hash_bytes(name, {}) >> 1)};
+}
+
+size_t World::random_node(SimRng& rng) const {
+  std::vector<size_t> nodes;
+  for (const auto& machine : machines_) {
+    if (machine->is_deployed()) nodes.push_back(machine->index());
+  }
+  return nodes.empty() ? 0 : nodes[rng.below(nodes.size())];
 }
 
 void World::note_process(Machine& machine, ProcessEvent event) {

@@ -16,6 +16,10 @@ namespace quoris::sim {
 
 class World final : private NetworkWatcher {
  public:
+  static constexpr LinkQuality kUsualLink = {.latency_us = 150, .jitter_us = 100};
+  static constexpr uint64_t kUsualDiskUs =
+      1'000;  // the longest job of a healthy disk, hiccups aside
+
   struct Options {
     uint64_t seed = 1;
     size_t nodes = 1;
@@ -23,6 +27,10 @@ class World final : private NetworkWatcher {
     bool is_cluster = false;
     bool shares_data = false;                                   // of a cluster
     std::vector<std::pair<std::string, std::string>> settings;  // of every node
+    uint16_t partitions = 32;
+    uint8_t replication_factor = topology::kReplicationFactorDefault;
+    LinkQuality link = kUsualLink;
+    uint64_t disk_latency_us = kUsualDiskUs;
   };
 
   explicit World(const Options& options);
@@ -40,10 +48,10 @@ class World final : private NetworkWatcher {
   // All machines, those in store among them.
   [[nodiscard]] size_t nodes() const { return machines_.size(); }
 
-  [[nodiscard]] bool is_cluster() const { return is_cluster_; }
+  [[nodiscard]] bool is_cluster() const { return options_.is_cluster; }
 
   // The cluster keeps its data together: what is written to one node is read from all.
-  [[nodiscard]] bool shares_data() const { return shares_data_; }
+  [[nodiscard]] bool shares_data() const { return options_.shares_data; }
 
   // Those that a newcomer is told; none: it founds the cluster.
   [[nodiscard]] std::vector<HostPort> seeds_for(const Machine& newcomer);
@@ -51,7 +59,17 @@ class World final : private NetworkWatcher {
   [[nodiscard]] Machine& machine(size_t index) { return *machines_[index]; }
 
   // A stream of randomness for somebody who is no machine. Each name once.
-  [[nodiscard]] SimRng rng_for(std::string_view name) const;
+  [[nodiscard]] SimRng rng_for(std::string_view name) const { return rng_for(options_.seed, name); }
+
+  [[nodiscard]] static SimRng rng_for(uint64_t seed, std::string_view name);
+
+  // The index of a deployed machine.
+  [[nodiscard]] size_t random_node(SimRng& rng) const;
+
+  // Numbers the scripted clients.
+  [[nodiscard]] size_t next_client_index() { return scripted_clients_++; }
+
+  [[nodiscard]] const Options& options() const { return options_; }
 
   // REQUIRES: it outlives the run.
   void add_observer(Observer& observer) { observers_.push_back(&observer); }
@@ -71,10 +89,8 @@ class World final : private NetworkWatcher {
   void on_delivered(HostId from, HostId to, uint64_t connection, std::string_view bytes) override;
   void on_connection(HostId from, HostId to, uint64_t connection, std::string_view what) override;
 
-  uint64_t seed_;
-  bool is_cluster_;
-  bool shares_data_;
-  size_t deployed_at_start_;
+  Options options_;
+  size_t scripted_clients_ = 0;
   EventQueue queue_;
   SimNetwork network_;
   RunHash hash_;

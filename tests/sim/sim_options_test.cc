@@ -13,7 +13,7 @@ Result<SimOptions> parse(std::vector<std::string> arguments) {
 }
 
 TEST_CASE("sim options: what is not said has a default, and all of it is printed", "[sim]") {
-  const auto options = parse({});
+  const auto options = parse({"--nodes", "3"});
   REQUIRE(options);
   CHECK(format_sim_options(*options) ==
         "--seeds 1..1 --nodes 3 --clients 2 --time 60s --faults all --workload mixed "

@@ -6,23 +6,12 @@
 #include <iterator>
 #include <utility>
 
-#include "base/text.h"
 #include "sim/clients/workload.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
 #include "store/hash_value.h"
 
 namespace quoris::sim {
-
-namespace {
-
-// A copy that a power cut has shortened is whole again after that time, if there is a primary.
-constexpr uint64_t kOutUs = 15'000'000;
-
-// So long after its data is loaded a node has fsynced what its start wrote.
-constexpr uint64_t kStartUs = 100'000;
-
-}  // namespace
 
 std::optional<std::string> stored_value(Machine& machine, const std::string& target) {
   const size_t slash = std::min(target.find('/'), target.size());
@@ -40,26 +29,11 @@ std::optional<std::string> stored_value(Machine& machine, const std::string& tar
   return std::string(value->text(scratch));
 }
 
-std::optional<PartitionIndex> partition_taken_in_doubt(std::string_view line) {
-  constexpr std::string_view kBegins = "Partition ";
-  if (!line.starts_with(kBegins)) return std::nullopt;
-  if (line.find("no copy is sure to have all") == std::string_view::npos) return std::nullopt;
-  const std::string_view number = line.substr(kBegins.size(), line.find(':') - kBegins.size());
-  return PartitionIndex{static_cast<uint16_t>(parse_int64(number).value_or(0))};
-}
-
-void RegisterChecker::on_turn(Machine& machine) {
-  if (torn_.contains(machine.index()) && copies_in_disorder(world()).empty()) torn_.clear();
-}
-
 void RegisterChecker::on_operation(const Operation& operation) {
   if (!operation.complaint.empty() || operation.outcome == Outcome::refused) return;
   const bool is_ok = operation.outcome == Outcome::ok;
   for (const Action& action : operation.actions) {
     if (is_stamped(action.target) || (!is_ok && action.kind == ActionKind::read)) continue;
-    if (is_ok && action.kind != ActionKind::read) {
-      written_us_[slot_of_target(action.target)] = operation.returned_us;
-    }
     History& history = histories_[{operation.keyspace, action.target}];
     history.entries.push_back({.action = action,
                                .invoked_us = operation.invoked_us,
@@ -70,75 +44,17 @@ void RegisterChecker::on_operation(const Operation& operation) {
 }
 
 void RegisterChecker::on_process(Machine& machine, ProcessEvent event) {
-  if (world().shares_data()) {
-    if (event == ProcessEvent::power_cut) power_cuts_us_.push_back(world().now_us());
-    return follow_start(machine.index(), event);
-  }
+  if (world().shares_data()) return;
   if (event == ProcessEvent::ready) return look_at_recovered(machine);
   if (event != ProcessEvent::power_cut || options_.policy == server::AppendFsync::always) return;
   const uint64_t since_us = options_.policy == server::AppendFsync::everysec
-                                ? machine.served_since_us(kEverysecUs)
+                                ? machine.served_since_us(Losses::kEverysecUs)
                                 : machine.ready_at_us();
   // A second cut before the recovery is through: what the first one lost stays lost.
   Recovery& cut =
       cuts_.try_emplace(machine.keyspace(), Recovery{.lost_since_us = since_us}).first->second;
   cut.may_have_lost = true;
   cut.cut_us = world().now_us();
-}
-
-void RegisterChecker::follow_start(size_t machine, ProcessEvent event) {
-  const uint64_t now_us = world().now_us();
-  uint64_t& until_us = starts_until_us_[machine];
-  if (event == ProcessEvent::started) until_us = ~uint64_t{0};
-  if (event == ProcessEvent::ready) {
-    until_us = now_us + kStartUs;
-    const auto* const report = world().machine(machine).node()->durability().recovered();
-    if (report != nullptr && report->log.torn_bytes > 0) torn_.insert(machine);
-  }
-  const bool is_crash = event == ProcessEvent::killed || event == ProcessEvent::power_cut;
-  if (is_crash && now_us < until_us) has_broken_start_ = true;
-}
-
-bool RegisterChecker::are_most_torn(PartitionIndex partition) {
-  const topology::ClusterMap* const map = newest_map(world());
-  if (map == nullptr) return false;
-  const std::vector<NodeNumber>& replicas = map->partitions[raw(partition)].replicas;
-  const auto torn = std::ranges::count_if(replicas, [this](NodeNumber node) {
-    const Machine* const machine = machine_of(world(), node);
-    return machine != nullptr && torn_.contains(machine->index());
-  });
-  return static_cast<size_t>(torn) > replicas.size() / 2;
-}
-
-void RegisterChecker::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view line) {
-  const std::optional<PartitionIndex> partition = partition_taken_in_doubt(line);
-  if (!world().shares_data() || !partition) return;
-  const uint64_t now_us = world().now_us();
-  if (options_.policy == server::AppendFsync::always || power_cuts_us_.empty()) {
-    if (options_.disks_fail || has_broken_start_ || are_most_torn(*partition)) return;
-    return complain(fmt::format("{} us: {} takes data for lost that can't be: {}", now_us,
-                                machine.name(), line));
-  }
-  Recovery loss{.at_us = now_us, .may_have_lost = true, .cut_us = now_us};
-  if (options_.policy == server::AppendFsync::everysec) {
-    const uint64_t written_us = last_written_us(*partition);
-    const auto first = std::ranges::find_if(
-        power_cuts_us_, [written_us](uint64_t cut_us) { return cut_us + kOutUs >= written_us; });
-    const uint64_t cut_us = first == power_cuts_us_.end() ? power_cuts_us_.back() : *first;
-    loss.lost_since_us = cut_us - std::min(cut_us, kEverysecUs);
-  }
-  losses_[raw(*partition)].push_back(loss);
-}
-
-uint64_t RegisterChecker::last_written_us(PartitionIndex partition) {
-  const topology::ClusterMap* map = newest_map(world());
-  uint64_t last_us = 0;
-  for (const auto& [slot, written_us] : written_us_) {
-    if (map != nullptr && map->partition_of(slot) == partition) {
-      last_us = std::max(last_us, written_us);
-    }
-  }
-  return last_us;
 }
 
 void RegisterChecker::look_at_recovered(Machine& machine) {
@@ -173,14 +89,20 @@ void RegisterChecker::check_shared(const Name& name, History& history) {
   Part part{.entries = std::move(history.entries), .initial = {}};
   const Slot slot = slot_of_target(name.second);
   if (map != nullptr) {
-    for (const Recovery& loss : losses_[raw(map->partition_of(slot))]) {
+    for (const Losses::Loss& loss : losses_.of(map->partition_of(slot))) {
+      losses_.count_excuse();
       // Nobody can say on which side of the loss they were.
       std::erase_if(part.entries, [&](Entry& entry) {
         if (entry.invoked_us > loss.at_us || entry.returned_us < loss.at_us) return false;
         entry.has_result = false;
         return entry.action.kind == ActionKind::read;
       });
-      close_part(name, loss, nullptr, part);
+      close_part(name,
+                 {.at_us = loss.at_us,
+                  .may_have_lost = true,
+                  .lost_since_us = loss.since_us,
+                  .cut_us = loss.at_us},
+                 nullptr, part);
     }
   }
   check(name, part.entries, part.initial, "");

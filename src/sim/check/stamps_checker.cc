@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "server/cluster/shared_data.h"
-#include "sim/check/register_checker.h"
 #include "sim/clients/workload.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
@@ -41,8 +40,8 @@ class StampsChecker::Ear final : public store::BatchListener {
   Machine& machine_;
 };
 
-StampsChecker::StampsChecker(World& world, server::AppendFsync policy)
-    : Checker(world), policy_(policy) {}
+StampsChecker::StampsChecker(World& world, Losses& losses, server::AppendFsync policy)
+    : Checker(world), losses_(losses), policy_(policy) {}
 
 StampsChecker::~StampsChecker() = default;
 
@@ -171,22 +170,14 @@ void StampsChecker::excuse_owed(const Machine& machine, uint64_t since_us) {
 
 void StampsChecker::on_process(Machine& machine, ProcessEvent event) {
   if (event != ProcessEvent::power_cut || policy_ == server::AppendFsync::always) return;
-  may_have_lost_ = true;
   excuse_owed(machine, policy_ == server::AppendFsync::everysec
-                           ? machine.served_since_us(RegisterChecker::kEverysecUs)
+                           ? machine.served_since_us(Losses::kEverysecUs)
                            : machine.ready_at_us());
 }
 
 void StampsChecker::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view line) {
   if (line.find("What this node owed to others is given up") != std::string_view::npos) {
-    return excuse_owed(machine, 0);
-  }
-  const std::optional<PartitionIndex> partition = partition_taken_in_doubt(line);
-  const topology::ClusterMap* const map = partition ? newest_map(world()) : nullptr;
-  if (map == nullptr || !may_have_lost_) return;
-  for (auto& [key, writes] : writes_) {
-    if (partition_of_key(*map, key) != *partition) continue;
-    for (auto& [stamp, write] : writes) write.is_excused = true;
+    excuse_owed(machine, 0);
   }
 }
 
@@ -221,14 +212,21 @@ void StampsChecker::judge(const std::string& key, const Writes& writes, uint64_t
     if (entry == nullptr && write.is_removal) has = stamp;
   }
   for (const auto& [stamp, write] : writes) {
-    if (!write.is_answered || is_excused(write)) continue;
+    const bool is_missing = write.taker != Write::kNobody && !write.has_come && !write.is_replaced;
+    if (!write.is_answered || (stamp <= has && !is_missing)) continue;
+    if (is_excused(write)) {
+      losses_.count_excuse();
+      continue;
+    }
+    // A hint may reach its primary long after it was answered.
+    const bool is_hint = write.taker != Write::kNobody;
+    if (losses_.excuses(partition, is_hint ? std::nullopt : std::optional(write.at_us))) continue;
     const std::string shown = shown_write(stamp, write.is_removal, write.value);
     if (stamp > has) {
       complain(fmt::format("{} us, all is at rest: {} has {}, and {} was answered at {} us",
                            world().now_us(), key, entry == nullptr ? "gone" : std::to_string(has),
                            shown, write.at_us));
     }
-    const bool is_missing = write.taker != Write::kNobody && !write.has_come && !write.is_replaced;
     if (is_missing && stamp < has && write.at_us <= unseen_us_ && unseen > 0) {
       --unseen;
     } else if (is_missing) {

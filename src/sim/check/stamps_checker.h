@@ -7,9 +7,8 @@
 //    (Or its taker had a newer write to the same key.)
 //  - In the end nobody owes anything, and nobody remembers removals.
 //
-// Excused are writes that were on one node when its power or its disk was lost; and, after a power
-// cut that can have cost something, what stood in a partition that was taken over though no copy
-// was sure to have all. Where more writes lost in one turn than the conflict log holds, as many
+// Excused are writes that were on one node when its power or its disk was lost, and the losses that
+// losses.h allows. Where more writes lost in one turn than the conflict log holds, as many
 // that were taken before and lost may be missing from it.
 // It hears each batch of each node: there the stamps are.
 #pragma once
@@ -23,6 +22,7 @@
 #include <vector>
 
 #include "server/settings/settings.h"
+#include "sim/check/losses.h"
 #include "sim/observer.h"
 #include "store/outbox.h"
 
@@ -30,7 +30,7 @@ namespace quoris::sim {
 
 class StampsChecker final : public Checker {
  public:
-  StampsChecker(World& world, server::AppendFsync policy);
+  StampsChecker(World& world, Losses& losses, server::AppendFsync policy);
   ~StampsChecker() override;
 
   [[nodiscard]] std::string_view name() const override { return "stamps"; }
@@ -82,6 +82,7 @@ class StampsChecker final : public Checker {
   // `unseen`: conflicts that no missing write has been taken for yet.
   void judge(const std::string& key, const Writes& writes, uint64_t& unseen);
 
+  Losses& losses_;
   server::AppendFsync policy_;
   std::map<std::string, Writes, std::less<>> writes_;  // by key
   std::map<size_t, Heard> heard_;                      // by machine
@@ -90,7 +91,6 @@ class StampsChecker final : public Checker {
   uint64_t conflicts_ = 0;
   uint64_t unseen_conflicts_ = 0;  // pushed out of the log in the turn in which they came
   uint64_t unseen_us_ = 0;         // when that happened last
-  bool may_have_lost_ = false;     // power was cut, and not all that is answered is fsynced
 };
 
 }  // namespace quoris::sim

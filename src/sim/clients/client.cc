@@ -12,8 +12,6 @@ namespace {
 constexpr uint64_t kBackoffMinUs = 20'000;
 constexpr uint64_t kBackoffMaxUs = 500'000;
 
-// Mostly one at a time; of ten requests one begins a pipeline.
-constexpr uint64_t kPipelinePermille = 100;
 constexpr uint64_t kPipelineMax = 6;
 
 constexpr uint64_t kHastyPermille = 300;
@@ -45,7 +43,7 @@ void SimClient::finish() {
 
 void SimClient::connect() {
   parser_ = resp::ReplyParser();
-  if (options_.roams) node_ = some_node();
+  if (options_.roams) node_ = world_.random_node(rng_);
   const std::string& address = world_.network().address(world_.machine(node_).host());
   stream_ = world_.network().transport(host_).connect(
       {.host = address, .port = Machine::kClientPort}, *this);
@@ -53,14 +51,6 @@ void SimClient::connect() {
     stream_.reset();
     connect_later();
   });
-}
-
-size_t SimClient::some_node() {
-  std::vector<size_t> nodes;
-  for (size_t i = 0; i < world_.nodes(); ++i) {
-    if (world_.machine(i).is_deployed()) nodes.push_back(i);
-  }
-  return nodes.empty() ? 0 : nodes[rng_.below(nodes.size())];
 }
 
 void SimClient::on_connected() {
@@ -119,7 +109,8 @@ void SimClient::await_answer() {
 }
 
 void SimClient::issue() {
-  const uint64_t count = rng_.chance(kPipelinePermille) ? rng_.between(2, kPipelineMax) : 1;
+  const uint64_t count =
+      rng_.chance(options_.pipeline_permille) ? rng_.between(2, kPipelineMax) : 1;
   const bool is_awaited = !pending_.empty();
   ByteChain out;
   for (uint64_t i = 0; i < count; ++i) send_one(out);

@@ -34,6 +34,7 @@ class SimClient final : private ConnectHandler {
     size_t node = 0;
     bool roams = false;          // each connection goes to some node, and `node` means nothing
     uint64_t think_us = 20'000;  // mean pause between operations
+    uint64_t pipeline_permille = 100;  // of the requests that begin a pipeline
   };
 
   SimClient(World& world, const Workload& workload, const Options& options);
@@ -69,7 +70,6 @@ class SimClient final : private ConnectHandler {
   void on_closed() override;
 
   void connect();
-  [[nodiscard]] size_t some_node();
   [[nodiscard]] size_t keyspace() const;
   void hang_up(std::string_view why);
   void connect_later();

@@ -421,10 +421,25 @@ Result<Workload> Workload::named(std::string_view name) {
     return Error{Errc::invalid_argument, fmt::format("there is no workload '{}'; there are {}",
                                                      name, fmt::join(names(), ", "))};
   }
-  Workload workload;
-  workload.name_ = row->name;
-  workload.weights_ = row->weights.data();
-  return workload;
+  return Workload(row->weights);
+}
+
+Workload::Weights Workload::draw_weights(SimRng& rng) {
+  constexpr uint64_t kWeightMax = 30;
+  Weights weights{};
+  const uint64_t enabled_permille = rng.between(300, 900);
+  for (uint16_t& weight : weights) {
+    if (rng.chance(enabled_permille)) weight = static_cast<uint16_t>(rng.between(1, kWeightMax));
+  }
+  const auto weight_of = [&weights](RequestKind kind) -> uint16_t& {
+    return weights[static_cast<size_t>(kind)];
+  };
+  // Every mix reads and writes, and the expensive requests stay rare.
+  ++weight_of(RequestKind::get);
+  ++weight_of(RequestKind::set);
+  weight_of(RequestKind::bgsave) /= kWeightMax / 2;
+  weight_of(RequestKind::set_large) /= 4;
+  return weights;
 }
 
 std::vector<std::string_view> Workload::names() {
@@ -441,7 +456,7 @@ Focus Workload::some_focus(SimRng& rng) {
 }
 
 Request Workload::next(SimRng& rng, size_t client, uint64_t number, const Focus& focus) const {
-  const uint16_t* const weights = focus.is_on() ? weights_on(focus).data() : weights_;
+  const uint16_t* const weights = focus.is_on() ? weights_on(focus).data() : weights_.data();
   uint64_t left = rng.below(std::accumulate(weights, weights + kRequestKinds, uint64_t{0}));
   size_t kind = 0;
   while (left >= weights[kind]) left -= weights[kind++];

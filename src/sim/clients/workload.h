@@ -6,6 +6,7 @@
 // Pure but for the Rng passed in.
 #pragma once
 
+#include <array>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -67,12 +68,17 @@ struct Focus {
 
 class Workload {
  public:
+  using Weights = std::array<uint16_t, kRequestKinds>;
+
+  explicit Workload(const Weights& weights) : weights_(weights) {}
+
+  // A random subset of the request kinds, with random weights.
+  [[nodiscard]] static Weights draw_weights(SimRng& rng);
+
   // "mixed", "registers", "counters", "transactions", "hashes", "expiry", "writes", "shared",
   // "any".
   [[nodiscard]] static Result<Workload> named(std::string_view name);
   [[nodiscard]] static std::vector<std::string_view> names();
-
-  [[nodiscard]] std::string_view name() const { return name_; }
 
   // Registers that one request touches get one hash tag, or a cluster would refuse it.
   void set_tagged() { is_tagged_ = true; }
@@ -85,8 +91,7 @@ class Workload {
   [[nodiscard]] static Focus some_focus(SimRng& rng);
 
  private:
-  std::string_view name_;
-  const uint16_t* weights_ = nullptr;  // kRequestKinds of them
+  Weights weights_;
   bool is_tagged_ = false;
 };
 

@@ -1,0 +1,109 @@
+#include "sim/check/losses.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "sim/cluster_looks.h"
+#include "sim/world.h"
+
+namespace quoris::sim {
+
+namespace {
+
+// A node has fsynced what its start wrote this long after its data is loaded.
+constexpr uint64_t kStartSyncedUs = 100'000;
+
+// How often the checker looks whether the cluster has recovered from earlier crashes.
+constexpr uint64_t kRecoveredLookUs = 100'000;
+
+}  // namespace
+
+std::optional<PartitionIndex> partition_taken_in_doubt(std::string_view line) {
+  constexpr std::string_view kBegins = "Partition ";
+  if (!line.starts_with(kBegins)) return std::nullopt;
+  if (line.find("no copy is sure to have all") == std::string_view::npos) return std::nullopt;
+  const std::string_view number = line.substr(kBegins.size(), line.find(':') - kBegins.size());
+  return PartitionIndex{static_cast<uint16_t>(parse_int64(number).value_or(0))};
+}
+
+bool Losses::excuses(std::string_view key, std::optional<uint64_t> acknowledged_us) {
+  const topology::ClusterMap* const map = newest_map(world());
+  return map != nullptr && excuses(map->partition_of(topology::slot_of(key)), acknowledged_us);
+}
+
+bool Losses::excuses(PartitionIndex partition, std::optional<uint64_t> acknowledged_us) {
+  // A reply that left before the loss may reach its client after it.
+  constexpr uint64_t kReplyLateUs = 5'000'000;
+  const bool is_excused = std::ranges::any_of(of(partition), [&](const Loss& loss) {
+    return !acknowledged_us ||
+           (*acknowledged_us >= loss.since_us && *acknowledged_us <= loss.at_us + kReplyLateUs);
+  });
+  if (is_excused) ++excuses_;
+  return is_excused;
+}
+
+std::span<const Losses::Loss> Losses::of(PartitionIndex partition) const {
+  const auto found = losses_.find(partition);
+  return found == losses_.end() ? std::span<const Loss>() : found->second;
+}
+
+// Crashes explain nothing once every replica is in sync again.
+void Losses::on_turn(Machine& /*machine*/) {
+  if (world().now_us() < next_look_us_ || !world().shares_data()) return;
+  next_look_us_ = world().now_us() + kRecoveredLookUs;
+  if (power_cuts_.empty() && torn_.empty() && !has_broken_start_) return;
+  if (newest_map(world()) == nullptr || !copies_in_disorder(world()).empty()) return;
+  power_cuts_.clear();
+  torn_.clear();
+  has_broken_start_ = false;
+}
+
+void Losses::on_process(Machine& machine, ProcessEvent event) {
+  const uint64_t now_us = world().now_us();
+  uint64_t& until_us = starts_until_us_[machine.index()];
+  if (event == ProcessEvent::started) until_us = ~uint64_t{0};
+  if (event == ProcessEvent::ready) {
+    until_us = now_us + kStartSyncedUs;
+    const auto* const report = machine.node()->durability().recovered();
+    if (report != nullptr && report->log.torn_bytes > 0) torn_.insert(machine.index());
+  }
+  const bool is_crash = event == ProcessEvent::killed || event == ProcessEvent::power_cut;
+  if (is_crash && now_us < until_us) has_broken_start_ = true;
+  if (event != ProcessEvent::power_cut || options_.policy == server::AppendFsync::always) return;
+  const bool is_everysec = options_.policy == server::AppendFsync::everysec;
+  power_cuts_.push_back(
+      {.at_us = now_us, .lost_since_us = is_everysec ? machine.served_since_us(kEverysecUs) : 0});
+}
+
+void Losses::on_fault(const FaultEvent& fault) {
+  if (fault.kind != FaultKind::wipe || !fault.begins) return;
+  const control::Control* const control = world().machine(fault.node).control();
+  if (control != nullptr) discarded_.insert(control->number());
+}
+
+void Losses::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view line) {
+  const std::optional<PartitionIndex> partition = partition_taken_in_doubt(line);
+  if (!world().shares_data() || !partition) return;
+  const std::vector<NodeNumber>& replicas =
+      machine.control()->map().partitions[raw(*partition)].replicas;
+  const auto discarded = static_cast<size_t>(std::ranges::count_if(
+      replicas, [this](NodeNumber node) { return discarded_.contains(node); }));
+  if (discarded > replicas.size() / 2) return allow(*partition, 0);
+  if (!power_cuts_.empty()) {
+    return allow(*partition,
+                 std::ranges::min(power_cuts_, {}, &PowerCut::lost_since_us).lost_since_us);
+  }
+  if (options_.disks_fail || has_broken_start_) return;
+  if (torn_.size() + discarded > replicas.size() / 2) return;
+  complain(fmt::format("{} us: {} announces a loss that no fault explains: {}", world().now_us(),
+                       machine.name(), line));
+}
+
+void Losses::allow(PartitionIndex partition, uint64_t since_us) {
+  ++allowed_;
+  losses_[partition].push_back({.since_us = since_us, .at_us = world().now_us()});
+}
+
+}  // namespace quoris::sim

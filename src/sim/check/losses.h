@@ -1,0 +1,92 @@
+// Losses: the losses of acknowledged data that the docs allow, and a count of the excuses made.
+//
+// A loss is allowed only if a primary announces it when it takes over, and only if one of these
+// explains it:
+//  - Power cuts under `appendfsync everysec` (the last two seconds) or `no` (everything).
+//  - The operator has discarded the data of replicas, by emptying a disk or by a forced REMOVE.
+// An announcement that nothing explains is a complaint. Failing disks, a crash during a start and
+// torn logs can leave a primary in doubt: they explain the announcement, but excuse no loss.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "server/settings/settings.h"
+#include "sim/observer.h"
+
+namespace quoris::sim {
+
+class Losses final : public Checker {
+ public:
+  struct Options {
+    server::AppendFsync policy = server::AppendFsync::everysec;
+    bool disks_fail = false;
+  };
+
+  // Writes that were acknowledged from `since_us` to `at_us` may be gone after `at_us`.
+  struct Loss {
+    uint64_t since_us = 0;
+    uint64_t at_us = 0;
+  };
+
+  // What a power cut may cost under everysec (docs/durability.md), and a little for timers.
+  static constexpr uint64_t kEverysecUs = 2'000'000 + 20'000;
+
+  Losses(World& world, const Options& options) : Checker(world), options_(options) {}
+
+  [[nodiscard]] std::string_view name() const override { return "losses"; }
+
+  // True if a write to `key` that was acknowledged at `acknowledged_us` may be lost by now. Without
+  // that time: if any write to it may be. Counts an excuse, so ask only when something is wrong.
+  [[nodiscard]] bool excuses(std::string_view key,
+                             std::optional<uint64_t> acknowledged_us = std::nullopt);
+  [[nodiscard]] bool excuses(PartitionIndex partition, std::optional<uint64_t> acknowledged_us);
+
+  // The allowed losses of a partition so far, oldest first.
+  [[nodiscard]] std::span<const Loss> of(PartitionIndex partition) const;
+
+  // Counts an excuse that a checker has made by itself.
+  void count_excuse() { ++excuses_; }
+
+  [[nodiscard]] uint64_t excuses_made() const { return excuses_; }
+
+  // Announcements that were explained and allowed a loss.
+  [[nodiscard]] uint64_t allowed() const { return allowed_; }
+
+ private:
+  void on_turn(Machine& machine) override;
+  void on_process(Machine& machine, ProcessEvent event) override;
+  void on_node_log(Machine& machine, LogLevel level, std::string_view line) override;
+  void on_fault(const FaultEvent& fault) override;
+
+  void on_discarded(NodeNumber node) override { discarded_.insert(node); }
+
+  void allow(PartitionIndex partition, uint64_t since_us);
+
+  struct PowerCut {
+    uint64_t at_us = 0;
+    uint64_t lost_since_us = 0;
+  };
+
+  Options options_;
+  std::map<PartitionIndex, std::vector<Loss>> losses_;
+  std::set<NodeNumber> discarded_;
+  // Since all replicas were last in sync and their logs fsynced.
+  std::vector<PowerCut> power_cuts_;
+  std::set<size_t> torn_;          // machines whose start has cut a torn end off the log
+  bool has_broken_start_ = false;  // a process crashed before its start was fsynced
+  std::map<size_t, uint64_t> starts_until_us_;  // by machine
+  uint64_t next_look_us_ = 0;
+  uint64_t excuses_ = 0;
+  uint64_t allowed_ = 0;
+};
+
+// The partition that a line of a node's log announces a possible loss of, if it does.
+[[nodiscard]] std::optional<PartitionIndex> partition_taken_in_doubt(std::string_view line);
+
+}  // namespace quoris::sim

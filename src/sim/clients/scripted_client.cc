@@ -1,0 +1,164 @@
+#include "sim/clients/scripted_client.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace quoris::sim {
+
+namespace {
+
+// A client whose connection failed learns of it this much later, so that it cannot spin.
+constexpr uint64_t kFailureDelayUs = 20'000;
+constexpr uint64_t kRetryDelayUs = 500'000;
+
+bool are_all_ok(const Replies& replies) { return std::ranges::all_of(replies, &Reply::is_ok); }
+
+}  // namespace
+
+std::string_view Reply::code() const {
+  if (value.kind != resp::Value::Kind::error) return {};
+  return std::string_view(value.text).substr(0, value.text.find(' '));
+}
+
+ScriptedClient::ScriptedClient(World& world)
+    : world_(world),
+      index_(world.next_client_index()),
+      rng_(world.rng_for(fmt::format("scripted client {}", index_))),
+      clock_(world.queue()),
+      timers_(world.queue(), clock_),
+      loop_(world.queue(), clock_),
+      host_(world.network().add_host(fmt::format("10.2.{}.{}", index_ / 250, index_ % 250 + 1),
+                                     loop_)) {}
+
+ScriptedClient::~ScriptedClient() = default;
+
+void ScriptedClient::send(const std::vector<Words>& commands, Done done, uint64_t timeout_us) {
+  if (commands.empty()) return after(0, [done = std::move(done)] { done({}); });
+  if (stream_ == nullptr) connect();
+  enqueue(commands, std::move(done), timeout_us);
+  flush();
+}
+
+void ScriptedClient::send_until_ok(const std::vector<Words>& commands, Done done, int tries) {
+  send(commands, [this, commands, done = std::move(done), tries](const Replies& replies) {
+    if (tries <= 1 || are_all_ok(replies)) return done(replies);
+    reconnect();
+    ++retries_;
+    after(kRetryDelayUs, [this, commands, done, tries] {
+      --retries_;
+      send_until_ok(commands, done, tries - 1);
+    });
+  });
+}
+
+void ScriptedClient::after(uint64_t delay_us, std::function<void()> callback) {
+  static_cast<void>(timers_.schedule(delay_us, std::move(callback)));
+}
+
+void ScriptedClient::connect() {
+  node_ = pinned_ ? *pinned_ : world_.random_node(rng_);
+  parser_ = resp::ReplyParser();
+  const std::string& address = world_.network().address(world_.machine(node_).host());
+  stream_ = world_.network().transport(host_).connect(
+      {.host = address, .port = Machine::kClientPort}, *this);
+  if (setup_.empty()) return;
+  const auto check = [this, connection = connection_](const Replies& replies) {
+    if (connection == connection_ && !are_all_ok(replies)) hang_up("CLOSED after a failed setup");
+  };
+  enqueue(setup_, check, kTimeoutUs);
+}
+
+void ScriptedClient::enqueue(const std::vector<Words>& commands, Done done, uint64_t timeout_us) {
+  for (const Words& words : commands) {
+    fmt::format_to(std::back_inserter(unsent_), "*{}\r\n", words.size());
+    for (const std::string& word : words) {
+      fmt::format_to(std::back_inserter(unsent_), "${}\r\n{}\r\n", word.size(), word);
+    }
+  }
+  open_.push_back({.count = commands.size(),
+                   .replies = {},
+                   .done = std::move(done),
+                   .sent_us = world_.now_us(),
+                   .timeout_us = timeout_us});
+  if (open_.size() == 1) arm_deadline();
+}
+
+void ScriptedClient::flush() {
+  if (!is_connected_ || unsent_.empty()) return;
+  ByteChain bytes;
+  bytes.append(std::exchange(unsent_, {}));
+  stream_->write(std::move(bytes));
+}
+
+void ScriptedClient::arm_deadline() {
+  timers_.cancel(deadline_);
+  if (open_.empty()) return;
+  deadline_ = timers_.schedule(open_.front().timeout_us, [this] { hang_up("TIMEOUT"); });
+}
+
+void ScriptedClient::on_connected() {
+  is_connected_ = true;
+  flush();
+}
+
+void ScriptedClient::on_failed(const Error& /*error*/) { hang_up("NOTSENT"); }
+
+void ScriptedClient::on_closed() { hang_up("CLOSED by the node"); }
+
+void ScriptedClient::on_read(size_t count) {
+  parser_.feed({buffer_.data(), count});
+  const uint64_t connection = connection_;
+  while (connection == connection_) {
+    Result<std::optional<resp::Value>> value = parser_.next();
+    if (!value) return hang_up("CLOSED after bytes that are no reply");
+    if (!*value) return;
+    take(std::move(**value));
+  }
+}
+
+void ScriptedClient::take(resp::Value value) {
+  if (open_.empty()) return hang_up("CLOSED after a reply that nobody asked for");
+  Open& open = open_.front();
+  Reply reply{.outcome = Outcome::ok,
+              .value = std::move(value),
+              .node = node_,
+              .sent_us = open.sent_us,
+              .ended_us = world_.now_us()};
+  if (!reply.code().empty()) {
+    reply.outcome = reply.code() == "UNCERTAIN" ? Outcome::unknown : Outcome::refused;
+  }
+  open.replies.push_back(std::move(reply));
+  if (open.replies.size() < open.count) return;
+  const Open complete = std::move(open);
+  open_.pop_front();
+  arm_deadline();
+  complete.done(complete.replies);
+}
+
+void ScriptedClient::hang_up(std::string_view why) {
+  if (stream_ == nullptr) return;
+  const bool was_sent = std::exchange(is_connected_, false);
+  stream_.reset();
+  unsent_.clear();
+  ++connection_;
+  timers_.cancel(deadline_);
+  for (Open& open : std::exchange(open_, {})) {
+    const Reply missing{.outcome = was_sent ? Outcome::unknown : Outcome::refused,
+                        .value = {.kind = resp::Value::Kind::error,
+                                  .text = std::string(was_sent ? why : "NOTSENT")},
+                        .node = node_,
+                        .sent_us = open.sent_us,
+                        .ended_us = world_.now_us()};
+    open.replies.resize(open.count, missing);
+    ++retries_;
+    after(kFailureDelayUs, [this, open = std::move(open)] {
+      --retries_;
+      open.done(open.replies);
+    });
+  }
+}
+
+}  // namespace quoris::sim

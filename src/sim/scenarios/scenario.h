@@ -1,0 +1,71 @@
+// Scenario: a workload with its own clients and its own checker. See README.md in this folder.
+#pragma once
+
+#include <memory>
+#include <span>
+#include <string_view>
+
+#include "sim/check/losses.h"
+#include "sim/faults/disturbances.h"
+#include "sim/observer.h"
+#include "sim/simulation.h"
+#include "sim/world.h"
+
+namespace quoris::sim {
+
+class Scenario : public Checker {
+ public:
+  // Everything in here outlives the scenario.
+  struct Context {
+    World& world;
+    const SimOptions& options;  // as drawn for this run
+    const Disturbances& disturbances;
+    Losses& losses;
+  };
+
+  explicit Scenario(const Context& context) : Checker(context.world), context_(context) {}
+
+  // Starts the clients. The nodes start at the same moment and are not yet a cluster.
+  virtual void start() = 0;
+
+  // Starts the final reads. All clients are idle, all faults have ended and the cluster is at rest.
+  virtual void audit() {}
+
+  // True if no request is open. The run waits for this before and after audit().
+  [[nodiscard]] virtual bool is_idle() const = 0;
+
+  // Tells the clients to send nothing new until audit().
+  void finish() { is_finished_ = true; }
+
+ protected:
+  [[nodiscard]] bool is_finished() const { return is_finished_; }
+
+  [[nodiscard]] const Context& context() const { return context_; }
+
+ private:
+  Context context_;
+  bool is_finished_ = false;
+};
+
+struct ScenarioRow {
+  std::string_view name;
+  std::string_view help;
+  uint16_t permille = 250;  // of the search's runs that include it
+  // It runs without other scenarios and without the register clients.
+  bool is_exclusive = false;
+  // Adds the settings and fault kinds that it needs to the drawn options. May be null.
+  void (*configure)(SimRng& rng, SimOptions& options) = nullptr;
+  std::unique_ptr<Scenario> (*make)(const Scenario::Context& context) = nullptr;
+};
+
+[[nodiscard]] std::span<const ScenarioRow* const> scenario_rows();
+
+// Returns null if there is no scenario of that name.
+[[nodiscard]] const ScenarioRow* find_scenario(std::string_view name);
+
+template <class T>
+[[nodiscard]] std::unique_ptr<Scenario> make_scenario(const Scenario::Context& context) {
+  return std::make_unique<T>(context);
+}
+
+}  // namespace quoris::sim

@@ -1,0 +1,24 @@
+// The table of scenarios, in alphabetical order. Each row is defined in its scenario's source file.
+#include <algorithm>
+#include <array>
+
+#include "sim/scenarios/scenario.h"
+
+namespace quoris::sim {
+
+extern const ScenarioRow kUniqueKeysScenario;
+
+std::span<const ScenarioRow* const> scenario_rows() {
+  static constexpr std::array kScenarios = {
+      &kUniqueKeysScenario,  //
+  };
+  return kScenarios;
+}
+
+const ScenarioRow* find_scenario(std::string_view name) {
+  const std::span<const ScenarioRow* const> rows = scenario_rows();
+  const auto found = std::ranges::find(rows, name, &ScenarioRow::name);
+  return found == rows.end() ? nullptr : *found;
+}
+
+}  // namespace quoris::sim

@@ -1,0 +1,50 @@
+// SeededFaultPoints: the simulator's side of base/fault_point.h.
+//
+// The seed enables each fault point with a probability of one in four, and gives it a rate. Points
+// stop firing when the faults end, so that the cluster can come to rest; tiny limits stay.
+// It is installed while it lives.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string_view>
+
+#include "base/fault_point.h"
+#include "sim/env/sim_env.h"
+#include "sim/observer.h"
+
+namespace quoris::sim {
+
+class SeededFaultPoints final : public FaultPoints, public Observer {
+ public:
+  // Without `may_fire` it only counts the rare branches.
+  SeededFaultPoints(uint64_t seed, bool may_fire);
+  ~SeededFaultPoints() override;
+
+  [[nodiscard]] bool fires(std::string_view name) override;
+  [[nodiscard]] bool is_enabled(std::string_view name) override;
+
+  void note_reached(std::string_view name) override { ++reached_[name]; }
+
+  // How often each rare branch was reached and each fault point fired.
+  [[nodiscard]] const std::map<std::string_view, uint64_t>& reached() const { return reached_; }
+
+ private:
+  struct Point {
+    SimRng rng;
+    uint64_t permille = 0;  // 0: disabled
+  };
+
+  void on_quiet() override { is_quiet_ = true; }
+
+  [[nodiscard]] Point& point(std::string_view name);
+
+  uint64_t seed_;
+  bool may_fire_;
+  bool is_quiet_ = false;
+  FaultPoints* before_;
+  std::map<std::string_view, Point> points_;
+  std::map<std::string_view, uint64_t> reached_;
+};
+
+}  // namespace quoris::sim

@@ -1,0 +1,200 @@
+#include "sim/search/swarm.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <initializer_list>
+#include <utility>
+
+#include "base/units.h"
+#include "sim/clients/workload.h"
+#include "sim/scenarios/scenario.h"
+
+namespace quoris::sim {
+
+namespace {
+
+// Draws one of the values; the second member of each pair is its weight.
+template <class T>
+T pick(SimRng rng, std::initializer_list<std::pair<T, uint64_t>> choices) {
+  uint64_t total = 0;
+  for (const auto& choice : choices) total += choice.second;
+  uint64_t left = rng.below(total);
+  const auto* choice = choices.begin();
+  for (; left >= choice->second; ++choice) left -= choice->second;
+  return choice->first;
+}
+
+// Each doubling between the bounds is equally likely.
+uint64_t log_uniform(SimRng& rng, uint64_t low, uint64_t high) {
+  uint64_t doublings = 0;
+  while ((low << (doublings + 1)) < high) ++doublings;
+  const uint64_t from = low << rng.below(doublings + 1);
+  return rng.between(from, std::min(2 * from, high));
+}
+
+class Swarm {
+ public:
+  Swarm(SimOptions& options, uint64_t seed) : options_(options), seed_(seed) {}
+
+  void draw_cluster();
+  void draw_environment();
+  void draw_settings();
+  void draw_faults();
+  void draw_clients();
+  void draw_scenarios();
+  void configure_scenarios();
+
+ private:
+  [[nodiscard]] SimRng rng(std::string_view dimension) const {
+    return World::rng_for(seed_, fmt::format("swarm: {}", dimension));
+  }
+
+  [[nodiscard]] bool is_open(std::string_view option) const { return !options_.is_given(option); }
+
+  SimOptions& options_;
+  uint64_t seed_;
+};
+
+// Small clusters with few partitions run fastest and meet the most races per second of CPU.
+void Swarm::draw_cluster() {
+  using server::AppendFsync;
+  if (is_open("nodes")) {
+    options_.nodes = pick<size_t>(
+        rng("nodes"), {{1, 3}, {2, 6}, {3, 42}, {4, 18}, {5, 22}, {6, 3}, {7, 3}, {8, 1}, {9, 2}});
+  }
+  if (is_open("replication-factor")) {
+    options_.replication_factor =
+        pick<uint8_t>(rng("factor"), {{1, 7}, {2, 10}, {3, 70}, {4, 5}, {5, 8}});
+  }
+  if (is_open("partitions")) {
+    options_.partitions = pick<uint16_t>(rng("partitions"), {{1, 40},
+                                                             {2, 40},
+                                                             {4, 50},
+                                                             {8, 36},
+                                                             {16, 16},
+                                                             {32, 10},
+                                                             {64, 4},
+                                                             {128, 2},
+                                                             {256, 1},
+                                                             {512, 1}});
+  }
+  if (is_open("appendfsync")) {
+    options_.appendfsync = pick<AppendFsync>(
+        rng("fsync"),
+        {{AppendFsync::always, 45}, {AppendFsync::everysec, 45}, {AppendFsync::no, 10}});
+  }
+  if (is_open("time")) options_.time_us = rng("time").between(15, 30) * kUsPerSecond;
+}
+
+void Swarm::draw_environment() {
+  SimRng network = rng("network");
+  options_.link.latency_us = log_uniform(network, 50, 6'400);
+  options_.link.jitter_us = log_uniform(network, 50, 6'400);
+  SimRng disk = rng("disk");
+  options_.disk_latency_us = log_uniform(disk, 200, 25'600);
+  options_.has_fault_points = rng("fault points").chance(750);
+}
+
+void Swarm::draw_settings() {
+  SimRng draws = rng("settings");
+  const auto set = [this](std::string name, auto value) {
+    options_.settings.emplace_back(std::move(name), fmt::format("{}", value));
+  };
+  set("auto-aof-rewrite-min-size", log_uniform(draws, 20'000, 640'000));
+  set("hash-max-listpack-entries", log_uniform(draws, 2, 128));
+  if (draws.chance(400)) set("repl-backlog-size", log_uniform(draws, 16'384, 262'144));
+  if (draws.chance(300)) set("repair-interval", draws.between(1, 5));
+  if (draws.chance(300)) set("consistency", "strong");
+}
+
+void Swarm::draw_faults() {
+  SimRng draws = rng("faults");
+  options_.fault_gap_us = log_uniform(draws, 250'000, 2'000'000);
+  if (!is_open("faults")) return;
+  options_.fault_kinds.clear();
+  // Faults that are aimed at replication, or that change the members, are drawn more often.
+  std::vector<FaultKind> urn;
+  for (size_t i = 0; i < kFaultKinds; ++i) {
+    const auto kind = static_cast<FaultKind>(i);
+    const FaultTarget target = row_of(kind).target;
+    const bool is_aimed = target == FaultTarget::data || target == FaultTarget::members;
+    urn.insert(urn.end(), is_aimed ? 2 : 1, kind);
+  }
+  for (uint64_t left = draws.between(1, 6); left > 0; --left) {
+    add_fault(options_, urn[draws.below(urn.size())]);
+  }
+}
+
+void Swarm::draw_clients() {
+  SimRng draws = rng("clients");
+  const uint64_t clients = draws.between(3, 9);
+  if (is_open("clients")) options_.clients = std::max<size_t>(1, clients / options_.nodes);
+  options_.think_us = log_uniform(draws, 10'000, 80'000);
+  options_.pipeline_permille = log_uniform(draws, 50, 800);
+  if (!is_open("workload")) return;
+  options_.workload = "drawn";
+  options_.weights = Workload::draw_weights(draws);
+}
+
+void Swarm::draw_scenarios() {
+  if (!is_open("scenario")) return;
+  for (const ScenarioRow* row : scenario_rows()) {
+    if (!rng(row->name).chance(row->permille)) continue;
+    if (row->is_exclusive) {
+      options_.scenarios = {std::string(row->name)};
+      return;
+    }
+    options_.scenarios.emplace_back(row->name);
+  }
+}
+
+void Swarm::configure_scenarios() {
+  for (const std::string& name : options_.scenarios) {
+    const ScenarioRow& row = *find_scenario(name);
+    SimRng draws = rng("configuration of " + name);
+    if (row.configure != nullptr) row.configure(draws, options_);
+    if (row.is_exclusive) options_.clients = 0;
+  }
+}
+
+}  // namespace
+
+SimOptions draw_options(const SimOptions& asked, uint64_t seed) {
+  SimOptions options = asked;
+  Swarm swarm(options, seed);
+  if (options.is_search) {
+    swarm.draw_cluster();
+    swarm.draw_environment();
+    swarm.draw_settings();
+    swarm.draw_faults();
+    swarm.draw_clients();
+    swarm.draw_scenarios();
+  }
+  swarm.configure_scenarios();
+  return options;
+}
+
+void add_fault(SimOptions& options, FaultKind kind) {
+  std::vector<FaultKind>& kinds = options.fault_kinds;
+  if (options.is_given("faults") || std::ranges::find(kinds, kind) != kinds.end()) return;
+  kinds.push_back(kind);
+}
+
+std::string describe_options(const SimOptions& drawn) {
+  std::vector<std::string_view> faults;
+  faults.reserve(drawn.fault_kinds.size());
+  for (const FaultKind kind : drawn.fault_kinds) faults.push_back(name_of(kind));
+  std::string text = fmt::format(
+      "{} nodes, {} replicas, {} partitions, appendfsync {}, {} s, faults {} every {} ms, "
+      "scenarios {}, network {} us, disk {} us, fault points {}",
+      drawn.nodes, drawn.replication_factor, drawn.partitions, name_of(drawn.appendfsync),
+      drawn.time_us / kUsPerSecond, fmt::join(faults, ","), drawn.fault_gap_us / kUsPerMs,
+      drawn.scenarios.empty() ? "none" : fmt::format("{}", fmt::join(drawn.scenarios, ",")),
+      drawn.link.latency_us, drawn.disk_latency_us, drawn.has_fault_points ? "on" : "off");
+  for (const auto& [name, value] : drawn.settings) text += fmt::format(", {} {}", name, value);
+  return text;
+}
+
+}  // namespace quoris::sim
