@@ -357,8 +357,10 @@ void Leadership::serve(const Waiting& waiting) {
                   .attempt = request.attempt,
                   .since_us = around_.now_us(),
                   .reply = {}};
-  const LocalRun ran{
-      .before = copy_.mark().place.count, .read = request.read, .write = request.write};
+  const LocalRun ran{.before = copy_.mark().place.count,
+                     .read = request.read,
+                     .write = request.write,
+                     .is_read = request.is_read};
   if (is_offer) {
     pending.reply = around_.offers().take(index_, request.content) ? "1" : "0";
     // The write, or what it lost against.
@@ -382,7 +384,16 @@ void Leadership::serve(const Waiting& waiting) {
 void Leadership::note_ran(Pending& pending, const LocalRun& ran) const {
   pending.needs = copy_.mark().place.count;
   pending.is_read = pending.needs == ran.before;
-  pending.level = pending.is_read ? ran.read : ran.write;
+  if (QUORIS_PLANTED("data: a write without effect is answered at the read level")) {
+    pending.level = pending.is_read ? ran.read : ran.write;
+  } else if (ran.is_read) {
+    pending.level = ran.read;
+  } else if (pending.is_read || around_.executor().has_only_read()) {
+    // The reply reports what the command saw, and the client takes it for an acknowledged write.
+    pending.level = stricter(ran.read, ran.write);
+  } else {
+    pending.level = ran.write;
+  }
 }
 
 void Leadership::ask_if_needed(Pending& pending) {

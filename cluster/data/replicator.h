@@ -118,9 +118,11 @@ class Replicator final : public store::BatchListener,
 
   // Before it runs: begin_run(). Behind it: is_settled(), and if that is false settle_later().
   // REQUIRES: may_run_here().
-  [[nodiscard]] LocalRun begin_run(PartitionIndex partition, Level read, Level write) {
+  [[nodiscard]] LocalRun begin_run(PartitionIndex partition, Level read, Level write,
+                                   bool is_read) {
     ++commands_;
-    return {.before = at(partition).copy().mark().place.count, .read = read, .write = write};
+    const uint64_t before = at(partition).copy().mark().place.count;
+    return {.before = before, .read = read, .write = write, .is_read = is_read};
   }
 
   [[nodiscard]] bool is_settled(PartitionIndex partition, const LocalRun& ran, uint64_t connection,

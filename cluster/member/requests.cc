@@ -29,9 +29,9 @@ bool Requests::is_silent(PartitionIndex partition) const {
 // --- commands that run here at once -------------------------------------------------------------
 
 std::optional<LocalRun> Requests::begin_run(PartitionIndex partition, uint64_t connection,
-                                            Level read, Level write) {
+                                            Level read, Level write, bool is_read) {
   if (!replicator_.may_run_here(partition, connection, write)) return std::nullopt;
-  return replicator_.begin_run(partition, read, write);
+  return replicator_.begin_run(partition, read, write, is_read);
 }
 
 bool Requests::is_settled(PartitionIndex partition, const LocalRun& run, uint64_t connection,

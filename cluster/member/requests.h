@@ -43,7 +43,7 @@ class Requests {
   // Nothing: the command has to be submitted, as this node doesn't lead the partition, or something
   // of the connection is on its way there. Else it runs now. `write`: its level, if it is a write.
   [[nodiscard]] std::optional<LocalRun> begin_run(PartitionIndex partition, uint64_t connection,
-                                                  Level read, Level write);
+                                                  Level read, Level write, bool is_read);
 
   // Called behind the command. True: its reply may leave. Else settle_later() is the next call.
   // `now_us`: any time since it ran.

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <string_view>
 
@@ -24,5 +25,13 @@ struct Consistency {
 [[nodiscard]] std::string_view level_name(Level level);
 // Whatever the case.
 [[nodiscard]] std::optional<Level> parse_level(std::string_view word);
+
+// Returns the level that promises all that both do. QUORUM outranks STRONG: it trusts no clock.
+[[nodiscard]] constexpr Level stricter(Level one, Level other) {
+  for (const Level level : {Level::all, Level::quorum, Level::strong, Level::one}) {
+    if (one == level || other == level) return level;
+  }
+  return Level::any;
+}
 
 }  // namespace quoris

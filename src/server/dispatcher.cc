@@ -11,6 +11,7 @@
 #include "server/cluster/shared_data.h"
 #include "server/commands/admin_commands.h"
 #include "server/commands/quoris_commands.h"
+#include "server/commands/transaction_commands.h"
 #include "server/node.h"
 #include "server/node_context.h"
 #include "server/replica/replica.h"
@@ -241,7 +242,10 @@ Routed Dispatcher::route(Session& session, const command::Command& command,
   const uint64_t errors_before = reply.errors();
   const uint64_t began_ns = clock_ns_;
   const Routed routed = shared->router().route(session, command, arguments, key, reply);
-  if (reply.errors() != errors_before) node_.count_error(reply.last_error_code());
+  if (reply.errors() != errors_before) {
+    node_.count_error(reply.last_error_code());
+    note_failed_watch(session, command, reply.last_error_code());
+  }
   if (routed == Routed::away) ++session.commands_executed;
   if (clock_ns_ == began_ns) read_clock();  // it didn't run here
   return routed;
@@ -283,6 +287,7 @@ void Dispatcher::run_for(Caller& caller, const command::Command& command,
                          std::span<const std::string_view> arguments, resp::ReplyWriter& reply,
                          PlannedKey key) {
   QUORIS_ASSERT(command.spec->handler != nullptr);
+  has_only_read_ = true;
   const uint32_t flags = node_.scripts().flags_of(command, arguments);
   const std::string error = data_error(*command.spec, flags, caller.db);
   if (!error.empty()) return refuse(&command, reply, error);
@@ -293,6 +298,7 @@ void Dispatcher::run_for(Caller& caller, const command::Command& command,
 void Dispatcher::run_for(Caller& caller, const Transaction& transaction, const WatchedKeys& watched,
                          resp::ReplyWriter& reply, std::vector<size_t>* ends) {
   const command::Command& exec = *node_.commands().find_original("EXEC");
+  has_only_read_ = true;
   const std::string error = data_error(*exec.spec, transaction.flags_of_all, caller.db);
   if (!error.empty()) return refuse(&exec, reply, error);
   run_batch(caller, [&] { run_transaction(node_, caller, transaction, watched, reply, ends); });
@@ -439,6 +445,7 @@ void Dispatcher::reject(Session& session, const command::Command* command, resp:
     session.end_transaction();
     session.unwatch();
   }
+  if (command != nullptr) note_failed_watch(session, *command, error.substr(0, error.find(' ')));
   refuse(command, reply, error);
 }
 
@@ -566,6 +573,7 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
   if (spec.routing == command::Routing::refused && node_.cluster() != nullptr) [[unlikely]] {
     return reply.error(errors::not_in_cluster(spec.name));
   }
+  if (spec.has(command::write)) has_only_read_ = false;
   NodesFormatGate formats(node_);
   if (spec.group == command::CommandGroup::stream && spec.has(command::write) &&
       !formats.takes(store::DataFormat::streams)) {

@@ -46,7 +46,10 @@ class Dispatcher {
 
   // Called before a batch runs. A command's time begins where the last one's ended: one look at the
   // clock for each.
-  void begin_batch() { read_clock(); }
+  void begin_batch() {
+    has_only_read_ = false;
+    read_clock();
+  }
 
   // When the last command had ended, or the batch began.
   [[nodiscard]] uint64_t clock_ns() const { return clock_ns_; }
@@ -82,6 +85,9 @@ class Dispatcher {
 
   // Before the command that runs, memory was above its limit and nothing could be evicted.
   [[nodiscard]] bool is_out_of_memory() const { return is_out_of_memory_; }
+
+  // True if run_for() has run a command in this batch, and the last one called no write command.
+  [[nodiscard]] bool has_only_read() const { return has_only_read_; }
 
   // Runs a command that has passed the gates, with its figures, slow log and monitors. One that is
   // not on data needs a caller with a session. REQUIRES: a batch of the outbox is open.
@@ -164,6 +170,7 @@ class Dispatcher {
   Node& node_;
   uint64_t clock_ns_ = 0;  // as last read
   bool is_out_of_memory_ = false;
+  bool has_only_read_ = false;
   ByteChain discarded_;           // replies that CLIENT REPLY OFF or SKIP swallows
   std::vector<size_t> redacted_;  // of the command that runs: arguments to hide
   std::vector<std::string_view> shown_;

@@ -167,6 +167,8 @@ class Session final : public StreamHandler, public Caller {
 
   [[nodiscard]] bool is_watching() const { return watched_ && !watched_->empty(); }
 
+  [[nodiscard]] bool has_failed_watch() const { return watched_ && watched_->is_spoiled(); }
+
   void unwatch() { watched_.reset(); }
 
   // --- waiting --------------------------------------------------------------------------------

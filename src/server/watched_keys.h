@@ -35,6 +35,11 @@ class WatchedKeys {
 
   void add(DbIndex db, const store::HashedKey& key, store::Version version);
 
+  // Records that a WATCH has failed: its keys are unguarded, so they count as changed.
+  void spoil() { is_spoiled_ = true; }
+
+  [[nodiscard]] bool is_spoiled() const { return is_spoiled_; }
+
   // True if `holds` is, for one of the keys.
   template <class Predicate>
   [[nodiscard]] bool any_of(const Predicate& holds) const {
@@ -78,6 +83,7 @@ class WatchedKeys {
 
   std::unordered_set<WatchedKey, Hash, Equal> keys_;
   size_t key_bytes_ = 0;
+  bool is_spoiled_ = false;
 };
 
 }  // namespace quoris::server

@@ -49,6 +49,10 @@ class Executor {
   // Answers a command that can't change anything from this node's copy, and leaves that as it is.
   virtual void read(PartitionIndex partition, std::string_view content, std::string& reply) = 0;
 
+  // Returns true if the request that has just run called no write command. It may still have
+  // changed the partition, by expiry or eviction.
+  [[nodiscard]] virtual bool has_only_read() const { return false; }
+
   // Tells the fate of a command that ran at once (LocalRun). `content`: a refused command that may
   // be submitted now; else empty. An executor that runs none at once hears nothing.
   virtual void settle(const Ticket& /*ticket*/, PartitionIndex /*partition*/, Outcome /*outcome*/,

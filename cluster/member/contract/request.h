@@ -48,6 +48,7 @@ struct LocalRun {
   uint64_t before = 0;  // changes that the copy has seen until then (Place::count)
   Level read = Level::quorum;
   Level write = Level::quorum;
+  bool is_read = false;  // by its kind, whatever it changes
 };
 
 // The reply to a command that ran at once, while it may not leave yet.

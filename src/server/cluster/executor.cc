@@ -109,6 +109,8 @@ void Executor::run_traced(FarRequestReader& request, PartitionIndex partition, s
   runs.end(number, replication.copy(partition).place.count != before);
 }
 
+bool Executor::has_only_read() const { return node_.dispatcher().has_only_read(); }
+
 uint64_t Executor::take_traced() { return node_.tracer().runs().take_last(); }
 
 void Executor::on_answered(uint64_t run) { node_.tracer().runs().note_answered(run); }

@@ -24,6 +24,8 @@ class Executor final : public member::Executor {
   void settle(const member::Ticket& ticket, PartitionIndex partition, member::Outcome outcome,
               std::string&& content) override;
 
+  [[nodiscard]] bool has_only_read() const override;
+
   void note_origin(NodeNumber node) override { origin_ = node; }
 
   [[nodiscard]] member::Asker asker() const override;

@@ -8,7 +8,6 @@
 #include "base/field_codec.h"
 #include "command/errors.h"
 #include "server/cluster/gathering.h"
-#include "server/cluster/merging.h"
 #include "server/cluster/router.h"
 #include "server/cluster/sort_patterns.h"
 #include "server/node.h"
@@ -35,6 +34,20 @@ const access::User* user_of_queue(Session& session) {
   return needs_any ? session.bound_by : nullptr;
 }
 
+// Watches `keys` at the versions that their primary has reported in `part`.
+void add_watched(Node& node, WatchedKeys& watched, std::span<const std::string> keys,
+                 const Gathering::Part& part) {
+  std::vector<uint64_t> versions;
+  FieldReader reader(part.reply);
+  const bool is_answer = part.outcome == member::Outcome::done && reader.get(versions);
+  if (!is_answer || versions.size() != keys.size()) return watched.spoil();
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const store::HashedKey key = node.store().db(DbIndex{0}).hashed(keys[i]);
+    if (watched.contains(DbIndex{0}, key)) continue;
+    watched.add(DbIndex{0}, key, store::Version{versions[i]});
+  }
+}
+
 }  // namespace
 
 // --- WATCH --------------------------------------------------------------------------------------
@@ -48,24 +61,18 @@ void FarTransactions::watch(Session& session, std::span<const std::string_view> 
   for (auto& [partition, share] : shares) asked.push_back(share);
   const SlotId slot = node_.replies().open_slot(session);
   node_.replies().hold(session);
-  const auto gathering =
-      Gathering::of(shares.size(), [this, slot, asked](std::vector<Gathering::Part>& parts) {
-        const auto error = error_of(parts, false);
-        Session* const watcher = node_.clients().find(slot.session);
-        if (watcher != nullptr && !error) {
-          for (size_t i = 0; i < parts.size(); ++i) {
-            std::vector<uint64_t> versions;
-            FieldReader reader(parts[i].reply);
-            if (!reader.get(versions)) continue;
-            for (size_t j = 0; j < std::min(versions.size(), asked[i].size()); ++j) {
-              const store::HashedKey key = node_.store().db(DbIndex{0}).hashed(asked[i][j]);
-              if (watcher->watched().contains(DbIndex{0}, key)) continue;
-              watcher->watched().add(DbIndex{0}, key, store::Version{versions[j]});
-            }
-          }
-        }
-        node_.replies().fill(slot, error ? std::string_view(*error) : "+OK\r\n");
-      });
+  const auto gathering = Gathering::of(shares.size(), [this, slot,
+                                                       asked](std::vector<Gathering::Part>& parts) {
+    // Not by the replies: they are binary, and one may begin like an error.
+    const auto failed = std::ranges::find_if(
+        parts, [](const Gathering::Part& part) { return part.outcome != member::Outcome::done; });
+    if (Session* const watcher = node_.clients().find(slot.session)) {
+      for (size_t i = 0; i < parts.size(); ++i) {
+        add_watched(node_, watcher->watched(), asked[i], parts[i]);
+      }
+    }
+    node_.replies().fill(slot, failed == parts.end() ? "+OK\r\n" : std::string_view(failed->reply));
+  });
   size_t index = 0;
   for (const auto& [partition, share] : shares) {
     FarRequestWriter request(FarKind::versions, session);
@@ -106,6 +113,7 @@ std::optional<PartitionIndex> FarTransactions::partition_of(Session& session,
 
 bool FarTransactions::execute(Session& session, resp::ReplyWriter& reply) {
   if (!session.in_multi() || session.transaction()->broken) return false;
+  if (session.transaction()->outdated) return false;  // a WATCH has failed
   const bool has_data = std::ranges::any_of(
       session.transaction()->queue,
       [](const QueuedCommand& queued) { return is_about_data(*queued.command); });
@@ -149,14 +157,17 @@ bool FarTransactions::execute(Session& session, resp::ReplyWriter& reply) {
   session.unwatch();
   answered->slot = node_.replies().open_slot(session);
   node_.replies().hold(session);
-  router_.ask(session, *partition, is_read, request.take(),
-              [this, answered](member::Outcome outcome, std::string&& reply_bytes) {
-                FieldReader reader(reply_bytes);
-                const bool is_answer =
-                    outcome == member::Outcome::done && reader.get(answered->answer);
-                if (!is_answer) answered->answer = {.ran = false, .replies = {reply_bytes}};
-                finish(*answered);
-              });
+  auto ended = [this, answered](member::Outcome outcome, std::string&& reply_bytes) {
+    FieldReader reader(reply_bytes);
+    const bool is_answer = outcome == member::Outcome::done && reader.get(answered->answer);
+    if (!is_answer) answered->answer = {.ran = false, .replies = {reply_bytes}};
+    finish(*answered);
+  };
+  if (!is_read && (answered->transaction.flags_of_all & command::readonly) != 0) {
+    router_.ask_mixed(session, *partition, request.take(), std::move(ended));
+  } else {
+    router_.ask(session, *partition, is_read, request.take(), std::move(ended));
+  }
   return true;
 }
 

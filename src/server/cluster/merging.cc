@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/planted.h"
 #include "command/errors.h"
 
 namespace quoris::server {
@@ -32,14 +33,28 @@ std::string_view element_at(std::string_view bytes) {
 
 std::string array_head(size_t count) { return '*' + std::to_string(count) + "\r\n"; }
 
+// `refusal` is the error of one part. Its claim that nothing was done is false for the whole.
+std::string done_in_part(std::string_view refusal) {
+  constexpr std::string_view kClaim = " nothing was done:";
+  std::string reason(refusal.substr(1));
+  const size_t claim = reason.find(kClaim);
+  if (claim != std::string::npos) reason.erase(claim, kClaim.size());
+  return std::string(command::errors::kDoneInPart) + reason;
+}
+
 }  // namespace
 
 std::optional<std::string> error_of(Parts parts, bool is_write) {
   const auto failed = std::ranges::find_if(parts, &Gathering::Part::is_error);
   if (failed == parts.end()) return std::nullopt;
-  const bool is_whole = std::ranges::all_of(parts, &Gathering::Part::is_error);
-  if (!is_write || is_whole) return failed->reply;
-  return std::string(command::errors::kDoneInPart) + failed->reply.substr(1);
+  if (!is_write || QUORIS_PLANTED("server: a split write reports its first error")) {
+    return failed->reply;
+  }
+  const auto uncertain =
+      std::ranges::find(parts, member::Outcome::uncertain, &Gathering::Part::outcome);
+  if (uncertain != parts.end()) return uncertain->reply;
+  if (std::ranges::all_of(parts, &Gathering::Part::is_error)) return failed->reply;
+  return done_in_part(failed->reply);
 }
 
 int64_t number_of(std::string_view reply) {

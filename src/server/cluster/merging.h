@@ -17,8 +17,8 @@ namespace quoris::server {
 
 using Parts = std::span<const Gathering::Part>;
 
-// The error that stands for all of them; nothing if there is none. `is_write`: what was done in
-// part is uncertain as a whole.
+// The error that stands for all of them; nothing if there is none. A write is uncertain as a whole
+// if any part is uncertain, or if only some parts were done.
 [[nodiscard]] std::optional<std::string> error_of(Parts parts, bool is_write);
 
 // Of ":12\r\n"; 0 for anything else.

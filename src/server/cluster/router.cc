@@ -162,7 +162,7 @@ Routed Router::route(Session& session, const command::Command& command,
   if (!partition) return Routed::away;
   if (spec.has(command::blocking)) {
     waits_.ask(session, *partition, command, arguments);
-  } else if (const auto run = begin_run(session, *partition)) {
+  } else if (const auto run = begin_run(session, *partition, !command.may_change_data())) {
     run_here(session, *partition, *run, command, arguments, key, reply);
     return Routed::away;
   } else if (is_debugged) {
@@ -285,12 +285,12 @@ void Router::name_keys(const Session& session, member::Command& request,
   }
 }
 
-std::optional<member::LocalRun> Router::begin_run(const Session& session,
-                                                  PartitionIndex partition) {
+std::optional<member::LocalRun> Router::begin_run(const Session& session, PartitionIndex partition,
+                                                  bool is_read) {
   // Within another command's batch (CONSISTENCY ALL SET k v) nobody could tell what it changed.
   if (node_.outbox().is_open()) return std::nullopt;
   return replication_.requests().begin_run(partition, raw(session.id()), session.consistency.read,
-                                           write_level(session.consistency));
+                                           write_level(session.consistency), is_read);
 }
 
 std::string Router::no_debug(const Session& session, PartitionIndex partition) const {
@@ -354,6 +354,8 @@ void Router::settle(const member::Ticket& ticket, PartitionIndex partition, memb
     return node_.replies().fill(slot, std::string_view());
   }
   node_.replies().retract(slot);
+  // A read may have expired a key, but it leaves its client nothing to be uncertain about.
+  if (!place.is_write) outcome = member::Outcome::refused;
   if (content.empty() || node_.clients().find(slot.session) == nullptr) {
     count(asked, outcome, since(ticket.began_ns));
     return node_.replies().fill(slot, error_of(outcome));
@@ -376,6 +378,14 @@ void Router::ask(const Session& session, PartitionIndex partition, bool is_read,
                  std::string content, Ended ended) {
   submit(request_of(session.id(), session.consistency, partition, is_read, std::move(content)),
          asked_at(session.consistency, !is_read), std::move(ended));
+}
+
+void Router::ask_mixed(const Session& session, PartitionIndex partition, std::string content,
+                       Ended ended) {
+  member::Command request =
+      request_of(session.id(), session.consistency, partition, false, std::move(content));
+  request.write = stricter(request.read, request.write);
+  submit(std::move(request), asked_at(session.consistency, true), std::move(ended));
 }
 
 void Router::probe(const Session& session, PartitionIndex partition, Level level,

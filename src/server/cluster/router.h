@@ -86,6 +86,9 @@ class Router {
   using Ended = member::Ended;
   void ask(const Session& session, PartitionIndex partition, bool is_read, std::string content,
            Ended ended);
+  // The same for a transaction of reads and writes, which has to satisfy both levels.
+  void ask_mixed(const Session& session, PartitionIndex partition, std::string content,
+                 Ended ended);
   // The same for a command, all keys of which lie there. If it reads little, copies may answer it
   // while the primary is silent.
   void ask(const Session& session, PartitionIndex partition, const command::Command& command,
@@ -144,7 +147,7 @@ class Router {
   [[nodiscard]] std::string no_debug(const Session& session, PartitionIndex partition) const;
   // Nothing: the command can't run here at once, by itself.
   [[nodiscard]] std::optional<member::LocalRun> begin_run(const Session& session,
-                                                          PartitionIndex partition);
+                                                          PartitionIndex partition, bool is_read);
   void run_here(Session& session, PartitionIndex partition, const member::LocalRun& run,
                 const command::Command& command, std::span<const std::string_view> arguments,
                 PlannedKey key, resp::ReplyWriter& reply);

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/planted.h"
 #include "command/errors.h"
 #include "server/node.h"
 #include "server/node_context.h"
@@ -38,7 +39,17 @@ void run_queue(Node& node, Session& session, resp::ReplyWriter& reply) {
 
 }  // namespace
 
+void note_failed_watch(Session& session, const command::Command& command, std::string_view code) {
+  if (command.spec->node_handler != &handle_watch || session.in_multi()) return;
+  // Redis refuses WATCH with these errors too, and runs the EXEC behind it.
+  if (code == "ERR" || code == "NOAUTH" || code == "NOPERM") return;
+  session.watched().spoil();
+}
+
 bool watched_keys_changed(Node& node, Session& session) {
+  if (session.has_failed_watch() && !QUORIS_PLANTED("server: a failed WATCH does not spoil EXEC")) {
+    return true;
+  }
   // Of shared data the primary looks when it runs the queue.
   if (node.shared_data() != nullptr) return false;
   return session.is_watching() && have_changed(node, session.watched());

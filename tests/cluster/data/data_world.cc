@@ -517,7 +517,8 @@ bool DataWorld::run_here(size_t position, size_t index, const Command& command) 
   Machine& machine = *machines_[client.node];
   Replicator& replicator = *machine.life->replicator;
   if (!replicator.may_run_here(command.partition, command.connection, command.write)) return false;
-  const auto ran = replicator.begin_run(command.partition, command.read, command.write);
+  const auto ran =
+      replicator.begin_run(command.partition, command.read, command.write, command.is_read);
   std::string reply;
   machine.execute(command.partition, command.content, reply);
   if (replicator.is_settled(command.partition, ran, command.connection, now_us_)) {
