@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/fault_point.h"
+#include "base/invariant.h"
 #include "base/planted.h"
 
 namespace quoris::data {
@@ -36,6 +38,7 @@ void Coordinator::submit(Command command, Ended ended) {
   Lane& lane = lanes_[key];
   lane.requests.push_back(std::move(request));
   pump(lane);
+  if (QUORIS_FAULT_POINT(kEarlyAgreementPoint)) ask_copies(key.first, lane);
 }
 
 template <class Is>
@@ -87,6 +90,8 @@ void Coordinator::pump(Lane& lane) {
           return other.is_sent && other.id > request.id;
         });
     if (is_overtaken) return;
+    if (request.attempt > 0) QUORIS_REACHED("data: a request is sent again");
+    QUORIS_INVARIANT(entry->epoch >= request.epoch);
     request.is_sent = true;
     request.epoch = entry->epoch;
     request.executor = entry->primary;
@@ -154,7 +159,8 @@ void Coordinator::ask_copies(PartitionIndex partition, Lane& lane) {
   if (!may_agree(lane)) return;
   Open& request = lane.requests.front();
   const topology::Partition* entry = way_.entry(partition);
-  if (entry == nullptr || way_.now_us() < request.copies_asked_us + kReadPatienceUs) return;
+  const uint64_t patience_us = QUORIS_LIMIT(kEarlyAgreementPoint, kReadPatienceUs, 0);
+  if (entry == nullptr || way_.now_us() < request.copies_asked_us + patience_us) return;
   request.copies_asked_us = way_.now_us();
   request.agreement.clear();
   way_.ask_copies({.where = {.partition = partition, .epoch = entry->epoch},
@@ -177,6 +183,8 @@ void Coordinator::on_copy_answer(NodeNumber from, CopyAnswer answer) {
   if (request.command.has_keys) answer.version = 0;
   const std::string* reply = request.agreement.add(from, std::move(answer), *entry);
   if (reply == nullptr) return;
+  QUORIS_INVARIANT(request.command.is_read);
+  QUORIS_REACHED("data: replicas answer a read by agreement");
   ++agreed_;
   settle(key, id, Outcome::done, std::string(*reply));
 }

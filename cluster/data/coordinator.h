@@ -13,6 +13,7 @@
 #include <deque>
 #include <map>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -26,6 +27,9 @@ namespace quoris::data {
 
 using member::Command;
 using member::Ended;
+
+// A fault point: replicas are asked for an agreement read without waiting for the primary.
+inline constexpr std::string_view kEarlyAgreementPoint = "data: an agreement read starts early";
 
 class Coordinator {
  public:

@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/fault_point.h"
+#include "base/invariant.h"
 #include "base/planted.h"
 #include "cluster/data/offers.h"
 #include "cluster/data/shown_keys.h"
@@ -58,6 +60,7 @@ void Copy::restore(const Mark& mark, bool is_shortened) {
 
 // By slices, as before the start.
 void Copy::go_on_installing(bool is_shortened) {
+  QUORIS_REACHED("data: a start continues the installation of a resync");
   is_late_ = true;
   Mark target = installation_->target();
   // It may have acknowledged more than the log has by now.
@@ -110,6 +113,7 @@ void Copy::give_up_installation() {
 
 // Something else comes in its place, or behind what is promised.
 void Copy::leave_walk() {
+  if (walk_ != nullptr) QUORIS_REACHED("data: a resync is abandoned");
   walk_.reset();
   removals_.reset();
   later_.clear();
@@ -185,6 +189,9 @@ uint64_t Copy::begin_fetch() {
 // --- changes ------------------------------------------------------------------------------------
 
 uint64_t Copy::add_own(Bytes batch) {
+  QUORIS_INVARIANT(is_in_line_);
+  QUORIS_INVARIANT(mark_.is_whole());
+  QUORIS_INVARIANT(mark_.place.synced == epoch_);
   ++mark_.place.count;
   giver_.remember(epoch_, std::move(batch));
   around_.note_written(index_, generation_, mark_.place.count, false);
@@ -193,6 +200,7 @@ uint64_t Copy::add_own(Bytes batch) {
 
 // The next change, of this epoch or an earlier one.
 bool Copy::take(Epoch of, uint64_t count, const std::string& batch) {
+  QUORIS_INVARIANT(count == mark_.place.count + 1);
   Copies& copies = around_.copies();
   copies.begin();
   // Nothing would stand in the log for an empty one.
@@ -233,6 +241,7 @@ void Copy::on_change(const Change& change, NodeNumber primary) {
   if (is_late_ || is_held_up()) return;
   if (walk_ != nullptr) return change_in_walk(change, primary);
   if (installation_ != nullptr || !later_.empty()) return put_off(change);
+  if (QUORIS_FAULT_POINT("data: a replica drops out of sync")) return stand(primary);
   take_next(change, primary);
 }
 
@@ -262,7 +271,8 @@ size_t Copy::awaiting() const {
 
 void Copy::put_off(const Change& change) {
   later_bytes_ += change.batch.size();
-  if (later_bytes_ > kLaterBytesMax) {
+  QUORIS_REACHED("data: a change waits for the installation of a resync");
+  if (later_bytes_ > QUORIS_LIMIT("data: few changes may wait", kLaterBytesMax, 200)) {
     // Behind the gap it says where it stands.
     later_.clear();
     later_bytes_ = change.batch.size();
@@ -271,6 +281,7 @@ void Copy::put_off(const Change& change) {
 }
 
 void Copy::change_in_walk(const Change& change, NodeNumber primary) {
+  QUORIS_REACHED("data: a change arrives during a resync");
   if (change.count <= walk_->count) return;
   if (change.count != walk_->count + 1) return stand(primary);
   const auto covered = around_.copies().read(index_, change.batch, &walk_->covered);
@@ -488,6 +499,7 @@ bool Copy::install(const InLine& message) {
   // As a primary that others had replaced, and that didn't know it yet.
   const bool ran_alone = mark_.state != CopyState::partial && !target.passed(mark_.place);
   if (ran_alone) {
+    QUORIS_REACHED("data: a replica discards changes that no quorum had");
     around_.offers().note_given_up(index_, message.is_empty ? nullptr : &batches,
                                    removals.value_or(Remembered()));
   }
@@ -563,6 +575,8 @@ std::optional<uint64_t> Copy::acknowledged() const {
   const bool is_safe =
       is_mark_safe_ || QUORIS_PLANTED("data: an epoch is acknowledged before it is kept");
   if (!is_in_line_ || mark_.place.synced != epoch_ || !is_safe) return std::nullopt;
+  QUORIS_INVARIANT(mark_.is_whole());
+  QUORIS_INVARIANT(logged_ <= mark_.place.count);
   return logged_;
 }
 

@@ -4,6 +4,8 @@
 #include <limits>
 #include <utility>
 
+#include "base/fault_point.h"
+#include "base/invariant.h"
 #include "base/planted.h"
 #include "cluster/data/offers.h"
 
@@ -43,6 +45,7 @@ void Giver::begin_epoch(Epoch epoch) {
 // --- the last changes ----------------------------------------------------------------------------
 
 void Giver::remember(Epoch epoch, Bytes batch) {
+  QUORIS_INVARIANT(epoch == mark_.place.synced);
   note_change(*batch);
   const size_t bytes = batch->size() + kRecentOverhead;
   recent_.push_back({.epoch = epoch, .count = mark_.place.count, .batch = std::move(batch)});
@@ -78,11 +81,14 @@ bool Giver::has_tail(NodeNumber to, uint64_t count) const {
 // --- other copies --------------------------------------------------------------------------------
 
 void Giver::give(NodeNumber to, uint64_t request, const Mark& mark, uint64_t keys) {
+  QUORIS_INVARIANT(to != around_.self());
+  QUORIS_INVARIANT(mark_.state != CopyState::partial);
   forget(to);
   const bool is_sound = mark.state != CopyState::partial ||
                         QUORIS_PLANTED("data: a copy that is no prefix gets a tail");
   const bool is_prefix = is_sound && mark_.passed(mark.place);
-  const bool gets_tail = is_prefix && has_tail(to, mark.place.count);
+  const bool gets_tail = is_prefix && has_tail(to, mark.place.count) &&
+                         !QUORIS_FAULT_POINT("data: a resync replaces the backlog");
   around_.tell(LogTopic::repair, "partition {}: node {} is at change {} of {} and gets {}",
                raw(index_), raw(to), mark.place.count, mark_.place.count,
                gets_tail ? "the changes since" : "what differs");

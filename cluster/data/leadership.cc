@@ -7,7 +7,9 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/fault_point.h"
 #include "base/field_codec.h"
+#include "base/invariant.h"
 #include "base/planted.h"
 #include "cluster/data/coordinator.h"
 #include "cluster/data/offers.h"
@@ -63,7 +65,11 @@ Leadership::Leadership(Surroundings& around, PartitionIndex index, Copy& copy,
                        const topology::Partition& entry, uint64_t wait_until_us)
     : around_(around), index_(index), copy_(copy), entry_(entry), wait_until_us_(wait_until_us) {}
 
-void Leadership::start() { decide(); }
+void Leadership::start() {
+  QUORIS_INVARIANT(entry_.primary.node == around_.self());
+  QUORIS_INVARIANT(!copy_.is_in_line());
+  decide();
+}
 
 void Leadership::end() {
   for (Pending& pending : pending_) give_up(pending, true);
@@ -77,6 +83,8 @@ void Leadership::inherit(Leadership& last) {
     waiting_ = std::exchange(last.waiting_, {});
   }
   if (!last.is_active()) return;
+  QUORIS_INVARIANT(raw(last.entry_.epoch) + 1 == raw(entry_.epoch));
+  if (!last.pending_.empty()) QUORIS_REACHED("data: open replies go on in the next epoch");
   pending_ = std::exchange(last.pending_, {});
   for (const auto& [node, follower] : last.followers_) followers_[node].known = follower.known;
   runs_ = last.runs_;
@@ -189,6 +197,7 @@ void Leadership::decide() {
 
 // Too few copies are sure to have what was answered, and no other one will come.
 void Leadership::choose_the_rest(size_t lacking) {
+  if (copy_.mark().claim != Place()) QUORIS_REACHED("data: a takeover lacks a complete majority");
   const bool had_data = std::ranges::any_of(
       standings_, [](const auto& standing) { return standing.second.mark.claim != Place(); });
   const Choice choice = choose(true);
@@ -209,6 +218,8 @@ void Leadership::take(const Choice& choice) {
 }
 
 void Leadership::fetch(NodeNumber from, const Place& place) {
+  QUORIS_INVARIANT(phase_ == Phase::gathering);
+  QUORIS_REACHED("data: a new primary fetches from a replica");
   phase_ = Phase::fetching;
   giver_ = from;
   // What was inherited may not stand in the copy that is fetched.
@@ -238,11 +249,13 @@ void Leadership::on_restart(NodeNumber node) {
   standings_.erase(node);
   followers_[node].is_in_line = false;
   if (phase_ != Phase::fetching || giver_ != node) return;
+  QUORIS_REACHED("data: the source of a fetch restarts");
   phase_ = Phase::gathering;
   decide();
 }
 
 void Leadership::begin() {
+  QUORIS_INVARIANT(phase_ < Phase::begun);
   phase_ = Phase::begun;
   copy_.begin_epoch(entry_.epoch);
   first_ = copy_.mark().place.count;
@@ -279,6 +292,7 @@ void Leadership::tick() {
   const bool is_silent =
       around_.now_us() > copy_.heard_us() + patience_us && !around_.is_receiving(giver_);
   if (phase_ == Phase::fetching && is_silent) {
+    QUORIS_REACHED("data: a fetch times out");
     ++given_up_;
     // Whoever is silent has to say again where it stands.
     standings_.erase(giver_);
@@ -287,6 +301,7 @@ void Leadership::tick() {
   decide();
   try_to_serve();
   if (is_holding_ && around_.now_us() > holds_until_us_) {
+    QUORIS_REACHED("data: a handover times out");
     is_holding_ = false;
     serve_waiting();
   }
@@ -316,7 +331,9 @@ void Leadership::on_offer(NodeNumber from, const Offer& offer) {
 void Leadership::admit(const Waiting& waiting) {
   const Request& request = waiting.request;
   if (is_open() && !held_up_.contains(waiting.from)) {
-    if (!has_room()) return refuse(waiting.from, request);
+    if (!has_room() || QUORIS_FAULT_POINT("data: the primary is overloaded")) {
+      return refuse(waiting.from, request);
+    }
     const bool needs_all = !waiting.is_offer && request.write == Level::all && !request.is_read;
     if (!needs_all || can_write_all()) return serve(waiting);
     if (lacks_since_us_ == 0) lacks_since_us_ = around_.now_us();
@@ -349,6 +366,8 @@ bool Leadership::has_room() const {
 
 void Leadership::serve(const Waiting& waiting) {
   const auto& [from, request, is_offer] = waiting;
+  QUORIS_INVARIANT(is_open());
+  QUORIS_INVARIANT(request.where.epoch == entry_.epoch);
   // Nobody waits any more for the removals that such a write could undo.
   if (is_offer && around_.map().find(from) == nullptr) return;
   Pending pending{.to = from,
@@ -410,12 +429,22 @@ bool Leadership::is_settled(const LocalRun& ran, uint64_t connection, uint64_t n
   if (!pending.is_read) note_done(connection, runs_);
   if (!may_answer(pending, now_us)) return false;
   note_done(connection, runs_);
-  answered_ = std::max(answered_, pending.needs);
+  note_answered(pending);
   if (!pending.is_read) {
     around_.tell(LogTopic::replication, "partition {}: change {} is answered at once", raw(index_),
                  pending.needs);
   }
   return true;
+}
+
+void Leadership::note_answered(const Pending& pending) {
+  QUORIS_INVARIANT(is_active());
+  QUORIS_INVARIANT(pending.needs <= copy_.mark().place.count);
+  answered_ = std::max(answered_, pending.needs);
+  if (pending.level < Level::quorum) return;
+  promised_.by_quorum = std::max(promised_.by_quorum.value_or(0), pending.needs);
+  if (pending.level != Level::all) return;
+  promised_.by_all = std::max(promised_.by_all.value_or(0), pending.needs);
 }
 
 void Leadership::note_request(uint64_t connection) { note_done(connection, ++runs_); }
@@ -446,6 +475,8 @@ void Leadership::note_owing(NodeNumber node, uint64_t count) {
 }
 
 void Leadership::send_change(uint64_t count, const std::string& batch) {
+  QUORIS_INVARIANT(is_active());
+  QUORIS_INVARIANT(count == copy_.mark().place.count);
   for (const NodeNumber node : entry_.replicas) note_owing(node, count);
   for (const NodeNumber node : entry_.future) note_owing(node, count);
   const auto bytes = std::make_shared<const std::string>(
@@ -632,7 +663,7 @@ void Leadership::release() {
       if (lost_lease && !around_.has_lease(now_us)) pending.round = around_.ask_round(index_);
       return false;
     }
-    answered_ = std::max(answered_, pending.needs);
+    note_answered(pending);
     finish(pending, Outcome::done);
     return true;
   };
@@ -683,6 +714,7 @@ void Leadership::follow_move() {
     if (holds_until_us_ == 0) hold();
     if (is_holding_ && !pending_.empty()) return;
   }
+  QUORIS_INVARIANT(newcomers_count_);
   is_reported_ = true;
   around_.report_move(index_, entry_.epoch);
 }

@@ -83,6 +83,14 @@ class Leadership {
   // Where it is. REQUIRES: outvoted_by().
   [[nodiscard]] const Contents& contradicted() const { return contradictions_.at(*outvoted_by_); }
 
+  // The highest counts that replies of this epoch have relied on. The simulator checks them.
+  struct Promised {
+    std::optional<uint64_t> by_quorum;
+    std::optional<uint64_t> by_all;
+  };
+
+  [[nodiscard]] const Promised& promised() const { return promised_; }
+
   // --- messages ---------------------------------------------------------------------------------
   void on_standing(NodeNumber from, const Standing& message);
   void on_acknowledged(NodeNumber from, uint64_t count);
@@ -189,6 +197,7 @@ class Leadership {
   void note_owing(NodeNumber node, uint64_t count);
   void finish(Pending& pending, Outcome outcome);
   void give_up(Pending& pending, bool may_ask_again);
+  void note_answered(const Pending& pending);
   void note_ran(Pending& pending, const LocalRun& ran) const;
   void ask_if_needed(Pending& pending);
   [[nodiscard]] bool is_overtaken(const Pending& pending) const;
@@ -240,6 +249,7 @@ class Leadership {
   bool is_holding_ = false;
   bool hands_over_ = false;
   uint64_t answered_ = 0;  // the highest count that somebody was told of
+  Promised promised_;
 
   std::map<NodeNumber, Contents> contradictions_;  // the last one of each copy
   std::optional<NodeNumber> outvoted_by_;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/fault_point.h"
+#include "base/invariant.h"
 #include "base/planted.h"
 #include "cluster/data/copies.h"
 #include "cluster/data/whole_writes.h"
@@ -85,6 +87,7 @@ void Offers::remove(std::string_view key, Ended ended) {
 }
 
 bool Offers::offer(uint64_t stamp, bool is_first) {
+  QUORIS_INVARIANT(stamp >= kStampsFrom);
   Owed::Write& write = *owed_.find(stamp);
   const topology::Partition* entry = way_.entry(write.partition);
   if (entry == nullptr || !way_.is_current(entry->primary)) return false;
@@ -156,6 +159,7 @@ void Offers::on_answer(const Answer& answer) {
   if (is_done) {
     settled_.push_back(answer.id);
   } else {
+    QUORIS_REACHED("data: a hint is refused and waits");
     owed_.await(answer.id);
   }
 }
@@ -204,6 +208,7 @@ bool Offers::take(PartitionIndex partition, std::string_view batch) {
   const bool was_there = present != nullptr && !present->is_expired(around_.now_ms());
   const store::Version removed = removals_.of(partition, key.hash);
   if (present == nullptr && write.version <= removed) {
+    QUORIS_REACHED("data: a tombstone stops a hint");
     note_lost(write, side_of(nullptr, removed));
     return false;
   }

@@ -45,6 +45,8 @@ class Partition {
   // REQUIRES: is_led_here().
   [[nodiscard]] Leadership& leadership() { return *leadership_; }
 
+  [[nodiscard]] const Leadership& leadership() const { return *leadership_; }
+
   // A connection of this node asks something by the coordinator, or has a write owed.
   void note_request(uint64_t connection) {
     if (leadership_ != nullptr) leadership_->note_request(connection);

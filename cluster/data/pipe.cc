@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/fault_point.h"
 #include "base/field_codec.h"
 
 namespace quoris::data {
@@ -39,7 +40,8 @@ void Pipe::add(const Bytes& item, bool is_change, uint64_t until_us) {
     if (is_change) changes_ += size + kPartOverhead;
   }
   // A large value on its way costs none of them: it would have to go again.
-  if (is_change && changes_ > waiting_max_) drop_changes();
+  if (!is_change) return;
+  if (changes_ > waiting_max_ || QUORIS_FAULT_POINT("data: a send queue overflows")) drop_changes();
 }
 
 // Numbers stay: whether a part was received before it was dropped, the rest follows in order.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/fault_point.h"
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "cluster/data/shown_keys.h"
@@ -610,7 +611,8 @@ void Replicator::send(NodeNumber to, Request request, uint64_t until_us) {
 
 void Replicator::ask_copies(CopyQuestion question) {
   // One that is busy answers by itself, and a large value takes its time.
-  if (!is_silent(question.where.partition, kReadSilentUs)) return;
+  const bool is_early = QUORIS_LIMIT(kEarlyAgreementPoint, false, true);
+  if (!is_early && !is_silent(question.where.partition, kReadSilentUs)) return;
   const topology::Partition& asked = map_.partitions[raw(question.where.partition)];
   for (const topology::Member& member : map_.members) {
     const NodeNumber node = member.number;

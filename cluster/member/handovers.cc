@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/fault_point.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/planner.h"
 #include "cluster/topology/primaries.h"
@@ -60,6 +61,9 @@ void Handovers::look(data::Replicator& replicator, uint64_t now_us) {
   } else {
     choose_for_balance(now_us);
     choose_outvoted(replicator);
+    if (wanted_.empty() && QUORIS_FAULT_POINT("member: a primary hands over without need")) {
+      choose_of_all(replicator);
+    }
   }
   for (const topology::PrimaryStep& step : wanted_) {
     replicator.hand_over(step.partition, step.primary);

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/assert.h"
+#include "base/fault_point.h"
 #include "base/units.h"
 #include "cluster/bus/channel.h"
 #include "cluster/data/copies.h"
@@ -47,6 +48,10 @@ constexpr uint64_t kLeaderBackUs = 1'000'000;
 // Of frames that come before begin(), of all members together; more are dropped. Less: a node that
 // loads its data takes less memory. More: the others have less to send again behind that.
 constexpr size_t kEarlyBytesMax = size_t{16} << 20;
+
+// For the simulator: every resync takes many messages and turns.
+constexpr data::WalkSizes kTinySlices = {
+    .keys_of_leaf = 2, .leaves_at_once = 4, .bytes_at_once = 256, .looks_of_turn = 100};
 
 // Values that not all programs can hold, in the order in which they came.
 struct LaterKind {
@@ -163,6 +168,7 @@ void Replication::start(Found found) {
           .boot = parts_.member.boot(),
           .lease_us = parts_.member.lease_max_us(),
           .recent_bytes_max = recent_bytes_max_,
+          .walks = QUORIS_LIMIT("data: resyncs go in tiny slices", data::WalkSizes(), kTinySlices),
           .compare_every_us = compare_every_us_,
           .topics = &parts_.log},
       static_cast<uint16_t>(map.partitions.size()));
@@ -233,6 +239,8 @@ void Replication::tick() {
 
 void Replication::receive() {
   if (replicator_ == nullptr || !std::exchange(has_news_, false)) return;
+  // The next tick tries again.
+  if (QUORIS_FAULT_POINT("member: maps and frames are handled late")) return;
   entered_map_ = parts_.member.map().version;
   replicator_->on_map(parts_.member.map());
   if (is_leased_) replicator_->open();

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/fault_point.h"
 #include "cluster/data/replicator.h"
 
 namespace quoris::member {
@@ -30,6 +31,7 @@ bool Requests::is_silent(PartitionIndex partition) const {
 
 std::optional<LocalRun> Requests::begin_run(PartitionIndex partition, uint64_t connection,
                                             Level read, Level write, bool is_read) {
+  if (QUORIS_FAULT_POINT("member: a local command is forwarded")) return std::nullopt;
   if (!replicator_.may_run_here(partition, connection, write)) return std::nullopt;
   return replicator_.begin_run(partition, read, write, is_read);
 }

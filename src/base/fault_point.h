@@ -29,6 +29,9 @@ class FaultPoints {
 
   virtual void note_reached(std::string_view name) = 0;
 
+  // A QUORIS_INVARIANT (invariant.h) does not hold.
+  virtual void note_broken(std::string_view condition, std::string_view file, int line) = 0;
+
   // Null outside the simulator.
   static inline FaultPoints* installed = nullptr;
 

@@ -20,6 +20,7 @@
 #include "sim/check/progress_checker.h"
 #include "sim/check/raft_checker.h"
 #include "sim/check/register_checker.h"
+#include "sim/check/replication_checker.h"
 #include "sim/check/stamps_checker.h"
 #include "sim/clients/cluster_operator.h"
 #include "sim/cluster_looks.h"
@@ -120,8 +121,8 @@ class Run {
   const SimOptions& options_;
   Director* director_;
   SimReport report_;
-  SeededFaultPoints fault_points_;
   World world_;
+  SeededFaultPoints fault_points_;
   Workload workload_;
   FaultDriver faults_;
   std::unique_ptr<Observer> extra_;
@@ -135,6 +136,7 @@ class Run {
   MapChecker maps_;
   LeaseChecker leases_;
   ClusterChecker cluster_;
+  ReplicationChecker replication_;
   CopiesChecker copies_;
   AvailabilityChecker availability_;
   StampsChecker stamps_;
@@ -148,8 +150,8 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
          const MakeObserver& make_observer, Director* director)
     : options_(options),
       director_(director),
-      fault_points_(seed, options.has_fault_points),
       world_(world_options(options, seed)),
+      fault_points_(world_, options.has_fault_points),
       workload_(options.weights ? Workload(*options.weights)
                                 : Workload::named(options.workload).value()),
       faults_(world_, {.kinds = options.fault_kinds,
@@ -166,23 +168,26 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
                  {.policy = options.appendfsync,
                   .clocks_are_wrong = has_fault(options, FaultKind::clock_jump)}),
       order_(world_),
-      progress_(world_, faults_.disturbances()),
+      progress_(world_, faults_.disturbances(), options.has_fault_points),
       convergence_(world_),
       raft_(world_),
       maps_(world_),
       leases_(world_, maps_),
       cluster_(world_, faults_.disturbances()),
+      replication_(world_, losses_),
       copies_(world_),
       availability_(world_, faults_.disturbances()),
       stamps_(world_, losses_, options.appendfsync),
       operator_(world_),
-      checkers_({&losses_, &registers_, &order_, &convergence_}) {
+      checkers_({&fault_points_, &losses_, &registers_, &order_, &convergence_}) {
   if (options.clients > 0) checkers_.push_back(&progress_);
   if (options.is_cluster()) {
     checkers_.insert(checkers_.end(), {&raft_, &maps_, &leases_, &cluster_});
   }
   if (options.shared) {
-    checkers_.insert(checkers_.end(), {&copies_, &availability_, &stamps_});
+    checkers_.insert(checkers_.end(), {&replication_, &copies_, &stamps_});
+    // Fault points refuse requests at any time.
+    if (!options.has_fault_points) checkers_.push_back(&availability_);
     workload_.set_tagged();
   }
   report_.seed = seed;
@@ -191,7 +196,6 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
     world_.add_observer(*extra_);
   }
   world_.add_observer(counter_);
-  world_.add_observer(fault_points_);
   add_clients();
   for (Checker* checker : checkers_) world_.add_observer(*checker);
 }

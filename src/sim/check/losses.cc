@@ -102,6 +102,7 @@ void Losses::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view 
 }
 
 void Losses::allow(PartitionIndex partition, uint64_t since_us) {
+  if (is_at_rest_) return;
   ++allowed_;
   losses_[partition].push_back({.since_us = since_us, .at_us = world().now_us()});
 }

@@ -64,6 +64,9 @@ class Losses final : public Checker {
   void on_node_log(Machine& machine, LogLevel level, std::string_view line) override;
   void on_fault(const FaultEvent& fault) override;
 
+  // Clients have finished, and all that they wrote is durable by now.
+  void on_rest() override { is_at_rest_ = true; }
+
   void on_discarded(NodeNumber node) override { discarded_.insert(node); }
 
   void allow(PartitionIndex partition, uint64_t since_us);
@@ -81,6 +84,7 @@ class Losses final : public Checker {
   std::set<size_t> torn_;          // machines whose start has cut a torn end off the log
   bool has_broken_start_ = false;  // a process crashed before its start was fsynced
   std::map<size_t, uint64_t> starts_until_us_;  // by machine
+  bool is_at_rest_ = false;
   uint64_t next_look_us_ = 0;
   uint64_t excuses_ = 0;
   uint64_t allowed_ = 0;

@@ -15,6 +15,7 @@ bool ProgressChecker::is_excused(const Operation& operation) {
   if (world().is_cluster() && operation.outcome == Outcome::refused && to_us < kFoundingUs) {
     return true;
   }
+  if (has_fault_points_ && !is_quiet_) return true;
   if (disturbances_.of_node(operation.node, from_us, to_us)) return true;
   const bool is_newcomer = world().is_cluster() && operation.error == "LOADING";
   if (!world().shares_data() && !is_newcomer) return false;

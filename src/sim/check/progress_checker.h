@@ -16,8 +16,9 @@ class ProgressChecker final : public Checker {
   // Fewer say nothing.
   static constexpr uint64_t kOperationsMin = 50;
 
-  ProgressChecker(World& world, const Disturbances& disturbances)
-      : Checker(world), disturbances_(disturbances) {}
+  // Fault points may refuse any request until the faults end.
+  ProgressChecker(World& world, const Disturbances& disturbances, bool has_fault_points)
+      : Checker(world), disturbances_(disturbances), has_fault_points_(has_fault_points) {}
 
   [[nodiscard]] std::string_view name() const override { return "progress"; }
 
@@ -37,6 +38,7 @@ class ProgressChecker final : public Checker {
   [[nodiscard]] bool is_excused(const Operation& operation);
 
   const Disturbances& disturbances_;
+  bool has_fault_points_;
   uint64_t promised_ = 0;
   uint64_t kept_ = 0;
   uint64_t kept_in_quiet_ = 0;

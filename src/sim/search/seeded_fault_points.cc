@@ -1,5 +1,7 @@
 #include "sim/search/seeded_fault_points.h"
 
+#include <fmt/format.h>
+
 #include <array>
 #include <utility>
 
@@ -10,19 +12,19 @@ namespace quoris::sim {
 namespace {
 
 constexpr uint64_t kEnabledPermille = 250;
-constexpr std::array<uint64_t, 4> kFiringPermille = {10, 50, 250, 500};
+constexpr std::array<uint64_t, 4> kFiringPermille = {5, 20, 80, 300};
 
 }  // namespace
 
-SeededFaultPoints::SeededFaultPoints(uint64_t seed, bool may_fire)
-    : seed_(seed), may_fire_(may_fire), before_(std::exchange(installed, this)) {}
+SeededFaultPoints::SeededFaultPoints(World& world, bool may_fire)
+    : Checker(world), may_fire_(may_fire), before_(std::exchange(installed, this)) {}
 
 SeededFaultPoints::~SeededFaultPoints() { installed = before_; }
 
 SeededFaultPoints::Point& SeededFaultPoints::point(std::string_view name) {
   const auto found = points_.find(name);
   if (found != points_.end()) return found->second;
-  Point& made = points_.emplace(name, Point{.rng = World::rng_for(seed_, name)}).first->second;
+  Point& made = points_.emplace(name, Point{.rng = world().rng_for(name)}).first->second;
   if (made.rng.chance(kEnabledPermille)) {
     made.permille = kFiringPermille[made.rng.below(kFiringPermille.size())];
   }
@@ -31,6 +33,10 @@ SeededFaultPoints::Point& SeededFaultPoints::point(std::string_view name) {
 
 bool SeededFaultPoints::is_enabled(std::string_view name) {
   return may_fire_ && point(name).permille > 0;
+}
+
+void SeededFaultPoints::note_broken(std::string_view condition, std::string_view file, int line) {
+  complain(fmt::format("{} us: {} does not hold ({}:{})", world().now_us(), condition, file, line));
 }
 
 bool SeededFaultPoints::fires(std::string_view name) {

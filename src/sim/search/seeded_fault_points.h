@@ -2,7 +2,7 @@
 //
 // The seed enables each fault point with a probability of one in four, and gives it a rate. Points
 // stop firing when the faults end, so that the cluster can come to rest; tiny limits stay.
-// It is installed while it lives.
+// It is installed while it lives, and complains about broken invariants (base/invariant.h).
 #pragma once
 
 #include <cstdint>
@@ -15,16 +15,20 @@
 
 namespace quoris::sim {
 
-class SeededFaultPoints final : public FaultPoints, public Observer {
+class SeededFaultPoints final : public FaultPoints, public Checker {
  public:
   // Without `may_fire` it only counts the rare branches.
-  SeededFaultPoints(uint64_t seed, bool may_fire);
+  SeededFaultPoints(World& world, bool may_fire);
   ~SeededFaultPoints() override;
+
+  [[nodiscard]] std::string_view name() const override { return "invariants"; }
 
   [[nodiscard]] bool fires(std::string_view name) override;
   [[nodiscard]] bool is_enabled(std::string_view name) override;
 
   void note_reached(std::string_view name) override { ++reached_[name]; }
+
+  void note_broken(std::string_view condition, std::string_view file, int line) override;
 
   // How often each rare branch was reached and each fault point fired.
   [[nodiscard]] const std::map<std::string_view, uint64_t>& reached() const { return reached_; }
@@ -39,7 +43,6 @@ class SeededFaultPoints final : public FaultPoints, public Observer {
 
   [[nodiscard]] Point& point(std::string_view name);
 
-  uint64_t seed_;
   bool may_fire_;
   bool is_quiet_ = false;
   FaultPoints* before_;

@@ -1,0 +1,169 @@
+#include "sim/check/replication_checker.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "sim/cluster_looks.h"
+#include "sim/world.h"
+
+namespace quoris::sim {
+
+namespace {
+
+std::string position_text(const data::Place& position) {
+  return fmt::format("({}, {})", raw(position.synced), position.count);
+}
+
+// The replica's history includes that position, as far as its mark can tell.
+bool includes(const data::Mark& mark, const data::Place& position) {
+  if (position.synced == mark.place.synced) return position.count <= mark.place.count;
+  const auto ended = std::ranges::find(mark.past, position.synced, &data::PastEpoch::epoch);
+  if (ended != mark.past.end()) return position.count <= ended->end;
+  return mark.past.size() == data::Mark::kPastMax && position.synced < mark.past.front().epoch;
+}
+
+}  // namespace
+
+void ReplicationChecker::on_turn(Machine& machine) {
+  if (replicator_of(machine) == nullptr) return;
+  const std::vector<topology::Partition>& entries = machine.control()->map().partitions;
+  states_.resize(entries.size());
+  size_t& next = next_[machine.index()];
+  for (size_t left = std::min(entries.size(), kPartitionsPerTurn); left > 0; --left) {
+    next = (next + 1) % entries.size();
+    const PartitionIndex index{static_cast<uint16_t>(next)};
+    look_at_replica(machine, index);
+    look_at_primary(machine, index);
+    if (entries[next].epoch > states_[next].majority_checked) check_majority(index, entries[next]);
+  }
+}
+
+// A process that ends may have acknowledged more since its last turn was looked at.
+void ReplicationChecker::on_process(Machine& machine, ProcessEvent event) {
+  if (event == ProcessEvent::started || replicator_of(machine) == nullptr) return;
+  for (size_t i = 0; i < states_.size(); ++i) {
+    const data::Mark& mark =
+        replicator_of(machine)->partition(PartitionIndex{static_cast<uint16_t>(i)}).copy().mark();
+    data::Place& reached = states_[i].replicas[machine.control()->number()].reached;
+    reached = std::max(reached, mark.place);
+  }
+}
+
+void ReplicationChecker::look_at_replica(Machine& machine, PartitionIndex index) {
+  const data::Partition& partition = replicator_of(machine)->partition(index);
+  const data::Copy& copy = partition.copy();
+  const NodeNumber number = machine.control()->number();
+  Replica& replica = states_[raw(index)].replicas[number];
+  const topology::Partition& entry = partition.entry();
+  if (const std::optional<uint64_t> count = copy.acknowledged()) {
+    replica.acknowledged = std::max(replica.acknowledged, {.synced = entry.epoch, .count = *count});
+    replica.reached = std::max(replica.reached, replica.acknowledged);
+    return;
+  }
+  const data::Mark& mark = copy.mark();
+  replica.reached = std::max(replica.reached, mark.place);
+  const data::Place known = mark.is_whole() ? mark.place : std::max(mark.place, mark.claim);
+  if (known >= replica.acknowledged || copy.is_installing()) return;
+  const data::Place forgotten = std::exchange(replica.acknowledged, {});
+  // It may drop its data once it has left the replica set, even if it has joined again since.
+  const topology::Partition& newest = newest_map(world())->partitions[raw(index)];
+  const auto since = std::ranges::find(newest.since, number, &topology::Since::node);
+  if (since == newest.since.end() || since->epoch > forgotten.synced) return;
+  complain_of(index, fmt::format("{} has acknowledged {}, but now only knows of {}", machine.name(),
+                                 position_text(forgotten), position_text(known)));
+}
+
+void ReplicationChecker::look_at_primary(Machine& machine, PartitionIndex index) {
+  const data::Partition& partition = replicator_of(machine)->partition(index);
+  if (!partition.is_led_here()) return;
+  State& state = states_[raw(index)];
+  const topology::Partition& entry = partition.entry();
+  if (entry.epoch > state.epoch) note_epoch(machine, index);
+  if (entry.epoch < state.epoch) check_lease(machine, index);
+  if (entry.epoch == state.epoch && entry.primary != state.primary) {
+    complain_of(index, fmt::format("epoch {} has two primaries", raw(entry.epoch)));
+    state.primary = entry.primary;
+  }
+  const data::Leadership::Promised& promised = partition.leadership().promised();
+  if (promised.by_quorum) {
+    const data::Place position{.synced = entry.epoch, .count = *promised.by_quorum};
+    const bool is_lost = entry.epoch < state.epoch && !losses_.of(index).empty();
+    if (!is_lost && (!state.promised || position > *state.promised)) {
+      state.promised = position;
+      check_lineage(index);
+      check_majority(index, newest_map(world())->partitions[raw(index)]);
+    }
+  }
+  if (!promised.by_all) return;
+  const data::Place position{.synced = entry.epoch, .count = *promised.by_all};
+  if (position <= state.promised_by_all) return;
+  state.promised_by_all = position;
+  if (count_holders(index, entry.replicas, position) == entry.replicas.size()) return;
+  complain_of(index, position_text(position) + " is acknowledged at ALL, but a replica lacks it");
+}
+
+void ReplicationChecker::note_epoch(Machine& machine, PartitionIndex index) {
+  const data::Partition& partition = replicator_of(machine)->partition(index);
+  State& state = states_[raw(index)];
+  state.epoch = partition.entry().epoch;
+  state.primary = partition.entry().primary;
+  state.lineage = partition.copy().mark();
+  check_lineage(index);
+  state.losses_seen = losses_.of(index).size();
+  for (size_t i = 0; i < world().nodes(); ++i) {
+    Machine& other = world().machine(i);
+    if (&other != &machine && replicator_of(other) != nullptr) check_lease(other, index);
+  }
+}
+
+// REQUIRES: another process has served a later epoch, if this one still leads the partition.
+void ReplicationChecker::check_lease(Machine& machine, PartitionIndex index) {
+  const data::Partition& partition = replicator_of(machine)->partition(index);
+  const Epoch epoch = partition.entry().epoch;
+  if (!partition.is_led_here() || epoch >= states_[raw(index)].epoch) return;
+  if (machine.state() == Machine::State::off) return;
+  const bool has_lease = machine.observe([&](const control::Control& control) {
+    return control.map().partitions[raw(index)].epoch == epoch && machine.member()->has_lease();
+  });
+  if (!has_lease) return;
+  complain_of(index, fmt::format("{} can answer STRONG reads in epoch {}, while epoch {} serves",
+                                 machine.name(), raw(epoch), raw(states_[raw(index)].epoch)));
+}
+
+void ReplicationChecker::check_lineage(PartitionIndex index) {
+  State& state = states_[raw(index)];
+  if (!state.promised || state.promised->synced >= state.epoch) return;
+  if (includes(state.lineage, *state.promised)) return;
+  const data::Place lost = *std::exchange(state.promised, std::nullopt);
+  if (losses_.of(index).size() > state.losses_seen) return losses_.count_excuse();
+  complain_of(index, fmt::format("{} was acknowledged, but epoch {} goes on without it",
+                                 position_text(lost), raw(state.epoch)));
+}
+
+void ReplicationChecker::check_majority(PartitionIndex index, const topology::Partition& entry) {
+  State& state = states_[raw(index)];
+  state.majority_checked = std::max(state.majority_checked, entry.epoch);
+  if (!state.promised) return;
+  if (count_holders(index, entry.replicas, *state.promised) > entry.replicas.size() / 2) return;
+  complain_of(index, fmt::format("{} is acknowledged, but no majority of epoch {} has logged it",
+                                 position_text(*state.promised), raw(entry.epoch)));
+}
+
+size_t ReplicationChecker::count_holders(PartitionIndex index, const std::vector<NodeNumber>& nodes,
+                                         const data::Place& position) {
+  return static_cast<size_t>(std::ranges::count_if(nodes, [&](NodeNumber node) {
+    const Replica& replica = states_[raw(index)].replicas[node];
+    if (replica.reached >= position) return true;
+    Machine* const machine = machine_of(world(), node);
+    if (machine != nullptr && replicator_of(*machine) != nullptr) look_at_replica(*machine, index);
+    return replica.reached >= position;
+  }));
+}
+
+void ReplicationChecker::complain_of(PartitionIndex index, const std::string& text) {
+  complain(fmt::format("{} us: partition {}: {}", world().now_us(), raw(index), text));
+}
+
+}  // namespace quoris::sim
