@@ -1,0 +1,103 @@
+// The search: what the seed draws, what options fix, and what the invariants find.
+#include <catch2/catch.hpp>
+#include <set>
+#include <string>
+
+#include "base/invariant.h"
+#include "sim/search/seeded_fault_points.h"
+#include "sim/search/swarm.h"
+#include "tests/sim/runs.h"
+
+namespace quoris::sim {
+namespace {
+
+TEST_CASE("search: it is the default, unless an option fixes the configuration", "[sim]") {
+  CHECK(options_of({}).is_search);
+  CHECK(options_of({"--seeds", "1..9", "--time", "10s"}).is_search);
+  CHECK(options_of({"--scenario", "unique-keys"}).is_search);
+  CHECK_FALSE(options_of({"--nodes", "5"}).is_search);
+  CHECK_FALSE(options_of({"--shared"}).is_search);
+  CHECK(replay_command(options_of({}), 7) == "quoris sim --seed 7 --search --trace");
+  CHECK(replay_command(options_of({"--search", "--partitions", "2", "--nodes", "5"}), 7) ==
+        "quoris sim --seed 7 --search --nodes 5 --partitions 2 --trace");
+}
+
+TEST_CASE("search: options that cannot work are refused with the reason", "[sim]") {
+  using Words = std::vector<std::string>;
+  const auto [arguments, expected] = GENERATE(table<Words, std::string>({
+      {Words{"--search", "--alone"}, "contradict each other"},
+      {Words{"--partitions", "3"}, "a power of two"},
+      {Words{"--replication-factor", "0"}, "a number from 1 to 7"},
+      {Words{"--scenario", "picnic"}, "lists the scenarios"},
+      {Words{"--scenario", "unique-keys,unique-keys"}, "named twice"},
+      {Words{"--scenario", "unique-keys", "--nodes", "3"}, "needs --search or --shared"},
+  }));
+  const Result<SimOptions> options = parse_sim_options(arguments);
+  REQUIRE_FALSE(options);
+  CHECK_THAT(options.error().message, Catch::Contains(expected));
+}
+
+TEST_CASE("search: seeds cover every cluster size, partition count, policy and fault", "[sim]") {
+  const SimOptions asked = options_of({});
+  std::set<size_t> nodes;
+  std::set<uint16_t> partitions;
+  std::set<server::AppendFsync> policies;
+  std::set<FaultKind> faults;
+  for (uint64_t seed = 1; seed <= 2'000; ++seed) {
+    const SimOptions drawn = draw_options(asked, seed);
+    nodes.insert(drawn.nodes);
+    partitions.insert(drawn.partitions);
+    policies.insert(drawn.appendfsync);
+    faults.insert(drawn.fault_kinds.begin(), drawn.fault_kinds.end());
+  }
+  CHECK(nodes == std::set<size_t>{1, 2, 3, 4, 5, 6, 7, 8, 9});
+  CHECK(partitions == std::set<uint16_t>{1, 2, 4, 8, 16, 32, 64, 128, 256, 512});
+  CHECK(policies.size() == 3);
+  CHECK(faults.size() == kFaultKinds);
+}
+
+TEST_CASE("search: an option fixes its own dimension and leaves the other draws", "[sim]") {
+  const SimOptions open = draw_options(options_of({}), 5);
+  const SimOptions fixed = draw_options(options_of({"--search", "--faults", "kill"}), 5);
+  CHECK(fixed.fault_kinds == std::vector{FaultKind::kill});
+  CHECK(fixed.nodes == open.nodes);
+  CHECK(fixed.weights == open.weights);
+  CHECK(fixed.scenarios == open.scenarios);
+}
+
+TEST_CASE("search: a run passes, reaches rare branches, and repeats exactly", "[sim]") {
+  const SimOptions options = options_of({"--search", "--time", "10s", "--nodes", "3", "--faults",
+                                         "crash_ahead", "--scenario", "unique-keys"});
+  const SimReport report = run_simulation(options, 2);
+  INFO(complaints_of(report));
+  CHECK(report.passed());
+  CHECK_FALSE(report.reached.empty());
+  CHECK(run_simulation(options, 2).hash == report.hash);
+}
+
+TEST_CASE("search: a broken invariant is a complaint that names it", "[sim]") {
+  World world({});
+  const SeededFaultPoints points(world, false);
+  QUORIS_INVARIANT(world.nodes() == 2);
+  REQUIRE(points.complaints().size() == 1);
+  CHECK_THAT(points.complaints()[0], Catch::Contains("world.nodes() == 2 does not hold"));
+}
+
+TEST_CASE("search: the replication invariants find bugs before clients see them", "[sim]") {
+  if (!kHasPlantedBugs) return;
+  const auto [bug, faults, words] = GENERATE(table<std::string, std::string, std::string>({
+      {"data: a reply does not wait for a quorum", "none", "no majority"},
+      {"data: one copy decides a takeover", "crash_ahead", "goes on without it"},
+      {"data: a lost end is not noticed", "power_cut", "now only knows of"},
+  }));
+  const SimOptions options = options_of(
+      {"--shared", "--time", "10s", "--partitions", "4", "--faults", faults, "--plant", bug});
+  bool is_found = false;
+  for (uint64_t seed = 1; seed <= 10 && !is_found; ++seed) {
+    is_found = is_complaint_of(run_simulation(options, seed), "replication", words);
+  }
+  CHECK(is_found);
+}
+
+}  // namespace
+}  // namespace quoris::sim
