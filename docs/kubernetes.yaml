@@ -44,15 +44,15 @@ data:
   start: |
     # Starts a node. All join the others, but for node 0 when there is no cluster yet: it founds one.
     # With an empty volume it can't know, so it asks the others for some seconds first.
-    serves() {
+    is_member() {
       timeout 1 bash -c 'exec 3<>"/dev/tcp/$0/8080" &&
         printf "GET /health/ready HTTP/1.1\r\nHost: $0\r\nConnection: close\r\n\r\n" >&3 &&
-        read -r answer <&3 && [[ $answer == "HTTP/1.1 200"* ]]' "$1" 2>/dev/null
+        answer=$(cat <&3) && [[ $answer == HTTP/* && $answer != *"has not joined"* ]]' "$1" 2>/dev/null
     }
     founds() {
       [ "$QUORIS_NODE_ID" = quoris-0 ] && [ ! -e "$QUORIS_DATA_DIR/quoris.cluster" ] || return 1
       for _ in 1 2 3 4 5; do
-        if serves quoris-1.quoris-nodes || serves quoris-2.quoris-nodes; then return 1; fi
+        if is_member quoris-1.quoris-nodes || is_member quoris-2.quoris-nodes; then return 1; fi
         sleep 1
       done
     }
@@ -66,9 +66,9 @@ metadata:
 spec:
   serviceName: quoris-nodes
   replicas: 3
-  # All at once: after an outage a node is ready only when it hears another one.
+  # All at once: a node is ready only when the cluster has formed and it hears a majority.
   podManagementPolicy: Parallel
-  # In an upgrade: time for its copies to catch up before the next node stops.
+  # In an upgrade the next node stops when this one has been ready, that is in sync, for so long.
   minReadySeconds: 10
   selector:
     matchLabels: {app: quoris}
@@ -102,6 +102,8 @@ spec:
             - {name: QUORIS_ANNOUNCE_HOST, value: $(QUORIS_NODE_ID).quoris-nodes}
             - {name: QUORIS_CLUSTER_PORT, value: "16379"}
             - {name: QUORIS_SEED, value: "quoris-0.quoris-nodes:16379 quoris-1.quoris-nodes:16379 quoris-2.quoris-nodes:16379"}
+            # A new cluster serves no data until three nodes hold their replicas.
+            - {name: QUORIS_BOOTSTRAP_EXPECT, value: "3"}
             - {name: QUORIS_HTTP_PORT, value: "8080"}
             - {name: QUORIS_MAXMEMORY, value: 3gb}
             - name: QUORIS_REQUIREPASS

@@ -404,7 +404,13 @@ class Cluster:
         self.begin(count)
         leader = self.wait_agreed(len(self.nodes), START_S + JOIN_S)
         self.wait_settled()
+        self.wait_formed()
         return leader
+
+    def wait_formed(self):
+        """All serve data. With fewer than three nodes that takes the founder's wait."""
+        self.wait(lambda: all(node.info("persistence").get("loading") == "0" for node in self.up),
+                  "the cluster has formed", JOIN_S)
 
     def wait_settled(self, promised_s=JOIN_S):
         """Nothing moves, and no primary is about to change."""

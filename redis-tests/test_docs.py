@@ -25,10 +25,13 @@ PRELUDE = """
 set -eu
 trap 'kill -KILL $(jobs -p) 2>/dev/null || true; wait' EXIT
 redis-cli() { command redis-cli -e -p "$QUORIS_PORT" "$@"; }
-await() { until redis-cli -p "$1" EXISTS key 2>/dev/null | grep -q '^[01]$'; do sleep 0.02; done; }
+await() {
+  until redis-cli -p "$1" EXISTS key 2>&1 | grep -Eq '^[01]$|is forming'; do sleep 0.02; done
+}
 may_owe() {
   until redis-cli -p "$1" INFO replication | grep -q may_owe_writes:1; do sleep 0.02; done
 }
+formed() { until redis-cli -p "$1" INFO persistence | grep -q '^loading:0'; do sleep 0.02; done; }
 settle() { until redis-cli -p "$1" CLUSTER PLAN | grep -qx settled; do sleep 0.02; done; }
 """
 
@@ -56,6 +59,9 @@ def script_of(page):
                       lambda port: ports.setdefault(port[0], str(harness.free_port())), commands)
     commands = re.sub(r"^(redis-benchmark --cluster -p (\d+) .*)$", r"settle \2\n\1", commands,
                       flags=re.MULTILINE)
+    if "--bootstrap-expect" in commands:
+        commands = re.sub(r"^redis-cli -p (\d+) ", r"formed \1\n\g<0>", commands, count=1,
+                          flags=re.MULTILINE)
     # Nodes that have just met need a second until they take writes at ANY without a primary.
     waits = "".join(f"may_owe {port}\n" for port in
                     sorted(set(re.findall(r"-p (\d+) CONSISTENCY ANY", commands))))

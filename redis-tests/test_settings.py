@@ -173,13 +173,13 @@ class Settings(unittest.TestCase):
 
     def test_all_that_is_wrong_is_told_at_once(self):
         path = self.file(
-            "bad.conf", "min-replicas-to-write 4\nport x\nprot 1\nlogfile 'a\ntimeout 5\n")
+            "bad.conf", "socket-mark-id 4\nport x\nprot 1\nlogfile 'a\ntimeout 5\n")
         status, output = self.run_to_end(path, "--frobnicate", "1", "--hz", "fast",
                                          QUORIS_TIMEOUT="x")
         self.assertEqual(status, 1, output)
         lines = output.splitlines()
         for line, text in zip(lines, (
-                "bad.conf:1: min-replicas-to-write: Redis has this setting, Quoris doesn't",
+                "bad.conf:1: socket-mark-id: Redis has this setting, Quoris doesn't",
                 "bad.conf:2: port x: ", "bad.conf:3: prot: there is no such setting; did you mean",
                 "bad.conf:4: a quote is not closed", "QUORIS_TIMEOUT x: ",
                 "--frobnicate: there is no such flag", "--hz fast: ", "quoris docs settings")):

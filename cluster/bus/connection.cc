@@ -313,6 +313,7 @@ void Connection::tick(uint64_t now_ns, uint64_t lateness_ns) {
       end(closing_reason_);
     } else if (state_ == State::calling) {
       notice_.text = "no connection was made in time";
+      has_call_timed_out_ = true;
       end(EndReason::unreachable);
     } else {
       end(handshake_->awaits_hello() ? EndReason::client : EndReason::silent);

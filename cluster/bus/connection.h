@@ -153,6 +153,9 @@ class Connection final : public ConnectHandler {
   // It is, or has been.
   [[nodiscard]] bool was_open() const { return was_open_; }
 
+  // It ended because no connection was made within connect_us.
+  [[nodiscard]] bool has_call_timed_out() const { return has_call_timed_out_; }
+
   [[nodiscard]] uint64_t opened_ns() const { return opened_ns_; }
 
   [[nodiscard]] size_t queued_bytes() const;
@@ -228,6 +231,7 @@ class Connection final : public ConnectHandler {
   uint64_t next_heartbeat_ns_ = 0;
   uint64_t opened_ns_ = 0;
   bool was_open_ = false;
+  bool has_call_timed_out_ = false;
   std::optional<uint64_t> round_trip_us_;
   std::optional<int64_t> clock_offset_us_;
 

@@ -40,6 +40,7 @@ Control::~Control() { parts_.env.timers.cancel(timer_); }
 
 void Control::start() {
   QUORIS_ASSERT(phase_ == Phase::newcomer || phase_ == Phase::member);
+  listened_at_us_ = now_us();
   tell_bus();
   publish_notes();
   warn_of_two();
@@ -109,6 +110,7 @@ void Control::do_what_is_due() {
   if (phase_ == Phase::newcomer && join_due_us_ <= now) ask_to_join();
   if (raft_ != nullptr && lease_due_us_ <= now) {
     renew_lease();
+    count_listening_time();
     if (storage_->has_failed() && storage_due_us_ <= now) {
       storage_due_us_ = now + kStorageRetryUs;
       storage_->retry();

@@ -283,6 +283,13 @@ class Control final : private raft::StorageOwner {
   void correct_addresses();
   [[nodiscard]] topology::Addresses wanted_addresses(const topology::Member& self) const;
 
+  // --- a new cluster (forming.cc)
+  [[nodiscard]] bool may_be_second_cluster() const;
+  void count_listening_time();
+  [[nodiscard]] bool has_members_in_place(size_t count) const;
+  void add_end_of_forming(std::vector<topology::MapChange>& changes);
+  void on_called_by_other_cluster(const bus::RefusalReport& report);
+
   // --- peers (peers.cc)
   [[nodiscard]] std::optional<bus::Notice> admit_newcomer(const bus::PeerFacts& peer) const;
   template <class Message>
@@ -412,6 +419,8 @@ class Control final : private raft::StorageOwner {
   uint64_t duty_due_us_ = 0;
   uint64_t commit_due_us_ = 0;  // 0: not yet, or nothing is to be noted
   uint64_t stop_by_us_ = 0;
+  uint64_t listened_us_ = 0;     // how long this process has run since start()
+  uint64_t listened_at_us_ = 0;  // when that was last counted
   uint64_t keys_due_us_ = 0;
   uint64_t keys_ = 0;
   uint64_t told_keys_ = 0;

@@ -182,6 +182,7 @@ bool Control::do_duties() {
     }
   }
   add_merge(orders.changes);
+  add_end_of_forming(orders.changes);
   bool has_proposed = false;
   for (const topology::MapChange& change : orders.changes) {
     const Result<LogIndex, raft::Refusal> index =

@@ -56,6 +56,11 @@ struct Options {
   uint64_t proposal_timeout_us = 10'000'000;
   size_t proposals_max = 1'000;
 
+  // How long a founder with an empty directory listens for an existing cluster before it serves
+  // data. Members call a missing node at least every 2 s (bus_options.h). Shorter: a founder that
+  // lost its disk may answer as if the cluster were empty. Longer: a new cluster serves later.
+  uint64_t founder_wait_us = 2'500'000;
+
   // A newcomer asks again.
   uint64_t join_retry_us = 200'000;
   // The same after a refusal that only people can do something about.

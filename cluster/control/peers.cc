@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "cluster/control/control.h"
+#include "cluster/topology/formation.h"
 #include "cluster/topology/wishes.h"
 
 namespace quoris::control {
@@ -47,6 +48,20 @@ Notice refuse_older(const bus::PeerFacts& peer, std::string_view because) {
                               peer.node.name, because)};
 }
 
+std::optional<Notice> refuse_first_release(const topology::ClusterMap& map,
+                                           const bus::PeerFacts& peer) {
+  if (peer.version >= bus::kVersionAfterFirstRelease) return std::nullopt;
+  if (topology::is_forming(map)) {
+    return Notice{.reason = Refusal::not_ready,
+                  .text = fmt::format("{} runs an older version of quoris, which can join only "
+                                      "after the cluster has formed",
+                                      peer.node.name)};
+  }
+  const std::string* const replicas = map.find_setting(topology::kMinReplicasSetting);
+  if (replicas == nullptr || *replicas == "0") return std::nullopt;
+  return refuse_older(peer, "would ignore the cluster's min-replicas-to-write");
+}
+
 }  // namespace
 
 std::optional<Notice> Control::admit(const bus::PeerFacts& peer) {
@@ -74,6 +89,7 @@ std::optional<Notice> Control::admit(const bus::PeerFacts& peer) {
       map_.find_setting(topology::kUserRatesSetting) != nullptr) {
     return refuse_older(peer, "can't read the rates and levels that users of this cluster have");
   }
+  if (std::optional<Notice> refusal = refuse_first_release(map_, peer)) return refusal;
   if (const Member* member = peers_.known_map().find_identity(peer.node.identity)) {
     if (peer.node.number != topology::kNoNode && peer.node.number != member->number) {
       return Notice{
@@ -154,16 +170,8 @@ void Control::on_refused(const bus::RefusalReport& report) {
       return fatal(has_left_ ? std::string(kHasLeft) : "the cluster says: " + report.notice.text);
     case Refusal::other_identity:
     case Refusal::other_data:
-      // Somebody who belongs to a cluster looked for another node here. Who is alone in a cluster
-      // of its own has lost the data of the one that others remember.
-      if (report.began_here || peers_.known_map().members.size() > 1 || phase_ != Phase::member)
-        break;
-      return fatal(fmt::format(
-          "{} at {} belongs to a cluster that knows another node at this address: this node has "
-          "founded a second cluster, with a data directory that was empty or is no longer the "
-          "right one. Start it with --seed and an empty data directory to join the one that is "
-          "there",
-          who(report), report.address));
+      if (!report.began_here) on_called_by_other_cluster(report);
+      break;
     default:
       break;
   }

@@ -259,6 +259,7 @@ void Leadership::begin() {
   phase_ = Phase::begun;
   copy_.begin_epoch(entry_.epoch);
   first_ = copy_.mark().place.count;
+  began_us_ = around_.now_us();
   answered_ = first_;
   for (const auto& [node, standing] : standings_) {
     if (topology::contains(entry_.replicas, node) || topology::contains(entry_.future, node)) {

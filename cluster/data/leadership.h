@@ -74,6 +74,10 @@ class Leadership {
   // All copies are in line, and their nodes can be reached.
   [[nodiscard]] bool has_all_copies() const;
 
+  // Returns how many other replicas count for min-replicas-to-write: they are reachable, in sync,
+  // and have not owed an acknowledgement for longer than `lag_max_us`.
+  [[nodiscard]] size_t good_replicas(uint64_t lag_max_us) const;
+
   // This copy of another node could take over at once.
   [[nodiscard]] bool has_in_line(NodeNumber node) const { return lag_of(node).has_value(); }
 
@@ -194,6 +198,7 @@ class Leadership {
   [[nodiscard]] bool is_copy_given_up() const;
   void serve_held_up();
   [[nodiscard]] bool is_stuck(NodeNumber node) const;
+  [[nodiscard]] bool is_good_replica(NodeNumber node, uint64_t lag_max_us) const;
   void note_owing(NodeNumber node, uint64_t count);
   void finish(Pending& pending, Outcome outcome);
   void give_up(Pending& pending, bool may_ask_again);
@@ -225,6 +230,7 @@ class Leadership {
   unsigned given_up_ = 0;  // so many times
 
   uint64_t first_ = 0;  // the count at which the epoch began
+  uint64_t began_us_ = 0;
   std::map<NodeNumber, Follower> followers_;
   uint64_t on_quorum_ = 0;  // as in Follower: one more than the count
   std::deque<Waiting> waiting_;

@@ -197,6 +197,11 @@ class Replicator final : public store::BatchListener,
     return at(partition).is_led_here() ? at(partition).leadership().outvoted_by() : std::nullopt;
   }
 
+  // Leadership::good_replicas(), of a partition that is led here.
+  [[nodiscard]] size_t good_replicas(PartitionIndex partition, uint64_t lag_max_us) const {
+    return at(partition).leadership().good_replicas(lag_max_us);
+  }
+
   // Leadership::lag_of(), of a partition that is led here.
   [[nodiscard]] std::optional<uint64_t> lag_of(PartitionIndex partition, NodeNumber node) const {
     return at(partition).leadership().lag_of(node);

@@ -100,6 +100,10 @@ std::vector<NodeNumber> Member::members_without_user_rates() const {
   return control_->members_before(bus::kUserRatesVersion);
 }
 
+std::vector<NodeNumber> Member::members_of_first_release() const {
+  return control_->members_before(bus::kVersionAfterFirstRelease);
+}
+
 bool Member::is_from_before(LogIndex version) const {
   const std::optional<LogIndex> begun_with = control_->first_lease_map();
   return !begun_with || version < *begun_with;

@@ -122,6 +122,8 @@ class Member final : public TurnHandler {
   [[nodiscard]] std::vector<NodeNumber> members_without_users() const;
   // Members whose program can't read users who have a rate or consistency levels.
   [[nodiscard]] std::vector<NodeNumber> members_without_user_rates() const;
+  // Members that run release 0.1.0 or earlier.
+  [[nodiscard]] std::vector<NodeNumber> members_of_first_release() const;
   // The cluster's map was newer when this life of the node began to take part, or it doesn't yet.
   [[nodiscard]] bool is_from_before(LogIndex version) const;
   // Another member answers, as far as this node has heard, and would lead partitions.

@@ -260,6 +260,10 @@ void Replication::receive() {
       const data::Replicator::Behind behind = replicator_->behind();
       parts_.member.set_behind(behind.map, behind.partitions);
       parts_.member.set_owes_writes(keeps_something());
+      if (parts_.member.has_lease()) {
+        readiness_.update(parts_.member.map(), parts_.member.number(), *replicator_,
+                          parts_.env.clock.monotonic_ns() / kNsPerUs);
+      }
       for (const LaterKind& kind : kLaterKinds) {
         if (parts_.store.format() >= kind.format) parts_.member.need_version(kind.since, kind.name);
       }

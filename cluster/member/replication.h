@@ -31,6 +31,7 @@
 #include "cluster/member/contract/journal.h"
 #include "cluster/member/data_path.h"
 #include "cluster/member/own_keys.h"
+#include "cluster/member/readiness.h"
 #include "cluster/member/relief.h"
 #include "cluster/member/requests.h"
 #include "cluster/member/shown.h"
@@ -138,6 +139,10 @@ class Replication final : public DataPath, public store::BatchListener {
   [[nodiscard]] std::optional<uint64_t> lag_of(PartitionIndex partition, NodeNumber node) const;
   // All copies are in line and can be reached. REQUIRES: the partition is led here.
   [[nodiscard]] bool has_all_copies(PartitionIndex partition) const;
+  // Other replicas that count for min-replicas-to-write. REQUIRES: the partition is led here.
+  [[nodiscard]] size_t good_replicas(PartitionIndex partition, uint64_t lag_max_us) const;
+  // This node has a lease and its replicas are in sync, short gaps aside (readiness.h).
+  [[nodiscard]] bool is_ready() const;
   // The node's program has all that came with owed writes.
   [[nodiscard]] bool is_up_to_date(NodeNumber node) const;
   // Every member has been heard since this node started, and its program can hold such values.
@@ -274,6 +279,7 @@ class Replication final : public DataPath, public store::BatchListener {
   size_t early_bytes_ = 0;       // of the frames before begin()
   std::set<NodeNumber> missed_;  // members of which some were dropped
 
+  Readiness readiness_;
   std::unique_ptr<Handovers> handovers_;
   bool is_leaving_ = false;
   std::function<void()> left_;  // leave(), until it is called

@@ -1,4 +1,5 @@
 // What Replication shows of the copies, here and at other nodes, and how they are compared.
+#include "base/units.h"
 #include "cluster/data/replicator.h"
 #include "cluster/member/replication.h"
 #include "cluster/member/routes.h"
@@ -20,6 +21,14 @@ std::optional<uint64_t> Replication::lag_of(PartitionIndex partition, NodeNumber
 
 bool Replication::has_all_copies(PartitionIndex partition) const {
   return replicator_->has_all_copies(partition);
+}
+
+size_t Replication::good_replicas(PartitionIndex partition, uint64_t lag_max_us) const {
+  return replicator_->good_replicas(partition, lag_max_us);
+}
+
+bool Replication::is_ready() const {
+  return readiness_.is_ready(parts_.env.clock.monotonic_ns() / kNsPerUs);
 }
 
 bool Replication::is_up_to_date(NodeNumber node) const { return replicator_->is_up_to_date(node); }

@@ -39,6 +39,11 @@ inline constexpr std::string_view kMoveRateSetting = "moves-per-second";
 [[nodiscard]] uint8_t weight_of(const ClusterMap& map, const Member& member);
 [[nodiscard]] std::string rack_of(const ClusterMap& map, const Member& member);
 
+// --- writes -------------------------------------------------------------------------------------
+
+// Release 0.1.0 ignores it, so its nodes are not let in while it is above 0.
+inline constexpr std::string_view kMinReplicasSetting = "min-replicas-to-write";
+
 // --- users --------------------------------------------------------------------------------------
 
 // It is there if the map has the cluster's users (server/cluster/map_users.h). A program that knows

@@ -123,6 +123,9 @@ inline constexpr std::string_view kTransactionTooLarge =
 inline constexpr std::string_view kLoading = "LOADING Redis is loading the dataset in memory";
 inline constexpr std::string_view kNewcomer =
     "LOADING this node waits to be let into its cluster: see NODES and CLUSTER JOIN";
+inline constexpr std::string_view kForming =
+    "LOADING the cluster is forming: see NODES and the setting bootstrap-expect";
+inline constexpr std::string_view kTooFewReplicas = "NOREPLICAS Not enough good replicas to write.";
 inline constexpr std::string_view kSnapshotFails =
     "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to "
     "disk. Commands that may modify the data set are disabled, because this instance is "

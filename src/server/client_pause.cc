@@ -23,6 +23,10 @@ void ClientPause::end() {
   node_.env().timers.cancel(timer_);
   kind_ = Kind::none;
   until_ms_ = 0;
+  retry_postponed();
+}
+
+void ClientPause::retry_postponed() {
   std::vector<SessionId> postponed;
   postponed.swap(postponed_);
   for (const SessionId id : postponed) {

@@ -35,6 +35,9 @@ class ClientPause {
   // Notes that the session's next command was held back: it comes again when the pause ends.
   void postpone(Session& session);
 
+  // Lets the postponed commands try again. Those that are still held back are postponed anew.
+  void retry_postponed();
+
   // Drops a session that is about to be destroyed.
   void forget(const Session& session);
 

@@ -12,6 +12,7 @@
 #include "server/commands/admin_commands.h"
 #include "server/commands/quoris_commands.h"
 #include "server/commands/transaction_commands.h"
+#include "server/min_replicas.h"
 #include "server/node.h"
 #include "server/node_context.h"
 #include "server/replica/replica.h"
@@ -202,7 +203,9 @@ bool Dispatcher::run(const Planned& planned) {
   if (!refused(planned, reply)) {
     const command::Command& command = *planned.command;
     const ClientPause& pause = node_.client_pause();
-    if (pause.is_on() && pause.holds_back(flags_to_run(session, command, planned.arguments))) {
+    const FormationGate& gate = node_.formation_gate();
+    if ((pause.is_on() && pause.holds_back(flags_to_run(session, command, planned.arguments))) ||
+        (gate.is_closed() && gate.holds_back(command, planned.arguments))) {
       session.has_counted_next = true;
       return false;
     }
@@ -369,6 +372,8 @@ std::string Dispatcher::error_of(Session& session, const command::Command& comma
   std::string error = permission_error(session, command);
   if (session.is_limited) [[unlikely]]
     error = right_error(session, command, arguments, std::move(error));
+  if (error.empty() && node_.formation_gate().is_closed()) [[unlikely]]
+    error = node_.formation_gate().refusal(command);
   if (!error.empty()) return error;
   // What shared data is asked passes the gates of the data where it runs.
   const bool runs_away =
@@ -401,6 +406,9 @@ std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t fl
   const bool may_grow =
       (flags & command::denyoom) == 0 || node_.memory_limit().copies_have_room(db);
   if (error.empty() && !may_grow) error = errors::kOutOfMemory;
+  if (requires_replicas(node_.values()) && (flags & command::write) != 0) [[unlikely]] {
+    if (error.empty() && lacks_good_replicas(node_, db)) error = errors::kTooFewReplicas;
+  }
   return error;
 }
 
@@ -409,8 +417,7 @@ std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t fl
     return spec.has(command::loading) ? std::string() : std::string(errors::kLoading);
   }
   if (node_.is_newcomer() || node_.is_merging()) [[unlikely]] {
-    const bool saves = spec.has(command::no_async_loading) && !spec.has(command::stale);
-    if (spec.handler != nullptr || saves) {
+    if (spec.handler != nullptr || saves_data(spec)) {
       return std::string(node_.is_newcomer() ? errors::kNewcomer : errors::kLoading);
     }
   }
@@ -426,6 +433,12 @@ std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t fl
 
 std::string Dispatcher::mode_error(Session& session, const command::Command& command) {
   const command::CommandSpec& spec = *command.spec;
+  // With shared data the primary of the keys checks it.
+  if (requires_replicas(node_.values()) && node_.shared_data() == nullptr) [[unlikely]] {
+    if (has_write(session, command) && lacks_good_replicas(node_, session.db)) {
+      return std::string(errors::kTooFewReplicas);
+    }
+  }
   if (node_.replica().refuses_writes_of(session) && has_write(session, command)) {
     return std::string(errors::kReadOnlyReplica);
   }

@@ -175,6 +175,7 @@ void Node::run_turn() {
   QUORIS_ASSERT(!in_turn_);
   if (is_newcomer_) [[unlikely]]
     look_for_cluster();
+  formation_gate_.update();
   in_turn_ = true;
   refresh_time();
   turn_began_us_ = now_us_;
@@ -310,6 +311,7 @@ void Node::tick() {
   hot_keys_.tick(env_.clock.monotonic_ns() / kNsPerMs);
   note_memory();
   look_for_cluster();
+  formation_gate_.update();
   look_for_merge();
   if (map_watch_ != nullptr) map_watch_->users.look();  // also where nobody asks anything
   if (cluster_ != nullptr) {

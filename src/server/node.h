@@ -28,6 +28,7 @@
 #include "server/client_pause.h"
 #include "server/clients.h"
 #include "server/cluster/cluster_replies.h"
+#include "server/cluster/formation_gate.h"
 #include "server/command_batches.h"
 #include "server/defragmentation.h"
 #include "server/dispatcher.h"
@@ -168,6 +169,8 @@ class Node final : public TurnHandler {
 
   [[nodiscard]] ClientPause& client_pause() { return client_pause_; }
 
+  [[nodiscard]] const FormationGate& formation_gate() const { return formation_gate_; }
+
   [[nodiscard]] Dispatcher& dispatcher() { return dispatcher_; }
 
   [[nodiscard]] CommandBatches& command_batches() { return command_batches_; }
@@ -194,7 +197,7 @@ class Node final : public TurnHandler {
 
   // There is no data yet: it is being loaded, or will be.
   [[nodiscard]] bool is_loading() const {
-    return is_newcomer_ || durability_.is_loading() || is_merging_;
+    return is_newcomer_ || durability_.is_loading() || is_merging_ || formation_gate_.is_closed();
   }
 
   // The members of the cluster are bringing together what each had of its own. No client's command
@@ -411,6 +414,7 @@ class Node final : public TurnHandler {
   Clients clients_{*this};
   CommandBatches command_batches_{*this};
   ClientPause client_pause_{*this};
+  FormationGate formation_gate_{*this, cluster_ != nullptr};
   uint64_t last_turn_cpu_ns_ = 0;
   bool in_turn_ = false;
   bool stopping_ = false;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "cluster/member/member.h"
+#include "cluster/topology/formation.h"
 #include "cluster/topology/wishes.h"
 #include "server/cluster/map_changes.h"
 #include "server/cluster/map_users.h"
@@ -39,7 +40,9 @@ std::optional<std::string> value_in_map(const ClusterMap& map, const SettingRow&
   if (const std::optional<Wish> wish = wish_of(row, self)) return present_value(map, *wish);
   if (const std::string* value = map.find_setting(row.name)) return *value;
   // The leader acts on what the map says, and on nothing else.
-  if (row.name == topology::kMoveRateSetting) return default_value(row);
+  if (row.name == topology::kMoveRateSetting || row.name == topology::kBootstrapExpectSetting) {
+    return default_value(row);
+  }
   return std::nullopt;
 }
 
@@ -111,6 +114,10 @@ bool set_in_map(NodeContext& context, std::span<const Settings::Change> changes)
   if (wish && wish->kind != Wish::Kind::rack && *value == "0") {
     return refuse("argument must be at least 1");
   }
+  if (row.name == topology::kMinReplicasSetting && *value != "0" &&
+      !cluster->members_of_first_release().empty()) {
+    return refuse("a member runs an older version, which would ignore it");
+  }
   if (!do_all_know_wishes(context)) return true;
   if (wish) {
     wish->value = *value;
@@ -123,7 +130,7 @@ bool set_in_map(NodeContext& context, std::span<const Settings::Change> changes)
 }
 
 std::vector<topology::Setting> settings_to_found_with(const Settings& settings) {
-  std::vector<topology::Setting> found;
+  std::vector<topology::Setting> found{topology::forming_marker()};
   for (const SettingRow& row : setting_rows()) {
     const bool is_of_all = row.has(in_map) && !wish_of(row, topology::kNoNode);
     if (!is_of_all || !settings.is_given(row.name)) continue;

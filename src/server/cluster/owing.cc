@@ -11,6 +11,7 @@
 #include "server/cluster/gathering.h"
 #include "server/cluster/merging.h"
 #include "server/cluster/shared_data.h"
+#include "server/min_replicas.h"
 #include "server/node.h"
 
 namespace quoris::server {
@@ -114,7 +115,8 @@ bool Owing::write(Session& session, const command::Command& command, Arguments a
   const std::string_view name = command.spec->name;
   const bool is_put = is_blind_put(name, arguments);
   if (!is_put && !is_removal(name)) return false;
-  if (!replication_.requests().may_owe()) return false;
+  // Only the primary can count its replicas.
+  if (!replication_.requests().may_owe() || requires_replicas(node_.values())) return false;
   const std::vector<std::string_view> keys = keys_in(command, arguments);
   if (would_pass(session, keys)) return false;
   const bool waits_for_primary = session.consistency.write == Level::one;

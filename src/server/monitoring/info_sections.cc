@@ -7,6 +7,7 @@
 #include "base/units.h"
 #include "server/cluster/cluster_sections.h"
 #include "server/cluster/shared_data.h"
+#include "server/min_replicas.h"
 #include "server/monitoring/keyspace_figures.h"
 #include "server/monitoring/memory_figures.h"
 #include "server/node.h"
@@ -309,6 +310,8 @@ void write_replication(Node& node, InfoWriter& out) {
   out.add("role", replica.is_active() ? "slave" : "master");
   if (replica.is_active()) replica.write_info(out);
   out.add("connected_slaves", 0);
+  if (requires_replicas(node.values()))
+    out.add("min_slaves_good_slaves", fewest_good_replicas(node));
   out.add("master_failover_state", "no-failover");
   out.add("master_replid", node.run_id());
   out.add("master_replid2", kNoReplicationId);

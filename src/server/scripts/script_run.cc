@@ -6,6 +6,7 @@
 #include "base/units.h"
 #include "command/errors.h"
 #include "server/cluster/shared_data.h"
+#include "server/min_replicas.h"
 #include "server/node.h"
 #include "server/session.h"
 
@@ -69,6 +70,7 @@ std::string ScriptRun::state_against(const command::Command& command) const {
   if (has_written_ || !command.has(command::write)) return {};
   if (rules_.is_read_only_replica) return std::string(errors::kReadOnlyReplica);
   if (node_.durability().refuses()) return node_.durability().refusal();
+  if (lacks_good_replicas(node_, session_.db)) return std::string(errors::kTooFewReplicas);
   const bool may_grow = !command.has(command::denyoom) || rules_.may_pass_memory_limit;
   if (!may_grow && node_.dispatcher().is_out_of_memory()) {
     return std::string(errors::kOutOfMemory);

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "command/errors.h"
 #include "script/shebang.h"
+#include "server/min_replicas.h"
 #include "server/node.h"
 #include "server/replica/replica.h"
 #include "server/scripts/script_run.h"
@@ -92,7 +93,7 @@ const script::Script* Scripts::find(command::DataContext& context,
   return nullptr;
 }
 
-std::string Scripts::refusal(uint32_t flags, bool is_readonly) {
+std::string Scripts::refusal(uint32_t flags, bool is_readonly, DbIndex db) {
   const auto has = [flags](uint32_t flag) { return (flags & flag) != 0; };
   if (!has(script::has_flags)) return {};
   if (has(script::no_cluster) && node_.cluster() != nullptr) {
@@ -101,6 +102,7 @@ std::string Scripts::refusal(uint32_t flags, bool is_readonly) {
   if (has(script::no_writes)) return {};
   if (node_.durability().refuses()) return node_.durability().refusal();
   if (is_readonly) return std::string(errors::kScriptWrites);
+  if (lacks_good_replicas(node_, db)) return std::string(errors::kTooFewReplicas);
   if (!has(script::allow_oom) && node_.dispatcher().is_out_of_memory()) {
     return std::string(errors::kScriptNeedsMemory);
   }
@@ -110,7 +112,7 @@ std::string Scripts::refusal(uint32_t flags, bool is_readonly) {
 template <class Run>
 void Scripts::run_with(Caller& caller, command::DataContext& context, uint32_t flags, size_t keys,
                        bool is_readonly, const Run& run) {
-  const std::string refused = refusal(flags, is_readonly);
+  const std::string refused = refusal(flags, is_readonly, caller.db);
   if (!refused.empty()) return context.reply().error(refused);
 
   if (!session_) {

@@ -95,7 +95,7 @@ class Scripts {
   [[nodiscard]] const script::Script* find(command::DataContext& context,
                                            const command::ScriptCall& call);
   // Why a script with these flags may not run; empty: it may.
-  [[nodiscard]] std::string refusal(uint32_t flags, bool is_readonly);
+  [[nodiscard]] std::string refusal(uint32_t flags, bool is_readonly, DbIndex db);
   void run_script(Caller& caller, command::DataContext& context, const command::ScriptCall& call);
   void run_function(Caller& caller, command::DataContext& context, const command::ScriptCall& call);
   // Calls `run(call, host)` with all that a script with these flags needs.

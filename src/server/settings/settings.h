@@ -186,6 +186,9 @@ struct SettingValues {
   int64_t weight = 0;
   int64_t replication_factor = 0;
   int64_t partitions = 0;
+  int64_t bootstrap_expect = 0;
+  int64_t min_replicas_to_write = 0;
+  int64_t min_replicas_max_lag_s = 10;
   AccessLevel enable_fault_command = AccessLevel::no;
   ClusterClientMode cluster_client_mode = ClusterClientMode::any;
   bool close_on_uncertain = false;

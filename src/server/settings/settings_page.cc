@@ -35,8 +35,8 @@ would and starts nothing.
 
 Names and values are those of redis.conf where Redis has the setting. Settings of a redis.conf that
 change nothing here (`rdbcompression`, `dbfilename`) are named in one warning; those that change
-what the file means (`loadmodule`, `min-replicas-to-write`) end the start, unless they are off
-(`min-replicas-to-write 0`).
+what the file means (`loadmodule`, `cluster-enabled`) end the start, unless they are off
+(`cluster-enabled no`).
 
 In a cluster some settings are kept in its map. `CONFIG SET` changes them there, one at a time, and
 all nodes follow, also those that join later; `rack` and `weight` are about the node that is asked.

@@ -579,6 +579,28 @@ constexpr SettingRow kRows[] = {
      .help = "Parts in which the cluster's data is placed and moved; fixed when it is founded. "
              "More spread it more evenly over many nodes, and make the cluster map larger. 0: 512, "
              "or what the cluster has."},
+    {.name = "bootstrap-expect",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis | in_map,
+     .kind = Integer{.field = &V::bootstrap_expect, .low = 0, .high = topology::kNodeNumberMax},
+     .help = "Number of members that must hold their replicas before a new cluster serves data. "
+             "Until then commands on data get `-LOADING`; afterwards it has no effect. The "
+             "founder's value counts, and CONFIG SET changes it. 0 or 1: the founder alone."},
+    {.name = "min-replicas-to-write",
+     .alias = "min-slaves-to-write",
+     .group = SettingGroup::cluster,
+     .flags = in_map,
+     .kind = Integer{.field = &V::min_replicas_to_write, .low = 0, .high = INT32_MAX},
+     .help = "Refuses writes with `-NOREPLICAS` while fewer replicas of their keys, not counting "
+             "the primary, are reachable and in sync. It holds at every consistency level. A node "
+             "outside a cluster has no replicas. 0: off."},
+    {.name = "min-replicas-max-lag",
+     .alias = "min-slaves-max-lag",
+     .group = SettingGroup::cluster,
+     .flags = in_map,
+     .kind = Integer{.field = &V::min_replicas_max_lag_s, .low = 0, .high = INT32_MAX},
+     .help = "Seconds that a replica may owe an acknowledgement and still count for "
+             "`min-replicas-to-write`. 0 turns that check off."},
     {.name = "enable-fault-command",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable,

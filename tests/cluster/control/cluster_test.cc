@@ -4,6 +4,7 @@
 
 #include "base/planted.h"
 #include "cluster/topology/cluster_views.h"
+#include "cluster/topology/formation.h"
 #include "cluster/topology/map_check.h"
 #include "cluster/topology/primaries.h"
 #include "tests/cluster/control/control_world.h"
@@ -500,6 +501,7 @@ TEST_CASE("control: who is not let in says why, and so do the others", "[control
 
 TEST_CASE("control: a founder that lost its disk does not found a second cluster", "[control]") {
   ControlWorld world(3);
+  world.node(0).config.settings = {topology::forming_marker()};
   world.start_all();
   settle(world, 3);
   world.node(0).kill();

@@ -94,11 +94,11 @@ TEST_CASE("config file: a name is shown so that it spoils no terminal", "[config
 
 TEST_CASE("config file: all that is wrong is told at once, in the file's order", "[config]") {
   Settings settings;
-  const Status status = settings.apply_all(parse(
-      "min-replicas-to-write 4\nport x\nlogfile 'a\nprot 1\ntimeout 5\ninclude nosuch.conf\n"));
+  const Status status = settings.apply_all(
+      parse("socket-mark-id 4\nport x\nlogfile 'a\nprot 1\ntimeout 5\ninclude nosuch.conf\n"));
   REQUIRE(!status);
   CHECK(status.error().message ==
-        "q.conf:1: min-replicas-to-write: Redis has this setting, Quoris doesn't\n"
+        "q.conf:1: socket-mark-id: Redis has this setting, Quoris doesn't\n"
         "q.conf:2: port x: argument couldn't be parsed into an integer; allowed: 0 to 65535\n"
         "q.conf:3: a quote is not closed\n"
         "q.conf:4: prot: there is no such setting; did you mean 'port'?\n"
@@ -168,14 +168,14 @@ TEST_CASE("config file: what changes nothing here is one warning, what it relies
           "[config]") {
   Settings settings;
   REQUIRE(
-      settings.apply_all(parse("rdbcompression yes\nmin-replicas-to-write 0\nio-threads 4\n"
+      settings.apply_all(parse("rdbcompression yes\nsocket-mark-id 0\nio-threads 4\n"
                                "rdbcompression no\ncluster-enabled no\ntimeout 5\n")));
   CHECK(settings.warnings() ==
         std::vector<std::string>{"settings of Redis that change nothing here: rdbcompression, "
-                                 "min-replicas-to-write, io-threads, cluster-enabled"});
+                                 "socket-mark-id, io-threads, cluster-enabled"});
   CHECK(settings.values().timeout_s == 5);
   for (const char* line : {"user x +nosuch", "rename-command NOSUCH \"\"", "replicaof h",
-                           "min-replicas-to-write 1", "cluster-enabled yes"}) {
+                           "socket-mark-id 1", "cluster-enabled yes"}) {
     CAPTURE(line);
     CHECK_FALSE(Settings().apply_all(parse(line)));
   }

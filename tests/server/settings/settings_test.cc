@@ -472,9 +472,9 @@ TEST_CASE("CONFIG SET takes settings of Redis that change nothing here, CONFIG G
   CHECK(change(settings, {{"rdbcompression", "yes"}, {"hz", "fast"}}) != "OK");
   CHECK(value_of(settings, "rdbcompression") == "no");
   // Whoever sets these relies on them.
-  CHECK(change(settings, "min-replicas-to-write", "0") == "OK");
-  CHECK(change(settings, "min-replicas-to-write", "1") ==
-        "ERR Unknown option or number of arguments for CONFIG SET - 'min-replicas-to-write'");
+  CHECK(change(settings, "shutdown-on-sigint", "default") == "OK");
+  CHECK(change(settings, "shutdown-on-sigint", "nosave") ==
+        "ERR Unknown option or number of arguments for CONFIG SET - 'shutdown-on-sigint'");
   CHECK(reason("io-threads", "4") == "can't set immutable config");
   CHECK(reason("dbfilename", "x") == "can't set protected config");
   // As from a file.

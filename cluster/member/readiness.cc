@@ -1,0 +1,48 @@
+#include "cluster/member/readiness.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/planted.h"
+#include "cluster/data/replicator.h"
+#include "cluster/topology/formation.h"
+
+namespace quoris::member {
+
+namespace {
+
+bool has_majority_alive(const topology::ClusterMap& map, const topology::Partition& partition) {
+  const auto alive = std::ranges::count_if(partition.replicas, [&map](NodeNumber node) {
+    return map.find(node)->state != topology::MemberState::down;
+  });
+  return static_cast<size_t>(alive) > partition.replicas.size() / 2;
+}
+
+// A partition that has lost its majority has no primary to be in sync with. That must not take its
+// surviving nodes out of service: they serve the other partitions.
+bool is_in_place(const topology::ClusterMap& map, const topology::Partition& partition,
+                 const data::Copy& replica) {
+  return replica.is_in_line() || (replica.mark().is_whole() && !has_majority_alive(map, partition));
+}
+
+}  // namespace
+
+void Readiness::update(const topology::ClusterMap& map, NodeNumber self,
+                       const data::Replicator& replicator, uint64_t now_us) {
+  if (!has_received_replicas_ && std::exchange(planned_, map.version) != map.version) {
+    has_received_replicas_ = !topology::contains(topology::members_awaiting_replicas(map), self) ||
+                             QUORIS_PLANTED("member: a node is ready before its replicas arrive");
+  }
+  if (!has_received_replicas_) return;
+  good_until_us_.resize(map.partitions.size());
+  for (size_t i = 0; i < map.partitions.size(); ++i) {
+    const topology::Partition& partition = map.partitions[i];
+    const data::Copy& replica = replicator.partition(static_cast<PartitionIndex>(i)).copy();
+    if (!topology::contains(partition.replicas, self) || is_in_place(map, partition, replica)) {
+      good_until_us_[i] = now_us + kGraceUs;
+    }
+  }
+  ready_until_us_ = std::ranges::min(good_until_us_);
+}
+
+}  // namespace quoris::member

@@ -1,0 +1,42 @@
+// Readiness: whether this node holds the replicas that it should hold, in sync.
+//
+// Rolling updates take the next node away when this one is ready, and load balancers drop a node
+// that is not. So a node that starts is ready only once it has everything, but a node that was
+// ready stays so through short gaps (an epoch change, an election) and while rebalancing brings it
+// more replicas: these happen on all nodes at once. Time comes in as an argument.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "base/ids.h"
+#include "cluster/topology/cluster_map.h"
+
+namespace quoris::data {
+class Replicator;
+}
+
+namespace quoris::member {
+
+class Readiness {
+ public:
+  // How long a replica may be out of sync, or the node without a lease. Covers the election of a
+  // leader and a takeover. Longer: a node that is cut off keeps its clients for longer.
+  static constexpr uint64_t kGraceUs = 2'000'000;
+
+  // Called several times a second while the node has a lease. `replicator` has entered `map`.
+  void update(const topology::ClusterMap& map, NodeNumber self, const data::Replicator& replicator,
+              uint64_t now_us);
+
+  [[nodiscard]] bool is_ready(uint64_t now_us) const {
+    return has_received_replicas_ && now_us < ready_until_us_;
+  }
+
+ private:
+  bool has_received_replicas_ = false;   // no move to this node was left, once in this process
+  LogIndex planned_{0};                  // the version of the map that was checked for such moves
+  std::vector<uint64_t> good_until_us_;  // by partition
+  uint64_t ready_until_us_ = 0;          // the earliest of them
+};
+
+}  // namespace quoris::member

@@ -1,0 +1,73 @@
+#include "cluster/topology/formation.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "base/planted.h"
+#include "base/text.h"
+#include "cluster/topology/planner.h"
+#include "cluster/topology/wishes.h"
+
+namespace quoris::topology {
+
+namespace {
+
+constexpr std::string_view kFormingSetting = "forming";
+
+bool lacks_redundancy(const ClusterMap& map, const Partition& partition) {
+  const auto is_alive = [&map](NodeNumber node) {
+    return map.find(node)->state != MemberState::down;
+  };
+  return std::ranges::count_if(partition.replicas, is_alive) < map.replication_wanted;
+}
+
+}  // namespace
+
+Setting forming_marker() { return {.name = std::string(kFormingSetting), .value = "yes"}; }
+
+SetSetting end_forming() { return {.name = std::string(kFormingSetting), .value = std::nullopt}; }
+
+bool is_forming(const ClusterMap& map) { return map.find_setting(kFormingSetting) != nullptr; }
+
+size_t expected_members(const ClusterMap& map) {
+  const std::string* const value = map.find_setting(kBootstrapExpectSetting);
+  const int64_t expected = value == nullptr ? 0 : parse_int64(*value).value_or(0);
+  return static_cast<size_t>(std::max<int64_t>(expected, 1));
+}
+
+std::vector<NodeNumber> members_awaiting_replicas(const ClusterMap& map) {
+  std::set<NodeNumber> awaiting;
+  const auto add_new = [&awaiting](const Partition& from, const std::vector<NodeNumber>& to) {
+    for (const NodeNumber node : to) {
+      if (!contains(from.replicas, node)) awaiting.insert(node);
+    }
+  };
+  for (const Partition& partition : map.partitions) add_new(partition, partition.future);
+  const bool is_paused = are_moves_paused(map);
+  for (const PlaceStep& move : make_plan(map).moves) {
+    const Partition& partition = *map.find(move.partition);
+    if (!is_paused || lacks_redundancy(map, partition)) add_new(partition, move.replicas);
+  }
+  return {awaiting.begin(), awaiting.end()};
+}
+
+bool do_members_hold_replicas(const ClusterMap& map, size_t count) {
+  std::vector<NodeNumber> holders;
+  for (const Member& member : map.members) {
+    if (member.state == MemberState::up) holders.push_back(member.number);
+  }
+  if (holders.size() < count) return false;
+  if (QUORIS_PLANTED("topology: bootstrap-expect counts members without replicas")) return true;
+  const size_t replicas = std::min<size_t>(count, map.replication_wanted);
+  const auto has_too_few = [replicas](const Partition& partition) {
+    return partition.replicas.size() < replicas;
+  };
+  if (std::ranges::any_of(map.partitions, has_too_few)) return false;
+  const std::vector<NodeNumber> awaiting = members_awaiting_replicas(map);
+  std::erase_if(holders, [&awaiting](NodeNumber node) { return contains(awaiting, node); });
+  return holders.size() >= count;
+}
+
+}  // namespace quoris::topology
