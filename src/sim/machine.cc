@@ -6,6 +6,8 @@
 #include <cstdlib>
 
 #include "base/assert.h"
+#include "cluster/topology/formation.h"
+#include "server/cluster/map_settings.h"
 #include "server/monitoring/status_report.h"
 #include "server/versions.h"
 #include "sim/world.h"
@@ -138,20 +140,20 @@ Status Machine::open_member(Life& life) {
                             .identity = life.directory->identity().node_id,
                             .program = std::string(server::kQuorisVersion),
                             .on_fatal = [this](const std::string& why) { on_fatal(why); }},
-                           options, start_config());
+                           options, start_config(life.settings));
   if (!opened) return opened.error();
   life.member = std::move(opened).value();
   return ok();
 }
 
 // A node that has been here before is told its addresses and nothing else.
-member::StartConfig Machine::start_config() {
+member::StartConfig Machine::start_config(const server::Settings& settings) {
   member::StartConfig config;
   config.announce_host = options_.address;
   config.client_port = kClientPort;
   config.cluster_port = kClusterPort;
   const auto kept = control::read_node_file(disk_, kDirectory);
-  if (kept && *kept) return config;
+  if (kept && *kept && ((*kept)->is_member() || !(*kept)->contacts.empty())) return config;
   config.cluster_name = kClusterName;
   config.secret = kClusterSecret;
   config.name = node_name();
@@ -161,6 +163,9 @@ member::StartConfig Machine::start_config() {
     config.partitions = world_.options().partitions;
     config.replication_factor = world_.options().replication_factor;
     config.shares_data = world_.shares_data();
+    if (config.shares_data && settings.is_given(topology::kBootstrapExpectSetting)) {
+      config.settings = server::settings_to_found_with(settings);
+    }
   }
   return config;
 }
@@ -294,6 +299,7 @@ void Machine::wipe() {
   disk_.wipe();
   disk_.heal();
   ++wipes_;
+  is_second_founder_ = false;
   is_leaving_ = false;
 }
 
@@ -419,7 +425,8 @@ void Machine::on_disk_step(SimDisk::Operation operation, const std::string& path
 void Machine::note(ProcessEvent event) { world_.note_process(*this, event); }
 
 void Machine::after_turn() {
-  if (!life_ || state_ != State::running) return;
+  if (!is_shown() || state_ != State::running) return;
+  if (member() != nullptr && topology::is_forming(member()->map())) world_.note_forming();
   const server::Durability& durability = life_->node->durability();
   if (!is_ready_ && durability.is_ready()) {
     is_ready_ = true;

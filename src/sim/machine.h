@@ -82,6 +82,12 @@ class Machine final : private server::NodeEdge,
   // The disk is emptied; the next process is a newcomer of the same name. REQUIRES: idle.
   void wipe();
 
+  // Until the disk is emptied again, its process gets no seeds and so founds a second cluster.
+  // Only clients see such a process: node(), member() and control() are null, and it never serves.
+  void start_without_seeds() { is_second_founder_ = true; }
+
+  [[nodiscard]] bool is_second_founder() const { return is_second_founder_; }
+
   // Its node is to leave the cluster: when the process ends because it was removed the machine is
   // retired.
   void expect_removal() { is_leaving_ = true; }
@@ -125,10 +131,10 @@ class Machine final : private server::NodeEdge,
   [[nodiscard]] HostId host() const { return host_; }
 
   // Null while no process runs.
-  [[nodiscard]] server::Node* node() { return life_ ? &*life_->node : nullptr; }
+  [[nodiscard]] server::Node* node() { return is_shown() ? &*life_->node : nullptr; }
 
   // Null while no process runs, and where there is no cluster.
-  [[nodiscard]] member::Member* member() { return life_ ? life_->member.get() : nullptr; }
+  [[nodiscard]] member::Member* member() { return is_shown() ? life_->member.get() : nullptr; }
 
   // Its control; null as above.
   [[nodiscard]] control::Control* control() {
@@ -213,9 +219,11 @@ class Machine final : private server::NodeEdge,
                     std::string_view bytes) override;
   void on_disk_stopped() override;
 
+  [[nodiscard]] bool is_shown() const { return life_ && !is_second_founder_; }
+
   void fail_start(const Error& error);
   [[nodiscard]] Status open_member(Life& life);
-  [[nodiscard]] member::StartConfig start_config();
+  [[nodiscard]] member::StartConfig start_config(const server::Settings& settings);
   void on_fatal(const std::string& why);
   void end_process();
   void end_soon(ProcessEvent event);
@@ -247,6 +255,7 @@ class Machine final : private server::NodeEdge,
   bool is_deployed_ = false;
   bool is_leaving_ = false;
   bool is_kept_down_ = false;
+  bool is_second_founder_ = false;
   size_t deployments_ = 0;
   size_t wipes_ = 0;
 

@@ -78,7 +78,12 @@ class World final : private NetworkWatcher {
 
   [[nodiscard]] uint64_t hash() const { return hash_.value(); }
 
+  // The last moment at which a node's map said that the cluster was forming.
+  [[nodiscard]] uint64_t forming_until_us() const { return forming_until_us_; }
+
   // --- told by the parts -------------------------------------------------------------------------
+  void note_forming() { forming_until_us_ = now_us(); }
+
   void note_process(Machine& machine, ProcessEvent event);
   void note_disk_step(Machine& machine, SimDisk::Operation operation, const std::string& path,
                       std::string_view bytes);
@@ -91,6 +96,7 @@ class World final : private NetworkWatcher {
 
   Options options_;
   size_t scripted_clients_ = 0;
+  uint64_t forming_until_us_ = 0;
   EventQueue queue_;
   SimNetwork network_;
   RunHash hash_;

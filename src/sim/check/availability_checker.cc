@@ -12,6 +12,7 @@ namespace quoris::sim {
 
 void AvailabilityChecker::on_operation(const Operation& operation) {
   if (operation.actions.empty() || operation.ended_us < ProgressChecker::kFoundingUs) return;
+  if (operation.invoked_us < world().forming_until_us()) return;
   // A newcomer that was not let in yet is no part of the cluster.
   if (operation.error == "LOADING") return;
   const bool is_done = operation.outcome == Outcome::ok;

@@ -6,11 +6,19 @@
 
 namespace quoris::sim {
 
+extern const ScenarioRow kBootstrapScenario;
+extern const ScenarioRow kMinReplicasScenario;
+extern const ScenarioRow kSecondFounderScenario;
+extern const ScenarioRow kStrangerScenario;
 extern const ScenarioRow kUniqueKeysScenario;
 
 std::span<const ScenarioRow* const> scenario_rows() {
   static constexpr std::array kScenarios = {
-      &kUniqueKeysScenario,  //
+      &kBootstrapScenario,      //
+      &kMinReplicasScenario,    //
+      &kSecondFounderScenario,  //
+      &kStrangerScenario,       //
+      &kUniqueKeysScenario,     //
   };
   return kScenarios;
 }

@@ -107,6 +107,7 @@ void Swarm::draw_settings() {
   if (draws.chance(400)) set("repl-backlog-size", log_uniform(draws, 16'384, 262'144));
   if (draws.chance(300)) set("repair-interval", draws.between(1, 5));
   if (draws.chance(300)) set("consistency", "strong");
+  found_as_shipped(options_);
 }
 
 void Swarm::draw_faults() {
@@ -180,6 +181,14 @@ void add_fault(SimOptions& options, FaultKind kind) {
   std::vector<FaultKind>& kinds = options.fault_kinds;
   if (options.is_given("faults") || std::ranges::find(kinds, kind) != kinds.end()) return;
   kinds.push_back(kind);
+}
+
+// Machine takes the presence of the setting as the sign. A later value replaces this one.
+void found_as_shipped(SimOptions& options) {
+  const auto is_it = [](const auto& setting) { return setting.first == "bootstrap-expect"; };
+  if (std::ranges::none_of(options.settings, is_it)) {
+    options.settings.emplace_back("bootstrap-expect", "0");
+  }
 }
 
 std::string describe_options(const SimOptions& drawn) {

@@ -20,6 +20,10 @@ namespace quoris::sim {
 // For ScenarioRow::configure. Does nothing if the command line has fixed the faults.
 void add_fault(SimOptions& options, FaultKind kind);
 
+// The cluster is founded as the program does it: with its settings in the map, and forming at first
+// (topology/formation.h). The search always does; other runs serve data from the first moment.
+void found_as_shipped(SimOptions& options);
+
 // The configuration of a run in one line.
 [[nodiscard]] std::string describe_options(const SimOptions& drawn);
 
