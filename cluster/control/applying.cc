@@ -144,7 +144,7 @@ std::string Control::why_stale(const Member& member) const {
   if ((seen->notes.flags & membership::Notes::kClockKnown) == 0) {
     const auto clock = gossip_->clock(member.number, moment());
     if (!clock) return {};
-    offset_us = clock->offset_us;
+    offset_us = against_cluster_time(clock->offset_us);
   }
   return fmt::format(": its clock is off by {} ms", offset_us / 1000);
 }
@@ -233,9 +233,8 @@ void Control::publish_notes() {
   notes.keys = told_keys_;
   // Of small differences nobody has to be told.
   constexpr int64_t kStepUs = 20'000;
-  const auto limit = static_cast<uint64_t>(options_.clock_limit_us);
-  if (const std::optional<int64_t> offset = gossip_->clock_offset_us(now, limit)) {
-    notes.clock_offset_us = *offset / kStepUs * kStepUs;
+  if (time_.is_known()) {
+    notes.clock_offset_us = time_.error_us() / kStepUs * kStepUs;
     notes.flags |= Notes::kClockKnown;
   }
   if (raft_->role() == raft::Role::stopped || storage_->has_failed()) {

@@ -34,7 +34,8 @@ Control::Control(const Parts& parts, const Options& options)
       options_(options),
       links_(parts.links),
       peers_(map_, parts.links),
-      channel_(parts.links) {}
+      channel_(parts.links),
+      time_(options.clock_limit_us) {}
 
 Control::~Control() { parts_.env.timers.cancel(timer_); }
 
@@ -53,10 +54,6 @@ void Control::start() {
 // --- a turn -------------------------------------------------------------------------------------
 
 uint64_t Control::now_us() const { return parts_.env.clock.monotonic_ns() / kNsPerUs; }
-
-membership::Moment Control::moment() const {
-  return {.monotonic_us = now_us(), .wall_us = parts_.env.clock.wall_us()};
-}
 
 void Control::on_timer() {
   timer_ = TimerId{0};
@@ -109,6 +106,7 @@ void Control::do_what_is_due() {
   if (gossip_ != nullptr && gossip_->next_due_us() <= now) gossip_->tick(moment());
   if (phase_ == Phase::newcomer && join_due_us_ <= now) ask_to_join();
   if (raft_ != nullptr && lease_due_us_ <= now) {
+    adjust_time();
     renew_lease();
     count_listening_time();
     if (storage_->has_failed() && storage_due_us_ <= now) {

@@ -43,6 +43,7 @@
 #include "cluster/control/peer_book.h"
 #include "cluster/control/proposals.h"
 #include "cluster/control/start_config.h"
+#include "cluster/membership/cluster_time.h"
 #include "cluster/membership/gossip.h"
 #include "cluster/raft/raft.h"
 #include "cluster/raft/raft_storage.h"
@@ -152,6 +153,10 @@ class Control final : private raft::StorageOwner {
 
   // Time left of the lease that this node granted to `node` as the leader; nothing unless it leads.
   [[nodiscard]] std::optional<uint64_t> granted_left_us(NodeNumber node) const;
+
+  // Microseconds since 1970, read now (membership/cluster_time.h). Nothing while the time is
+  // unknown; this node has no lease until then.
+  [[nodiscard]] std::optional<int64_t> cluster_time_us() const;
 
   // A member's wall clock less this one's; nothing if unknown.
   [[nodiscard]] std::optional<membership::ClockEstimate::Reading> clock_of(NodeNumber node) const;
@@ -305,7 +310,6 @@ class Control final : private raft::StorageOwner {
 
   // --- a turn (control.cc)
   [[nodiscard]] uint64_t now_us() const;
-  [[nodiscard]] membership::Moment moment() const;
   void note_lateness();
   void on_timer();
   void pump();
@@ -326,6 +330,13 @@ class Control final : private raft::StorageOwner {
   // The map says that it is up, and on its way out.
   [[nodiscard]] bool is_leaving() const;
   void go_on_stopping();
+
+  // --- the cluster time (timekeeping.cc)
+  [[nodiscard]] membership::Moment moment() const;
+  void adjust_time();
+  void log_clock(const membership::Moment& now);
+  // Turns an offset from this node's wall clock into one from the cluster time, if that is known.
+  [[nodiscard]] int64_t against_cluster_time(int64_t wall_offset_us) const;
 
   // --- what Raft says (applying.cc)
   void apply(const raft::LogEntry& entry);
@@ -386,6 +397,9 @@ class Control final : private raft::StorageOwner {
   raft::StoredState stored_;  // of a newcomer, until Raft is made
   std::unique_ptr<raft::Raft> raft_;
   std::unique_ptr<membership::Gossip> gossip_;
+  membership::ClusterTime time_;
+  std::optional<uint64_t> time_warning_due_us_;
+  bool is_wall_clock_off_ = false;
   LeaseHolder lease_;
   LeaseGrants grants_;
   Proposals proposals_;

@@ -37,7 +37,7 @@ void Control::renew_lease() {
   lease_due_us_ = now + options_.lease_renew_us;
   const Member* self = map_.find(number_);
   if (self == nullptr || !may_have_lease(*self, file_.boot) || phase_ != Phase::member) return;
-  if (must_load_first()) return;
+  if (must_load_first() || !time_.is_known()) return;
   if (raft_->is_leader()) {
     const uint64_t until = raft_->lease_until_us();
     if (knows_the_past() && until > now) {
@@ -135,7 +135,7 @@ class Control::View final : public LeaderView {
       view.clock_offset_us = seen->notes.clock_offset_us;
     }
     if (const auto clock = control_.gossip_->clock(node, control_.moment())) {
-      view.clock_to_leader_us = clock->offset_us;
+      view.clock_to_leader_us = control_.against_cluster_time(clock->offset_us);
     }
     const uint64_t since_us = std::max<uint64_t>(1, now_us_ - seen->since_us);
     if (seen->is_down()) view.down_us = since_us;

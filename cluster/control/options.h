@@ -21,9 +21,9 @@ struct Options {
   // be lost.
   uint64_t lease_renew_us = 200'000;
 
-  // A member whose wall clock is further off than that from a majority's is stale: it stamps no
-  // writes. Smaller: clocks that NTP would set right cost a node its primacy. Larger: versions of
-  // different nodes say less about what came first.
+  // Two clocks agree if they differ by no more than that. The cluster time slews by up to so much,
+  // and steps by more; a member whose time stays further off is stale. Smaller: clocks that NTP
+  // would set right form no majority. Larger: a wrong clock moves the time further.
   int64_t clock_limit_us = 500'000;
 
   // The leader looks at what there is to do at least so often, on the clock's multiples of it (the

@@ -128,12 +128,13 @@ std::optional<Notice> Control::admit(const bus::PeerFacts& peer) {
 
 std::optional<Notice> Control::admit_newcomer(const bus::PeerFacts& peer) const {
   const int64_t limit = options_.clock_limit_us;
-  if (peer.clock_offset_us > limit || peer.clock_offset_us < -limit) {
+  const int64_t offset_us = against_cluster_time(peer.clock_offset_us);
+  if (offset_us > limit || offset_us < -limit) {
     return Notice{
         .reason = Refusal::clock,
         .text = fmt::format(
             "the clock of {} differs from this node's by {} ms; at most {} ms are allowed",
-            peer.node.name, peer.clock_offset_us / 1000, limit / 1000)};
+            peer.node.name, offset_us / 1000, limit / 1000)};
   }
   const Member* holder = map_.find_name(peer.node.name);
   if (holder == nullptr || holder->state == topology::MemberState::down) return std::nullopt;
@@ -233,6 +234,7 @@ void Control::tell_bus() {
   if (peers_.known_map().members.size() > 1) asked_seeds_.clear();
   links_.set_seeds(phase_ == Phase::newcomer ? file_.contacts : called_seeds_);
   if (gossip_ != nullptr) gossip_->set_members(specs, moment());
+  adjust_time();
 }
 
 // --- what they say ------------------------------------------------------------------------------
@@ -277,6 +279,7 @@ void Control::on_core_message(const bus::Sender& from, const Message& message) {
   if constexpr (kIsIn<Message, membership::Message>) {
     if (gossip_ != nullptr && from.number != topology::kNoNode) {
       gossip_->step(from.number, message, moment());
+      if (std::same_as<Message, membership::Ack> || !time_.is_known()) adjust_time();
     }
   } else {
     static_assert(kIsIn<Message, raft::Message>);

@@ -253,7 +253,7 @@ void Partition::on(NodeNumber from, const CopyQuestion& message) {
                     .place = copy_.mark().place,
                     .version = raw(around_.copies().version_of(index_, message.key)),
                     .reply = {}};
-  around_.executor().read(index_, message.content, answer.reply);
+  if (!around_.executor().read(index_, message.content, answer.reply)) return;
   around_.answer_for_copy(from, std::move(answer));
 }
 

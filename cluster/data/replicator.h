@@ -56,7 +56,7 @@ class Replicator final : public store::BatchListener,
 
   struct Parts {
     std::function<uint64_t()> now_us;          // monotonic
-    std::function<int64_t()> now_ms;           // the wall clock
+    std::function<int64_t()> now_ms;           // the cluster time
     std::function<uint64_t()> lease_until_us;  // 0: this node has none
     // All newcomers of a move are in line. Called once in an epoch, so whoever hears it repeats
     // what gets lost on the way to the leader; and it must not call on_map() from within.

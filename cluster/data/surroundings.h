@@ -55,7 +55,7 @@ class Surroundings {
 
   [[nodiscard]] virtual NodeNumber self() const = 0;
   [[nodiscard]] virtual uint64_t now_us() const = 0;  // monotonic
-  [[nodiscard]] virtual int64_t now_ms() const = 0;   // the wall clock
+  [[nodiscard]] virtual int64_t now_ms() const = 0;   // the cluster time
   [[nodiscard]] virtual const topology::ClusterMap& map() const = 0;
   [[nodiscard]] virtual bool has_lease(uint64_t at_us) const = 0;
   [[nodiscard]] virtual Copies& copies() = 0;

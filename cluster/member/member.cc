@@ -88,6 +88,8 @@ uint64_t Member::lease_until_us() const { return control_->lease_until_us(); }
 
 uint64_t Member::lease_max_us() const { return control_->lease_max_us(); }
 
+std::optional<int64_t> Member::time_us() const { return control_->cluster_time_us(); }
+
 bool Member::is_held_back() const { return control_->is_held_back(); }
 
 std::vector<NodeNumber> Member::outdated_members() const { return control_->outdated_members(); }

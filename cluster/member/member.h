@@ -114,7 +114,9 @@ class Member final : public TurnHandler {
   [[nodiscard]] uint64_t lease_until_us() const;
   // No lease of any member lasts longer, by the clock of this one.
   [[nodiscard]] uint64_t lease_max_us() const;
-  // It has none for a reason of its own (its clock, its disk), and hears a majority.
+  // The cluster time in microseconds since 1970, read now. Nothing: it is not known yet.
+  [[nodiscard]] std::optional<int64_t> time_us() const;
+  // It has no lease for a reason of its own (its clock, its disk), and hears a majority.
   [[nodiscard]] bool is_held_back() const;
   // Members whose program doesn't act on wishes in the map (topology/wishes.h).
   [[nodiscard]] std::vector<NodeNumber> outdated_members() const;

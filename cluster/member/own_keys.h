@@ -31,8 +31,8 @@ class OwnKeys {
   OwnKeys(const Member& member, store::Store& store, store::Outbox& outbox)
       : member_(member), store_(store), outbox_(outbox) {}
 
-  // Puts aside what stands in database 0: from now on that is a partition. `now_ms`: the wall
-  // clock. REQUIRES: the map shares data, and the node has no copies yet.
+  // Puts aside what stands in database 0: from now on that is a partition. `now_ms`: see
+  // data_time.h. REQUIRES: the map shares data, and the node has no copies yet.
   void set_aside(int64_t now_ms);
 
   [[nodiscard]] uint64_t size() const;

@@ -11,6 +11,7 @@
 #include "cluster/bus/channel.h"
 #include "cluster/data/copies.h"
 #include "cluster/data/replicator.h"
+#include "cluster/member/data_time.h"
 #include "cluster/member/found_copies.h"
 #include "cluster/member/handovers.h"
 #include "cluster/member/member.h"
@@ -147,7 +148,7 @@ void Replication::start(Found found) {
   replicator_ = std::make_unique<data::Replicator>(
       data::Replicator::Parts{
           .now_us = [this] { return parts_.env.clock.monotonic_ns() / kNsPerUs; },
-          .now_ms = [this] { return parts_.env.clock.wall_us() / int64_t{kUsPerMs}; },
+          .now_ms = [this] { return data_time_ms(parts_.member.time_us()); },
           .lease_until_us = [this] { return lease_until_us(); },
           .report_move =
               [this](PartitionIndex partition, Epoch epoch) {

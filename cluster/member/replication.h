@@ -90,7 +90,7 @@ class Replication final : public DataPath, public store::BatchListener {
     const persistence::DataDirectory* directory = nullptr;     // null: nothing is kept
     const persistence::Recovery::Report* recovered = nullptr;  // null: nothing was read
     bool is_logged = false;                                    // the node keeps a log
-    int64_t now_ms = 0;                                        // the wall clock
+    int64_t now_ms = 0;                                        // data_time.h
   };
 
   // What the disk holds is in the store. REQUIRES: the map shares data, the store has all

@@ -1,6 +1,5 @@
 #include "cluster/membership/clock_estimate.h"
 
-#include <algorithm>
 #include <cstdlib>
 
 #include "base/assert.h"
@@ -25,7 +24,8 @@ void ClockEstimate::add(uint64_t sent_us, int64_t their_wall_us, Moment now,
   const Sample sample{.taken_us = middle_us,
                       .rtt_us = rtt_us,
                       .wall_at_zero = their_wall_us - static_cast<int64_t>(middle_us)};
-  std::erase_if(samples_, [&sample](const Sample& old) { return contradicts(old, sample); });
+  const auto is_void = [&sample](const Sample& old) { return contradicts(old, sample); };
+  if (std::erase_if(samples_, is_void) > 0) jumped_us_ = sent_us;
   if (samples_.size() >= options.clock_samples) samples_.erase(samples_.begin());
   samples_.push_back(sample);
 }
@@ -39,24 +39,16 @@ std::optional<ClockEstimate::Reading> ClockEstimate::read(Moment now,
   }
   if (best == nullptr) return std::nullopt;
   const int64_t our_wall_at_zero = now.wall_us - static_cast<int64_t>(now.monotonic_us);
-  return Reading{.offset_us = best->wall_at_zero - our_wall_at_zero, .rtt_us = best->rtt_us};
+  return Reading{.offset_us = best->wall_at_zero - our_wall_at_zero,
+                 .rtt_us = best->rtt_us,
+                 .requested_us = samples_.back().taken_us - samples_.back().rtt_us / 2,
+                 .jumped_us = jumped_us_};
 }
 
 bool ClockEstimate::contradicts(const Sample& a, const Sample& b) {
   const uint64_t apart_us = b.taken_us > a.taken_us ? b.taken_us - a.taken_us : 0;
   const uint64_t errors_us = (a.rtt_us + b.rtt_us) / 2 + apart_us / kDriftDivisor + 1;
   return static_cast<uint64_t>(std::abs(a.wall_at_zero - b.wall_at_zero)) > errors_us;
-}
-
-std::optional<int64_t> median_offset_us(std::vector<int64_t> offsets_us, size_t members,
-                                        uint64_t doubt_us) {
-  offsets_us.push_back(0);
-  if (offsets_us.size() <= members / 2) return std::nullopt;
-  std::ranges::sort(offsets_us);
-  const int64_t upper = offsets_us[offsets_us.size() / 2];
-  const int64_t lower = offsets_us[(offsets_us.size() - 1) / 2];
-  if (static_cast<uint64_t>(upper) - static_cast<uint64_t>(lower) > doubt_us) return std::nullopt;
-  return std::abs(lower) <= std::abs(upper) ? lower : upper;
 }
 
 }  // namespace quoris::membership

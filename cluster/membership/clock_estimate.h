@@ -12,7 +12,6 @@
 // (RFC 5905, 10), of which only the minimum is taken; Marzullo 1984 for intervals that must meet.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -27,6 +26,10 @@ class ClockEstimate {
   struct Reading {
     int64_t offset_us = 0;  // their wall clock less ours
     uint64_t rtt_us = 0;    // of the sample that counts
+    // Monotonic times of two pings: that of the newest sample, and that of the last sample which
+    // contradicted earlier ones (0: none has).
+    uint64_t requested_us = 0;
+    uint64_t jumped_us = 0;
   };
 
   // An ack has come now that says `their_wall_us`, for a ping sent at `sent_us` (monotonic).
@@ -48,13 +51,13 @@ class ClockEstimate {
   [[nodiscard]] static bool contradicts(const Sample& a, const Sample& b);
 
   std::vector<Sample> samples_;  // oldest first
+  uint64_t jumped_us_ = 0;
 };
 
-// The middle of `offsets_us` and our own 0: how far our clock is from what most others show. Of
-// two middle values the one nearer to 0; nothing if they are farther apart than `doubt_us`, for two
-// clocks that differ don't say whose is wrong. Nothing either unless they are, with us, a majority
-// of `members`.
-[[nodiscard]] std::optional<int64_t> median_offset_us(std::vector<int64_t> offsets_us,
-                                                      size_t members, uint64_t doubt_us);
+// What is known of another member's two clocks. Both offsets are relative to our wall clock.
+struct PeerClocks {
+  std::optional<ClockEstimate::Reading> wall{};
+  std::optional<ClockEstimate::Reading> cluster_time{};
+};
 
 }  // namespace quoris::membership

@@ -199,15 +199,14 @@ std::optional<ClockEstimate::Reading> Gossip::clock(NodeNumber member, Moment no
   return known->clock.read(now, options_);
 }
 
-std::optional<int64_t> Gossip::clock_offset_us(Moment now, uint64_t doubt_us) const {
-  std::vector<int64_t> offsets_us;
+std::vector<PeerClocks> Gossip::clocks(Moment now) const {
+  std::vector<PeerClocks> clocks;
   for (const Member& member : members_.all()) {
     if (member.is_down() || member.number == members_.self().number) continue;
-    if (const auto reading = member.clock.read(now, options_)) {
-      offsets_us.push_back(reading->offset_us);
-    }
+    clocks.push_back({.wall = member.clock.read(now, options_),
+                      .cluster_time = member.cluster_time.read(now, options_)});
   }
-  return median_offset_us(std::move(offsets_us), members_.size(), doubt_us);
+  return clocks;
 }
 
 // Somebody of a newer map than ours, or of an older one, or an old life of a member: a peer of the
@@ -226,7 +225,8 @@ void Gossip::on_message(Member& from, const Ping& ping) {
   send(from.number, Ack{.sequence = ping.sequence,
                         .wall_us = now_.wall_us,
                         .piggyback = answer_to(from.number),
-                        .load = members_.self().load});
+                        .load = members_.self().load,
+                        .cluster_us = now_.cluster_us});
 }
 
 void Gossip::on_message(Member& from, const Ack& ack) {
@@ -234,6 +234,7 @@ void Gossip::on_message(Member& from, const Ack& ack) {
   if (const auto probe = probes_.take_acked(ack.sequence, from.number)) {
     health_.on_probe_succeeded();
     from.clock.add(probe->sent_us, ack.wall_us, now_, options_);
+    if (ack.cluster_us) from.cluster_time.add(probe->sent_us, *ack.cluster_us, now_, options_);
   } else if (const auto relay = relays_.take_acked(ack.sequence, from.number)) {
     send(relay->origin,
          RelayedAck{.sequence = relay->origin_sequence, .piggyback = piggyback(relay->origin)});

@@ -125,6 +125,9 @@ class Gossip {
   // had to wait. All deadlines move, as if the clock had stood still too.
   void note_late(uint64_t late_us, Moment now);
 
+  // Probes the reachable members whose clock has no sample that was requested since `since_us`.
+  void sample_clocks(uint64_t since_us, Moment now);
+
   [[nodiscard]] Output take_output();
 
   // When tick() is to be called next, at the latest (monotonic).
@@ -140,10 +143,8 @@ class Gossip {
   // The clock of another member; nothing without a recent sample.
   [[nodiscard]] std::optional<ClockEstimate::Reading> clock(NodeNumber member, Moment now) const;
 
-  // The median of the members' wall clocks, this one among them, less this node's. Nothing unless
-  // a majority of the members is known, and not down, nor if one half of the clocks differs from
-  // the other by more than `doubt_us`.
-  [[nodiscard]] std::optional<int64_t> clock_offset_us(Moment now, uint64_t doubt_us) const;
+  // The clocks of the other members that are not down.
+  [[nodiscard]] std::vector<PeerClocks> clocks(Moment now) const;
 
   [[nodiscard]] const Figures& figures() const { return figures_; }
 

@@ -57,6 +57,18 @@ void Gossip::probe_on_hint(Member& target) {
   begin_probe(target);
 }
 
+// A member that was not heard yet may have no link for its answer, and would be accused.
+void Gossip::sample_clocks(uint64_t since_us, Moment now) {
+  now_ = now;
+  for (const Member& member : members_.all()) {
+    const bool is_reachable = member.was_heard() && !member.is_down() && !member.link_is_lost();
+    if (member.number == members_.self().number || !is_reachable) continue;
+    const auto reading = member.clock.read(now, options_);
+    if (reading && reading->requested_us >= since_us) continue;
+    if (probes_.of(member.number) == nullptr) begin_probe(*members_.find(member.number));
+  }
+}
+
 void Gossip::ask_others(Probe& probe) {
   probe.ask_at_us = kNever;
   if (QUORIS_PLANTED("membership: no indirect probes")) return;

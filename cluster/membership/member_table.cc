@@ -66,6 +66,7 @@ void MemberTable::change(Member& member, Standing standing, uint64_t now_us) {
     member.load = std::nullopt;
     // The machine may have been off.
     member.clock.clear();
+    member.cluster_time.clear();
   }
   member.standing = standing;
   member.suspicion.reset();

@@ -61,6 +61,7 @@ struct Member {
   Notes notes;
   std::optional<Load> load;  // as it said last
   ClockEstimate clock;
+  ClockEstimate cluster_time;
 
   [[nodiscard]] bool is_down() const { return standing.health == Health::down; }
 

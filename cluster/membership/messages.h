@@ -74,7 +74,7 @@ struct Notes {
   static constexpr uint32_t kBehind = 0xFFFF'0000;
 
   uint64_t map_version = 0;     // of the cluster map that it has applied
-  int64_t clock_offset_us = 0;  // of its wall clock to a majority's, as it estimated it
+  int64_t clock_offset_us = 0;  // ClusterTime::error_us(); 0.1.0 compares wall clocks
   uint32_t flags = 0;           // kDiskFailing ...
   uint64_t keys = 0;            // that it holds, not long ago
 
@@ -161,8 +161,12 @@ struct Ack {
   int64_t wall_us = 0;    // the sender's wall clock when it answered
   Piggyback piggyback;
   std::optional<Load> load{};  // as in Ping
+  // The sender's cluster time when it answered. Nothing: it is unknown, or the sender is 0.1.0.
+  std::optional<int64_t> cluster_us{};
 
-  static constexpr FieldList<&Ack::sequence, &Ack::wall_us, &Ack::piggyback, &Ack::load> kFields{};
+  static constexpr FieldList<&Ack::sequence, &Ack::wall_us, &Ack::piggyback, &Ack::load,
+                             &Ack::cluster_us>
+      kFields{};
   static constexpr size_t kFieldsAtFirst = 3;
 };
 

@@ -5,12 +5,14 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 namespace quoris::membership {
 
 struct Moment {
-  uint64_t monotonic_us = 0;  // since an arbitrary start; never goes back
-  int64_t wall_us = 0;        // since 1970; may jump
+  uint64_t monotonic_us = 0;            // since an arbitrary start; never goes back
+  int64_t wall_us = 0;                  // since 1970; may jump
+  std::optional<int64_t> cluster_us{};  // cluster_time.h; nothing while it is unknown
 };
 
 }  // namespace quoris::membership

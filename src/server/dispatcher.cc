@@ -8,6 +8,7 @@
 #include "base/planted.h"
 #include "base/units.h"
 #include "command/errors.h"
+#include "server/cluster/expiring_reads.h"
 #include "server/cluster/shared_data.h"
 #include "server/commands/admin_commands.h"
 #include "server/commands/quoris_commands.h"
@@ -601,6 +602,10 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
     expired = spec.has(command::write) ? store::ExpiredKeys::keep : store::ExpiredKeys::hide;
   }
   store::Writer writer = node_.writer(caller.db, expired);
+  if (node_.shared_data() != nullptr && node_.store().format() >= store::DataFormat::field_times &&
+      spec.has(command::readonly)) [[unlikely]] {
+    remove_expired_fields(writer, command, arguments);
+  }
   ScriptStarter scripts(node_.scripts(), caller);
   command::DataContext context({.writer = writer,
                                 .reply = reply,

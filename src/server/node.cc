@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/units.h"
+#include "cluster/member/data_time.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "server/cluster/map_watch.h"
@@ -160,10 +161,27 @@ size_t Node::databases() const {
 
 bool Node::owns(DbIndex db) const { return !serves_shared_data_ || shared_data_->is_led_here(db); }
 
-void Node::refresh_time() { now_us_ = env_.clock.wall_us(); }
+// Members that share no data answer from their own keys, each by its own clock.
+std::optional<int64_t> Node::known_time_us() {
+  if (cluster_ == nullptr) return env_.clock.wall_us();
+  const bool shares_data = serves_shared_data_ || is_newcomer_ || cluster_->map().shares_data();
+  return shares_data ? cluster_->time_us() : env_.clock.wall_us();
+}
+
+int64_t Node::read_time_us() {
+  const std::optional<int64_t> time_us = known_time_us();
+  return time_us ? *time_us : env_.clock.wall_us();
+}
+
+void Node::refresh_time() {
+  const std::optional<int64_t> time_us = known_time_us();
+  knows_time_ = time_us.has_value();
+  now_us_ = time_us ? *time_us : env_.clock.wall_us();
+  data_time_ms_ = member::data_time_ms(time_us);
+}
 
 uint64_t Node::turn_began_ns() {
-  const int64_t since_us = std::max<int64_t>(env_.clock.wall_us() - turn_began_us_, 0);
+  const int64_t since_us = std::max<int64_t>(read_time_us() - turn_began_us_, 0);
   const uint64_t now_ns = env_.clock.monotonic_ns();
   return now_ns - std::min(now_ns, static_cast<uint64_t>(since_us) * kNsPerUs);
 }
@@ -355,7 +373,7 @@ void Node::expire_slice() {
   // While CLIENT PAUSE holds writes back, expiry changes nothing either.
   const bool may_expire =
       active_expire && !client_pause_.is_on() && !replica_->is_active() && may_change_data();
-  const KeyExpiry::Slice slice = key_expiry_.run(now_ms(), listeners(), may_expire);
+  const KeyExpiry::Slice slice = key_expiry_.run(data_time_ms_, listeners(), may_expire);
   if (!slice.finished) {
     log_.topic(LogTopic::expiry, "a slice ended before all that is due was removed");
   }

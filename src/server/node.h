@@ -143,6 +143,15 @@ class Node final : public TurnHandler {
 
   [[nodiscard]] int64_t now_us() const { return now_us_; }
 
+  // False: a member that does not know the cluster time yet. now_ms() is its wall clock then.
+  [[nodiscard]] bool knows_time() const { return knows_time_; }
+
+  // For expiry and versions: now_ms(), or while the time is unknown, a time before all of them.
+  [[nodiscard]] int64_t data_time_ms() const { return data_time_ms_; }
+
+  // Reads the clock: the cluster time of a member, else the wall clock.
+  [[nodiscard]] int64_t read_time_us();
+
   void refresh_time();
 
   // By the monotonic clock, as far as the other one has not jumped meanwhile.
@@ -249,7 +258,7 @@ class Node final : public TurnHandler {
   [[nodiscard]] store::Writer writer(DbIndex db,
                                      store::ExpiredKeys expired_keys = store::ExpiredKeys::remove) {
     if (serves_shared_data_ && !owns(db)) expired_keys = store::ExpiredKeys::hide;
-    return {store_, db, stats_.keyspace, env_.rng, now_ms(), listeners(), expired_keys};
+    return {store_, db, stats_.keyspace, env_.rng, data_time_ms_, listeners(), expired_keys};
   }
 
   [[nodiscard]] Replica& replica() { return *replica_; }
@@ -348,6 +357,7 @@ class Node final : public TurnHandler {
 
  private:
   [[nodiscard]] store::KeyWaiters* key_waiters();
+  [[nodiscard]] std::optional<int64_t> known_time_us();
   void look_for_cluster();
   void look_for_merge();
   void share_data();
@@ -374,6 +384,8 @@ class Node final : public TurnHandler {
   bool is_newcomer_;
   Log log_;
   int64_t now_us_ = 0;
+  int64_t data_time_ms_ = 0;
+  bool knows_time_ = false;
   store::Store store_;
   command::CommandTable commands_;
   Dispatcher dispatcher_;

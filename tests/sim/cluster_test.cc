@@ -391,13 +391,15 @@ bool terms_have_one_leader() {
   return true;
 }
 
-// Whoever has a wrong clock asks for leases all the time; it is to be left without one, and then is
+// A node whose disk fails asks for leases all the time; it is to be left without one, and then is
 // stale.
-bool wrong_clocks_are_stale() {
+bool failing_disks_are_stale() {
   Bench bench(3);
   REQUIRE(bench.comes_to_rest());
   Machine& wrong = bench.world.machine((bench.leader().index() + 1) % 3);
-  wrong.clock().jump_wall_us(5 * static_cast<int64_t>(kUsPerSecond));
+  wrong.disk().fail(SimDisk::Operation::write, {.count = SimDisk::kUnlimited});
+  ClusterOperator asker(bench.world);
+  asker.start();
   const bool is_stale = bench.until(20 * kUsPerSecond, [&] {
     return bench.member(wrong.index()).state == topology::MemberState::stale;
   });
@@ -515,7 +517,7 @@ TEST_CASE("cluster: a vote that is sent before it is durable is found", "[sim]")
 
 TEST_CASE("cluster: a lease that goes on for who is to lose it is found", "[sim]") {
   require_found_by("control: a lease goes on while a node is declared down",
-                   wrong_clocks_are_stale);
+                   failing_disks_are_stale);
 }
 
 }  // namespace

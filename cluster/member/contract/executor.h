@@ -47,7 +47,9 @@ class Executor {
   virtual void execute(PartitionIndex partition, std::string_view content, std::string& reply) = 0;
 
   // Answers a command that can't change anything from this node's copy, and leaves that as it is.
-  virtual void read(PartitionIndex partition, std::string_view content, std::string& reply) = 0;
+  // Returns false if only the primary can answer, because the reply depends on what has expired.
+  [[nodiscard]] virtual bool read(PartitionIndex partition, std::string_view content,
+                                  std::string& reply) = 0;
 
   // Returns true if the request that has just run called no write command. It may still have
   // changed the partition, by expiry or eviction.

@@ -128,7 +128,7 @@ function* health(status) {
     }
     const off = Math.abs(node.clock_offset_us);
     if (off > CLOCK_WARNS_US) {
-      const end = "at 500 ms a node is taken out of service.";
+      const end = "the cluster's time needs a majority of the clocks within 500 ms.";
       yield warn(`The clock of ${named(node.id)} is ${time(off)} off; ${end}`);
     }
   }

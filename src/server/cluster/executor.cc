@@ -2,8 +2,12 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
+#include "base/fault_point.h"
 #include "base/field_codec.h"
+#include "base/planted.h"
 #include "command/errors.h"
+#include "server/cluster/expiring_reads.h"
 #include "server/cluster/shared_data.h"
 #include "server/commands/admin_commands.h"
 #include "server/node.h"
@@ -84,6 +88,7 @@ class FarClientRuns {
 }  // namespace
 
 void Executor::begin(FarRequestReader& request, PartitionIndex partition, ForwardedCaller& caller) {
+  QUORIS_ASSERT(node_.knows_time());  // the first lease has waited for it
   caller.db = DbIndex{raw(partition)};
   caller.protocol = request.protocol();
   caller.no_touch = request.no_touch();
@@ -140,7 +145,7 @@ void Executor::run(FarRequestReader& request, PartitionIndex partition, std::str
   bytes.copy_to(reply);
 }
 
-void Executor::read(PartitionIndex partition, std::string_view content, std::string& reply) {
+bool Executor::read(PartitionIndex partition, std::string_view content, std::string& reply) {
   FarRequestReader request(content);
   ForwardedCaller caller(std::string(request.address()), std::string(request.name()));
   begin(request, partition, caller);
@@ -149,6 +154,14 @@ void Executor::read(PartitionIndex partition, std::string_view content, std::str
   resp::ReplyWriter writer(bytes, caller.protocol);
   run_command(request, caller, writer, command::readonly);
   bytes.copy_to(reply);
+  const command::Command* const command =
+      arguments_.empty() ? nullptr : node_.commands().find_original_request(arguments_);
+  if (command == nullptr || !command->arity_fits(arguments_.size())) return true;
+  if (!meets_expired(node_.store().db(caller.db), *command, arguments_, node_.data_time_ms())) {
+    return true;
+  }
+  QUORIS_REACHED("server: a replica leaves the read of an expired key to the primary");
+  return QUORIS_PLANTED("server: a replica answers a read by its own view of expiry");
 }
 
 void Executor::settle(const member::Ticket& ticket, PartitionIndex partition,

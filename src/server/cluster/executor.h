@@ -20,7 +20,8 @@ class Executor final : public member::Executor {
   explicit Executor(Node& node) : node_(node) {}
 
   void execute(PartitionIndex partition, std::string_view content, std::string& reply) override;
-  void read(PartitionIndex partition, std::string_view content, std::string& reply) override;
+  [[nodiscard]] bool read(PartitionIndex partition, std::string_view content,
+                          std::string& reply) override;
   void settle(const member::Ticket& ticket, PartitionIndex partition, member::Outcome outcome,
               std::string&& content) override;
 

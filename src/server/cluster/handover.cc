@@ -87,7 +87,7 @@ void Handover::offer_slice() {
 // The log has it behind what this node has taken itself.
 void Handover::remove_taken() {
   for (const std::vector<std::string>& keys : std::exchange(taken_, {})) {
-    replication_.own_keys().remove(keys, node_.now_ms());
+    replication_.own_keys().remove(keys, node_.data_time_ms());
   }
 }
 

@@ -33,6 +33,18 @@ bool is_blind_put(std::string_view name, std::span<const std::string_view> argum
   return true;
 }
 
+// REQUIRES: a blind put or a removal.
+bool sets_expiry(std::string_view name, std::span<const std::string_view> arguments) {
+  return name == "SETEX" || name == "PSETEX" || (name == "SET" && arguments.size() > 3);
+}
+
+// Returns true if the key, or a field of it, has a TTL. An owed removal has none.
+bool has_expiry(store::Keyspace& keyspace, std::string_view key, int64_t now_ms) {
+  const store::Entry* const entry = keyspace.find(keyspace.hashed(key));
+  if (entry == nullptr || entry->is_expired(now_ms)) return false;
+  return entry->expire_at_ms() != store::kNoExpiry || entry->has_field_times();
+}
+
 bool is_removal(std::string_view name) { return name == "DEL" || name == "UNLINK"; }
 
 // Reads of several keys whose answers this node can put together.
@@ -117,6 +129,11 @@ bool Owing::write(Session& session, const command::Command& command, Arguments a
   if (!is_put && !is_removal(name)) return false;
   // Only the primary can count its replicas.
   if (!replication_.requests().may_owe() || requires_replicas(node_.values())) return false;
+  if (!node_.knows_time()) [[unlikely]] {
+    // No expiry time can be computed. The stamp would lose against all that was written while this
+    // node was away, so the write goes to its primary if there is any way to it.
+    if (sets_expiry(name, arguments) || !replication_.is_cut_off()) return false;
+  }
   const std::vector<std::string_view> keys = keys_in(command, arguments);
   if (would_pass(session, keys)) return false;
   const bool waits_for_primary = session.consistency.write == Level::one;
@@ -211,7 +228,7 @@ bool Owing::is_seen(std::string_view key) const {
   if (!db) return false;
   store::Keyspace& keyspace = node_.store().db(*db);
   const store::Entry* entry = keyspace.find(keyspace.hashed(key));
-  return entry != nullptr && !entry->is_expired(node_.now_ms());
+  return entry != nullptr && !entry->is_expired(node_.data_time_ms());
 }
 
 bool Owing::read(Session& session, const command::Command& command, Arguments arguments,
@@ -228,6 +245,9 @@ bool Owing::read(Session& session, const command::Command& command, Arguments ar
   for (const std::string_view key : keys) {
     const std::optional<DbIndex> db = seen_in(key);
     if (!db) return false;
+    if (!node_.knows_time() && has_expiry(node_.store().db(*db), key, node_.data_time_ms())) {
+      return false;
+    }
     databases.push_back(*db);
   }
   if (!is_of_many) {

@@ -33,7 +33,7 @@ void SharedData::begin() {
   replication_.begin({.directory = durability.directory(),
                       .recovered = durability.recovered(),
                       .is_logged = node_.values().appendonly,
-                      .now_ms = node_.now_ms()});
+                      .now_ms = node_.data_time_ms()});
 }
 
 void SharedData::receive() {

@@ -60,7 +60,7 @@ std::optional<int64_t> time_to_wait(NodeContext& context, std::string_view word)
 }  // namespace
 
 void handle_time(NodeContext& context) {
-  const int64_t now_us = context.node().env().clock.wall_us();
+  const int64_t now_us = context.node().read_time_us();
   context.reply().array(2);
   context.reply().bulk_integer(now_us / 1'000'000);
   context.reply().bulk_integer(now_us % 1'000'000);

@@ -62,7 +62,7 @@ void Durability::start() {
   Recovery::Options options{.directory = directory_->path(),
                             .manifest = directory_->manifest(),
                             .synced = directory_->identity().synced(),
-                            .now_ms = node_.now_ms(),
+                            .now_ms = node_.data_time_ms(),
                             .same_boot = directory_->is_same_boot()};
   node_.prepare(options);
   recovery_ = std::make_unique<Recovery>(node_.env().disk, node_.store(), std::move(options));
@@ -131,7 +131,7 @@ void Durability::end_loading() {
   ceiling_ = std::make_unique<persistence::CeilingKeeper>(node_.env().disk, directory_->path(),
                                                           directory_->ceiling());
   // One that is never used brings the clock to the present, and so the ceiling past it.
-  Status status = ceiling_->raise_now(node_.store().versions().next(node_.now_ms()));
+  Status status = ceiling_->raise_now(node_.store().versions().next(node_.data_time_ms()));
   if (status) status = directory_->mark_running(report.log.end, awaited_marked_);
   const bool is_logged = node_.values().appendonly;
   if (status) {

@@ -511,50 +511,6 @@ TEST_CASE("control: a founder that lost its disk does not found a second cluster
   CHECK(world.node(0).fatal.find("--seed") != std::string::npos);
 }
 
-TEST_CASE("control: a member whose clock goes wrong is stale until it is right again",
-          "[control]") {
-  ControlWorld world(3);
-  world.start_all();
-  settle(world, 3);
-  world.advance_ms(3'000);
-  const size_t other = (world.leader() + 1) % 3;
-  const std::string name = world.node(other).config.name;
-  world.node(other).clock().jump_wall_us(2'000'000);
-  world.until([&] { return is_state(world, other, name, MemberState::stale); }, 30'000, "stale");
-  CHECK(world.control(other).lease_left_us() == 0);
-  world.node(other).clock().jump_wall_us(-2'000'000);
-  world.until([&] { return is_state(world, other, name, MemberState::up); }, 60'000, "up again");
-}
-
-TEST_CASE("control: a member that starts with a bad clock never has a lease", "[control]") {
-  // Whom it hears first, the leader or another, is a matter of luck.
-  ControlWorld world(3, GENERATE(range(uint64_t{1}, uint64_t{9})));
-  world.start_all();
-  settle(world, 3);
-  world.advance_ms(3'000);
-  const size_t leader = world.leader();
-  const size_t other = (leader + 1) % 3;
-  const std::string name = world.node(other).config.name;
-  world.node(other).kill();
-  const bool was_down = GENERATE(false, true);
-  if (was_down) {
-    world.until([&] { return is_state(world, leader, name, MemberState::down); }, 5'000, "down");
-  }
-  world.node(other).clock().jump_wall_us(3'000'000);
-  REQUIRE(world.node(other).start());
-  world.until(
-      [&] {
-        CHECK(world.control(other).lease_left_us() == 0);
-        if (was_down) CHECK_FALSE(is_state(world, leader, name, MemberState::up));
-        return is_state(world, leader, name, MemberState::stale);
-      },
-      10'000, "stale");
-  world.advance_ms(1'000);
-  CHECK(world.node(leader).has_logged("is STALE: its clock is off by "));
-  world.node(other).clock().jump_wall_us(-3'000'000);
-  world.until([&] { return is_state(world, other, name, MemberState::up); }, 60'000, "up again");
-}
-
 TEST_CASE("control: a clean stop hands leadership over", "[control]") {
   ControlWorld world(3);
   world.start_all();

@@ -125,8 +125,9 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
   [[nodiscard]] bool send(NodeNumber to, const Turn& turn) override;
   void execute(PartitionIndex partition, std::string_view content, std::string& reply) override;
 
-  void read(PartitionIndex partition, std::string_view content, std::string& reply) override {
+  bool read(PartitionIndex partition, std::string_view content, std::string& reply) override {
     execute(partition, content, reply);
+    return true;
   }
 
   [[nodiscard]] Asker asker() const override { return running; }

@@ -147,10 +147,11 @@ struct DataWorld::Machine : store::BatchListener, Journal, Network, Executor {
     if (reply == "+" || reply == "1") world.note_stamp(words, life->store.versions().last());
   }
 
-  void read(PartitionIndex partition, std::string_view content, std::string& reply) override {
+  bool read(PartitionIndex partition, std::string_view content, std::string& reply) override {
     store::Writer writer(life->store, static_cast<DbIndex>(raw(partition)), life->stats, world.rng_,
                          wall_ms(), {.sink = nullptr});
     run(writer, words_of(content), reply);
+    return true;
   }
 
   void settle(const Ticket& ticket, PartitionIndex /*partition*/, Outcome outcome,

@@ -41,8 +41,10 @@ class Beside final : Journal, Executor, LogSink {
   void execute(PartitionIndex /*partition*/, std::string_view /*content*/,
                std::string& /*reply*/) override {}
 
-  void read(PartitionIndex /*partition*/, std::string_view /*content*/,
-            std::string& /*reply*/) override {}
+  bool read(PartitionIndex /*partition*/, std::string_view /*content*/,
+            std::string& /*reply*/) override {
+    return true;
+  }
 
   void write(LogLevel /*level*/, std::string_view /*line*/) override {}
 
