@@ -65,9 +65,32 @@ const topology::Member* member_of(Machine& machine, const topology::ClusterMap& 
   return control == nullptr ? nullptr : map.find_identity(control->identity());
 }
 
+// Of a clock that is this far off nobody can say on which side of the limit it is seen.
+constexpr int64_t kSureUs = 350'000;
+
+bool most_clocks_are_right(World& world) {
+  size_t deployed = 0;
+  size_t right = 0;
+  for (size_t i = 0; i < world.nodes(); ++i) {
+    Machine& machine = world.machine(i);
+    if (!machine.is_deployed()) continue;
+    ++deployed;
+    if (std::abs(machine.clock().wall_error_us()) < kSureUs / 2) ++right;
+  }
+  return right > deployed / 2;
+}
+
+bool may_lack_time(World& world, Machine& machine) {
+  if (machine.observe([](control::Control& control) { return control.cluster_time_us(); })) {
+    return false;
+  }
+  for (size_t i = 0; i < world.nodes(); ++i) {
+    if (world.machine(i).is_deployed() && !has_good_clock(world, world.machine(i))) return true;
+  }
+  return false;
+}
+
 bool has_good_clock(World& world, Machine& machine) {
-  // Of a clock that is this far off nobody can say on which side of the limit it is seen.
-  constexpr int64_t kSureUs = 350'000;
   std::vector<int64_t> errors;
   for (size_t i = 0; i < world.nodes(); ++i) {
     if (world.machine(i).is_deployed()) errors.push_back(world.machine(i).clock().wall_error_us());

@@ -30,6 +30,13 @@ namespace quoris::sim {
 // REQUIRES: the machine is deployed.
 [[nodiscard]] bool has_good_clock(World& world, Machine& machine);
 
+// True if a majority of the deployed machines have wall clocks near the true time.
+[[nodiscard]] bool most_clocks_are_right(World& world);
+
+// True if the member has not learnt the cluster time since its start, and a clock is wrong.
+// REQUIRES: machine.control().
+[[nodiscard]] bool may_lack_time(World& world, Machine& machine);
+
 // Null: the machine has no part in shared data at this moment.
 [[nodiscard]] const data::Replicator* replicator_of(Machine& machine);
 

@@ -128,6 +128,7 @@ class Run {
   std::unique_ptr<Observer> extra_;
   Counter counter_;
   Losses losses_;
+  TimeChecker time_;
   RegisterChecker registers_;
   OrderChecker order_;
   ProgressChecker progress_;
@@ -164,9 +165,8 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
                        .disks_fail = has_fault(options, FaultKind::failing_writes) ||
                                      has_fault(options, FaultKind::failing_syncs) ||
                                      has_fault(options, FaultKind::full_disk)}),
-      registers_(world_, losses_,
-                 {.policy = options.appendfsync,
-                  .clocks_are_wrong = has_fault(options, FaultKind::clock_jump)}),
+      time_(world_),
+      registers_(world_, losses_, {.policy = options.appendfsync, .time = &time_}),
       order_(world_),
       progress_(world_, faults_.disturbances(), options.has_fault_points),
       convergence_(world_),
@@ -179,7 +179,7 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
       availability_(world_, faults_.disturbances()),
       stamps_(world_, losses_, options.appendfsync),
       operator_(world_),
-      checkers_({&fault_points_, &losses_, &registers_, &order_, &convergence_}) {
+      checkers_({&fault_points_, &losses_, &time_, &registers_, &order_, &convergence_}) {
   if (options.clients > 0) checkers_.push_back(&progress_);
   if (options.is_cluster()) {
     checkers_.insert(checkers_.end(), {&raft_, &maps_, &leases_, &cluster_});
@@ -215,7 +215,8 @@ void Run::add_clients() {
     scenarios_.push_back(find_scenario(name)->make({.world = world_,
                                                     .options = options_,
                                                     .disturbances = faults_.disturbances(),
-                                                    .losses = losses_}));
+                                                    .losses = losses_,
+                                                    .time = time_}));
     checkers_.push_back(scenarios_.back().get());
   }
 }

@@ -177,11 +177,12 @@ TEST_CASE("cluster: a node that loses its disk while its clock is wrong counts a
   CHECK(bench.faults.disturbances().of_node(2, now_us, now_us) == is_wrong);
 }
 
-TEST_CASE("cluster: a newcomer may be kept out while the clock of a seed is wrong", "[sim]") {
-  const bool is_wrong = GENERATE(false, true);
+TEST_CASE("cluster: a newcomer may be kept out only while its own clock is wrong", "[sim]") {
+  const size_t wrong = GENERATE(0, 2);
+  const bool is_wrong = wrong == 2;
   Bench bench(3);
   bench.run(10 * kUsPerSecond);
-  if (is_wrong) bench.world.machine(0).clock().jump_wall_us(2'000'000);
+  bench.world.machine(wrong).clock().jump_wall_us(2'000'000);
   ProgressChecker progress(bench.world, bench.faults.disturbances());
   const auto refuse = [&](std::string error) {
     static_cast<Observer&>(progress).on_operation({.node = 2,

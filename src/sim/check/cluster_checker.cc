@@ -97,7 +97,7 @@ std::vector<size_t> ClusterChecker::group_among(const std::vector<size_t>& machi
   for (const size_t each : machines) {
     Machine& machine = world().machine(each);
     const bool is_sound = is_well(machine) && machine.control()->is_member() &&
-                          !machine.is_leaving() && has_good_clock(world(), machine);
+                          !machine.is_leaving() && !may_lack_time(world(), machine);
     if (is_sound) sound.push_back(each);
   }
   for (const size_t each : sound) {
@@ -175,7 +175,7 @@ void ClusterChecker::check_alive(const topology::ClusterMap& map) {
   for (size_t i = 0; i < world().nodes(); ++i) {
     Machine& machine = world().machine(i);
     const bool is_to_be_alive = is_well(machine) && machine.control()->is_member() &&
-                                !machine.is_leaving() && has_good_clock(world(), machine);
+                                !machine.is_leaving() && !may_lack_time(world(), machine);
     const topology::Member* member =
         is_to_be_alive ? map.find(machine.control()->number()) : nullptr;
     const bool is_alive = member != nullptr && (member->state == MemberState::up ||

@@ -7,8 +7,8 @@
 
 namespace quoris::sim {
 
-// Shared data may be on any node, and a newcomer waits until a majority lets it in, by a seed whose
-// clock agrees with its own. Where there is no cluster yet nobody serves.
+// Shared data may be on any node, and a newcomer waits until a majority lets it in, which takes a
+// good clock. Where there is no cluster yet nobody serves.
 bool ProgressChecker::is_excused(const Operation& operation) {
   const uint64_t from_us = operation.invoked_us;
   const uint64_t to_us = operation.ended_us;
@@ -25,9 +25,8 @@ bool ProgressChecker::is_excused(const Operation& operation) {
     Machine& machine = world().machine(node);
     if (!machine.is_deployed()) continue;
     if (disturbances_.of_node(node, from_us, to_us)) return true;
-    if (is_newcomer && !has_good_clock(world(), machine)) return true;
   }
-  return false;
+  return is_newcomer && !has_good_clock(world(), world().machine(operation.node));
 }
 
 void ProgressChecker::on_operation(const Operation& operation) {

@@ -154,7 +154,9 @@ void RegisterChecker::check(const Name& name, const std::vector<Entry>& entries,
                      .lane = entry.connection});
   }
   LinearizabilityOptions options{.configurations_max = options_.configurations_max};
-  if (options_.clocks_are_wrong) options.expiry_slack_us = RegisterState::kNever;
+  if (options_.time != nullptr) {
+    options.expiry_slack_us = options_.time->expiry_slack_us().value_or(RegisterState::kNever);
+  }
   const LinearizabilityVerdict verdict = check_register(calls, initial, options);
   configurations_ += verdict.configurations;
   if (verdict.outcome == Linearizability::undecided) return note_undecided();

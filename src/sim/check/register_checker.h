@@ -24,6 +24,7 @@
 #include "server/settings/settings.h"
 #include "sim/check/linearizability.h"
 #include "sim/check/losses.h"
+#include "sim/check/time_checker.h"
 #include "sim/observer.h"
 
 namespace quoris::sim {
@@ -32,7 +33,7 @@ class RegisterChecker final : public Checker {
  public:
   struct Options {
     server::AppendFsync policy = server::AppendFsync::everysec;
-    bool clocks_are_wrong = false;  // expiry may come at any time
+    const TimeChecker* time = nullptr;  // null: all clocks are right
     uint64_t configurations_max = 100'000;
   };
 

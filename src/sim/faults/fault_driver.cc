@@ -263,7 +263,7 @@ void FaultDriver::begin_on_network(const Planned& planned) {
   }
 }
 
-// --- disk, clock ---------------------------------------------------------------------------------
+// --- disk ----------------------------------------------------------------------------------------
 
 void FaultDriver::begin_on_disk(const Planned& planned) {
   Machine& machine = world_.machine(planned.node);
@@ -289,21 +289,6 @@ void FaultDriver::begin_on_disk(const Planned& planned) {
       return end_later(planned, [&machine, operation] { machine.disk().stop_failing(operation); });
     }
   }
-}
-
-void FaultDriver::begin_on_clock(const Planned& planned) {
-  Machine& machine = world_.machine(planned.node);
-  if (planned.kind == clock_jump) {
-    // Mostly less than seconds, sometimes more than an hour; back as well as forth.
-    const auto scale = int64_t{1} << (planned.strength % 33);
-    const int64_t by_us = (planned.strength >> 40) % 2 == 0 ? scale : -scale;
-    machine.clock().jump_wall_us(by_us);
-    return tell(planned, true, fmt::format("by {} ms", by_us / static_cast<int64_t>(kUsPerMs)));
-  }
-  const int64_t ppm = static_cast<int64_t>(planned.strength % 1'001) - 500;
-  machine.clock().set_drift_ppm(ppm);
-  tell(planned, true, fmt::format("{} us in a second", ppm));
-  end_later(planned, [&machine] { machine.clock().set_drift_ppm(0); });
 }
 
 // --- process -------------------------------------------------------------------------------------

@@ -86,6 +86,7 @@ class FaultDriver final : public Observer {
   void begin_on_network(const Planned& planned);
   void begin_on_disk(const Planned& planned);
   void begin_on_clock(const Planned& planned);
+  void jump_clocks(const Planned& planned);
   void begin_on_process(const Planned& planned);
   void begin_on_cluster(const Planned& planned);
   void begin_on_members(const Planned& planned);

@@ -23,7 +23,7 @@ constexpr std::array<FaultRow, kFaultKinds> kFaults = {{
     {failing_writes, "failing_writes", FaultTarget::disk, 50, 3'000},
     {failing_syncs, "failing_syncs", FaultTarget::disk, 50, 3'000},
     {full_disk, "full_disk", FaultTarget::disk, 50, 3'000},
-    {clock_jump, "clock_jump", FaultTarget::clock},
+    {clock_jump, "clock_jump", FaultTarget::clock, 1'000, 15'000},
     {clock_drift, "clock_drift", FaultTarget::clock, 1'000, 8'000},
     {pause, "pause", FaultTarget::process, 20, 4'000},
     {kill, "kill", FaultTarget::process},

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "sim/check/losses.h"
+#include "sim/check/time_checker.h"
 #include "sim/faults/disturbances.h"
 #include "sim/observer.h"
 #include "sim/simulation.h"
@@ -21,6 +22,7 @@ class Scenario : public Checker {
     const SimOptions& options;  // as drawn for this run
     const Disturbances& disturbances;
     Losses& losses;
+    const TimeChecker& time;
   };
 
   explicit Scenario(const Context& context) : Checker(context.world), context_(context) {}

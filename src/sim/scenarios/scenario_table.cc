@@ -8,6 +8,7 @@ namespace quoris::sim {
 
 extern const ScenarioRow kBootstrapScenario;
 extern const ScenarioRow kMinReplicasScenario;
+extern const ScenarioRow kRenewedTtlsScenario;
 extern const ScenarioRow kSecondFounderScenario;
 extern const ScenarioRow kStrangerScenario;
 extern const ScenarioRow kUniqueKeysScenario;
@@ -16,6 +17,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
   static constexpr std::array kScenarios = {
       &kBootstrapScenario,      //
       &kMinReplicasScenario,    //
+      &kRenewedTtlsScenario,    //
       &kSecondFounderScenario,  //
       &kStrangerScenario,       //
       &kUniqueKeysScenario,     //
