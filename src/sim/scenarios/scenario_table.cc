@@ -6,20 +6,34 @@
 
 namespace quoris::sim {
 
+extern const ScenarioRow kBankScenario;
 extern const ScenarioRow kBootstrapScenario;
 extern const ScenarioRow kMinReplicasScenario;
+extern const ScenarioRow kMixedLevelsScenario;
+extern const ScenarioRow kOwnKeysScenario;
+extern const ScenarioRow kPipelinesScenario;
+extern const ScenarioRow kQueuesScenario;
 extern const ScenarioRow kRenewedTtlsScenario;
 extern const ScenarioRow kSecondFounderScenario;
+extern const ScenarioRow kSplitCommandsScenario;
 extern const ScenarioRow kStrangerScenario;
+extern const ScenarioRow kStreamsScenario;
 extern const ScenarioRow kUniqueKeysScenario;
 
 std::span<const ScenarioRow* const> scenario_rows() {
   static constexpr std::array kScenarios = {
+      &kBankScenario,           //
       &kBootstrapScenario,      //
       &kMinReplicasScenario,    //
+      &kMixedLevelsScenario,    //
+      &kOwnKeysScenario,        //
+      &kPipelinesScenario,      //
+      &kQueuesScenario,         //
       &kRenewedTtlsScenario,    //
       &kSecondFounderScenario,  //
+      &kSplitCommandsScenario,  //
       &kStrangerScenario,       //
+      &kStreamsScenario,        //
       &kUniqueKeysScenario,     //
   };
   return kScenarios;
