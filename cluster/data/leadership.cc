@@ -331,6 +331,11 @@ void Leadership::on_offer(NodeNumber from, const Offer& offer) {
 
 void Leadership::admit(const Waiting& waiting) {
   const Request& request = waiting.request;
+  // A hint's client has its answer, so its next commands would overtake a hint that waits or is
+  // refused. The hint overtakes nothing: its connection had no request open in this partition.
+  if (is_open() && waiting.is_offer && !QUORIS_PLANTED("data: a hint waits like a request")) {
+    return serve(waiting);
+  }
   if (is_open() && !held_up_.contains(waiting.from)) {
     if (!has_room() || QUORIS_FAULT_POINT("data: the primary is overloaded")) {
       return refuse(waiting.from, request);

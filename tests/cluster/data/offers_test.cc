@@ -198,6 +198,36 @@ TEST_CASE("offers: requests don't overtake a long list of owed writes", "[data]"
   CHECK(offered == kWrites);
 }
 
+TEST_CASE("offers: a local command does not overtake a hint behind a write at ALL", "[data]") {
+  tell("data: a hint waits like a request", [] {
+    Bench bench;
+    lead(bench);
+    let_all_speak(bench);
+    bench.ask(kSecond, 1, "SET a x");
+    bench.link(kThird, false);
+    bench.replicator->submit({.connection = 1, .write = Level::all, .content = "SET b x"},
+                             [](Outcome, std::string&&) {});
+    bench.turn();
+    owe(bench, "a");
+    bench.turn();
+    REQUIRE(bench.value_of("b") == "-");
+    REQUIRE(bench.replicator->may_run_here(PartitionIndex{0}, 2, Level::quorum));
+    return bench.value_of("a") == "-";
+  });
+}
+
+TEST_CASE("offers: an overloaded primary refuses no hint", "[data]") {
+  tell("data: a hint waits like a request", [] {
+    Bench bench;
+    lead(bench);
+    bench.ask(kSecond, 1, "SET large " + std::string(size_t{1} << 20, 'x'));
+    for (uint64_t id = 2; id < 70; ++id) bench.ask(kSecond, id, "GET large");
+    REQUIRE(!bench.replicator->may_run_here(PartitionIndex{0}, 2, Level::quorum));
+    offer(bench, kThird, 10, late_put(bench, "a", 10));
+    return bench.value_of("a") == "late";
+  });
+}
+
 TEST_CASE("offers: removals are forgotten when all members have spoken", "[data]") {
   Bench bench;
   lead(bench);
