@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "command/errors.h"
@@ -124,7 +125,7 @@ void FarWaits::look_again_later() {
   if (waits_.empty() || std::exchange(looks_again_, true)) return;
   static_cast<void>(node_.env().timers.schedule(kAskAgainUs, [this] {
     looks_again_ = false;
-    look_again();
+    if (!QUORIS_PLANTED("server: a blocked client relies on notifications")) look_again();
     look_again_later();
   }));
 }
