@@ -121,6 +121,7 @@ class Bus final : public Links, public StreamAcceptor, private ConnectionOwner {
   [[nodiscard]] SendResult send(PeerId to, LinkKind link, ByteChain& frame) override;
   void flush() override;
   [[nodiscard]] bool is_up(NodeNumber peer, LinkKind link) const override;
+  [[nodiscard]] size_t queued_bytes(NodeNumber number, LinkKind link) const override;
   [[nodiscard]] std::optional<PeerId> find(NodeNumber number) const override;
   [[nodiscard]] NodeNumber number_of(PeerId peer) const override;
   [[nodiscard]] const NodeFacts* facts(PeerId peer) const override;

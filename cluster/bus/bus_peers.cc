@@ -153,6 +153,10 @@ bool Bus::is_up(NodeNumber number, LinkKind link) const {
   return peer != nullptr && sending(*peer, link) != nullptr;
 }
 
+size_t Bus::queued_bytes(NodeNumber number, LinkKind link) const {
+  return is_up(number, link) ? sending(*by_number_[raw(number)], link)->queued_bytes() : 0;
+}
+
 // Tells the owner if it is news. Another connection in place of the one before is a link that went
 // down and up.
 void Bus::refresh(Peer& peer, LinkKind kind, EndReason reason) {

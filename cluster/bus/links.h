@@ -74,6 +74,9 @@ class Links {
   // True between on_link_up() and on_link_down().
   [[nodiscard]] virtual bool is_up(NodeNumber peer, LinkKind link) const = 0;
 
+  // Bytes that wait for the link's socket; 0 if the link is not up.
+  [[nodiscard]] virtual size_t queued_bytes(NodeNumber peer, LinkKind link) const = 0;
+
   [[nodiscard]] virtual std::optional<PeerId> find(NodeNumber number) const = 0;
   // The member's number; 0: the peer is a guest, or unknown.
   [[nodiscard]] virtual NodeNumber number_of(PeerId peer) const = 0;

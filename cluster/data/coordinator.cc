@@ -61,6 +61,21 @@ void Coordinator::give_up_reads(PartitionIndex partition, uint64_t connection) {
   for (Open& request : lane->second.requests) request.is_given_up = true;
 }
 
+std::map<NodeNumber, std::vector<uint64_t>> Coordinator::abandon_reads(uint64_t connection,
+                                                                       uint16_t partitions) {
+  std::map<NodeNumber, std::vector<uint64_t>> sent;
+  for (uint16_t i = 0; i < partitions; ++i) {
+    const auto lane = lanes_.find({PartitionIndex{i}, connection});
+    if (lane == lanes_.end()) continue;
+    for (Open& request : lane->second.requests) {
+      if (!request.command.is_read) continue;
+      request.is_given_up = true;
+      if (request.is_sent) sent[request.executor.node].push_back(request.id);
+    }
+  }
+  return sent;
+}
+
 Coordinator::Open* Coordinator::find(const LaneKey& key, uint64_t id) {
   const auto lane = lanes_.find(key);
   if (lane == lanes_.end()) return nullptr;

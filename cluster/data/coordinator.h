@@ -76,6 +76,10 @@ class Coordinator {
   // A later write of the connection goes another way, and they must not see it: they are sent no
   // more, and end with the next tick. REQUIRES: !has_open_write().
   void give_up_reads(PartitionIndex partition, uint64_t connection);
+  // The connection has closed: its reads end with the next tick. Returns the ids of those that were
+  // sent, by their executor.
+  [[nodiscard]] std::map<NodeNumber, std::vector<uint64_t>> abandon_reads(uint64_t connection,
+                                                                          uint16_t partitions);
 
  private:
   struct Open {

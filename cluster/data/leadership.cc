@@ -39,6 +39,9 @@ constexpr size_t kWaitingBytesMax = size_t{16} << 20;
 constexpr size_t kPendingMax = 100'000;
 constexpr size_t kPendingBytesMax = size_t{64} << 20;
 
+// A larger change counts as this many bytes, so that one huge value doesn't stop other requests.
+constexpr size_t kChangeWeightMax = size_t{8} << 20;
+
 // So long writes at ALL wait for a copy that is out of line or away, and what their nodes ask
 // behind them. Longer: fewer are refused where a copy is back soon. Shorter: others wait less with
 // them.
@@ -63,7 +66,9 @@ bool is_above(const Place& one, const Place& other) {
 
 Leadership::Leadership(Surroundings& around, PartitionIndex index, Copy& copy,
                        const topology::Partition& entry, uint64_t wait_until_us)
-    : around_(around), index_(index), copy_(copy), entry_(entry), wait_until_us_(wait_until_us) {}
+    : around_(around), index_(index), copy_(copy), entry_(entry), wait_until_us_(wait_until_us) {
+  pending_bytes_.attach(around.unanswered_bytes());
+}
 
 void Leadership::start() {
   QUORIS_INVARIANT(entry_.primary.node == around_.self());
@@ -285,7 +290,16 @@ void Leadership::serve_waiting() {
   waiting.swap(waiting_);
   waiting_bytes_ = 0;
   held_up_.clear();
-  for (const Waiting& one : waiting) admit(one);
+  waits_for_room_ = false;
+  for (const Waiting& one : waiting) {
+    // Other requests get here only when there is room; these may have waited for a while.
+    const bool is_next = is_open() && !one.is_offer && !held_up_.contains(one.from);
+    if (is_next && !around_.has_room_for(one.from, one.request)) {
+      held_up_.insert(one.from);
+      waits_for_room_ = true;
+    }
+    admit(one);
+  }
 }
 
 void Leadership::tick() {
@@ -306,6 +320,7 @@ void Leadership::tick() {
     is_holding_ = false;
     serve_waiting();
   }
+  if (waits_for_room_) serve_waiting();
   serve_held_up();
   while (!pending_.empty() && around_.now_us() > pending_.front().since_us + member::kRequestUs) {
     give_up(pending_.front(), false);
@@ -367,7 +382,7 @@ void Leadership::serve_held_up() {
 }
 
 bool Leadership::has_room() const {
-  return pending_.size() < kPendingMax && pending_bytes_ < kPendingBytesMax;
+  return pending_.size() < kPendingMax && unanswered_bytes() < kPendingBytesMax;
 }
 
 void Leadership::serve(const Waiting& waiting) {
@@ -402,13 +417,14 @@ void Leadership::serve(const Waiting& waiting) {
     pending.is_read = false;
   }
   ask_if_needed(pending);
-  pending_bytes_ += pending.reply.size();
+  pending_bytes_ += pending.bytes();
   pending_.push_back(std::move(pending));
 }
 
 void Leadership::note_ran(Pending& pending, const LocalRun& ran) const {
   pending.needs = copy_.mark().place.count;
   pending.is_read = pending.needs == ran.before;
+  if (!pending.is_read) pending.change_bytes = last_change_bytes_;
   if (QUORIS_PLANTED("data: a write without effect is answered at the read level")) {
     pending.level = pending.is_read ? ran.read : ran.write;
   } else if (ran.is_read) {
@@ -471,7 +487,7 @@ void Leadership::settle_later(const LocalRun& ran, const Ticket& ticket, std::st
     pending.reply.clear();
   }
   ask_if_needed(pending);
-  pending_bytes_ += pending.reply.size();
+  pending_bytes_ += pending.bytes();
   pending_.push_back(std::move(pending));
 }
 
@@ -483,6 +499,7 @@ void Leadership::note_owing(NodeNumber node, uint64_t count) {
 void Leadership::send_change(uint64_t count, const std::string& batch) {
   QUORIS_INVARIANT(is_active());
   QUORIS_INVARIANT(count == copy_.mark().place.count);
+  last_change_bytes_ = std::min(batch.size(), kChangeWeightMax);
   for (const NodeNumber node : entry_.replicas) note_owing(node, count);
   for (const NodeNumber node : entry_.future) note_owing(node, count);
   const auto bytes = std::make_shared<const std::string>(
@@ -674,8 +691,8 @@ void Leadership::release() {
     return true;
   };
   std::erase_if(pending_, answer);
-  pending_bytes_ = 0;
-  for (const Pending& pending : pending_) pending_bytes_ += pending.reply.size();
+  pending_bytes_.set(0);
+  for (const Pending& pending : pending_) pending_bytes_ += pending.bytes();
   const auto awaits_round = [](const Pending& one) { return one.round != 0; };
   if (std::ranges::any_of(pending_, awaits_round)) around_.await_round(index_);
   follow_move();

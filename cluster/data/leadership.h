@@ -57,6 +57,9 @@ class Leadership {
     return is_open() && has_room() && (write != Level::all || can_write_all());
   }
 
+  // Bytes of the replies that wait for a quorum, and of the changes that they wait for.
+  [[nodiscard]] size_t unanswered_bytes() const { return pending_bytes_.value(); }
+
   // Changes that another copy has not acknowledged. Nothing: it isn't in line.
   [[nodiscard]] std::optional<uint64_t> lag_of(NodeNumber node) const;
 
@@ -155,6 +158,9 @@ class Leadership {
     uint64_t since_us = 0;
     std::string reply;    // or, for `ticket`, the content
     uint64_t traced = 0;  // Executor::take_traced()
+    size_t change_bytes = 0;
+
+    [[nodiscard]] size_t bytes() const { return reply.size() + change_bytes; }
   };
 
   struct Waiting {
@@ -237,8 +243,10 @@ class Leadership {
   size_t waiting_bytes_ = 0;
   // Nodes of which a write at ALL waits for a copy, and what they ask behind it.
   std::set<NodeNumber> held_up_;
+  bool waits_for_room_ = false;  // some of them wait for room for their replies instead
   std::deque<Pending> pending_;
-  size_t pending_bytes_ = 0;
+  Tally pending_bytes_;
+  size_t last_change_bytes_ = 0;
   uint64_t lacks_since_us_ = 0;  // a copy, for writes at ALL; 0: none
   uint64_t runs_ = 0;
   // The last run of each connection that changed something, is answered or went another way,

@@ -356,10 +356,37 @@ using member::Asker;
 using member::Changed;
 using member::ChangedKey;
 
+// --- LRU and LFU clocks, abandoned reads ---------------------------------------------------------
+// Sent only to nodes that know them (bus::kVersionAfterFirstRelease).
+
+struct KeyUsage {
+  std::string key;
+  uint32_t usage = 0;  // store::usage_of()
+
+  static constexpr FieldList<&KeyUsage::key, &KeyUsage::usage> kFields{};
+};
+
+// Valid in every epoch (access_sync.h).
+struct AccessClocks {
+  PartitionIndex partition{0};
+  bool is_lfu = false;
+  std::vector<KeyUsage> keys;
+
+  static constexpr FieldList<&AccessClocks::partition, &AccessClocks::is_lfu, &AccessClocks::keys>
+      kFields{};
+};
+
+// The client of these reads is gone. Those that still wait for room need not run, nor be answered.
+struct AbandonedReads {
+  std::vector<uint64_t> ids;
+
+  static constexpr FieldList<&AbandonedReads::ids> kFields{};
+};
+
 using Item = std::variant<Change, Acknowledged, LostPlace, Standing, Fetch, TailChange, InLine,
                           Leaves, Differing, Values, Request, Answer, Question, Confirmation, Offer,
                           WalkRemovals, Floor, CopyQuestion, CopyAnswer, Digest, Newest, Full,
-                          Eased, Contents, Following, Changed>;
+                          Eased, Contents, Following, Changed, AccessClocks, AbandonedReads>;
 
 // A Change as an item, from a batch that lies elsewhere.
 [[nodiscard]] inline std::string encode_change(const Where& where, uint64_t count,
@@ -390,6 +417,7 @@ struct Turn {
   bool knows_upkeep = true;
   bool knows_tracking = true;
   bool knows_parts = true;
+  bool is_after_first_release = true;
   store::DataFormat format = store::kNewestFormat;
 
   static constexpr FieldList<&Turn::from, &Turn::to, &Turn::map, &Turn::acknowledged, &Turn::first,

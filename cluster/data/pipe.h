@@ -36,6 +36,8 @@ class Pipe {
 
   explicit Pipe(size_t waiting_max = kWaitingMax) : waiting_max_(waiting_max) {}
 
+  void set_waiting_max(size_t bytes) { waiting_max_ = bytes; }
+
   // --- out ------------------------------------------------------------------------------------
   // May be dropped if the other side falls behind: a change, which a copy can ask for again.
   void add_change(const Bytes& item) { add(item, true); }

@@ -67,6 +67,7 @@ Replicator::Replicator(const Parts& parts, uint16_t partitions)
       relief_(*this),
       kept_values_(*this),
       review_(*this, partitions_),
+      access_sync_(*this, parts.store, partitions_, partitions),
       touched_(partitions),
       asking_(partitions),
       is_working_(partitions) {
@@ -131,6 +132,9 @@ void Replicator::note_boot(NodeNumber node, BootNumber boot) {
   peer.knows_upkeep = false;
   peer.knows_tracking.reset();
   peer.knows_parts = false;
+  peer.is_after_first_release = false;
+  access_sync_.on_restart(node);
+  drop_deferred_of(node);
   relief_.on_restart(node);
   peer.format = store::DataFormat::first;
   kept_values_.on_restart(node);
@@ -144,6 +148,7 @@ void Replicator::on_map(const topology::ClusterMap& map) {
   for (const topology::Member& member : map_.members) {
     if (map.find(member.number) != nullptr) continue;
     peers_.erase(member.number);
+    drop_deferred_of(member.number);
     relief_.on_restart(member.number);
     kept_values_.on_restart(member.number);
   }
@@ -166,6 +171,7 @@ void Replicator::on_map(const topology::ClusterMap& map) {
     partitions_[i]->enter(entry, parts_.boot);
     touch(PartitionIndex{i});
   }
+  refuse_outdated_deferred();
   if (!is_followed) kept_values_.lose_track();
   // In front of requests that may need them.
   offers_.look_again();
@@ -180,7 +186,9 @@ bool Replicator::is_primary(NodeNumber node) const {
 }
 
 void Replicator::hand_over(PartitionIndex partition, NodeNumber to) {
-  if (at(partition).is_led_here()) at(partition).leadership().hand_over(to);
+  if (!at(partition).is_led_here()) return;
+  access_sync_.hurry(partition);
+  at(partition).leadership().hand_over(to);
 }
 
 std::vector<NodeNumber> Replicator::successors(PartitionIndex partition) const {
@@ -229,6 +237,7 @@ bool Replicator::on_turn(NodeNumber from, Turn turn) {
   peer_of(from).format = turn.format;
   peer_of(from).knows_tracking = turn.knows_tracking;
   peer_of(from).knows_parts = turn.knows_parts;
+  peer_of(from).is_after_first_release = turn.is_after_first_release;
   peer_of(from).well_us = parts_.now_us();
   // A link that came up brings again what waits here.
   std::deque<Turn>& held = peer_of(from).held;
@@ -294,18 +303,6 @@ Walks Replicator::walks() const {
   return walks;
 }
 
-size_t Replicator::held() const {
-  size_t held = 0;
-  for (const auto& [node, peer] : peers_) held += peer.held.size();
-  return held;
-}
-
-size_t Replicator::memory() const {
-  size_t bytes = recent_bytes_ + awaiting_ + offers_.removals().memory();
-  for (const auto& [node, peer] : peers_) bytes += peer.pipe.memory();
-  return bytes;
-}
-
 // What was sent on a newer map waits until it is here: then each message is of an epoch that this
 // node knows.
 void Replicator::handle_held(NodeNumber from) {
@@ -348,6 +345,10 @@ bool Replicator::on_item(NodeNumber from, std::string_view bytes) {
     kept_values_.on_following(from, *following);
   } else if (const auto* changed = std::get_if<Changed>(&*item)) {
     parts_.executor.on_changed(*changed);
+  } else if (const auto* clocks = std::get_if<AccessClocks>(&*item)) {
+    return access_sync_.on_clocks(*clocks);
+  } else if (const auto* reads = std::get_if<AbandonedReads>(&*item)) {
+    drop_abandoned(from, *reads);
   } else if (const auto* confirmation = std::get_if<Confirmation>(&*item)) {
     // Number 0 was asked to hear anything at all.
     if (confirmation->round == 0) return true;
@@ -367,7 +368,11 @@ bool Replicator::on_item(NodeNumber from, std::string_view bytes) {
     if (raw(partition) >= partitions_.size()) return false;
     const auto* request = std::get_if<Request>(&*item);
     if (request != nullptr && !(is_valid(request->read) && is_valid(request->write))) return false;
-    if (request != nullptr) ++commands_;
+    if (request != nullptr) {
+      ++commands_;
+      admit(from, std::move(*item));
+      return true;
+    }
     at(partition).on_item(from, *item);
     touch(partition);
   }
@@ -504,26 +509,6 @@ void Replicator::note_written(PartitionIndex partition, uint64_t generation, uin
                               bool is_mark) {
   (is_mark ? marks_written_ : written_)
       .push_back({.partition = partition, .generation = generation, .count = count});
-}
-
-void Replicator::note_recent(PartitionIndex partition, size_t bytes) {
-  recent_order_.emplace_back(partition, bytes);
-  recent_bytes_ += bytes;
-  forget_recent();
-}
-
-void Replicator::set_recent_max(size_t bytes) {
-  parts_.recent_bytes_max = bytes;
-  forget_recent();
-}
-
-void Replicator::forget_recent() {
-  while (recent_bytes_ > parts_.recent_bytes_max && !recent_order_.empty()) {
-    const auto [oldest, size] = recent_order_.front();
-    recent_order_.pop_front();
-    recent_bytes_ -= size;
-    at(oldest).copy().giver().forget_oldest();
-  }
 }
 
 uint64_t Replicator::ask_round(PartitionIndex partition) {
@@ -676,6 +661,7 @@ void Replicator::tick() {
   }
   offers_.tick();
   coordinator_.tick();
+  access_sync_.tick();
   compare_next();
   if (!is_comparing_paused_) review_.go_on(parts_.compare_every_us);
 }
@@ -729,8 +715,12 @@ void Replicator::run() {
   has_work_ = false;
   for (auto& [node, peer] : peers_) handle_held(node);
   while (!requests_.empty()) {
-    const std::variant<Request, Offer, CopyQuestion> own = std::move(requests_.front());
+    std::variant<Request, Offer, CopyQuestion> own = std::move(requests_.front());
     requests_.pop_front();
+    if (auto* request = std::get_if<Request>(&own)) {
+      admit(parts_.self, Item(std::move(*request)));
+      continue;
+    }
     if (std::holds_alternative<Offer>(own)) --own_offers_;
     std::visit(
         [this](const auto& one) {
@@ -739,6 +729,7 @@ void Replicator::run() {
         },
         own);
   }
+  serve_deferred();
   work();
 }
 

@@ -22,7 +22,9 @@
 #include <variant>
 #include <vector>
 
+#include "cluster/data/access_sync.h"
 #include "cluster/data/coordinator.h"
+#include "cluster/data/deferred_requests.h"
 #include "cluster/data/kept_values.h"
 #include "cluster/data/offers.h"
 #include "cluster/data/partition.h"
@@ -53,6 +55,14 @@ class Replicator final : public store::BatchListener,
   // Less: writes at ONE are owed while a primary has a hiccup. More: they wait longer before they
   // are.
   static constexpr uint64_t kPrimarySilentUs = 500'000;
+
+  // Requests wait while unanswered ones hold more than waiting_bytes_max / kNodeShare in all
+  // partitions or / kPartitionShare in their own, or while replies of more than / kPeerShare wait
+  // for their node. All are below the limit, so that writes at QUORUM slow down before the replicas
+  // of their quorum lose changes.
+  static constexpr size_t kNodeShare = 2;
+  static constexpr size_t kPartitionShare = 4;
+  static constexpr size_t kPeerShare = 8;
 
   struct Parts {
     std::function<uint64_t()> now_us;          // monotonic
@@ -105,15 +115,17 @@ class Replicator final : public store::BatchListener,
 
   // --- clients ----------------------------------------------------------------------------------
   void submit(Command command, Ended ended);
+  // The connection has closed: primaries skip those of its reads that wait for room.
+  void abandon_reads(uint64_t connection);
 
   // A command of this node's own client may run at once, by itself: this node leads the partition,
   // and nothing of the connection is on its way there. `write`: its level, if it is a write.
   [[nodiscard]] bool may_run_here(PartitionIndex partition, uint64_t connection,
                                   Level write) const {
     Partition& led = *partitions_[raw(partition)];
-    return led.is_led_here() && led.leadership().may_run(write) &&
-           !coordinator_.has_open(partition, connection) && own_offers_ == 0 &&
-           offers_.owed().waiting_for(partition) == 0;
+    return led.is_led_here() && led.leadership().may_run(write) && deferred_.empty() &&
+           has_room_for_replies(partition) && !coordinator_.has_open(partition, connection) &&
+           own_offers_ == 0 && offers_.owed().waiting_for(partition) == 0;
   }
 
   // Before it runs: begin_run(). Behind it: is_settled(), and if that is false settle_later().
@@ -121,6 +133,7 @@ class Replicator final : public store::BatchListener,
   [[nodiscard]] LocalRun begin_run(PartitionIndex partition, Level read, Level write,
                                    bool is_read) {
     ++commands_;
+    access_sync_.note_used(partition);
     const uint64_t before = at(partition).copy().mark().place.count;
     return {.before = before, .read = read, .write = write, .is_read = is_read};
   }
@@ -217,7 +230,8 @@ class Replicator final : public store::BatchListener,
 
   // Something waits for the next turn already.
   [[nodiscard]] bool wants_turn() const {
-    return has_work_ || !requests_.empty() || !answers_.empty() || !copy_answers_.empty();
+    return has_work_ || !requests_.empty() || !answers_.empty() || !copy_answers_.empty() ||
+           can_serve_deferred();
   }
 
   // --- store::BatchListener ---------------------------------------------------------------------
@@ -250,6 +264,14 @@ class Replicator final : public store::BatchListener,
   // for copies here and is not in them yet.
   [[nodiscard]] size_t memory() const;
 
+  // The part of memory() that Parts::waiting_bytes_max bounds: what waits for a quorum, and what
+  // waits for the member that is furthest behind.
+  [[nodiscard]] size_t buffered_bytes() const;
+  void set_buffer_limit(size_t bytes);
+
+  // The part of memory() that is the replication backlog.
+  [[nodiscard]] size_t backlog_bytes() const { return recent_bytes_; }
+
   // Bytes of them that are for removals.
   [[nodiscard]] size_t removals_memory() const { return offers_.removals().memory(); }
 
@@ -274,6 +296,7 @@ class Replicator final : public store::BatchListener,
     store::DataFormat format = store::DataFormat::first;  // that it knows
     std::optional<bool> knows_tracking;
     bool knows_parts = false;
+    bool is_after_first_release = false;
     bool awaits_newest = false;  // it gets answers in this turn
     uint64_t told_newest = 0;
     uint64_t well_us = 0;       // when it last said something, or had nothing to say
@@ -374,6 +397,11 @@ class Replicator final : public store::BatchListener,
     return peer != peers_.end() && peer->second.knows_parts;
   }
 
+  [[nodiscard]] bool is_after_first_release(NodeNumber to) const override {
+    const auto peer = peers_.find(to);
+    return peer != peers_.end() && peer->second.is_after_first_release;
+  }
+
   void offer_here(Offer offer) override;
   [[nodiscard]] bool may_begin_walk(NodeNumber to) override;
 
@@ -442,6 +470,25 @@ class Replicator final : public store::BatchListener,
   void forget_recent();
   void flush();
 
+  // --- requests that wait for room (replicator_buffers.cc)
+  // REQUIRES: the partition is led here.
+  [[nodiscard]] bool has_room_for_replies(PartitionIndex partition) const {
+    const size_t limit = parts_.waiting_bytes_max;
+    return *unanswered_bytes() < limit / kNodeShare &&
+           at(partition).leadership().unanswered_bytes() < limit / kPartitionShare;
+  }
+
+  [[nodiscard]] bool is_for_this_primary(const Request& request) const;
+  [[nodiscard]] bool has_room_for(NodeNumber from, const Request& request) const override;
+  // Gives the request to its partition, now or when there is room. REQUIRES: it is a Request.
+  void admit(NodeNumber from, Item&& item);
+  void refuse(const DeferredRequests::Deferred& deferred);
+  void serve_deferred();
+  [[nodiscard]] bool can_serve_deferred() const;
+  void refuse_outdated_deferred();
+  void drop_deferred_of(NodeNumber node);
+  void drop_abandoned(NodeNumber from, const AbandonedReads& reads);
+
   Parts parts_;
   Copies copies_;
   Coordinator coordinator_;
@@ -453,6 +500,8 @@ class Replicator final : public store::BatchListener,
   Relief relief_;
   KeptValues kept_values_;
   Review review_;
+  AccessSync access_sync_;
+  DeferredRequests deferred_;
 
   Marked touched_;                // in this turn
   Marked asking_;                 // they have reads that wait for a round

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "base/tally.h"
 #include "cluster/data/copies.h"
 #include "cluster/data/messages.h"
 #include "cluster/data/pipe.h"
@@ -53,6 +54,9 @@ class Surroundings {
     return topics_ != nullptr && (topics_->topics() & static_cast<uint32_t>(topic)) != 0;
   }
 
+  // The sum of Leadership::unanswered_bytes() of all partitions.
+  [[nodiscard]] const Tally::Sum& unanswered_bytes() const { return unanswered_bytes_; }
+
   [[nodiscard]] virtual NodeNumber self() const = 0;
   [[nodiscard]] virtual uint64_t now_us() const = 0;  // monotonic
   [[nodiscard]] virtual int64_t now_ms() const = 0;   // the cluster time
@@ -75,6 +79,8 @@ class Surroundings {
   // What is sent goes out now, and does not wait.
   [[nodiscard]] virtual bool is_linked(NodeNumber to) const = 0;
   [[nodiscard]] virtual bool has_room(NodeNumber to) const = 0;
+  // The buffers have room for the reply to this request.
+  [[nodiscard]] virtual bool has_room_for(NodeNumber from, const Request& request) const = 0;
   // A large item is coming from there: it is not silent.
   [[nodiscard]] virtual bool is_receiving(NodeNumber from) const = 0;
   // So many bytes of changes may go there, and there is room for as many new ones.
@@ -87,6 +93,8 @@ class Surroundings {
   [[nodiscard]] virtual std::optional<bool> knows_tracking(NodeNumber to) const = 0;
   // Its program takes large values in parts.
   [[nodiscard]] virtual bool knows_parts(NodeNumber to) const = 0;
+  // Its program speaks bus::kVersionAfterFirstRelease.
+  [[nodiscard]] virtual bool is_after_first_release(NodeNumber to) const = 0;
   // To this node itself, in order with the requests of its clients.
   virtual void offer_here(Offer offer) = 0;
   // There is room, and few walks to that node are under way.
@@ -138,6 +146,7 @@ class Surroundings {
 
  private:
   Log* topics_;
+  Tally::Sum unanswered_bytes_ = Tally::make_sum();
 };
 
 }  // namespace quoris::data

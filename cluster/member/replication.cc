@@ -73,6 +73,7 @@ void note_program(data::Turn& turn, uint16_t speaks) {
   turn.knows_upkeep = speaks >= bus::kUpkeepVersion;
   turn.knows_tracking = speaks >= bus::kTrackingVersion;
   turn.knows_parts = speaks >= bus::kPartsVersion;
+  turn.is_after_first_release = speaks >= bus::kVersionAfterFirstRelease;
   turn.format = store::DataFormat::first;
   for (const LaterKind& kind : kLaterKinds) {
     if (speaks >= kind.since) turn.format = kind.format;
@@ -169,6 +170,7 @@ void Replication::start(Found found) {
           .boot = parts_.member.boot(),
           .lease_us = parts_.member.lease_max_us(),
           .recent_bytes_max = recent_bytes_max_,
+          .waiting_bytes_max = buffer_limit_,
           .walks = QUORIS_LIMIT("data: resyncs go in tiny slices", data::WalkSizes(), kTinySlices),
           .compare_every_us = compare_every_us_,
           .topics = &parts_.log},
@@ -370,6 +372,7 @@ void Replication::tell_all(const Word& word) {
   for (const topology::Member& member : parts_.member.map().members) {
     if (member.number != parts_.member.number()) tell(member.number, word);
   }
+  has_congested_word_ = has_congested_link();
 }
 
 // --- the node's turn ----------------------------------------------------------------------------

@@ -16,6 +16,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -128,6 +129,8 @@ class Replication final : public DataPath, public store::BatchListener {
   [[nodiscard]] size_t memory() const;
   // Of recent changes, for copies that come back.
   void set_recent_max(size_t bytes);
+  // `replication-buffer-limit`.
+  void set_buffer_limit(size_t bytes);
 
   // REQUIRES: has_begun().
   [[nodiscard]] Relief& relief() { return *relief_; }
@@ -181,6 +184,12 @@ class Replication final : public DataPath, public store::BatchListener {
   void tell(NodeNumber node, const Word& word);
   // The same to every other member.
   void tell_all(const Word& word);
+
+  // True if a data link has a long send queue, and its node may yet take it.
+  [[nodiscard]] bool has_congested_link();
+
+  // True if tell_all() has added to such a queue since the last call.
+  [[nodiscard]] bool take_congested_word() { return std::exchange(has_congested_word_, false); }
 
   // Those that have come.
   [[nodiscard]] std::vector<Word> take_words() { return std::exchange(words_, {}); }
@@ -265,7 +274,11 @@ class Replication final : public DataPath, public store::BatchListener {
   uint16_t partitions_ = 0;
 
   size_t recent_bytes_max_ = size_t{64} << 20;
+  size_t buffer_limit_ = size_t{64} << 20;
   uint64_t compare_every_us_ = 0;
+
+  std::map<NodeNumber, uint64_t> congested_since_us_;
+  bool has_congested_word_ = false;
 
   // Since the last receive().
   bool has_news_ = false;

@@ -11,6 +11,8 @@ void Requests::submit(Command command, Ended ended) {
   replicator_.submit(std::move(command), std::move(ended));
 }
 
+void Requests::abandon_reads(uint64_t connection) { replicator_.abandon_reads(connection); }
+
 bool Requests::has_open_command(PartitionIndex partition, uint64_t connection) const {
   return replicator_.has_open_command(partition, connection);
 }

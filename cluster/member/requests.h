@@ -28,6 +28,8 @@ class Requests {
   explicit Requests(data::Replicator& replicator) : replicator_(replicator) {}
 
   void submit(Command command, Ended ended);
+  // The connection has closed: its reads need not run any more.
+  void abandon_reads(uint64_t connection);
 
   // The connection has requests under way that go to the partition's primary, probes aside.
   [[nodiscard]] bool has_open_command(PartitionIndex partition, uint64_t connection) const;

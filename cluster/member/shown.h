@@ -49,7 +49,7 @@ struct ClusterView {
 
 // How much a node has to do. Others hear it with each probe, so it is some seconds old.
 struct ShownLoad {
-  uint64_t memory = 0;     // bytes in use
+  uint64_t memory = 0;     // bytes that count against `maxmemory`
   uint64_t maxmemory = 0;  // 0: no limit
   uint64_t ops_per_s = 0;  // commands
 };
@@ -121,6 +121,7 @@ struct ShownCopies {
   Walks walks;
   uint64_t reads_agreed = 0;  // that copies have answered while the primary was silent
   size_t memory = 0;          // Replication::memory()
+  size_t backlog_bytes = 0;   // the part of it that is the replication backlog
   bool may_owe = false;       // this node may take writes in the place of primaries
   size_t owed_writes = 0;
   uint64_t lost_writes = 0;  // conflicts

@@ -41,6 +41,7 @@ ShownCopies Replication::shown() const {
           .walks = replicator_->walks(),
           .reads_agreed = replicator_->agreed_reads(),
           .memory = replicator_->memory(),
+          .backlog_bytes = replicator_->backlog_bytes(),
           .may_owe = offers.may_take(),
           .owed_writes = offers.owed().size(),
           .lost_writes = offers.conflicts().total(),

@@ -125,6 +125,7 @@ void Clients::destroy(Session& session) {
   node_.client_pause().forget(session);
   node_.log().topic(LogTopic::network, "client id={} is gone", raw(session.id()));
   node_.command_batches().forget(session);
+  if (SharedData* const shared = node_.shared_data()) shared->backpressure().forget(session);
   node_.replies().forget(session);
   sessions_.erase(session.id());
 }

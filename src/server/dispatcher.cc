@@ -221,6 +221,9 @@ bool Dispatcher::run(const Planned& planned) {
       if (routed == Routed::here) {
         run_batch(session, [&] { call(session, command, planned.arguments, planned.key, reply); });
       }
+      if (SharedData* const shared = node_.shared_data()) {
+        shared->backpressure().after_command(session, planned.arguments);
+      }
     }
   }
 

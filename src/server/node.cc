@@ -254,6 +254,7 @@ void Node::settings_changed() {
   log_.set_topics(now.log_topics);
   store::AccessPolicy& access = store_.access();
   access.mode = is_lfu(now.maxmemory_policy) ? store::AccessMode::lfu : store::AccessMode::lru;
+  access.guides_eviction = is_lfu(now.maxmemory_policy) || is_lru(now.maxmemory_policy);
   access.lfu_log_factor = static_cast<uint32_t>(now.lfu_log_factor);
   access.lfu_decay_minutes = static_cast<uint32_t>(now.lfu_decay_time);
   store_.limits() = collection_limits_of(now);
@@ -271,6 +272,7 @@ void Node::settings_changed() {
   rights_.settings_changed();
   if (shared_data_ != nullptr) {
     shared_data_->replication().set_recent_max(now.repl_backlog_size);
+    shared_data_->replication().set_buffer_limit(now.replication_buffer_limit);
     shared_data_->replication().compare_every(static_cast<uint64_t>(now.repair_interval_s) *
                                               kUsPerSecond);
   }
@@ -301,23 +303,6 @@ void Node::count_error(std::string_view code) {
   }
 }
 
-uint64_t Node::used_memory() const {
-  const uint64_t heap = host_.thread_heap_bytes();
-  if (heap != 0) return heap;
-  uint64_t store = 0;
-  for (size_t db = 0; db < store_.databases(); ++db) {
-    store += store_.db(DbIndex{static_cast<uint16_t>(db)}).memory();
-  }
-  return store;
-}
-
-uint64_t Node::uncounted_memory() const {
-  // Without a figure for the heap used_memory() is that of the store alone.
-  if (host_.thread_heap_bytes() == 0) return 0;
-  // Evicting makes more of both: it would go on until no key is left.
-  return durability_.memory() + (serves_shared_data_ ? shared_data_->replication().memory() : 0);
-}
-
 // --- timers -----------------------------------------------------------------------------------
 
 void Node::tick() {
@@ -334,7 +319,7 @@ void Node::tick() {
   if (map_watch_ != nullptr) map_watch_->users.look();  // also where nobody asks anything
   if (cluster_ != nullptr) {
     cluster_->set_keys(held_keys(*this));
-    cluster_->set_load({.memory = used_memory(),
+    cluster_->set_load({.memory = counted_memory(),
                         .maxmemory = values().maxmemory,
                         .ops_per_s = stats_.ops_rate.per_second()});
   }

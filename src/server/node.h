@@ -10,6 +10,7 @@
 // Start reading at run_turn().
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -295,6 +296,9 @@ class Node final : public TurnHandler {
   // The part of used_memory() that `maxmemory` doesn't count.
   [[nodiscard]] uint64_t uncounted_memory() const;
 
+  // The rest, which is compared with `maxmemory`.
+  [[nodiscard]] uint64_t counted_memory() const;
+
   [[nodiscard]] const Defragmentation& defragmentation() const { return defragmentation_; }
 
   [[nodiscard]] MemoryLimit& memory_limit() { return memory_limit_; }
@@ -307,10 +311,8 @@ class Node final : public TurnHandler {
   [[nodiscard]] uint64_t memory_excess() const {
     const uint64_t limit = values().maxmemory;
     if (limit == 0) return 0;
-    const uint64_t used = used_memory();
-    if (used <= limit) return 0;
-    const uint64_t uncounted = uncounted_memory();
-    return used - limit > uncounted ? used - limit - uncounted : 0;
+    if (used_memory() <= limit) return 0;
+    return std::max(counted_memory(), limit) - limit;
   }
 
   // An error reply was sent: INFO errorstats.

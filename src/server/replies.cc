@@ -63,7 +63,8 @@ void Replies::fill(SlotId slot, ByteChain&& bytes) {
   if (session == nullptr || !session->output().queue) return;
   ReplyQueue& queue = *session->output().queue;
   queue.fill(slot.number, std::move(bytes));
-  if (queue.is_front_filled()) mark(*session);
+  // The output limit also holds for replies that wait behind an open slot.
+  if (queue.is_front_filled() || queue.memory() >= kCheckBytes) mark(*session);
   note_room(*session);
 }
 
@@ -103,6 +104,12 @@ void Replies::note_room(Session& session) {
   output.is_on_hold = output.is_on_hold && has_open;
   const bool is_full = output.is_on_hold || (output.queue && output.queue->is_full());
   if (std::exchange(output.is_full, is_full) && !is_full) node_.clients().wake(session);
+}
+
+void Replies::charge(Session& session, size_t bytes) {
+  if (!session.output().queue || !session.out().empty()) return;
+  session.output().queue->charge_last(bytes);
+  note_room(session);
 }
 
 void Replies::hold(Session& session) {

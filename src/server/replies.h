@@ -60,6 +60,10 @@ class Replies {
   void put(SlotId slot, ByteChain&& bytes);
   void retract(SlotId slot);
 
+  // The session's last command takes so many bytes in buffers until its slot, if it has one, is
+  // filled.
+  void charge(Session& session, size_t bytes);
+
   // The session's next command waits until all its slots are filled.
   void hold(Session& session);
 

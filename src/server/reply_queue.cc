@@ -53,6 +53,7 @@ void ReplyQueue::GiveBack::operator()(ReplyQueue* queue) const noexcept {
   queue->head_ = 0;
   queue->open_slots_ = 0;
   queue->memory_ = 0;
+  queue->charged_ = 0;
   FreeList<ReplyQueue, kPooledMax>::put(queue);
 }
 
@@ -95,11 +96,18 @@ uint64_t ReplyQueue::add_slot(bool is_muted) {
   return add(std::move(part));
 }
 
+void ReplyQueue::charge_last(size_t bytes) {
+  if (empty() || !parts_.back().is_open || parts_.back().charged != 0) return;
+  parts_.back().charged = static_cast<uint32_t>(std::min(bytes, kChargedMax));
+  charged_ += parts_.back().charged;
+}
+
 void ReplyQueue::fill(uint64_t slot, ByteChain&& bytes) {
   Part& part = at(slot);
   QUORIS_ASSERT(part.is_open);
   part.is_open = false;
   --open_slots_;
+  charged_ -= std::exchange(part.charged, 0);
   if (!part.is_muted) append(part, std::move(bytes));
 }
 

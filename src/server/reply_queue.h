@@ -37,6 +37,12 @@ class ReplyQueue {
   // large replies; what one turn adds comes on top.
   static constexpr size_t kMemoryMax = 1024UL * 1024;
 
+  // Bytes of unanswered commands at which a session stops. More lets one connection write large
+  // values faster over a long round trip, and takes more memory while other nodes are slow.
+  static constexpr size_t kChargedMax = 8UL * 1024 * 1024;
+  // Smaller commands need no charge: the number of slots bounds them as well.
+  static constexpr size_t kChargedMin = kChargedMax / kOpenSlotsMax;
+
   // Queues that a thread keeps for reuse, and the parts that a kept one has room for, at most. They
   // hold kPooledMax * kPooledParts * sizeof(Part), 1 MiB, after a burst.
   static constexpr size_t kPooledMax = 128;
@@ -57,6 +63,9 @@ class ReplyQueue {
 
   // Adds an open slot and returns its number. What a muted one is filled with is dropped.
   uint64_t add_slot(bool is_muted);
+
+  // The command of the last part takes `bytes` elsewhere, if that part is an open slot.
+  void charge_last(size_t bytes);
 
   // REQUIRES: the slot is open.
   void fill(uint64_t slot, ByteChain&& bytes);
@@ -106,7 +115,8 @@ class ReplyQueue {
   // The session has to wait until some slots are filled. Replies that wait for the log alone are
   // bounded by client-output-buffer-limit instead.
   [[nodiscard]] bool is_full() const {
-    return open_slots_ >= kOpenSlotsMax || (open_slots_ > 0 && memory_ > kMemoryMax);
+    return open_slots_ >= kOpenSlotsMax || charged_ >= kChargedMax ||
+           (open_slots_ > 0 && memory_ > kMemoryMax);
   }
 
   // The number that the next part will get.
@@ -122,6 +132,7 @@ class ReplyQueue {
     std::string bytes;                          // all of them, if they are short
     std::unique_ptr<ByteChain> chain;           // all of them otherwise
     std::unique_ptr<AwaitingReplies> awaiting;  // null: none, or the one of a slot
+    uint32_t charged = 0;
     bool is_slot = false;
     bool is_open = false;  // a slot that was not filled
     bool is_muted = false;
@@ -145,6 +156,7 @@ class ReplyQueue {
   uint64_t unresolved_ = 0;  // no part before this number waits for Durability::kThisTurn
   size_t open_slots_ = 0;
   size_t memory_ = 0;
+  size_t charged_ = 0;  // to the open slots
 };
 
 }  // namespace quoris::server

@@ -66,4 +66,26 @@ uint32_t access_with_frequency(uint8_t frequency, int64_t now_ms) {
   return lfu_access(minutes_clock(now_ms), frequency);
 }
 
+uint32_t usage_of(const AccessPolicy& policy, uint32_t access, int64_t now_ms) {
+  if (policy.mode == AccessMode::lfu) return lfu_frequency(policy, access, now_ms);
+  return static_cast<uint32_t>(idle_seconds(access, now_ms));
+}
+
+uint32_t hotter_access(const AccessPolicy& policy, uint32_t access, uint32_t usage,
+                       int64_t now_ms) {
+  const uint32_t own = usage_of(policy, access, now_ms);
+  if (policy.mode == AccessMode::lru)
+    return usage < own ? access_idle_since(usage, now_ms) : access;
+  const auto counter = static_cast<uint8_t>(std::min<uint32_t>(usage, kCounterMax));
+  return counter > own ? access_with_frequency(counter, now_ms) : access;
+}
+
+bool was_used_within(const AccessPolicy& policy, uint32_t access, uint64_t seconds,
+                     int64_t now_ms) {
+  if (policy.mode == AccessMode::lru) return idle_seconds(access, now_ms) <= seconds;
+  const uint32_t since = minutes_clock(now_ms - static_cast<int64_t>(seconds) * kMsPerSecond);
+  return (((access >> kCounterBits) - since) & kMinuteMask) <=
+         ((minutes_clock(now_ms) - since) & kMinuteMask);
+}
+
 }  // namespace quoris::store

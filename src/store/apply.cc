@@ -4,7 +4,9 @@
 
 namespace quoris::store {
 
-uint32_t access_of_applied(Store& store, Version version) {
+uint32_t access_of_applied(Store& store, Version version, const Entry* present) {
+  // As at the primary, the LFU counter of a key outlives its value.
+  if (present != nullptr && store.access().mode == AccessMode::lfu) return present->access();
   return initial_access(store.access().mode, version_ms(version));
 }
 
@@ -15,7 +17,8 @@ bool apply_put(Store& store, Keyspace& db, const HashedKey& key, Entry* present,
   if (mutation.value.size() > kLengthMax || mutation.encoding > Encoding::integer) return false;
   db.put_string(
       key, {.encoding = mutation.encoding, .integer = mutation.integer, .bytes = mutation.value},
-      mutation.version, mutation.expire_at_ms, access_of_applied(store, mutation.version), present);
+      mutation.version, mutation.expire_at_ms, access_of_applied(store, mutation.version, present),
+      present);
   store.breath().copied(mutation.value.size());
   return true;
 }
@@ -30,8 +33,8 @@ bool apply_in_place(Store& store, Keyspace& db, const HashedKey& key, Entry* pre
   if (offset > kLengthMax || mutation.value.size() > kLengthMax - offset) return false;
   if (entry == nullptr) {
     entry = &db.put_string(key, {.encoding = Encoding::raw, .integer = 0, .bytes = {}},
-                           mutation.version, kNoExpiry, access_of_applied(store, mutation.version),
-                           nullptr);
+                           mutation.version, kNoExpiry,
+                           access_of_applied(store, mutation.version, nullptr), nullptr);
   }
   const uint64_t end = offset + mutation.value.size();
   entry = &db.resize_string(key, *entry, std::max(size, end), mutation.version);

@@ -189,7 +189,7 @@ Entry& put_empty(Store& store, Keyspace& db, const HashedKey& key, const Mutatio
   const std::string block = intset ? intset::empty_block() : packed::empty_block();
   return db.put_block(key, {.type = mutation.type, .encoding = encoding, .block = block},
                       mutation.version, mutation.expire_at_ms,
-                      access_of_applied(store, mutation.version), present);
+                      access_of_applied(store, mutation.version, present), present);
 }
 
 bool is_known(const Mutation& mutation) {
@@ -223,7 +223,8 @@ bool apply_to_stream(Store& store, Keyspace& db, const HashedKey& key, Entry* pr
   if (puts || entry == nullptr) {
     store.need_format(DataFormat::streams);
     entry = &db.put_large(key, Type::stream, std::make_unique<StreamValue>(), mutation.version,
-                          mutation.expire_at_ms, access_of_applied(store, mutation.version), entry);
+                          mutation.expire_at_ms, access_of_applied(store, mutation.version, entry),
+                          entry);
   }
   change_stream(db, *entry, mutation.value, stream_limits(store.limits()));
   store.breath().copied(mutation.value.size());

@@ -7,7 +7,7 @@
 namespace quoris::store {
 
 // When a value without a reader was last used: as it was written. No clock is asked.
-[[nodiscard]] uint32_t access_of_applied(Store& store, Version version);
+[[nodiscard]] uint32_t access_of_applied(Store& store, Version version, const Entry* present);
 
 // What has a key. `db` is the mutation's, `present` what find(key) says.
 [[nodiscard]] bool apply_to_key(Store& store, Keyspace& db, const HashedKey& key, Entry* present,

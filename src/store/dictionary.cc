@@ -103,7 +103,7 @@ void Dictionary::take_from(Dictionary& other) noexcept {
   depth_ = other.depth_;
   size_ = other.size_;
   slots_ = other.slots_;
-  memory_ = other.memory_;
+  memory_.set(other.memory_.value());
   segments_of_depth_ = other.segments_of_depth_;
   pass_position_ = other.pass_position_;
   pass_earliest_ = other.pass_earliest_;
@@ -127,7 +127,7 @@ void Dictionary::reset() noexcept {
   depth_ = 0;
   size_ = 0;
   slots_ = 0;
-  memory_ = 0;
+  memory_.set(0);
   segments_of_depth_ = {};
   pass_position_ = 0;
   pass_earliest_ = kNeverDue;

@@ -35,6 +35,7 @@
 #include <string_view>
 
 #include "base/env.h"
+#include "base/tally.h"
 #include "store/prefetch.h"
 
 namespace quoris::store {
@@ -66,7 +67,10 @@ class Dictionary {
   [[nodiscard]] size_t size() const noexcept { return size_; }
 
   // Bytes of directory and segments, as the allocator counts them.
-  [[nodiscard]] size_t memory() const noexcept { return memory_; }
+  [[nodiscard]] size_t memory() const noexcept { return memory_.value(); }
+
+  // Makes memory() part of a sum. A dictionary that is moved out of this one is not part of it.
+  void count_memory_in(const Tally::Sum& sum) { memory_.attach(sum); }
 
   [[nodiscard]] size_t slots() const noexcept { return slots_; }
 
@@ -331,7 +335,7 @@ class Dictionary {
   unsigned depth_ = 0;
   size_t size_ = 0;
   size_t slots_ = 0;
-  size_t memory_ = 0;
+  Tally memory_;
   std::array<uint32_t, kDepthMax + 1> segments_of_depth_{};
 
   // The search for what is due goes round in passes.

@@ -42,7 +42,7 @@ double Dictionary::mean_reach() const {
 }
 
 bool Dictionary::is_consistent() const {
-  if (directory_ == nothing_directory()) return size_ == 0 && memory_ == 0 && slots_ == 0;
+  if (directory_ == nothing_directory()) return size_ == 0 && memory() == 0 && slots_ == 0;
   size_t items = 0;
   size_t slots = 0;
   size_t bytes = std::max(directory_size() * sizeof(Segment), sizeof(Bucket));
@@ -68,7 +68,7 @@ bool Dictionary::is_consistent() const {
     slots += size_t{segment.bucket_count()} * kSlotsPerBucket;
     bytes += segment_bytes(segment.bucket_count());
   }
-  return items == size_ && slots == slots_ && bytes == memory_ && of_depth == segments_of_depth_;
+  return items == size_ && slots == slots_ && bytes == memory() && of_depth == segments_of_depth_;
 }
 
 }  // namespace quoris::store

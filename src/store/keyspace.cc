@@ -64,8 +64,8 @@ Keyspace::Keyspace(Keyspace&& other) noexcept
     : dictionary_(std::move(other.dictionary_)),
       secret_(other.secret_),
       doomed_(std::move(other.doomed_)),
-      entry_memory_(std::exchange(other.entry_memory_, 0)),
-      large_memory_(std::exchange(other.large_memory_, 0)),
+      entry_memory_(other.entry_memory_.take()),
+      large_memory_(other.large_memory_.take()),
       expiring_(std::exchange(other.expiring_, 0)),
       expiry_sum_ms_(std::exchange(other.expiry_sum_ms_, 0)),
       digest_(std::exchange(other.digest_, 0)) {}
@@ -76,8 +76,8 @@ Keyspace& Keyspace::operator=(Keyspace&& other) noexcept {
   dictionary_ = std::move(other.dictionary_);
   secret_ = other.secret_;
   doomed_ = std::move(other.doomed_);
-  entry_memory_ = std::exchange(other.entry_memory_, 0);
-  large_memory_ = std::exchange(other.large_memory_, 0);
+  entry_memory_.set(other.entry_memory_.take());
+  large_memory_.set(other.large_memory_.take());
   expiring_ = std::exchange(other.expiring_, 0);
   expiry_sum_ms_ = std::exchange(other.expiry_sum_ms_, 0);
   digest_ = std::exchange(other.digest_, 0);
@@ -93,7 +93,15 @@ int64_t Keyspace::mean_expire_at_ms() const {
   return static_cast<int64_t>(expiry_sum_ms_ / static_cast<int64_t>(expiring_));
 }
 
-size_t Keyspace::memory() const { return entry_memory_ + large_memory_ + dictionary_.memory(); }
+size_t Keyspace::memory() const {
+  return entry_memory_.value() + large_memory_.value() + dictionary_.memory();
+}
+
+void Keyspace::count_memory_in(const Tally::Sum& sum) {
+  entry_memory_.attach(sum);
+  large_memory_.attach(sum);
+  dictionary_.count_memory_in(sum);
+}
 
 size_t Keyspace::table_memory() const { return dictionary_.memory(); }
 

@@ -72,6 +72,8 @@ class Keyspace {
   // Bytes of entries, their large values and the table as the allocator counts them; without what
   // was put aside.
   [[nodiscard]] size_t memory() const;
+  // Makes memory() part of a sum. A keyspace that is moved out of this one is not part of it.
+  void count_memory_in(const Tally::Sum& sum);
 
   // The same in two keyspaces that hold the same writes. Kept up with each change.
   [[nodiscard]] uint64_t digest() const { return digest_; }
@@ -237,8 +239,8 @@ class Keyspace {
   Dictionary dictionary_;
   HashSecret secret_;
   std::vector<std::unique_ptr<LargeValue>> doomed_;
-  size_t entry_memory_ = 0;  // without large values
-  size_t large_memory_ = 0;
+  Tally entry_memory_;  // without large values
+  Tally large_memory_;
   size_t expiring_ = 0;
   __extension__ __int128 expiry_sum_ms_ = 0;
   uint64_t digest_ = 0;  // the sum of all versions, each mixed
@@ -258,7 +260,7 @@ inline Entry* Keyspace::find(const HashedKey& key) {
 inline void Keyspace::prefetch_bucket(uint64_t hash) const { dictionary_.prefetch_bucket(hash); }
 
 inline void Keyspace::prefetch_entry(uint64_t hash) const {
-  dictionary_.prefetch_items(hash, entry_memory_ > kCacheLine * dictionary_.size());
+  dictionary_.prefetch_items(hash, entry_memory_.value() > kCacheLine * dictionary_.size());
 }
 
 }  // namespace quoris::store

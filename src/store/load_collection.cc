@@ -82,7 +82,7 @@ bool load_collection(Store& store, Keyspace& db, const HashedKey& key, Entry* pr
   }
   const auto count = count_elements(mutation);
   if (!count) return false;
-  const uint32_t access = access_of_applied(store, mutation.version);
+  const uint32_t access = access_of_applied(store, mutation.version, present);
   if (is_table) {
     const size_t size = estimate_size(mutation, db.secret());
     Entry& entry =

@@ -10,7 +10,7 @@ namespace quoris::store {
 Store::Store(size_t databases, HashSecret secret, NodeNumber node)
     : db_versions_(databases, kNoVersion), versions_(node) {
   databases_.reserve(databases);
-  for (size_t i = 0; i < databases; ++i) databases_.emplace_back(secret);
+  for (size_t i = 0; i < databases; ++i) databases_.emplace_back(secret).count_memory_in(memory_);
   begin_origins();
 }
 

@@ -29,6 +29,9 @@ class Store {
   [[nodiscard]] Keyspace& db(DbIndex db);
   [[nodiscard]] const Keyspace& db(DbIndex db) const;
 
+  // Keyspace::memory() of all databases together, in constant time.
+  [[nodiscard]] size_t memory() const { return *memory_; }
+
   // Version of the last change that touched the whole database (FLUSHDB, SWAPDB).
   [[nodiscard]] Version db_version(DbIndex db) const;
 
@@ -72,6 +75,7 @@ class Store {
   void flush_db(DbIndex db, bool lazily, Version version, const std::function<void()>& step);
   void swap_dbs(DbIndex a, DbIndex b, Version version);
 
+  Tally::Sum memory_ = Tally::make_sum();
   std::vector<Keyspace> databases_;  // never grows
   std::vector<Version> db_versions_;
   std::vector<DbIndex> origins_;  // of each database

@@ -55,6 +55,12 @@ class Executor {
   // changed the partition, by expiry or eviction.
   [[nodiscard]] virtual bool has_only_read() const { return false; }
 
+  // Returns a part of `content` that is the same in all requests of a connection. Connections that
+  // get the same text wait in one queue when there is no room for their replies.
+  [[nodiscard]] virtual std::string_view client_of(std::string_view /*content*/) const {
+    return {};
+  }
+
   // Tells the fate of a command that ran at once (LocalRun). `content`: a refused command that may
   // be submitted now; else empty. An executor that runs none at once hears nothing.
   virtual void settle(const Ticket& /*ticket*/, PartitionIndex /*partition*/, Outcome /*outcome*/,

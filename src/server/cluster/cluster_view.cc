@@ -66,7 +66,7 @@ std::vector<member::MemberDetails> details_of_members(Node& node, const ClusterV
     if (view.shared != nullptr) details = node.cluster()->details(member.number);
     if (member.number != view.self) continue;
     details.keys = held_keys(node);
-    details.load = member::ShownLoad{.memory = node.used_memory(),
+    details.load = member::ShownLoad{.memory = node.counted_memory(),
                                      .maxmemory = node.values().maxmemory,
                                      .ops_per_s = node.stats().ops_rate.per_second()};
   }

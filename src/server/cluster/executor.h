@@ -27,6 +27,10 @@ class Executor final : public member::Executor {
 
   [[nodiscard]] bool has_only_read() const override;
 
+  [[nodiscard]] std::string_view client_of(std::string_view content) const override {
+    return FarRequestReader(content).address();
+  }
+
   void note_origin(NodeNumber node) override { origin_ = node; }
 
   [[nodiscard]] member::Asker asker() const override;

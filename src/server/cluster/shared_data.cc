@@ -21,6 +21,7 @@ SharedData::SharedData(Node& node, member::Member& cluster)
                     .let_go_of_clients = [&node] { return node.clients().let_go(); }}),
       router_(node, cluster, replication_),
       news_(node, replication_),
+      backpressure_(node.replies(), replication_),
       inquiries_(node, replication_),
       explainer_(node, replication_, inquiries_),
       handover_(node, cluster, replication_),
@@ -43,6 +44,7 @@ void SharedData::receive() {
   news_.receive();
   master_switches_.look();
   router_.transactions().run_waiting();
+  backpressure_.begin_commands();
 }
 
 uint16_t SharedData::partitions() const {

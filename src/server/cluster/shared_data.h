@@ -11,6 +11,7 @@
 
 #include "cluster/member/replication.h"
 #include "persistence/recovery.h"
+#include "server/cluster/backpressure.h"
 #include "server/cluster/executor.h"
 #include "server/cluster/explainer.h"
 #include "server/cluster/handover.h"
@@ -68,6 +69,8 @@ class SharedData final : private member::Journal {
 
   [[nodiscard]] News& news() { return news_; }
 
+  [[nodiscard]] Backpressure& backpressure() { return backpressure_; }
+
   [[nodiscard]] Inquiries& inquiries() { return inquiries_; }
 
   [[nodiscard]] Explainer& explainer() { return explainer_; }
@@ -91,6 +94,7 @@ class SharedData final : private member::Journal {
   member::Replication replication_;
   Router router_;
   News news_;
+  Backpressure backpressure_;
   Inquiries inquiries_;
   Explainer explainer_;
   Handover handover_;

@@ -20,7 +20,7 @@ constexpr std::string_view kNoConfigFile = "ERR The server is running without a 
 void warn_of_low_maxmemory(Node& node) {
   const uint64_t limit = node.values().maxmemory;
   if (limit == 0) return;
-  const uint64_t used = node.used_memory();
+  const uint64_t used = node.counted_memory();
   if (used <= limit) return;
   node.log().write(LogLevel::warning,
                    "maxmemory is now {} bytes, but {} are in use: writes that can need memory are "

@@ -137,7 +137,9 @@ void write_memory(Node& node, InfoWriter& out) {
   out.add("maxmemory_policy", format_setting(*policy, node.values()));
   add_ratios(out, memory);
   out.add("mem_not_counted_for_evict", memory.uncounted);
-  out.add_zeros({"mem_replication_backlog", "mem_total_replication_buffers", "mem_clients_slaves"});
+  out.add("mem_replication_backlog", memory.backlog);
+  out.add("mem_total_replication_buffers", memory.replication);
+  out.add_zeros({"mem_clients_slaves"});
   out.add("mem_clients_normal", memory.clients);
   out.add("mem_cluster_links", channel_of(node).queued_bytes);
   out.add("mem_aof_buffer", memory.log);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "server/cluster/shared_data.h"
 #include "server/node.h"
 
 namespace quoris::server {
@@ -51,7 +52,15 @@ MemoryFigures memory_figures(Node& node) {
   figures.log = log != nullptr ? log->memory() : 0;
   figures.uncounted = node.uncounted_memory();
 
-  figures.overhead = figures.startup + figures.clients + figures.uncounted;
+  if (SharedData* const shared = node.shared_data(); shared != nullptr && shared->has_begun()) {
+    const member::ShownCopies copies = shared->replication().shown();
+    figures.replication = copies.memory;
+    figures.backlog = copies.backlog_bytes;
+  }
+
+  // In a cluster the clients' buffers are part of what is not counted.
+  figures.overhead = figures.startup + figures.uncounted;
+  if (node.shared_data() == nullptr) figures.overhead += figures.clients;
   for (size_t index = 0; index < node.store().databases(); ++index) {
     const DbIndex db{static_cast<uint16_t>(index)};
     const store::Keyspace& keyspace = node.store().db(db);

@@ -25,8 +25,10 @@ struct MemoryFigures {
   uint64_t peak = 0;
   uint64_t startup = 0;
   uint64_t clients = 0;
-  uint64_t log = 0;        // its buffers
-  uint64_t uncounted = 0;  // by `maxmemory`
+  uint64_t log = 0;          // its buffers
+  uint64_t uncounted = 0;    // by `maxmemory`
+  uint64_t replication = 0;  // all that the data path keeps for other nodes
+  uint64_t backlog = 0;      // a part of that
   uint64_t overhead = 0;
   uint64_t dataset = 0;  // used, less the overhead
   uint64_t resident = 0;

@@ -253,7 +253,7 @@ void write_figures(const Look& look, JsonWriter& out) {
   out.begin_object();
   out.number("ops_per_s", stats.ops_rate.per_second());
   out.number("clients", node.clients().count());
-  out.number("memory", node.used_memory());
+  out.number("memory", node.counted_memory());
   out.number("maxmemory", node.values().maxmemory);
   out.number("evicted_keys", stats.keyspace.evicted);
   write_levels(stats.levels, out);

@@ -30,7 +30,7 @@ class Functions {
   [[nodiscard]] script::Libraries& libraries();
 
   // Null as long as there was none.
-  [[nodiscard]] script::Libraries* libraries_if_any() { return libraries_.get(); }
+  [[nodiscard]] script::Libraries* libraries_if_any() const { return libraries_.get(); }
 
   // Puts a library into the set, or returns the error to reply with.
   [[nodiscard]] Result<std::shared_ptr<const script::Library>, std::string> add(

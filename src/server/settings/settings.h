@@ -123,6 +123,7 @@ struct SettingValues {
   Supervised supervised = Supervised::no;
   uint64_t maxmemory = 0;
   uint64_t repl_backlog_size = uint64_t{64} << 20;
+  uint64_t replication_buffer_limit = 64 * kMiB;
   int64_t repair_interval_s = 30;
   int64_t moves_per_second = 0;   // 0: no limit
   int64_t maxmemory_clients = 0;  // bytes; negative: percent of maxmemory

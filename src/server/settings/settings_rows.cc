@@ -171,8 +171,9 @@ constexpr SettingRow kRows[] = {
          "deletes go on. Leave room between it and the machine's memory: the allocator's waste, "
          "and what waits for the disk (at most 256 MB), come on top. In a cluster the copies of "
          "what other nodes lead count too: above its limit a node has their primaries evict, or "
-         "refuse writes. So give all nodes the same. Changes that are kept for other nodes come on "
-         "top: 64 MB, and up to 64 MB for each that falls behind."},
+         "refuse writes. So give all nodes the same. In a cluster only keys and scripts count; "
+         "buffers come on top, bounded by `repl-backlog-size`, `replication-buffer-limit`, "
+         "`client-output-buffer-limit` and `maxmemory-clients`."},
     {.name = "rate-limit-node",
      .group = SettingGroup::limits,
      .kind = Integer{.field = &V::rate_limit_node, .low = 0, .high = kInt32Max},
@@ -628,6 +629,13 @@ constexpr SettingRow kRows[] = {
      .help = "Memory for the last changes of this node's partitions, on top of `maxmemory`. "
              "A copy that comes back gets what it missed from there. One that missed more compares "
              "its keys, which takes longer and costs both nodes time."},
+    {.name = "replication-buffer-limit",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis,
+     .kind = MemorySize{.field = &V::replication_buffer_limit, .low = kMiB, .high = kUint64Max},
+     .help = "Memory for the changes that one other node has not taken yet, on top of "
+             "`maxmemory`. A replica that falls further behind needs a resync. Requests wait while "
+             "replies and unacknowledged writes take more than a part of this limit."},
     {.name = "repair-interval",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,

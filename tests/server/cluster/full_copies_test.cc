@@ -78,8 +78,9 @@ TEST_CASE("full copies: where no key may go, writes that need memory are refused
 TEST_CASE("full copies: a limit that no data can meet costs only what its node leads", "[server]") {
   FullCopies members;
   members.set_policy("allkeys-lru");
+  // The process took a million bytes before it had any key.
   members.machine(2).host().heap_bytes = 100'000'000;
-  members.machine(2).set("maxmemory", "1000000");
+  members.machine(2).set("maxmemory", "500000");
   members.run(1'000);
   CHECK(members.evicted(0) + members.evicted(1) == 0);
   CHECK(members.evicted(2) > 0);

@@ -1,0 +1,132 @@
+#include "cluster/data/access_sync.h"
+
+#include <algorithm>
+
+#include "base/planted.h"
+#include "base/units.h"
+
+namespace quoris::data {
+
+namespace {
+
+// Between two scans of a partition, at least. Shorter: a crash loses fewer uses; longer: hot keys
+// are sent less often.
+constexpr uint64_t kBetweenScansUs = 1'000'000;
+
+// Keys scanned in a tick of 25 ms, at about 0.1 us each. More: the replicas of a large database are
+// up to date sooner, and clients get less time.
+constexpr size_t kScannedOfTick = 1'000;
+constexpr size_t kScannedOfTickForNewReplica = 8'000;
+
+constexpr size_t kScannedOfMessage = 256;
+
+// Longer keys would make a message too large; they keep the clock that their last write gave them.
+constexpr size_t kSyncedKeyBytesMax = 4'096;
+
+}  // namespace
+
+void AccessSync::tick() {
+  spent_ = 0;
+  if (store_.access().guides_eviction && around_.now_us() >= planned_us_ + kBetweenScansUs) {
+    planned_us_ = around_.now_us();
+    for (size_t i = 0; i < scans_.size(); ++i) plan(PartitionIndex{static_cast<uint16_t>(i)});
+  }
+  work();
+}
+
+void AccessSync::hurry(PartitionIndex partition) {
+  if (!store_.access().guides_eviction) return;
+  plan(partition);
+  if (std::erase(running_, partition) == 0) return;
+  running_.push_front(partition);
+  work();
+}
+
+std::vector<NodeNumber> AccessSync::receivers_of(Partition& partition) const {
+  std::vector<NodeNumber> nodes;
+  if (partition.is_led_here()) {
+    nodes = partition.leadership().followed_by();
+  } else if (partition.copy().is_in_line()) {
+    // A primary that restarts quickly stays the primary, and only its replicas have the clocks.
+    nodes.push_back(partition.entry().primary.node);
+  }
+  std::erase_if(nodes, [this](NodeNumber node) {
+    return !around_.is_after_first_release(node) || !can_send_to(node);
+  });
+  return nodes;
+}
+
+bool AccessSync::can_send_to(NodeNumber node) const {
+  return around_.is_linked(node) && around_.fits(node, 0);
+}
+
+void AccessSync::plan(PartitionIndex partition) {
+  if (QUORIS_PLANTED("data: replicas never hear how keys are used")) return;
+  Scan& scan = scans_[raw(partition)];
+  std::vector<NodeNumber> receivers = receivers_of(*partitions_[raw(partition)]);
+  const bool has_new = std::ranges::any_of(
+      receivers, [&](NodeNumber node) { return !topology::contains(scan.receivers, node); });
+  if (!has_new && (scan.is_running || !scan.is_used || receivers.empty())) return;
+  if (!scan.is_running) running_.push_back(partition);
+  scan = {.receivers = std::move(receivers),
+          .began_us = around_.now_us(),
+          .since_us = scan.began_us,
+          .is_full = has_new,
+          .is_running = true};
+}
+
+void AccessSync::work() {
+  while (!running_.empty()) {
+    const PartitionIndex partition = running_.front();
+    Scan& scan = scans_[raw(partition)];
+    if (spent_ >= (scan.is_full ? kScannedOfTickForNewReplica : kScannedOfTick)) return;
+    // A replica that is away or far behind gets a full scan later.
+    std::erase_if(scan.receivers, [this](NodeNumber node) { return !can_send_to(node); });
+    if (!scan.receivers.empty()) scan_some(partition);
+    if (scan.cursor != 0 && !scan.receivers.empty()) continue;
+    scan.is_running = false;
+    running_.pop_front();
+  }
+}
+
+void AccessSync::scan_some(PartitionIndex partition) {
+  Scan& scan = scans_[raw(partition)];
+  const store::AccessPolicy& policy = store_.access();
+  const int64_t now_ms = around_.now_ms();
+  const uint64_t since_s = (around_.now_us() - scan.since_us) / kUsPerSecond + 1;
+  AccessClocks clocks{
+      .partition = partition, .is_lfu = policy.mode == store::AccessMode::lfu, .keys = {}};
+  ++spent_;
+  const auto visit = [&](const store::Entry& entry) {
+    ++spent_;
+    const bool is_news =
+        scan.is_full || store::was_used_within(policy, entry.access(), since_s, now_ms);
+    if (!is_news || entry.key().size() > kSyncedKeyBytesMax) return;
+    clocks.keys.push_back({.key = std::string(entry.key()),
+                           .usage = store::usage_of(policy, entry.access(), now_ms)});
+  };
+  scan.cursor = store_.db(DbIndex{raw(partition)}).scan(scan.cursor, kScannedOfMessage, visit);
+  if (clocks.keys.empty()) return;
+  const Item item(std::move(clocks));
+  for (const NodeNumber node : scan.receivers) around_.send(node, item);
+}
+
+void AccessSync::on_restart(NodeNumber node) {
+  for (Scan& scan : scans_) std::erase(scan.receivers, node);
+}
+
+bool AccessSync::on_clocks(const AccessClocks& clocks) {
+  if (raw(clocks.partition) >= scans_.size()) return false;
+  const store::AccessPolicy& policy = store_.access();
+  if (clocks.is_lfu != (policy.mode == store::AccessMode::lfu)) return true;
+  store::Keyspace& keyspace = store_.db(DbIndex{raw(clocks.partition)});
+  const int64_t now_ms = around_.now_ms();
+  for (const KeyUsage& one : clocks.keys) {
+    store::Entry* const entry = keyspace.find(keyspace.hashed(one.key));
+    if (entry == nullptr) continue;
+    entry->set_access(store::hotter_access(policy, entry->access(), one.usage, now_ms));
+  }
+  return true;
+}
+
+}  // namespace quoris::data

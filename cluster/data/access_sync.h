@@ -1,0 +1,73 @@
+// AccessSync: tells replicas how recently or how often keys were used, so that the next primary
+// evicts the same cold keys as this one would.
+//
+// Reads change a key's LRU or LFU clock at the primary only. The primary scans its partitions in
+// the background and sends the clocks of the keys that were used since the last scan, or all clocks
+// if a replica is new. Replicas send all theirs to a new primary process. The receiver keeps the
+// hotter of the two clocks. So the messages need no order and no epoch, and a scan goes on after
+// its partition was handed over.
+//
+// Costs nothing unless `maxmemory-policy` is an LRU or LFU policy, and one store per command then.
+// docs/protocol.md, "Memory".
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <vector>
+
+#include "cluster/data/partition.h"
+#include "cluster/data/surroundings.h"
+#include "store/store.h"
+
+namespace quoris::data {
+
+class AccessSync {
+ public:
+  AccessSync(Surroundings& around, store::Store& store,
+             const std::vector<std::unique_ptr<Partition>>& partitions, uint16_t count)
+      : around_(around), store_(store), partitions_(partitions), scans_(count) {}
+
+  // A command runs in the partition.
+  void note_used(PartitionIndex partition) { scans_[raw(partition)].is_used = true; }
+
+  // The partition is about to get another primary, and this process may end: it comes first.
+  void hurry(PartitionIndex partition);
+
+  void tick();
+
+  // The node has lost its clocks.
+  void on_restart(NodeNumber node);
+
+  // False: the message makes no sense.
+  [[nodiscard]] bool on_clocks(const AccessClocks& clocks);
+
+ private:
+  struct Scan {
+    std::vector<NodeNumber> receivers;  // they have all clocks, or get them by the running scan
+    uint64_t cursor = 0;
+    uint64_t began_us = 0;
+    uint64_t since_us = 0;  // keys that were last used before this are skipped
+    bool is_full = false;   // no key is skipped
+    bool is_running = false;
+    bool is_used = false;  // since it began
+  };
+
+  [[nodiscard]] std::vector<NodeNumber> receivers_of(Partition& partition) const;
+  [[nodiscard]] bool can_send_to(NodeNumber node) const;
+  // Starts a scan if its receivers lack something.
+  void plan(PartitionIndex partition);
+  // Scans and sends until the budget of this tick is spent.
+  void work();
+  void scan_some(PartitionIndex partition);
+
+  Surroundings& around_;
+  store::Store& store_;
+  const std::vector<std::unique_ptr<Partition>>& partitions_;
+  std::vector<Scan> scans_;
+  std::deque<PartitionIndex> running_;
+  uint64_t planned_us_ = 0;
+  size_t spent_ = 0;  // keys scanned since the last tick
+};
+
+}  // namespace quoris::data

@@ -1,0 +1,86 @@
+// DeferredRequests: requests that wait at their primary until there is room for their replies.
+//
+// The size of a reply is unknown until its request has run, so only the primary can bound the
+// memory that a pipeline of large reads takes. Each client has a queue, and the queues take turns,
+// so one client's large replies delay another client by one turn, not by its whole pipeline.
+//
+// Invariant: the requests of one client leave in the order in which they were added.
+// Pure. docs/protocol.md, "Memory".
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "cluster/data/messages.h"
+
+namespace quoris::data {
+
+class DeferredRequests {
+ public:
+  // Bytes of replies and changes after which the next client has its turn.
+  static constexpr size_t kBytesOfTurn = size_t{256} << 10;
+
+  // A queue that has not moved for this long is refused. Below the coordinator's timeout, so that
+  // the client learns that nothing was done.
+  static constexpr uint64_t kStallMaxUs = member::kRequestUs * 4 / 5;
+
+  // One client's queue. Its coordinator stops reading long before this (server/reply_queue.h),
+  // unless requests time out there and new ones take their place.
+  static constexpr size_t kQueueBytesMax = size_t{32} << 20;
+
+  struct Deferred {
+    NodeNumber from{0};
+    Request request;
+  };
+
+  using Predicate = std::function<bool(NodeNumber from, const Request& request)>;
+  // Runs the request, and returns the bytes that it has added to the buffers.
+  using Run = std::function<size_t(NodeNumber from, Request&& request)>;
+
+  [[nodiscard]] bool empty() const { return queues_.empty(); }
+
+  [[nodiscard]] size_t memory() const { return memory_; }
+
+  // `client`: the same for all requests of a connection. False: its queue is full.
+  [[nodiscard]] bool add(NodeNumber from, std::string_view client, Request&& request,
+                         uint64_t now_us);
+
+  // True if serve() would run a request.
+  [[nodiscard]] bool can_serve(const Predicate& has_room) const;
+
+  // Runs requests until no client's next one has room. `run` must not call this object.
+  void serve(const Predicate& has_room, const Run& run, uint64_t now_us);
+
+  // Removes and returns the matching requests, or all requests of the queues that have stalled.
+  std::vector<Deferred> take_if(const Predicate& matches);
+  std::vector<Deferred> take_stalled(uint64_t now_us);
+
+ private:
+  using Client = std::pair<NodeNumber, std::string>;
+
+  struct Queue {
+    std::deque<Request> requests;  // never empty
+    size_t memory = 0;
+    uint64_t moved_us = 0;
+  };
+
+  [[nodiscard]] static size_t memory_of(const Request& request) {
+    return sizeof(Request) + request.content.size();
+  }
+
+  [[nodiscard]] Request pop(Queue& queue);
+  template <class Matches>
+  std::vector<Deferred> take(const Matches& matches);
+
+  std::map<Client, Queue> queues_;
+  Client last_served_;
+  size_t memory_ = 0;
+};
+
+}  // namespace quoris::data

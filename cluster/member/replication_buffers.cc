@@ -1,0 +1,41 @@
+// The part of Replication that watches the send queues of the data links.
+#include <algorithm>
+
+#include "base/units.h"
+#include "cluster/data/replicator.h"
+#include "cluster/member/member.h"
+#include "cluster/member/replication.h"
+
+namespace quoris::member {
+
+namespace {
+
+// Publishers wait this long for a link whose queue stays long. Then its node counts as stalled, and
+// loses the messages that the queue has no room for. Longer: a frozen node stops publishers for
+// longer. Shorter: subscribers behind a slow link lose messages sooner.
+constexpr uint64_t kCongestedMaxUs = 500'000;
+
+}  // namespace
+
+void Replication::set_buffer_limit(size_t bytes) {
+  buffer_limit_ = bytes;
+  if (replicator_ != nullptr) replicator_->set_buffer_limit(bytes);
+}
+
+bool Replication::has_congested_link() {
+  const size_t mark =
+      std::min(buffer_limit_, data::Pipe::kWaitingMax) / data::Replicator::kPeerShare;
+  bool is_congested = false;
+  for (const topology::Member& member : parts_.member.map().members) {
+    if (parts_.member.links().queued_bytes(member.number, bus::LinkKind::data) < mark) {
+      congested_since_us_.erase(member.number);
+      continue;
+    }
+    const uint64_t now_us = parts_.env.clock.monotonic_ns() / kNsPerUs;
+    const uint64_t since_us = congested_since_us_.try_emplace(member.number, now_us).first->second;
+    is_congested = is_congested || now_us < since_us + kCongestedMaxUs;
+  }
+  return is_congested;
+}
+
+}  // namespace quoris::member
