@@ -10,6 +10,7 @@
 #include "server/cluster/map_settings.h"
 #include "server/monitoring/status_report.h"
 #include "server/versions.h"
+#include "sim/heap_model.h"
 #include "sim/world.h"
 
 namespace quoris::sim {
@@ -55,6 +56,9 @@ Machine::Machine(World& world, Options options)
       disk_(timers_),
       host_(world.network().add_host(options_.address, loop_)) {
   clock_.set_cost_of_look(kCostOfLookUs);
+  facts_.more_heap_bytes = [this] {
+    return life_ && life_->node ? modeled_heap_bytes(*life_->node) : 0;
+  };
   timers_.set_after_fired([this] { loop_.wake(); });
   loop_.set_after_turn([this] { after_turn(); });
   disk_.set_watcher(this);

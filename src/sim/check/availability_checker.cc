@@ -15,6 +15,7 @@ void AvailabilityChecker::on_operation(const Operation& operation) {
   if (operation.invoked_us < world().forming_until_us()) return;
   // A newcomer that was not let in yet is no part of the cluster.
   if (operation.error == "LOADING") return;
+  if (operation.error == "OOM") return;  // an answer, from a node that is full
   const bool is_done = operation.outcome == Outcome::ok;
   if (!is_done && !has_majority(operation)) return;
   ++asked_;

@@ -58,6 +58,11 @@ void ScriptedClient::after(uint64_t delay_us, std::function<void()> callback) {
   static_cast<void>(timers_.schedule(delay_us, std::move(callback)));
 }
 
+void ScriptedClient::set_reading(bool is_reading) {
+  is_reading_ = is_reading;
+  if (is_reading && is_connected_) stream_->resume_reading();
+}
+
 void ScriptedClient::connect() {
   node_ = pinned_ ? *pinned_ : world_.random_node(rng_);
   parser_ = resp::ReplyParser();

@@ -69,6 +69,9 @@ class ScriptedClient final : private ConnectHandler {
   // The node of later connections; nullopt: a random one for each.
   void pin(std::optional<size_t> node) { pinned_ = node; }
 
+  // False: the client reads nothing, so its replies pile up at the node.
+  void set_reading(bool is_reading);
+
   // Commands that begin every later connection, such as CONSISTENCY. If one of them fails, the
   // client closes the connection.
   void set_setup(std::vector<Words> commands) { setup_ = std::move(commands); }
@@ -95,7 +98,7 @@ class ScriptedClient final : private ConnectHandler {
     uint64_t timeout_us = 0;
   };
 
-  std::span<char> read_buffer() override { return buffer_; }
+  std::span<char> read_buffer() override { return is_reading_ ? buffer_ : std::span<char>(); }
 
   void on_read(size_t count) override;
 
@@ -124,6 +127,7 @@ class ScriptedClient final : private ConnectHandler {
   size_t node_ = 0;
   std::unique_ptr<Stream> stream_;
   bool is_connected_ = false;
+  bool is_reading_ = true;
   uint64_t connection_ = 1;
   size_t retries_ = 0;  // scheduled by send_until_ok(), and callbacks of a closed connection
   std::string unsent_;

@@ -2,6 +2,8 @@
 // same in every run.
 #pragma once
 
+#include <functional>
+
 #include "base/host.h"
 
 namespace quoris::sim {
@@ -16,7 +18,9 @@ class SimHost final : public Host {
 
   [[nodiscard]] AllocatorStats allocator_stats() override { return allocator; }
 
-  [[nodiscard]] uint64_t thread_heap_bytes() override { return heap_bytes; }
+  [[nodiscard]] uint64_t thread_heap_bytes() override {
+    return heap_bytes + (more_heap_bytes ? more_heap_bytes() : 0);
+  }
 
   [[nodiscard]] Relocator* relocator() override { return mover; }
 
@@ -25,6 +29,8 @@ class SimHost final : public Host {
   [[nodiscard]] uint64_t raise_open_files(uint64_t wanted) override { return wanted; }
 
   uint64_t heap_bytes = 1'000'000;
+  // Simulated nodes share one real heap, so a node's own is computed (sim/heap_model.h).
+  std::function<uint64_t()> more_heap_bytes;
   AllocatorStats allocator;
   Relocator* mover = nullptr;
   int purges = 0;

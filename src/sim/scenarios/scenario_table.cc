@@ -8,13 +8,16 @@ namespace quoris::sim {
 
 extern const ScenarioRow kBankScenario;
 extern const ScenarioRow kBootstrapScenario;
+extern const ScenarioRow kEvictionScenario;
 extern const ScenarioRow kMinReplicasScenario;
 extern const ScenarioRow kMixedLevelsScenario;
+extern const ScenarioRow kOutOfMemoryScenario;
 extern const ScenarioRow kOwnKeysScenario;
 extern const ScenarioRow kPipelinesScenario;
 extern const ScenarioRow kQueuesScenario;
 extern const ScenarioRow kRenewedTtlsScenario;
 extern const ScenarioRow kSecondFounderScenario;
+extern const ScenarioRow kSlowReadersScenario;
 extern const ScenarioRow kSplitCommandsScenario;
 extern const ScenarioRow kStrangerScenario;
 extern const ScenarioRow kStreamsScenario;
@@ -24,13 +27,16 @@ std::span<const ScenarioRow* const> scenario_rows() {
   static constexpr std::array kScenarios = {
       &kBankScenario,           //
       &kBootstrapScenario,      //
+      &kEvictionScenario,       //
       &kMinReplicasScenario,    //
       &kMixedLevelsScenario,    //
+      &kOutOfMemoryScenario,    //
       &kOwnKeysScenario,        //
       &kPipelinesScenario,      //
       &kQueuesScenario,         //
       &kRenewedTtlsScenario,    //
       &kSecondFounderScenario,  //
+      &kSlowReadersScenario,    //
       &kSplitCommandsScenario,  //
       &kStrangerScenario,       //
       &kStreamsScenario,        //

@@ -1,0 +1,21 @@
+#include "sim/heap_model.h"
+
+#include "cluster/member/member.h"
+#include "server/cluster/shared_data.h"
+
+namespace quoris::sim {
+
+uint64_t modeled_heap_bytes(server::Node& node) {
+  uint64_t bytes = node.store().memory() + node.durability().memory();
+  for (const server::Session* session : node.clients().all()) bytes += session->memory();
+  if (node.shared_data() == nullptr) return bytes;
+  bytes += node.shared_data()->replication().memory();
+  for (const topology::Member& member : node.cluster()->map().members) {
+    for (const bus::LinkKind link : bus::kLinkKinds) {
+      bytes += node.cluster()->links().queued_bytes(member.number, link);
+    }
+  }
+  return bytes;
+}
+
+}  // namespace quoris::sim

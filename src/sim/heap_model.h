@@ -1,0 +1,14 @@
+// The heap of a simulated node. All nodes share one real heap, so each node's own is computed from
+// what it holds: the same in every run of a seed.
+#pragma once
+
+#include <cstdint>
+
+#include "server/node.h"
+
+namespace quoris::sim {
+
+// Bytes of keys and of all buffers: log, clients, replication and the send queues of the links.
+[[nodiscard]] uint64_t modeled_heap_bytes(server::Node& node);
+
+}  // namespace quoris::sim
