@@ -40,7 +40,8 @@ std::optional<std::string> value_in_map(const ClusterMap& map, const SettingRow&
   if (const std::optional<Wish> wish = wish_of(row, self)) return present_value(map, *wish);
   if (const std::string* value = map.find_setting(row.name)) return *value;
   // The leader acts on what the map says, and on nothing else.
-  if (row.name == topology::kMoveRateSetting || row.name == topology::kBootstrapExpectSetting) {
+  if (row.name == topology::kMoveRateSetting ||
+      (row.name == topology::kBootstrapExpectSetting && topology::is_forming(map))) {
     return default_value(row);
   }
   return std::nullopt;

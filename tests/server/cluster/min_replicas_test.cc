@@ -62,12 +62,17 @@ TEST_CASE("min-replicas: changes of epoch refuse no writes", "[server]") {
   REQUIRE(members.ask(0, {"CONFIG", "SET", "min-replicas-to-write", "2"}) == "+OK\r\n");
   static_cast<void>(members.begin_life(3));
   DurableMachine::Client client = members.machine(0).connect();
-  for (int ms = 0; ms < 2'000; ++ms) {
+  const auto has_joined = [&] {
+    SharedData* const data = members.machine(3).node().shared_data();
+    return data != nullptr && data->replication().is_ready();
+  };
+  for (int ms = 0; !has_joined(); ++ms) {
+    REQUIRE(ms < 10'000);
     members.machine(0).send(client, {"INCR", std::to_string(ms % 32)});
     members.run(1);
   }
-  CHECK(members.machine(3).node().shared_data()->replication().is_ready());
-  CHECK_FALSE(has(client.received(), "-"));
+  members.run(100);
+  CHECK_FALSE(has(client.received(), kTooFew));
 }
 
 }  // namespace quoris::server

@@ -12,13 +12,13 @@ bool is_node_ready(Members& members, size_t index) {
   return why_not_ready(members.machine(index).node()).empty();
 }
 
-size_t replicas_in_sync(Members& members, size_t index) {
+size_t intact_replicas(Members& members, size_t index) {
   const member::Replication& data = members.machine(index).node().shared_data()->replication();
   size_t count = 0;
   for (uint16_t i = 0; i < ThreeMembers::kPartitions; ++i) {
     const member::CopyHere replica = data.copy(PartitionIndex{i});
     const NodeNumber self = members.world.node(index).member().number();
-    if (replica.is_in_line && topology::contains(replica.entry.replicas, self)) ++count;
+    if (replica.is_whole && topology::contains(replica.entry.replicas, self)) ++count;
   }
   return count;
 }
@@ -47,7 +47,7 @@ TEST_CASE("readiness: a node with an empty disk is ready when all replicas have 
     REQUIRE(members.ask(0, {"CLUSTER", "MOVES", "RESUME"}) == "+OK\r\n");
   }
   REQUIRE(members.run_until([&] { return is_node_ready(members, 2); }, 30'000));
-  CHECK(replicas_in_sync(members, 2) == ThreeMembers::kPartitions);
+  CHECK(intact_replicas(members, 2) == ThreeMembers::kPartitions);
 }
 
 TEST_CASE("readiness: the others stay ready through a failover and a restart", "[server]") {
