@@ -151,6 +151,7 @@ class ReplicaofTest(MovingTest):
             for name in ("first", "second"):
                 client.call("FUNCTION", "LOAD", library(name, 1))
             ours.call("FUNCTION", "LOAD", library("second", 2))
+            ours.call("FUNCTION", "LOAD", library("unknown_to_the_source", 2))
             self.follow(target, source)
             self.assertEqual([ours.call("FCALL", name, 0) for name in ("first", "second")], [1, 1])
             client.call("FUNCTION", "LOAD", "REPLACE", library("first", 3))

@@ -175,6 +175,8 @@ class Control final : private raft::StorageOwner {
 
   // Those that speak an earlier version of the protocol, as far as this node has met them.
   [[nodiscard]] std::vector<NodeNumber> members_before(uint16_t protocol) const;
+  // A member spoke an older version when it was last connected, even if it is down now.
+  [[nodiscard]] bool has_seen_member_before(uint16_t protocol) const;
 
   // This node gets no lease for a reason of its own (its clock, its disk), though it hears a
   // majority.
@@ -223,6 +225,7 @@ class Control final : private raft::StorageOwner {
   // This node holds what programs don't know that speak an older version of the protocol: they are
   // not let in any more. `what` outlives this.
   void need_version(uint16_t version, std::string_view what) {
+    if (version < needed_version_) return;
     needed_version_ = version;
     held_ = what;
   }

@@ -241,6 +241,12 @@ std::vector<NodeNumber> Control::members_before(uint16_t protocol) const {
   return outdated;
 }
 
+bool Control::has_seen_member_before(uint16_t protocol) const {
+  return std::ranges::any_of(versions_, [&](const auto& version) {
+    return version.second < protocol && map_.find(version.first) != nullptr;
+  });
+}
+
 // A voter that is here and near the end of the log; kNobody: Raft is to find one.
 NodeNumber Control::best_successor() const {
   using membership::Notes;
@@ -298,6 +304,8 @@ namespace {
 // The version of the protocol since which programs can read what the change says.
 uint16_t version_for(const topology::MapChange& change) {
   if (std::holds_alternative<topology::ReplaceSetting>(change)) return bus::kUsersVersion;
+  if (std::holds_alternative<topology::GuardedSetting>(change))
+    return bus::kVersionAfterFirstRelease;
   const auto* const set = std::get_if<topology::SetSetting>(&change);
   const bool begins_rates = set != nullptr && set->name == topology::kUserRatesSetting;
   return begins_rates ? bus::kUserRatesVersion : 0;

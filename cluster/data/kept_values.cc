@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "store/link_marker_key.h"
+
 namespace quoris::data {
 
 namespace {
@@ -70,7 +72,7 @@ void KeptValues::note(std::span<const store::Mutation> batch) {
   const Asker by = around_.executor().asker();
   for (const store::Mutation& mutation : batch) {
     if (mutation.kind == store::MutationKind::flush || bytes_ > kBytesMax) return note_all();
-    if (!changes_key(mutation)) continue;
+    if (!changes_key(mutation) || mutation.key == store::kLinkMarkerKey) continue;
     const bool is_by_client = mutation.kind != store::MutationKind::expire;
     changed_.keys.push_back({.key = std::string(mutation.key), .by = is_by_client ? by : Asker{}});
     bytes_ += mutation.key.size() + kKeyOverhead;

@@ -106,6 +106,14 @@ std::vector<NodeNumber> Member::members_of_first_release() const {
   return control_->members_before(bus::kVersionAfterFirstRelease);
 }
 
+bool Member::has_seen_first_release() const {
+  return control_->has_seen_member_before(bus::kVersionAfterFirstRelease);
+}
+
+void Member::exclude_first_release(std::string_view what) {
+  need_version(bus::kVersionAfterFirstRelease, what);
+}
+
 bool Member::is_from_before(LogIndex version) const {
   const std::optional<LogIndex> begun_with = control_->first_lease_map();
   return !begun_with || version < *begun_with;

@@ -126,6 +126,10 @@ class Member final : public TurnHandler {
   [[nodiscard]] std::vector<NodeNumber> members_without_user_rates() const;
   // Members that run release 0.1.0 or earlier.
   [[nodiscard]] std::vector<NodeNumber> members_of_first_release() const;
+  // A member ran release 0.1.0 or older when it was last connected, even if it is down now.
+  [[nodiscard]] bool has_seen_first_release() const;
+  // Members of that release are not let in any more, because this node holds `what`.
+  void exclude_first_release(std::string_view what);
   // The cluster's map was newer when this life of the node began to take part, or it doesn't yet.
   [[nodiscard]] bool is_from_before(LogIndex version) const;
   // Another member answers, as far as this node has heard, and would lead partitions.

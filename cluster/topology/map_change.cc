@@ -65,6 +65,7 @@ class Applier {
   Outcome apply(const RemoveMember& change);
   Outcome apply(const SetSetting& change);
   Outcome apply(const ReplaceSetting& change);
+  Outcome apply(const GuardedSetting& change);
   Outcome apply(const SetReplicationFactor& change);
   Outcome apply(const SetReplicationInForce& change);
   Outcome apply(const SetPrimaries& change);
@@ -253,7 +254,12 @@ Outcome Applier::apply(const SetSetting& change) {
 }
 
 Outcome Applier::apply(const ReplaceSetting& change) {
-  const std::string* const present = map_.find_setting(change.name);
+  return apply(GuardedSetting{
+      .name = change.name, .value = change.value, .guard = change.name, .seen = change.seen});
+}
+
+Outcome Applier::apply(const GuardedSetting& change) {
+  const std::string* const present = map_.find_setting(change.guard);
   const bool is_as_seen = present == nullptr ? !change.seen : change.seen == *present;
   if (!is_as_seen) return refuse(Refusal::late, "the setting has changed since");
   return apply(SetSetting{.name = change.name, .value = change.value});

@@ -147,6 +147,19 @@ struct ReplaceSetting {
       kFields{};
 };
 
+// Sets a setting, unless the setting `guard` no longer has the value that the proposer saw.
+// Proposed only while all members know it (bus::kVersionAfterFirstRelease).
+struct GuardedSetting {
+  std::string name;
+  std::optional<std::string> value;
+  std::string guard;
+  std::optional<std::string> seen;
+
+  static constexpr FieldList<&GuardedSetting::name, &GuardedSetting::value, &GuardedSetting::guard,
+                             &GuardedSetting::seen>
+      kFields{};
+};
+
 struct SetReplicationFactor {
   uint8_t wanted = 0;
 
@@ -230,10 +243,10 @@ struct PlaceEmpty {
 // --- MapChange ------------------------------------------------------------------------------
 
 // Alternatives are persisted by their index: append only.
-using MapChange =
-    std::variant<FoundCluster, AddMember, ChangeState, UpdateAddresses, AnnounceBoot, SetDeparting,
-                 RemoveMember, SetSetting, SetReplicationFactor, SetReplicationInForce,
-                 SetPrimaries, BeginMoves, SwitchMoves, CancelMoves, PlaceEmpty, ReplaceSetting>;
+using MapChange = std::variant<FoundCluster, AddMember, ChangeState, UpdateAddresses, AnnounceBoot,
+                               SetDeparting, RemoveMember, SetSetting, SetReplicationFactor,
+                               SetReplicationInForce, SetPrimaries, BeginMoves, SwitchMoves,
+                               CancelMoves, PlaceEmpty, ReplaceSetting, GuardedSetting>;
 
 [[nodiscard]] std::string encode_change(const MapChange& change);
 

@@ -121,6 +121,15 @@ inline constexpr std::string_view kMonitorOnKeys = "ERR Replica can't interact w
 inline constexpr std::string_view kTransactionTooLarge =
     "ERR transaction is larger than client-query-buffer-limit";
 inline constexpr std::string_view kLoading = "LOADING Redis is loading the dataset in memory";
+inline constexpr std::string_view kCopyingSource =
+    "LOADING a full copy of the REPLICAOF source is in progress";
+inline constexpr std::string_view kLinkEndUncertain =
+    "UNCERTAIN the link is ended, but some partitions have not confirmed it: send REPLICAOF NO ONE "
+    "again before you write";
+inline constexpr std::string_view kLinkGapReply =
+    "-TRYAGAIN an earlier command of the source has not been applied\r\n";
+inline constexpr std::string_view kLinkFencedReply =
+    "-TRYAGAIN the primary does not accept this link to the source\r\n";
 inline constexpr std::string_view kNewcomer =
     "LOADING this node waits to be let into its cluster: see NODES and CLUSTER JOIN";
 inline constexpr std::string_view kForming =

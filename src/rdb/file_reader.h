@@ -58,6 +58,9 @@ class FileReader {
   // Data of modules that belongs to no key.
   [[nodiscard]] uint64_t notes_of_modules() const { return module_data_; }
 
+  // The database that the replication stream behind this snapshot has selected at its start.
+  [[nodiscard]] uint64_t stream_database() const { return stream_database_; }
+
  private:
   enum class Found : uint8_t { note, note_on_key, key, library, end, damage };
 
@@ -77,6 +80,7 @@ class FileReader {
   DbIndex db_{0};
   bool begins_log_ = false;
   uint64_t module_data_ = 0;
+  uint64_t stream_database_ = 0;
 };
 
 }  // namespace quoris::rdb

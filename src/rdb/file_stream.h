@@ -38,6 +38,10 @@ class FileStream {
     return reader_ ? reader_->notes_of_modules() : 0;
   }
 
+  [[nodiscard]] uint64_t stream_database() const {
+    return reader_ ? reader_->stream_database() : 0;
+  }
+
  private:
   [[nodiscard]] Result<Found> want(uint64_t size, bool all_there);
 

@@ -38,7 +38,8 @@ class Caller {
 
   DbIndex db{0};
   resp::Protocol protocol = resp::Protocol::resp2;
-  bool no_touch = false;  // CLIENT NO-TOUCH
+  bool no_touch = false;   // CLIENT NO-TOUCH
+  bool is_source = false;  // its commands come from the server that REPLICAOF follows
   // What has expired is hidden from the caller and not removed: the data is not this node's to
   // change.
   bool keeps_expired = false;
@@ -94,6 +95,7 @@ class LocalCaller final : public Caller {
     db = partition;
     protocol = client.protocol;
     no_touch = client.no_touch;
+    is_source = client.is_source;
     bound_by = client.bound_by;
     debugged_by = client.debugged_by;
   }

@@ -20,7 +20,7 @@ bool may_run_script(const Session& session) {
 void CommandBatches::serve_while_busy() {
   node_.edge().accept_now();
   for (Session* const session : node_.clients().all()) {
-    if (session->closing() || session->is_waiting()) continue;
+    if (session->closing() || session->is_waiting() || session->is_source) continue;
     // Behind what has run in this turn everything waits, as those replies do.
     const bool is_in_turn = session->progress.is_ready;
     const bool has_run = session->progress.executed > 0 || !session->out().empty();

@@ -227,6 +227,8 @@ bool Dispatcher::run(const Planned& planned) {
     }
   }
 
+  if (session.is_source) [[unlikely]]
+    node_.replica().end_command(reply);
   if (muted) {
     // CLIENT REPLY ON answers although it came in while replies were off.
     if (session.reply_mode == ReplyMode::on) session.out().splice(std::move(discarded_));
@@ -298,6 +300,8 @@ void Dispatcher::run_for(Caller& caller, const command::Command& command,
   const uint32_t flags = node_.scripts().flags_of(command, arguments);
   const std::string error = data_error(*command.spec, flags, caller.db);
   if (!error.empty()) return refuse(&command, reply, error);
+  if (node_.replica().hides_partition_from(caller)) [[unlikely]]
+    return refuse(&command, reply, errors::kCopyingSource);
   run_batch(caller, [&] { call(caller, command, arguments, key, reply); });
   if (node_.waiting().has_ready()) node_.waiting().serve();
 }
@@ -308,6 +312,8 @@ void Dispatcher::run_for(Caller& caller, const Transaction& transaction, const W
   has_only_read_ = true;
   const std::string error = data_error(*exec.spec, transaction.flags_of_all, caller.db);
   if (!error.empty()) return refuse(&exec, reply, error);
+  if (node_.replica().hides_partition_from(caller)) [[unlikely]]
+    return refuse(&exec, reply, errors::kCopyingSource);
   run_batch(caller, [&] { run_transaction(node_, caller, transaction, watched, reply, ends); });
   if (node_.waiting().has_ready()) node_.waiting().serve();
 }
@@ -445,6 +451,10 @@ std::string Dispatcher::mode_error(Session& session, const command::Command& com
   }
   if (node_.replica().refuses_writes_of(session) && has_write(session, command)) {
     return std::string(errors::kReadOnlyReplica);
+  }
+  if (node_.replica().hides_node_from(session)) [[unlikely]] {
+    const bool is_on_data = spec.handler != nullptr && !spec.has(command::loading);
+    if (is_on_data || is_exec(command)) return std::string(errors::kCopyingSource);
   }
   if (session.protocol == resp::Protocol::resp2 && session.is_subscribed() &&
       !spec.has(command::while_subscribed)) {

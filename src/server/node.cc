@@ -198,6 +198,7 @@ void Node::run_turn() {
   refresh_time();
   turn_began_us_ = now_us_;
   if (map_watch_ != nullptr) map_watch_->look();
+  if (cluster_ != nullptr) replica_->begin_turn();
   SharedData* const shared = shared_data();
   if (is_merging_) [[unlikely]]
     look_for_merge();

@@ -122,8 +122,7 @@ class Session final : public StreamHandler, public Caller {
 
   bool monitor = false;
   bool no_evict = false;
-  bool is_inner = false;   // an InnerClient's: no connection, and never idle
-  bool is_source = false;  // what it sends comes from the server that this node copies
+  bool is_inner = false;  // an InnerClient's: no connection, and never idle
   // Said by REPLCONF before SYNC.
   bool takes_unknown_lengths = false;
   bool wants_to_follow = false;  // it is a server that wants changes, too

@@ -390,6 +390,8 @@ Status Machine::replace_file(const std::string& /*path*/, std::string_view /*con
   return Error{Errc::unsupported, "there is no config file in a simulation"};
 }
 
+Transport* Machine::transport() { return &world_.network().transport(host_); }
+
 Result<std::string> Machine::read_file(const std::string& /*path*/) {
   return Error{Errc::not_found, "there is no config file in a simulation"};
 }

@@ -209,6 +209,8 @@ class Machine final : private server::NodeEdge,
 
   void sleep_us(uint64_t microseconds) override { clock_.spend_us(microseconds); }
 
+  [[nodiscard]] Transport* transport() override;
+
   // --- TurnHandler -------------------------------------------------------------------------------
   void run_turn() override;
   [[nodiscard]] bool wants_turn() const override;

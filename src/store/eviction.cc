@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "store/link_marker_key.h"
 
 namespace quoris::store {
 
@@ -42,12 +43,19 @@ std::optional<Victim> Evictor::pick_random(Store& store, const EvictionRule& rul
     const DbIndex db{static_cast<uint16_t>(next_db_++ % store.databases())};
     Keyspace& keyspace = store.db(db);
     if (keyspace.size() == 0 || !rule.fits(db)) continue;
-    if (!rule.expiring_only) {
-      if (Entry* entry = keyspace.random(rng)) return Victim{.db = db, .entry = entry};
-      continue;
-    }
     Entry* found = nullptr;
-    keyspace.sample(rng, 1, true, [&found](Entry& entry) { found = &entry; });
+    if (!rule.expiring_only) {
+      found = keyspace.random(rng);
+    } else {
+      keyspace.sample(rng, 1, true, [&found](Entry& entry) { found = &entry; });
+    }
+    if (found != nullptr && found->key() == kLinkMarkerKey) {
+      // The marker is never evicted: take another key, if there is one.
+      found = nullptr;
+      keyspace.sample(rng, 2, rule.expiring_only, [&found](Entry& entry) {
+        if (entry.key() != kLinkMarkerKey) found = &entry;
+      });
+    }
     if (found != nullptr) return Victim{.db = db, .entry = found};
   }
   return std::nullopt;
@@ -60,10 +68,11 @@ size_t Evictor::look_around(Store& store, const EvictionRule& rule, Rng& rng, in
     const DbIndex db{static_cast<uint16_t>(next_db_++ % store.databases())};
     Keyspace& keyspace = store.db(db);
     const size_t fitting = rule.expiring_only ? keyspace.expiring() : keyspace.size();
-    if (fitting == 0 || !rule.fits(db)) continue;
+    if (fitting <= link_markers_in(keyspace) || !rule.fits(db)) continue;
     ++sampled;
     keyspace.sample(rng, rule.samples, rule.expiring_only, [&](Entry& entry) {
       ++seen;
+      if (entry.key() == kLinkMarkerKey) return;
       consider(score_of(entry, rule.order, store.access(), now_ms), db, entry.key());
     });
   }

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "base/assert.h"
+#include "store/link_marker_key.h"
 
 namespace quoris::store {
 
@@ -165,9 +166,11 @@ void Writer::expire_found(const HashedKey& key, Entry& entry) {
         .version = expired_version(entry.version()),
         .key = entry.key(),
         .value = {}});
-  notify(EventClass::expired, "expired", key.bytes);  // the key may lie in the entry
+  if (key.bytes != kLinkMarkerKey) {
+    notify(EventClass::expired, "expired", key.bytes);  // the key may lie in the entry
+    ++stats_.expired;
+  }
   keyspace_.remove(key, entry);
-  ++stats_.expired;
 }
 
 void Writer::evict(Entry& entry) {

@@ -17,12 +17,13 @@ namespace quoris::server::replica_test {
 inline constexpr std::string_view kId = "1234567890123456789012345678901234567890";
 inline constexpr std::string_view kMark = "abcdefghijabcdefghijabcdefghijabcdefghij";
 
-// `keys` in database 0, as a dump.
-inline std::string dump(const std::vector<std::pair<std::string, std::string>>& keys) {
+// `keys` in database 0, as a dump. `notes`: encoded, in front of the keys.
+inline std::string dump(const std::vector<std::pair<std::string, std::string>>& keys,
+                        std::string_view notes = {}) {
   const auto text = [](const std::string& bytes) {
     return std::string(1, static_cast<char>(bytes.size())) + bytes;
   };
-  std::string file = "REDIS0010";
+  std::string file = "REDIS0010" + std::string(notes);
   for (const auto& [key, value] : keys) file += std::string("\0", 1) + text(key) + text(value);
   file += "\xFF";
   uint64_t checksum = rdb::crc64(file);
@@ -46,7 +47,9 @@ class Source final : public Transport {
 
   void hang_up() { handler_->on_closed(); }
 
-  void say(TestNode& node, std::string_view bytes, size_t part = SIZE_MAX) {
+  // `node`: whatever has advance_ms().
+  template <class Running>
+  void say(Running& node, std::string_view bytes, size_t part = SIZE_MAX) {
     constexpr int kPatienceMs = 100'000;
     for (int waited_ms = 0; !bytes.empty() && is_connected(); ++waited_ms) {
       QUORIS_ASSERT(waited_ms < kPatienceMs);

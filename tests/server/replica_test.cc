@@ -31,6 +31,8 @@ struct Copying {
     source.accept();
     CHECK(source.heard() == request({"PING"}));
     source.say(node, "+PONG\r\n");
+    CHECK(source.heard() == request({"CLUSTER", "KEYSLOT", "key"}));
+    source.say(node, "-ERR This instance has cluster support disabled\r\n");
     CHECK(source.heard() == request({"REPLCONF", "listening-port", "6379"}));
     source.say(node, "+OK\r\n");
     CHECK(source.heard() == request({"REPLCONF", "capa", "eof", "capa", "psync2"}));
@@ -120,6 +122,36 @@ TEST_CASE("replica: after a lost link it asks for what it missed", "[replica]") 
                                        request({"INCR", "a"}) + request({"EXEC"}));
   CHECK(copying.client.ask({"GET", "a"}) == "$1\r\n4\r\n");
   CHECK(copying.info("master_full_copies") == "1");
+}
+
+TEST_CASE("replica: readers get LOADING until a full copy is complete", "[replica]") {
+  Copying copying;
+  copying.greet();
+  const std::string file = dump({{"a", "1"}, {"b", "2"}});
+  const size_t part = file.size() - 12;
+  copying.source.say(copying.node, fmt::format("+FULLRESYNC {} 1\r\n${}\r\n{}", kId, file.size(),
+                                               file.substr(0, part)));
+  CHECK(copying.client.ask({"GET", "b"}).starts_with("-LOADING"));
+  CHECK(copying.info("slave_priority") == "0");
+  copying.source.say(copying.node, file.substr(part));
+  CHECK(copying.client.ask({"GET", "b"}) == "$1\r\n2\r\n");
+}
+
+TEST_CASE("replica: the stream begins in the database that the snapshot names", "[replica]") {
+  Copying copying;
+  copying.copy(dump({}, "\xFA\x0Erepl-stream-db\xC0\x03"));
+  copying.source.say(copying.node, request({"SET", "a", "1"}));
+  CHECK(copying.client.ask({"DBSIZE"}) == ":0\r\n");
+  CHECK(copying.client.ask({"SELECT", "3"}) == "+OK\r\n");
+  CHECK(copying.client.ask({"GET", "a"}) == "$1\r\n1\r\n");
+}
+
+TEST_CASE("replica: a node of a Redis Cluster is refused as the source", "[replica]") {
+  Copying copying;
+  copying.source.accept();
+  copying.source.say(copying.node, "+PONG\r\n:12539\r\n");
+  CHECK_FALSE(copying.source.is_connected());
+  CHECK(copying.info("master_link_problem").find("Redis Cluster") != std::string::npos);
 }
 
 TEST_CASE("replica: the source says when a key expires", "[replica]") {

@@ -7,6 +7,7 @@
 #include "command/args.h"
 #include "command/data_context.h"
 #include "command/scan_options.h"
+#include "store/link_marker_key.h"
 
 namespace quoris::command {
 namespace {
@@ -69,7 +70,8 @@ void flush(DataContext& context, Flushed flushed) {
 }  // namespace
 
 void handle_dbsize(DataContext& context) {
-  context.reply().integer(static_cast<int64_t>(context.keyspace().size()));
+  store::Keyspace& keyspace = context.keyspace();
+  context.reply().integer(static_cast<int64_t>(keyspace.size() - store::link_markers_in(keyspace)));
 }
 
 void handle_keys(DataContext& context) {

@@ -11,6 +11,8 @@
 #include "server/cluster/shared_data.h"
 #include "server/commands/admin_commands.h"
 #include "server/node.h"
+#include "server/replica/link_gate.h"
+#include "server/replica/repeats.h"
 #include "server/tracing/tracer.h"
 #include "server/wait_again.h"
 
@@ -124,8 +126,25 @@ member::Asker Executor::asker() const { return node_.tracking().asker(); }
 
 void Executor::on_changed(const member::Changed& changed) { node_.tracking().on_changed(changed); }
 
-void Executor::run(FarRequestReader& request, PartitionIndex partition, std::string& reply) {
+void Executor::run_from_link(FarRequestReader& request, PartitionIndex partition,
+                             std::string& reply) {
+  const auto stamp = decode_fields<LinkStamp>(request.word());
+  FarRequestReader inner(request.word());
+  if (!stamp || stamp->generation == 0 || inner.kind() == FarKind::from_link) return;
+  const auto run_inner = [&](std::string& inner_reply) {
+    run(inner, partition, inner_reply, true);
+    if (inner.kind() != FarKind::transaction) return !is_passing_refusal(inner_reply);
+    const auto answer = decode_fields<TransactionAnswer>(inner_reply);
+    return answer && (answer->ran || !is_passing_refusal(answer->replies.front()));
+  };
+  reply = encode_fields(admit_link_request(node_, DbIndex{raw(partition)}, *stamp, run_inner));
+}
+
+void Executor::run(FarRequestReader& request, PartitionIndex partition, std::string& reply,
+                   bool is_from_link) {
+  if (request.kind() == FarKind::from_link) return run_from_link(request, partition, reply);
   ForwardedCaller caller(std::string(request.address()), std::string(request.name()));
+  caller.is_source = is_from_link;
   begin(request, partition, caller);
   if (request.kind() == FarKind::versions) return tell_versions(request, caller.db, reply);
   if (request.kind() == FarKind::writes) return take_writes(request, partition, reply);

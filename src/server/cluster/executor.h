@@ -49,7 +49,10 @@ class Executor final : public member::Executor {
   void tell_versions(FarRequestReader& request, DbIndex db, std::string& reply);
   void take_writes(FarRequestReader& request, PartitionIndex partition, std::string& reply);
 
-  void run(FarRequestReader& request, PartitionIndex partition, std::string& reply);
+  void run_from_link(FarRequestReader& request, PartitionIndex partition, std::string& reply);
+
+  void run(FarRequestReader& request, PartitionIndex partition, std::string& reply,
+           bool is_from_link = false);
   // The same for a request that is traced.
   void run_traced(FarRequestReader& request, PartitionIndex partition, std::string& reply);
 

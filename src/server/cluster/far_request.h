@@ -34,6 +34,9 @@ enum class FarKind : uint8_t {
   writes = 5,
   debug_object = 6,  // a key
   in_line = 8,       // nothing. The reply is kInLine if all copies of the partition are
+  // Two words: a LinkStamp, and a request of the REPLICAOF link. The reply is a LinkAnswer
+  // (server/replica/link_protocol.h).
+  from_link = 9,
 };
 
 inline constexpr std::string_view kInLine = "1";

@@ -10,6 +10,7 @@
 #include "server/cluster/map_watch.h"
 #include "server/node.h"
 #include "server/node_context.h"
+#include "server/replica/replica.h"
 
 namespace quoris::server {
 namespace {
@@ -22,10 +23,12 @@ struct Waiter {
   Node& node;
   SessionId session{0};
   std::vector<ChangeStep> steps;
+  std::function<void(const ChangeDone&)> then;
   size_t next = 0;
   int tries_left = 0;  // of this step
   bool has_changed = false;
-  std::string error{};  // empty: all was applied
+  bool is_from_source = false;  // of REPLICAOF
+  std::string error{};          // empty: all was applied
 };
 
 constexpr int kTries = 5;
@@ -37,6 +40,8 @@ void end(const std::shared_ptr<Waiter>& waiter, std::string error) {
   waiter->node.map_watch()->settings.look();
   waiter->node.map_watch()->functions.look();
   waiter->node.map_watch()->users.look();
+  LinkSequencer* const link = waiter->node.replica().sequencer_of(raw(waiter->session));
+  if (link != nullptr && !error.empty()) link->break_chains();
   waiter->error = std::move(error);
   waiter->node.clients().unblock(*session, UnblockReason::ready);
 }
@@ -64,16 +69,25 @@ void on_result(const std::shared_ptr<Waiter>& waiter, const member::ProposalResu
 
 void go_on(const std::shared_ptr<Waiter>& waiter) {
   member::Member& cluster = *waiter->node.cluster();
+  if (waiter->is_from_source) {
+    // The session is closed when its link ends.
+    const Session* const session = waiter->node.clients().find(waiter->session);
+    if (session == nullptr || session->closing()) return;
+  }
   for (; waiter->next < waiter->steps.size(); ++waiter->next) {
-    const std::optional<topology::MapChange> change = waiter->steps[waiter->next](cluster.map());
+    std::optional<topology::MapChange> change = waiter->steps[waiter->next](cluster.map());
     if (!change) continue;
+    if (waiter->is_from_source) waiter->node.replica().fence(*change);
     return cluster.propose(*change,
                            [weak = std::weak_ptr(waiter)](const member::ProposalResult& result) {
                              const std::shared_ptr<Waiter> waits = weak.lock();
                              if (waits != nullptr) on_result(waits, result);
                            });
   }
-  end(waiter, {});
+  if (!waiter->then) return end(waiter, {});
+  waiter->then([weak = std::weak_ptr(waiter)](std::string error) {
+    if (const std::shared_ptr<Waiter> waits = weak.lock()) end(waits, std::move(error));
+  });
 }
 
 }  // namespace
@@ -100,12 +114,16 @@ ChangeStep set_to(std::string name, std::optional<std::string> value) {
 }
 
 void change_map(NodeContext& context, std::vector<ChangeStep> steps,
-                std::function<void(resp::ReplyWriter&)> reply) {
+                std::function<void(resp::ReplyWriter&)> reply,
+                std::function<void(const ChangeDone&)> then) {
   Node& node = context.node();
-  const auto waiter = std::make_shared<Waiter>(Waiter{.node = node,
-                                                      .session = context.session().id(),
-                                                      .steps = std::move(steps),
-                                                      .tries_left = kTries});
+  const auto waiter =
+      std::make_shared<Waiter>(Waiter{.node = node,
+                                      .session = context.session().id(),
+                                      .steps = std::move(steps),
+                                      .then = std::move(then),
+                                      .tries_left = kTries,
+                                      .is_from_source = context.session().is_source});
   node.clients().block(
       context.session(), 0,
       [waiter, reply = std::move(reply)](resp::ReplyWriter& out, UnblockReason reason) {

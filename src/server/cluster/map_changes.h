@@ -26,10 +26,15 @@ using ChangeStep = std::function<std::optional<topology::MapChange>(const topolo
 // A setting of the map is to have this value, or none.
 [[nodiscard]] ChangeStep set_to(std::string name, std::optional<std::string> value);
 
+// Ends the client's wait, with an error unless that is empty.
+using ChangeDone = std::function<void(std::string error)>;
+
 // The client gets OK, or what `reply` writes, when the last step is applied here; an error ends the
-// whole. REQUIRES: this node is a member.
+// whole. If there is `then`, it runs after the last step and the client waits until it is done.
+// REQUIRES: this node is a member.
 void change_map(NodeContext& context, std::vector<ChangeStep> steps,
-                std::function<void(resp::ReplyWriter&)> reply = {});
+                std::function<void(resp::ReplyWriter&)> reply = {},
+                std::function<void(const ChangeDone&)> then = {});
 
 // False, and the reply is written: some members run a program that would take no notice.
 [[nodiscard]] bool do_all_know_wishes(NodeContext& context);

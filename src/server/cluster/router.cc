@@ -15,6 +15,7 @@
 #include "server/cluster/sort_patterns.h"
 #include "server/commands/transaction_commands.h"
 #include "server/node.h"
+#include "server/replica/replica.h"
 #include "server/tracing/tracer.h"
 
 namespace quoris::server {
@@ -289,6 +290,7 @@ std::optional<member::LocalRun> Router::begin_run(const Session& session, Partit
                                                   bool is_read) {
   // Within another command's batch (CONSISTENCY ALL SET k v) nobody could tell what it changed.
   if (node_.outbox().is_open()) return std::nullopt;
+  if (session.is_source) return std::nullopt;  // submit() stamps its requests
   return replication_.requests().begin_run(partition, raw(session.id()), session.consistency.read,
                                            write_level(session.consistency), is_read);
 }
@@ -419,6 +421,8 @@ void Router::look(const Session& session, PartitionIndex partition, std::string 
 }
 
 void Router::submit(member::Command command, std::optional<AskedAt> counted, Ended ended) {
+  if (LinkSequencer* const link = node_.replica().sequencer_of(command.connection)) [[unlikely]]
+    ended = link->stamp(command, std::move(ended));
   if (node_.tracer().is_between()) [[unlikely]]
     ended = node_.tracer().sent(command, std::move(ended));
   const uint64_t began_ns = node_.env().clock.monotonic_ns();

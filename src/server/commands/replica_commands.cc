@@ -10,12 +10,12 @@
 #include "cluster/member/member.h"
 #include "command/args.h"
 #include "command/errors.h"
-#include "server/cluster/map_changes.h"
 #include "server/errands/errand.h"
 #include "server/errands/migration.h"
 #include "server/errands/snapshot_sender.h"
 #include "server/node.h"
 #include "server/node_context.h"
+#include "server/replica/cluster_replicaof.h"
 #include "server/replica/replica.h"
 
 namespace quoris::server {
@@ -24,22 +24,6 @@ namespace {
 
 namespace errors = command::errors;
 
-// For all nodes: the map says it. The one that was asked keeps the link.
-void copy_into_cluster(NodeContext& context, std::optional<std::string> source) {
-  const member::Member& cluster = *context.node().cluster();
-  if (!cluster.is_member()) return context.reply().error(errors::kNewcomer);
-  if (!context.may_block()) return context.reply().error(errors::kNotInMulti);
-  if (source) *source += fmt::format(" {}", raw(cluster.number()));
-  const topology::SetSetting change{.name = std::string(kSourceSetting),
-                                    .value = std::move(source)};
-  change_map(context,
-             {[change](const topology::ClusterMap& map) -> std::optional<topology::MapChange> {
-               const std::string* const present = map.find_setting(kSourceSetting);
-               if (present == nullptr && !change.value) return std::nullopt;
-               return change;
-             }});
-}
-
 }  // namespace
 
 void handle_replicaof(NodeContext& context) {
@@ -47,20 +31,21 @@ void handle_replicaof(NodeContext& context) {
   const SettingRow& row = *find_setting("replicaof");
   const bool ends =
       command::is(context.argument(1), "NO") && command::is(context.argument(2), "ONE");
-  std::string source = fmt::format("{} {}", context.argument(1), context.argument(2));
+  const std::string source = fmt::format("{} {}", context.argument(1), context.argument(2));
   SettingValues wanted;
   const std::vector<std::string> words{std::string(context.argument(1)),
                                        std::string(context.argument(2))};
   const auto parsed = parse_setting(row, wanted, words, false);
   if (!parsed) return context.reply().error("ERR " + parsed.error());
   Replica& replica = node.replica();
-  if (!ends && replica.is_active() && replica.source() == wanted.replicaof) {
-    return context.reply().raw("+OK Already connected to specified master\r\n");
+  const bool is_followed = !ends && replica.is_active() && replica.source() == wanted.replicaof;
+  if (is_followed && node.cluster() == nullptr) {
+    return context.reply().raw(kAlreadyConnectedReply);
   }
   node.log().write(LogLevel::warning, "REPLICAOF {} by client {}", ends ? "NO ONE" : source,
                    context.session().stream().peer_address());
   if (node.cluster() != nullptr) {
-    return copy_into_cluster(context, ends ? std::nullopt : std::optional(std::move(source)));
+    return set_cluster_source(context, ends ? std::nullopt : std::optional(wanted.replicaof));
   }
   static_cast<void>(node.settings().take_over(row, ends ? std::string() : source));
   replica.look();

@@ -4,6 +4,7 @@
 
 #include "server/monitoring/memory_figures.h"
 #include "server/node.h"
+#include "store/link_marker_key.h"
 
 namespace quoris::server {
 namespace {
@@ -35,7 +36,8 @@ double expired_percent(Node& node) {
 uint64_t held_keys(Node& node) {
   uint64_t keys = 0;
   for (size_t index = 0; index < node.databases(); ++index) {
-    keys += node.store().db(DbIndex{static_cast<uint16_t>(index)}).size();
+    store::Keyspace& keyspace = node.store().db(DbIndex{static_cast<uint16_t>(index)});
+    keys += keyspace.size() - store::link_markers_in(keyspace);
   }
   return keys;
 }
@@ -45,10 +47,11 @@ KeyspaceTotals led_keys(Node& node) {
   double expire_at_ms = 0;
   for (size_t index = 0; index < node.databases(); ++index) {
     const DbIndex db{static_cast<uint16_t>(index)};
-    const store::Keyspace& keyspace = node.store().db(db);
+    store::Keyspace& keyspace = node.store().db(db);
     if (keyspace.size() == 0 || !node.owns(db)) continue;
-    totals.keys += keyspace.size();
-    totals.expiring += keyspace.expiring();
+    const size_t markers = store::link_markers_in(keyspace);
+    totals.keys += keyspace.size() - markers;
+    totals.expiring += keyspace.expiring() - markers;
     expire_at_ms += static_cast<double>(keyspace.expiring()) *
                     static_cast<double>(keyspace.mean_expire_at_ms());
   }

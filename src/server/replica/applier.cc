@@ -18,8 +18,11 @@ constexpr uint64_t kPauseMaxUs = 2'000'000;
 
 }  // namespace
 
-Applier::Applier(Node& node, std::string address, Events events)
-    : node_(node), address_(std::move(address)), events_(std::move(events)) {}
+Applier::Applier(Node& node, std::string address, LinkSequencer* sequencer, Events events)
+    : node_(node),
+      address_(std::move(address)),
+      sequencer_(sequencer),
+      events_(std::move(events)) {}
 
 Applier::~Applier() { node_.env().timers.cancel(timer_); }
 
@@ -39,6 +42,7 @@ void Applier::flush() {
     InnerClient::Owner& self = *this;
     client_ = std::make_unique<InnerClient>(node_, address_, self, true);
     client_db_ = DbIndex{0};
+    if (sequencer_ != nullptr) sequencer_->begin_session(client_->session());
   }
   for (; sent_ < parcels_.size(); ++sent_) {
     Parcel& parcel = parcels_[sent_];
@@ -49,6 +53,7 @@ void Applier::flush() {
       client_->send(fmt::format("SELECT {}\r\n", raw(parcel.db)));
       ++parcel.awaited;
     }
+    if (sequencer_ != nullptr) sequencer_->expect(parcel);
     client_->send(parcel.bytes);
   }
   if (client_) client_->flush();
@@ -60,9 +65,7 @@ void Applier::on_reply(resp::Value&& reply) {
   if (answered_ >= sent_) return;
   Parcel& parcel = parcels_[answered_];
   if (!is_worth_another_try(parcel.error)) {
-    constexpr std::string_view kAborted = "EXECABORT Transaction discarded because of: ";
-    std::string_view error = resp::error_in(reply);
-    if (error.starts_with(kAborted)) error.remove_prefix(kAborted.size());
+    const std::string_view error = cause_of_error(resp::error_in(reply));
     if (parcel.error.empty() || is_worth_another_try(error)) parcel.error = error;
   }
   if (--parcel.awaited == 0) conclude();
@@ -95,6 +98,7 @@ void Applier::drop_front() {
 
 void Applier::on_gone() {
   client_.reset();
+  if (sequencer_ != nullptr) sequencer_->begin_session(SessionId{0});
   for (; answered_ < sent_; ++answered_) {
     parcels_[answered_].error = "UNCERTAIN the connection within the node was closed";
   }
@@ -129,7 +133,9 @@ void Applier::try_again() {
       std::make_move_iterator(parcels_.begin() + static_cast<ptrdiff_t>(sent_)));
   parcels_.erase(parcels_.begin(), parcels_.begin() + static_cast<ptrdiff_t>(sent_));
   sent_ = answered_ = 0;
-  if (!keep_repeats(node_.commands(), tried)) return events_.on_lost(problem_);
+  if (!keep_repeats(node_.commands(), tried, sequencer_ != nullptr))
+    return events_.on_lost(problem_);
+  if (sequencer_ != nullptr) sequencer_->restart_chains();
   parcels_.insert(parcels_.begin(), std::make_move_iterator(tried.begin()),
                   std::make_move_iterator(tried.end()));
   bytes_ = 0;

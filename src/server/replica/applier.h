@@ -19,6 +19,7 @@
 
 #include "base/ids.h"
 #include "server/replica/inner_client.h"
+#include "server/replica/link_sequencer.h"
 #include "server/replica/parcel.h"
 
 namespace quoris::server {
@@ -40,7 +41,8 @@ class Applier final : private InnerClient::Owner {
     std::function<void(const Parcel& parcel)> on_refused;
   };
 
-  Applier(Node& node, std::string address, Events events);
+  // `sequencer`: of a cluster's fenced link, else null. It outlives this.
+  Applier(Node& node, std::string address, LinkSequencer* sequencer, Events events);
   ~Applier() override;
   Applier(const Applier&) = delete;
   Applier& operator=(const Applier&) = delete;
@@ -77,6 +79,7 @@ class Applier final : private InnerClient::Owner {
 
   Node& node_;
   std::string address_;
+  LinkSequencer* sequencer_;
   Events events_;
   std::unique_ptr<InnerClient> client_;
   DbIndex client_db_{0};

@@ -38,6 +38,12 @@ class CommandFeed {
   // What follows begins a connection: after a full copy with database 0, else where it was.
   void begin(bool is_full_copy);
 
+  // The database that the stream has selected behind the last complete command or transaction.
+  [[nodiscard]] uint64_t database() const { return is_open_ ? db_before_ : db_; }
+
+  // The stream continues with this database selected. REQUIRES: !is_within_transaction().
+  void select_database(uint64_t db) { db_ = db; }
+
   // Keys of the snapshot, too, may be in databases that there are not.
   [[nodiscard]] bool takes_database(uint64_t db, std::string_view key);
 

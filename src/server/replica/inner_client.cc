@@ -78,6 +78,8 @@ InnerClient::InnerClient(Node& node, std::string address, Owner& owner, bool is_
   session_ = &node_.clients().open(std::move(pipe));
   session_->trust();
   session_->consistency = node_.values().consistency;  // whatever the default user's is
+  // At a lower level a write of the source could be lost, or become a hint that outlives the link.
+  if (is_source) session_->consistency = {.read = Level::quorum, .write = Level::quorum};
   session_->no_evict = true;
   session_->is_source = is_source;
   session_->is_inner = true;
@@ -90,6 +92,8 @@ InnerClient::~InnerClient() {
   pipe_->forget_client();
   session_->close_now();
 }
+
+SessionId InnerClient::session() const { return session_->id(); }
 
 void InnerClient::flush() {
   while (session_ != nullptr && sent_ < unsent_.size()) {

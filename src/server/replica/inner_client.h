@@ -43,6 +43,9 @@ class InnerClient {
   // Hands over what the session takes now, and the rest as it goes on. REQUIRES: no turn runs.
   void flush();
 
+  // REQUIRES: no turn has run since the constructor.
+  [[nodiscard]] SessionId session() const;
+
  private:
   class Pipe;
 

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "base/ids.h"
+#include "server/replica/link_protocol.h"
 
 namespace quoris::resp {
 class RequestReader;
@@ -24,6 +25,7 @@ struct Parcel {
   std::string bytes{};      // as a client sends them
   uint32_t commands = 0;    // in `bytes`: each gets a reply
   uint64_t end_offset = 0;  // behind them in the source's stream; 0: they are of the snapshot
+  LinkMarker marker{};      // in a cluster: where a partition is after the last command
   uint32_t awaited = 0;     // replies that are still to come
   std::string error{};      // the first one
 

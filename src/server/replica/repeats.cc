@@ -69,7 +69,18 @@ bool is_worth_another_try(std::string_view error) {
   return resp::passes(error) || std::ranges::find(kPassingToo, code) != kPassingToo.end();
 }
 
-bool keep_repeats(const command::CommandTable& table, std::deque<Parcel>& parcels) {
+std::string_view cause_of_error(std::string_view error) {
+  constexpr std::string_view kAborted = "EXECABORT Transaction discarded because of: ";
+  if (error.starts_with(kAborted)) error.remove_prefix(kAborted.size());
+  return error;
+}
+
+bool is_passing_refusal(std::string_view reply) {
+  return reply.starts_with('-') && is_worth_another_try(cause_of_error(reply.substr(1)));
+}
+
+bool keep_repeats(const command::CommandTable& table, std::deque<Parcel>& parcels,
+                  bool is_deduplicated) {
   std::deque<Parcel> again;
   std::set<std::string> stale;  // keys that lack a change
   bool are_all_stale = false;
@@ -88,7 +99,7 @@ bool keep_repeats(const command::CommandTable& table, std::deque<Parcel>& parcel
       if (!again.empty()) again.back().end_offset = parcel.end_offset;
       continue;
     }
-    if ((!has_failed || is_uncertain) && !reach.is_repeatable) return false;
+    if ((!has_failed || is_uncertain) && !reach.is_repeatable && !is_deduplicated) return false;
     stale.insert(reach.keys.begin(), reach.keys.end());
     are_all_stale = are_all_stale || reach.has_all_keys;
     again.push_back(std::move(parcel));

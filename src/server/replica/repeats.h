@@ -14,10 +14,18 @@
 namespace quoris::server {
 
 // `parcels`: all were answered, the first one with an error that passes. Leaves those that are to
-// be sent again. False: the data has to be copied anew.
-[[nodiscard]] bool keep_repeats(const command::CommandTable& table, std::deque<Parcel>& parcels);
+// be sent again. False: the data has to be copied anew. `is_deduplicated`: the receivers skip what
+// they have applied (link_sequencer.h), so every command can be repeated.
+[[nodiscard]] bool keep_repeats(const command::CommandTable& table, std::deque<Parcel>& parcels,
+                                bool is_deduplicated = false);
 
 // The error in a reply says nothing of the command, and another try may do.
 [[nodiscard]] bool is_worth_another_try(std::string_view error);
+
+// Returns the error that made an EXEC fail; any other error as it is.
+[[nodiscard]] std::string_view cause_of_error(std::string_view error);
+
+// The reply, in RESP, is an error that is worth another try.
+[[nodiscard]] bool is_passing_refusal(std::string_view reply);
 
 }  // namespace quoris::server

@@ -6,13 +6,17 @@
 #include <array>
 #include <utility>
 
+#include "base/fault_point.h"
+#include "base/planted.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "command/args.h"
 #include "rdb/payload.h"
+#include "server/cluster/shared_data.h"
 #include "server/monitoring/info_sections.h"
 #include "server/node.h"
+#include "server/replica/link_gate.h"
 
 namespace quoris::server {
 
@@ -28,67 +32,123 @@ Replica::~Replica() = default;
 
 // --- what is to be copied ------------------------------------------------------------------------
 
-std::optional<Replica::Source> Replica::wanted() const {
-  const member::Member* const cluster = node_.cluster();
-  if (cluster == nullptr) {
-    const HostPort& address = node_.values().replicaof;
-    if (address.host.empty()) return std::nullopt;
-    return Source{.address = address};
-  }
-  const std::string* const setting = cluster->map().find_setting(kSourceSetting);
-  const auto words = setting == nullptr ? std::nullopt : split_arguments(*setting);
-  if (!words || words->size() != 3) return std::nullopt;
-  const auto port = parse_uint64((*words)[1]);
-  const auto keeper = parse_uint64((*words)[2]);
-  if (!port || !keeper) return std::nullopt;
-  return Source{.address = {.host = words->front(), .port = static_cast<uint16_t>(*port)},
-                .keeper = NodeNumber{static_cast<uint16_t>(*keeper)}};
+bool can_fence_links(Node& node) {
+  return node.shared_data() != nullptr && !node.cluster()->has_seen_first_release();
 }
 
+std::optional<SourceSetting> Replica::wanted() const {
+  if (node_.cluster() != nullptr) return source_in(node_.cluster()->map());
+  const HostPort& address = node_.values().replicaof;
+  if (address.host.empty()) return std::nullopt;
+  return SourceSetting{.address = address};
+}
+
+// After a restart the map may be stale, so the new process has to claim a fenced link first.
 bool Replica::keeps_link() const {
   if (!source_) return false;
-  return node_.cluster() == nullptr || source_->keeper == node_.cluster()->number();
+  const member::Member* const cluster = node_.cluster();
+  if (cluster == nullptr) return true;
+  const bool is_this_life = !source_->is_fenced() || source_->boot == cluster->boot() ||
+                            QUORIS_PLANTED("server: an ended link is not fenced");
+  return source_->holder == cluster->number() && is_this_life;
 }
 
 void Replica::look() {
-  std::optional<Source> now = wanted();
+  if (node_.cluster() != nullptr) {
+    const LogIndex version = node_.cluster()->map().version;
+    if (std::exchange(map_version_, version) == version) return;
+  }
+  std::optional<SourceSetting> now = wanted();
   if (now == source_) return;
-  if (applier_) end();
+  end();
   source_ = std::move(now);
+  is_lost_ = false;
+  if (!keeps_link() || source_->is_fenced()) is_copying_ = false;
   if (!source_) {
     node_.log().write(LogLevel::notice, "this is no copy of another server any more");
+  } else if (source_->is_fenced()) {
+    node_.cluster()->exclude_first_release("a fenced REPLICAOF link");
   }
+}
+
+void Replica::begin_turn() {
+  look();
+  for (const std::function<void()>& work : std::exchange(deferred_, {})) work();
+}
+
+void Replica::claim_if_due() {
+  member::Member* const cluster = node_.cluster();
+  if (!source_ || is_claiming_ || !can_fence_links(node_) || !cluster->has_lease()) return;
+  if (source_->is_fenced() && keeps_link()) return;
+  if (preferred_holder(cluster->map(), *source_) != cluster->number()) return;
+  QUORIS_REACHED("server: a node takes over the link to a source");
+  is_claiming_ = true;
+  cluster->propose(claim_link(cluster->map(), *source_, cluster->number(), cluster->boot()),
+                   [this](const member::ProposalResult& /*result*/) { is_claiming_ = false; });
 }
 
 void Replica::tick() {
   look();
-  const bool may_run = keeps_link() && !node_.is_loading() && !node_.is_stopping();
-  if (!may_run) {
-    if (applier_) end();
-    return;
-  }
-  if (std::exchange(is_lost_, false)) end();
-  if (!applier_) begin();
+  const bool is_serving = !node_.is_loading() && !node_.is_stopping() &&
+                          (generation() == 0 || node_.shared_data() != nullptr);
+  if (is_serving) claim_if_due();
+  if (!is_serving || !keeps_link()) return end();
+  if (sequencer_ && sequencer_->has_lost_writes()) copy_anew("a partition has lost writes");
+  const bool was_lost = std::exchange(is_lost_, false);
+  if (was_lost) end();
+  if (!applier_) begin(!was_lost);
+  if (is_resuming_ && applier_->is_through()) resume();
   if (link_ && link_->state() == SourceLink::State::ended) link_.reset();
   const uint64_t now_ns = node_.env().clock.monotonic_ns();
-  if (!link_ && now_ns >= retry_ns_) connect();
+  // Without a lease the map may be stale, and nothing stops the full copy of an unfenced link.
+  const bool is_current = node_.cluster() == nullptr || node_.cluster()->has_lease();
+  if (!link_ && now_ns >= retry_ns_ && is_current && !is_resuming_) connect();
   if (!link_ || now_ns < told_ns_ + kNsPerSecond) return;
   told_ns_ = now_ns;
+  if (link_->state() == SourceLink::State::stream && applier_->has_room()) add_checkpoint();
   link_->tick();
 }
 
-bool Replica::refuses_writes() const { return is_active() && node_.values().replica_read_only; }
+// --- what clients may do -------------------------------------------------------------------------
 
-bool Replica::refuses_writes_of(const Session& session) const {
-  return refuses_writes() && !session.is_source;
+bool Replica::refuses_writes_of(const Caller& caller) const {
+  return is_active() && node_.values().replica_read_only && !caller.is_source;
+}
+
+bool Replica::is_partition_incomplete(const Caller& caller) const {
+  if (caller.is_source || QUORIS_PLANTED("server: readers see a full copy in progress")) {
+    return false;
+  }
+  // A node without a lease answers reads at ONE although its map may lack the source.
+  return (is_active() || !node_.cluster()->has_lease()) && is_within_full_copy(node_, caller.db);
+}
+
+// --- the link's session --------------------------------------------------------------------------
+
+void Replica::end_command(const resp::ReplyWriter& reply) {
+  if (!sequencer_) return;
+  sequencer_->end_command(reply.errors() > 0 ? std::optional(reply.last_error_code())
+                                             : std::nullopt);
+}
+
+void Replica::fence(topology::MapChange& change) const {
+  const auto* const set = std::get_if<topology::SetSetting>(&change);
+  if (set == nullptr || !sequencer_) return;
+  change = topology::GuardedSetting{.name = set->name,
+                                    .value = set->value,
+                                    .guard = std::string(kSourceSetting),
+                                    .seen = format_source(*source_)};
 }
 
 // --- the link ------------------------------------------------------------------------------------
 
-void Replica::begin() {
+void Replica::begin(bool may_resume) {
+  if (source_->is_fenced()) {
+    sequencer_ = std::make_unique<LinkSequencer>(generation(), node_.shared_data()->partitions());
+  }
   const std::string address = format_host_port(source_->address);
   applier_ = std::make_unique<Applier>(
-      node_, address,
+      node_, address, sequencer_.get(),
       Applier::Events{.on_progress =
                           [this] {
                             if (link_) link_->go_on();
@@ -106,14 +166,54 @@ void Replica::begin() {
   place_ = StreamPlace();
   left_out_ = LeftOut();
   pause_ns_ = retry_ns_ = down_since_ns_ = 0;
+  is_resuming_ = sequencer_ && may_resume;
+  if (is_resuming_) add_probe(LinkMarker());
+  if (source_->generation != source_->origin) {
+    return node_.log().write(LogLevel::notice, "this node takes over the link to {}", address);
+  }
   node_.log().write(LogLevel::notice,
                     "this becomes a copy of {}: all that is here is replaced by what that has",
                     address);
 }
 
+// Continues behind what earlier links have applied since REPLICAOF, if the partitions agree.
+void Replica::resume() {
+  is_resuming_ = false;
+  const std::optional<LinkCheckpoint> checkpoint = sequencer_->common_checkpoint();
+  const FullCopyId copy = sequencer_->lowest_position().copy;
+  if (!checkpoint || copy.generation < source_->origin) return;
+  QUORIS_REACHED("server: a link resumes from a checkpoint");
+  copy_ = copy;
+  checkpoint_ = *checkpoint;
+  place_ = {.id = checkpoint->replication_id, .offset = checkpoint->offset};
+  feed_->select_database(checkpoint->database);
+  applier_->note_offset(checkpoint->offset);
+}
+
+LinkPosition Replica::position_at(uint64_t offset) const {
+  return {.copy = copy_, .is_in_stream = true, .number = offset};
+}
+
+// DBSIZE reaches every partition and changes no key: it moves their markers, and fetches them.
+void Replica::add_probe(const LinkMarker& marker) {
+  Parcel parcel{.end_offset = place_.offset, .marker = marker};
+  parcel.add(std::array<std::string_view, 1>{"DBSIZE"});
+  applier_->add(std::move(parcel));
+  applier_->flush();
+}
+
+// The first checkpoint after a snapshot also opens the partitions to readers.
+void Replica::add_checkpoint() {
+  const LinkCheckpoint checkpoint{
+      .replication_id = place_.id, .offset = place_.offset, .database = feed_->database()};
+  if (!sequencer_ || std::exchange(checkpoint_, checkpoint) == checkpoint) return;
+  add_probe({.position = position_at(place_.offset), .checkpoint = checkpoint});
+}
+
 void Replica::end() {
   link_.reset();
   applier_.reset();
+  sequencer_.reset();
   feed_.reset();
   parcel_.reset();
 }
@@ -162,8 +262,19 @@ void Replica::begin_snapshot() {
   keys_ = 0;
   place_ = StreamPlace();
   feed_->begin(true);
-  Parcel parcel;
-  parcel.add(std::array<std::string_view, 2>{"FLUSHALL", "ASYNC"});
+  copy_ = {.generation = generation(), .number = full_copies_};
+  checkpoint_ = LinkCheckpoint();
+  is_copying_ = !sequencer_;
+  for (const auto& words : {std::array<std::string_view, 2>{"FLUSHALL", "ASYNC"},
+                            std::array<std::string_view, 2>{"FUNCTION", "FLUSH"}}) {
+    Parcel parcel;
+    parcel.add(words);
+    add_to_snapshot(std::move(parcel));
+  }
+}
+
+void Replica::add_to_snapshot(Parcel parcel) {
+  parcel.marker.position = {.copy = copy_, .number = ++snapshot_parcels_};
   applier_->add(std::move(parcel));
 }
 
@@ -171,7 +282,7 @@ void Replica::take_key(const rdb::FileKey& key) {
   if (!key.library.empty()) {
     Parcel parcel;
     parcel.add(std::array<std::string_view, 4>{"FUNCTION", "LOAD", "REPLACE", key.library});
-    return applier_->add(std::move(parcel));
+    return add_to_snapshot(std::move(parcel));
   }
   ++keys_;
   if (!feed_->takes_database(raw(key.db), key.key)) return;
@@ -194,7 +305,7 @@ void Replica::take_key(const rdb::FileKey& key) {
   const bool has_access = has_idle || key.frequency >= 0;
   Parcel parcel{.db = key.db};
   parcel.add(std::span(words).first(has_access ? words.size() : words.size() - 2));
-  applier_->add(std::move(parcel));
+  add_to_snapshot(std::move(parcel));
 }
 
 void Replica::begin_stream(const StreamPlace& place, const rdb::FileStream* snapshot) {
@@ -205,7 +316,15 @@ void Replica::begin_stream(const StreamPlace& place, const rdb::FileStream* snap
                       counted(keys_, "key"), address,
                       left_out_.empty() ? "" : fmt::format(", NOT TAKEN: {}", left_out_.counts()));
     applier_->note_offset(place.offset);
+    feed_->select_database(snapshot->stream_database());
+    is_copying_ = false;
   } else {
+    // The source has failed over. It vouches for the old stream up to the requested offset,
+    // but an earlier link may have applied more of it.
+    if (sequencer_ && place.id != place_.id &&
+        sequencer_->highest_position() > position_at(place_.offset)) {
+      return copy_anew("the source has a new replication id");
+    }
     feed_->begin(false);
     node_.log().write(LogLevel::notice, "the link to {} goes on where it was", address);
   }
@@ -213,15 +332,18 @@ void Replica::begin_stream(const StreamPlace& place, const rdb::FileStream* snap
   pause_ns_ = 0;
   was_up_ = true;
   problem_.clear();
+  add_checkpoint();
 }
 
 void Replica::take_command(std::span<const std::string_view> words) {
-  parcel_ = feed_->take(words);
+  if (!is_lost_) parcel_ = feed_->take(words);
 }
 
 void Replica::note_offset(uint64_t offset) {
+  if (is_lost_) return;
   if (parcel_) {
     parcel_->end_offset = offset;
+    parcel_->marker.position = position_at(offset);
     applier_->add(std::move(*parcel_));
     parcel_.reset();
   } else if (!feed_->is_within_transaction()) {
@@ -240,7 +362,10 @@ void Replica::leave_out(const std::string& kind, std::string_view name) {
 
 // --- what is said of it --------------------------------------------------------------------------
 
-bool Replica::is_up() const { return link_ && link_->state() == SourceLink::State::stream; }
+bool Replica::is_up() const {
+  if (!link_ || link_->state() != SourceLink::State::stream) return false;
+  return !sequencer_ || sequencer_->lowest_position() >= position_at(0);
+}
 
 void Replica::write_info(InfoWriter& out) const {
   using State = SourceLink::State;
@@ -273,14 +398,14 @@ void Replica::write_info(InfoWriter& out) const {
     out.add("master_link_down_since_seconds",
             down_since_ns_ == 0 ? -1 : seconds_since(down_since_ns_));
   }
-  out.add("slave_priority", 100);
+  out.add("slave_priority", 0);  // a Sentinel of the source must never promote this node
   out.add("slave_read_only", node_.values().replica_read_only ? 1 : 0);
   out.add("replica_announced", 1);
 }
 
 void Replica::write_more_info(InfoWriter& out) const {
   if (!keeps_link()) {
-    const topology::Member* const keeper = node_.cluster()->map().find(source_->keeper);
+    const topology::Member* const keeper = node_.cluster()->map().find(source_->holder);
     return out.add("master_link_node", keeper == nullptr ? "?" : keeper->name);
   }
   out.add("master_link_problem",

@@ -7,32 +7,41 @@
 // does.
 //
 // A link that ends is made again after a while, and goes on where it stood if the source still has
-// what was missed; else all is copied anew, in place of what is here.
+// what was missed; else all is copied anew, in place of what is here. In a cluster the
+// primaries fence the link and record how far they are (link_sequencer.h), so that another node can
+// take it over and continue the stream.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/host_port.h"
 #include "base/ids.h"
 #include "base/left_out.h"
 #include "resp/reply_writer.h"
+#include "server/caller.h"
 #include "server/replica/applier.h"
 #include "server/replica/command_feed.h"
+#include "server/replica/link_sequencer.h"
 #include "server/replica/source_link.h"
+#include "server/replica/source_setting.h"
 
 namespace quoris::server {
 
 class InfoWriter;
 class Node;
-class Session;
 
-// What the cluster's map has under this name: "host port number", the last being the node's that
-// keeps the link.
-inline constexpr std::string_view kSourceSetting = "replicaof";
+inline constexpr std::string_view kAlreadyConnectedReply =
+    "+OK Already connected to specified master\r\n";
+
+// The node's cluster can use a fenced link: it replicates its data, and no member is too old.
+[[nodiscard]] bool can_fence_links(Node& node);
 
 class Replica final : private SourceLink::Taker {
  public:
@@ -48,12 +57,40 @@ class Replica final : private SourceLink::Taker {
   // The server; REQUIRES: is_active().
   [[nodiscard]] const HostPort& source() const { return source_->address; }
 
-  [[nodiscard]] bool refuses_writes_of(const Session& session) const;
-  // The same of whoever is not known here: a client of another node.
-  [[nodiscard]] bool refuses_writes() const;
+  [[nodiscard]] bool refuses_writes_of(const Caller& caller) const;
+
+  // The generation of the cluster's link; 0: there is none, or it is unfenced.
+  [[nodiscard]] uint64_t generation() const { return source_ ? source_->generation : 0; }
+
+  // The caller gets -LOADING, because this node is making a full copy over an unfenced link.
+  [[nodiscard]] bool hides_node_from(const Caller& caller) const {
+    return is_copying_ && !caller.is_source;
+  }
+
+  // The same because the caller's partition is in the middle of a full copy.
+  [[nodiscard]] bool hides_partition_from(const Caller& caller) const {
+    return (source_ || caller.keeps_expired) && is_partition_incomplete(caller);
+  }
 
   // Looks at what the settings or the map say now. REQUIRES: no command on data runs.
   void look();
+
+  // In a cluster: called before the data path enters the newest map, so that both go by the same.
+  void begin_turn();
+
+  // Runs `work` in the next begin_turn(): requests that it submits carry the newest map.
+  void at_next_turn(std::function<void()> work) { deferred_.push_back(std::move(work)); }
+
+  // --- for the request path of the link's session
+  // Returns null unless the connection is the session of a fenced link.
+  [[nodiscard]] LinkSequencer* sequencer_of(uint64_t connection) {
+    return sequencer_ && sequencer_->is_session(connection) ? sequencer_.get() : nullptr;
+  }
+
+  // The session has executed or routed a command; `reply` has what this node answered itself.
+  void end_command(const resp::ReplyWriter& reply);
+  // Makes a change of the map that the session asks for depend on the link being current.
+  void fence(topology::MapChange& change) const;
 
   // Some times a second.
   void tick();
@@ -66,13 +103,6 @@ class Replica final : private SourceLink::Taker {
   void write_role(resp::ReplyWriter& reply) const;
 
  private:
-  struct Source {
-    HostPort address;
-    NodeNumber keeper{0};  // of the link; 0: a node alone
-
-    bool operator==(const Source&) const = default;
-  };
-
   // --- SourceLink::Taker
   [[nodiscard]] bool has_room() override { return applier_->has_room(); }
 
@@ -90,24 +120,40 @@ class Replica final : private SourceLink::Taker {
 
   void on_ended(const std::string& why) override;
 
-  [[nodiscard]] std::optional<Source> wanted() const;
+  [[nodiscard]] std::optional<SourceSetting> wanted() const;
+  [[nodiscard]] bool is_partition_incomplete(const Caller& caller) const;
   [[nodiscard]] bool keeps_link() const;
   [[nodiscard]] bool is_up() const;
-  void begin();
+  void claim_if_due();
+  void begin(bool may_resume);
+  void resume();
+  void add_to_snapshot(Parcel parcel);
+  void add_probe(const LinkMarker& marker);
+  void add_checkpoint();
+  [[nodiscard]] LinkPosition position_at(uint64_t offset) const;
   void end();
   void connect();
   void copy_anew(const std::string& why);
   void leave_out(const std::string& kind, std::string_view name);
 
   Node& node_;
-  std::optional<Source> source_;
+  std::optional<SourceSetting> source_;
+  LogIndex map_version_{0};  // that source_ is from
+  std::vector<std::function<void()>> deferred_;
+  bool is_claiming_ = false;
 
   // Of the node that keeps the link.
+  std::unique_ptr<LinkSequencer> sequencer_;  // null: the link is unfenced
   std::unique_ptr<Applier> applier_;
   std::unique_ptr<CommandFeed> feed_;
   std::unique_ptr<SourceLink> link_;  // null: the next one is made at retry_ns_
   StreamPlace place_;                 // where the next link goes on
   std::optional<Parcel> parcel_;      // of the command at hand
+  FullCopyId copy_;
+  uint64_t snapshot_parcels_ = 0;
+  LinkCheckpoint checkpoint_;  // the last one that was sent
+  bool is_resuming_ = false;   // the partitions are being asked how far they are
+  bool is_copying_ = false;    // over an unfenced link
   LeftOut left_out_;
   uint64_t keys_ = 0;  // of the last snapshot
   uint64_t full_copies_ = 0;

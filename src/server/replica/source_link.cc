@@ -42,6 +42,8 @@ SourceLink::SourceLink(Node& node, Transport& transport, Options options, Taker&
     greetings_.push_back(std::move(login));
   }
   greetings_.push_back({"PING"});
+  // Only a node of a Redis Cluster answers with a number.
+  greetings_.push_back({"CLUSTER", "KEYSLOT", "key"});
   greetings_.push_back({"REPLCONF", "listening-port", std::to_string(client_port(node.values()))});
   greetings_.push_back({"REPLCONF", "capa", "eof", "capa", "psync2"});
   // Valkey writes its snapshot for this version. Without one it has no way to say when fields
@@ -150,7 +152,13 @@ void SourceLink::take_line(std::string_view line) {
 }
 
 void SourceLink::take_answer(std::string_view line) {
-  const bool is_needed = greetings_.front().front() != "REPLCONF";
+  const bool asks_for_cluster = greetings_.front().front() == "CLUSTER";
+  if (asks_for_cluster && line.front() == ':') {
+    return fail(
+        "it is a node of a Redis Cluster and has only one shard: run `quoris import` with the "
+        "files of each shard");
+  }
+  const bool is_needed = greetings_.front().front() != "REPLCONF" && !asks_for_cluster;
   if (line.front() == '-' && is_needed) {
     const bool wants_password = line.starts_with("-NOAUTH");
     return fail(fmt::format("it answers {} with {}{}", greetings_.front().front(), shown_line(line),

@@ -128,9 +128,7 @@ void Scripts::run_with(Caller& caller, command::DataContext& context, uint32_t f
   ScriptRun host(node_, *session_, caller,
                  {.is_readonly = is_readonly || (flags & script::no_writes) != 0,
                   .may_pass_memory_limit = (flags & script::allow_oom) != 0,
-                  .is_read_only_replica = caller.session() != nullptr
-                                              ? node_.replica().refuses_writes_of(*caller.session())
-                                              : node_.replica().refuses_writes(),
+                  .is_read_only_replica = node_.replica().refuses_writes_of(caller),
                   .is_alone = debugging_.is_in_copy()});
   const auto arguments = context.arguments().subspan(kKeysAt);
   running_ = &host;

@@ -16,6 +16,7 @@ extern const ScenarioRow kOwnKeysScenario;
 extern const ScenarioRow kPipelinesScenario;
 extern const ScenarioRow kQueuesScenario;
 extern const ScenarioRow kRenewedTtlsScenario;
+extern const ScenarioRow kReplicaofScenario;
 extern const ScenarioRow kSecondFounderScenario;
 extern const ScenarioRow kSlowReadersScenario;
 extern const ScenarioRow kSplitCommandsScenario;
@@ -35,6 +36,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kPipelinesScenario,      //
       &kQueuesScenario,         //
       &kRenewedTtlsScenario,    //
+      &kReplicaofScenario,      //
       &kSecondFounderScenario,  //
       &kSlowReadersScenario,    //
       &kSplitCommandsScenario,  //

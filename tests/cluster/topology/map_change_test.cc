@@ -395,7 +395,10 @@ TEST_CASE("map change: settings are set, replaced and unset", "[topology]") {
   cluster.must(ReplaceSetting{.name = "a", .seen = "2", .value = "3"});
   REQUIRE(*cluster.map.find_setting("a") == "3");
   cluster.must(ReplaceSetting{.name = "b", .seen = {}, .value = "1"});
-  cluster.must(ReplaceSetting{.name = "b", .seen = "1", .value = {}});
+  require_refused(cluster, GuardedSetting{.name = "b", .value = "2", .guard = "a", .seen = "1"},
+                  Refusal::late);
+  cluster.must(GuardedSetting{.name = "b", .value = "2", .guard = "a", .seen = "3"});
+  cluster.must(ReplaceSetting{.name = "b", .seen = "2", .value = {}});
   REQUIRE(cluster.map.settings.size() == 1);
   for (size_t i = 1; i < kSettingsMax; ++i) {
     cluster.must(SetSetting{.name = "x" + std::to_string(i), .value = "1"});
@@ -564,7 +567,8 @@ TEST_CASE("map change: what is decoded is what was encoded", "[topology]") {
       SwitchMoves{.steps = {step_to(cluster, 2)}},
       CancelMoves{.steps = {step_to(cluster, 2)}},
       PlaceEmpty{.steps = {place_on(cluster, {2, 3}, 2)}},
-      ReplaceSetting{.name = "a", .seen = "1", .value = std::nullopt}};
+      ReplaceSetting{.name = "a", .seen = "1", .value = std::nullopt},
+      GuardedSetting{.name = "a", .value = "1", .guard = "b", .seen = "2"}};
   REQUIRE(changes.size() == std::variant_size_v<MapChange>);
   for (size_t i = 0; i < changes.size(); ++i) {
     CAPTURE(i);

@@ -103,6 +103,8 @@ class RandomChanges {
     if (chance(50)) return SetSetting{.name = name, .value = value};
     const std::string* const present = view.find_setting(name);
     const auto seen = present != nullptr ? std::optional(*present) : std::nullopt;
+    if (chance(50))
+      return GuardedSetting{.name = name, .value = value, .guard = name, .seen = seen};
     return ReplaceSetting{.name = name, .seen = seen, .value = value};
   }
 

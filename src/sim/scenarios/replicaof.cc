@@ -1,0 +1,254 @@
+// Scenario: the cluster follows a simulated Redis that keeps appending to a few logs.
+//
+// While it follows, each log is a prefix of the source's (nothing twice, nothing skipped), a key
+// that was read is never missing, and no full copy is made without need. Then either the cluster
+// must catch up after the last fault, or the operator sends REPLICAOF NO ONE while faults and the
+// source go on, and overwrites the logs: those values must stay.
+#include <fmt/format.h>
+
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "sim/clients/scripted_client.h"
+#include "sim/clients/sim_source.h"
+#include "sim/scenarios/scenario.h"
+
+namespace quoris::sim {
+
+namespace {
+
+class Replicaof final : public Scenario {
+ public:
+  explicit Replicaof(const Context& context)
+      : Scenario(context),
+        rng_(context.world.rng_for("replicaof")),
+        source_(context.world),
+        operator_(context.world),
+        reader_(context.world) {
+    for (ScriptedClient* client : {&operator_, &reader_}) {
+      client->set_setup({{"CONSISTENCY", "QUORUM"}});
+    }
+    for (size_t i = 0; i < kLogs; ++i) source_.keys[log_key(i)] = "0";
+    for (size_t i = 0; i < kConstants; ++i) source_.keys[constant_key(i)] = "x";
+  }
+
+  [[nodiscard]] std::string_view name() const override { return "replicaof"; }
+
+  void start() override {
+    const uint64_t quiet_us = context().options.quiet_at_us();
+    if (rng_.below(2) == 0) {
+      switch_from_us_ = quiet_us / 4 + rng_.below(quiet_us / 2);
+      operator_.after(quiet_us, [this] { end_link(); });
+    }
+    operator_.after(rng_.below(quiet_us / 8), [this] { follow(); });
+    write_at_source();
+    read();
+  }
+
+  void audit() override {
+    if (source_.needless_copies() > 0 && context().losses.allowed() == 0) {
+      complain("the cluster made a full copy although it could have continued the stream");
+    }
+    if (phase_ == Phase::following) await_catch_up(kCatchUpTries);
+    for (size_t i = 0; i < kLogs && phase_ == Phase::switched; ++i) {
+      reader_.send_until_ok({{"GET", log_key(i)}},
+                            [this, i](const Replies& replies) { check_log(i, replies[0]); });
+    }
+  }
+
+  [[nodiscard]] bool is_idle() const override {
+    return operator_.is_idle() && reader_.is_idle() && !is_catching_up_;
+  }
+
+ private:
+  static constexpr size_t kLogs = 8;
+  static constexpr size_t kConstants = 24;
+  static constexpr uint64_t kWritePauseMaxUs = 40'000;
+  static constexpr uint64_t kReadPauseMaxUs = 100'000;
+  static constexpr uint64_t kRetryUs = 200'000;
+  static constexpr uint64_t kStepsPerLease = 40;
+  static constexpr uint64_t kStepsPerDrop = 300;
+  static constexpr int kCatchUpTries = 75;
+  static constexpr std::string_view kClientValue = "written after the switch";
+
+  enum class Phase : uint8_t { before, following, switching, switched };
+
+  [[nodiscard]] static std::string log_key(size_t index) { return fmt::format("log:{}", index); }
+
+  [[nodiscard]] static std::string constant_key(size_t index) {
+    return fmt::format("constant:{}", index);
+  }
+
+  // --- the source
+  void write_at_source() {
+    if (is_finished()) return persist_lease();
+    const bool is_transaction = rng_.below(8) == 0;
+    if (is_transaction) source_.propagate({"MULTI"});
+    for (int i = is_transaction ? 2 : 1; i > 0; --i) {
+      const std::string key = log_key(rng_.below(kLogs));
+      const std::string entry = fmt::format(",{}", ++steps_);
+      source_.keys[key] += entry;
+      source_.propagate({"APPEND", key, entry});
+    }
+    if (is_transaction) source_.propagate({"EXEC"});
+    if (rng_.below(kStepsPerLease) == 0) {
+      // By the cluster's clock the key has expired long before the source keeps it.
+      persist_lease();
+      lease_ = fmt::format("lease:{}", steps_);
+      source_.keys[lease_] = "x";
+      source_.propagate({"SET", lease_, "x", "PXAT", "2"});
+    }
+    if (!is_quiet_ && rng_.below(kStepsPerDrop) == 0) source_.drop_replicas(rng_.below(3) == 0);
+    reader_.after(rng_.below(kWritePauseMaxUs), [this] { write_at_source(); });
+  }
+
+  void persist_lease() {
+    if (!lease_.empty()) source_.propagate({"PERSIST", lease_});
+  }
+
+  // --- the operator
+  void follow() {
+    if (is_finished() || phase_ != Phase::before) return;
+    const Words command{"REPLICAOF", std::string(SimSource::kAddress),
+                        std::to_string(SimSource::kPort)};
+    operator_.send({command}, [this](const Replies& replies) {
+      // A node may read such a command at any later time, and then rightly follows the source.
+      const std::string_view code = replies[0].code();
+      may_follow_again_ = may_follow_again_ || code == "TIMEOUT" || code == "CLOSED";
+      if (!replies[0].is_ok()) return retry([this] { follow(); });
+      phase_ = Phase::following;
+    });
+  }
+
+  void retry(std::function<void()> again) {
+    operator_.reconnect();
+    operator_.after(kRetryUs, std::move(again));
+  }
+
+  // The worst moment for the switch is while the link's node is in trouble.
+  void on_fault(const FaultEvent& fault) override {
+    const bool is_due = switch_from_us_ && world().now_us() >= *switch_from_us_;
+    if (!is_due || !fault.begins || source_.replica() != fault.node) return;
+    operator_.after(rng_.below(kRetryUs), [this] { end_link(); });
+  }
+
+  void on_quiet() override { is_quiet_ = true; }
+
+  void end_link() {
+    if (phase_ != Phase::following || may_follow_again_ || is_finished()) return;
+    phase_ = Phase::switching;
+    send_no_one();
+  }
+
+  void send_no_one() {
+    if (is_finished()) return;
+    operator_.send({{"REPLICAOF", "NO", "ONE"}}, [this](const Replies& replies) {
+      if (!replies[0].is_ok()) return retry([this] { send_no_one(); });
+      phase_ = Phase::switched;
+      overwrite(0);
+    });
+  }
+
+  void overwrite(size_t log) {
+    if (log == kLogs || is_finished()) return;
+    const Words command{"SET", log_key(log), std::string(kClientValue)};
+    operator_.send({command}, [this, log](const Replies& replies) {
+      if (!replies[0].is_ok()) return retry([this, log] { overwrite(log); });
+      overwritten_us_.push_back(replies[0].ended_us);
+      overwrite(log + 1);
+    });
+  }
+
+  // --- the reader
+  void read() {
+    if (is_finished()) return;
+    const size_t log = rng_.below(kLogs);
+    const std::string key = constant_key(rng_.below(kConstants));
+    reader_.send({{"GET", log_key(log)}, {"GET", key}}, [this, log, key](const Replies& replies) {
+      check_log(log, replies[0]);
+      check_constant(key, replies[1]);
+      if (!replies[0].is_ok() || rng_.below(16) == 0) reader_.reconnect();
+      reader_.after(rng_.below(kReadPauseMaxUs), [this] { read(); });
+    });
+  }
+
+  void check_log(size_t log, const Reply& reply) {
+    if (!reply.is_ok()) return;
+    const std::string key = log_key(log);
+    const std::string& value = reply.value.text;
+    if (phase_ == Phase::switched && value == kClientValue) return;
+    if (log < overwritten_us_.size() && reply.sent_us > overwritten_us_[log] &&
+        !context().losses.excuses(key, overwritten_us_[log])) {
+      complain(fmt::format("{} was overwritten at {} us, after REPLICAOF NO ONE, but is \"{:.60}\"",
+                           key, overwritten_us_[log], value));
+    } else if (!source_.keys[key].starts_with(value)) {
+      complain(fmt::format("{} at node {} is no prefix of the source's value", key, reply.node));
+    }
+  }
+
+  // REPLICAOF NO ONE in the middle of a full copy leaves only a part of the keys.
+  void check_constant(const std::string& key, const Reply& reply) {
+    if (!reply.is_ok() || phase_ > Phase::following) return;
+    if (!reply.is_null()) {
+      seen_.insert(key);
+    } else if (seen_.contains(key) && !context().losses.excuses(key)) {
+      complain(fmt::format("{} was copied, but is missing at node {}", key, reply.node));
+    }
+  }
+
+  void await_catch_up(int tries_left) {
+    is_catching_up_ = true;
+    std::vector<Words> reads;
+    reads.reserve(source_.keys.size());
+    for (const auto& [key, value] : source_.keys) reads.push_back({"GET", key});
+    reader_.send(reads, [this, tries_left](const Replies& replies) {
+      auto reply = replies.begin();
+      for (const auto& [key, value] : source_.keys) {
+        const Reply& got = *reply++;
+        if (got.is_ok() && got.value.text == value) continue;
+        if (tries_left == 0) {
+          complain(fmt::format("the cluster does not catch up with its source: {} is \"{:.60}\"",
+                               key, got.value.text));
+          break;
+        }
+        reader_.reconnect();
+        return reader_.after(kRetryUs, [this, tries_left] { await_catch_up(tries_left - 1); });
+      }
+      is_catching_up_ = false;
+    });
+  }
+
+  SimRng rng_;
+  SimSource source_;
+  ScriptedClient operator_;
+  ScriptedClient reader_;
+  Phase phase_ = Phase::before;
+  std::optional<uint64_t> switch_from_us_;  // nothing: the cluster follows to the end
+  bool may_follow_again_ = false;
+  bool is_quiet_ = false;
+  bool is_catching_up_ = false;
+  uint64_t steps_ = 0;
+  std::string lease_;  // the key that has an expiry time at the source
+  std::set<std::string> seen_;
+  std::vector<uint64_t> overwritten_us_;  // by log
+};
+
+// Eviction would make the copy incomplete.
+void configure_replicaof(SimRng& /*rng*/, SimOptions& options) {
+  options.settings.emplace_back("maxmemory", "0");
+}
+
+}  // namespace
+
+extern const ScenarioRow kReplicaofScenario = {
+    .name = "replicaof",
+    .help = "follows a simulated Redis exactly; nothing of it takes effect after REPLICAOF NO ONE",
+    .permille = 100,
+    .is_exclusive = true,
+    .configure = &configure_replicaof,
+    .make = &make_scenario<Replicaof>};
+
+}  // namespace quoris::sim

@@ -1,0 +1,203 @@
+// REPLICAOF in a cluster: the fence, the takeover of the link, and what readers see. The test plays
+// the source.
+#include <array>
+#include <catch2/catch.hpp>
+#include <string>
+#include <vector>
+
+#include "tests/server/cluster/three_members.h"
+#include "tests/server/replica_source.h"
+
+namespace quoris::server::replica_test {
+namespace {
+
+constexpr size_t kHome = 1;
+constexpr uint64_t kFirstOffset = 1000;
+
+// The nodes use these connections until they are destroyed.
+struct SourcePerNode {
+  std::array<Source, 3> sources;
+};
+
+class FollowingMembers : public SourcePerNode, public ThreeMembers {
+ public:
+  FollowingMembers() {
+    for (size_t i = 0; i < 3; ++i) machine(i).edge().outgoing = &sources[i];
+    REQUIRE(ask(kHome, {"REPLICAOF", "source", "6379"}) == "+OK\r\n");
+    REQUIRE(await_psync() == psync("?", -1));
+  }
+
+  static std::string psync(std::string_view id, int64_t offset) {
+    return TestClient::request_of({"PSYNC", id, std::to_string(offset)});
+  }
+
+  // Answers the handshake of the next node that connects, and returns its PSYNC.
+  std::string await_psync() {
+    const auto has_connected = [this] {
+      for (holder = 0; holder < 3; ++holder) {
+        if (sources[holder].connections > accepted_[holder]) return true;
+      }
+      return false;
+    };
+    REQUIRE(run_until(has_connected, 20'000));
+    accepted_[holder] = sources[holder].connections;
+    sources[holder].accept();
+    std::string heard;
+    while (!has(heard = sources[holder].heard(), "PSYNC")) say("+OK\r\n");
+    return heard;
+  }
+
+  void advance_ms(uint64_t ms) { run(ms); }
+
+  void say(std::string_view bytes) { sources[holder].say(*this, bytes); }
+
+  void copy(const std::string& file) {
+    say(fmt::format("+FULLRESYNC {} {}\r\n${}\r\n{}", kId, kFirstOffset, file.size(), file));
+    await_stream();
+  }
+
+  void write(std::initializer_list<std::string_view> words) {
+    stream += TestClient::request_of(words);
+    say(TestClient::request_of(words));
+  }
+
+  void await_stream() {
+    const std::string offset = fmt::format("slave_repl_offset:{}\r", kFirstOffset + stream.size());
+    REQUIRE(run_until([&] {
+      const std::string info = ask(holder, {"INFO", "replication"});
+      return has(info, offset) && has(info, "master_link_status:up");
+    }));
+  }
+
+  // Returns the offset from which the next node asks to continue.
+  uint64_t await_resume() {
+    const std::string request = await_psync();
+    REQUIRE(has(request, kId));
+    return std::stoull(request.substr(request.rfind('\n', request.size() - 2) + 1)) - 1;
+  }
+
+  size_t holder = kHome;
+  std::string stream;  // since the snapshot
+
+ private:
+  std::array<int, 3> accepted_{};
+};
+
+}  // namespace
+
+TEST_CASE("cluster replicaof: a holder that restarts after NO ONE changes nothing", "[replica]") {
+  FollowingMembers members;
+  members.copy(dump({{"old", "1"}}));
+  members.kill(kHome);
+  members.run(4'000);
+  REQUIRE(members.ask(0, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+  REQUIRE(members.ask(0, {"SET", "new", "2"}) == "+OK\r\n");
+  static_cast<void>(members.begin_life(kHome));
+  members.run(3'000);
+  CHECK(members.sources[kHome].connections == 1);
+  CHECK(members.ask(kHome, {"MGET", "old", "new"}) == "*2\r\n$1\r\n1\r\n$1\r\n2\r\n");
+}
+
+TEST_CASE("cluster replicaof: what a cut-off holder has sent is fenced", "[replica]") {
+  FollowingMembers members;
+  members.copy(dump({}));
+  const size_t leader = members.world.leader();
+  const size_t other = leader == kHome ? 0 : leader;
+  const std::string key = members.key_led_by(other);
+  const std::string library = "#!lua name=lib\nredis.register_function('f', function() return ";
+  members.world.isolate(kHome);
+  members.write({"SET", key, "source"});
+  members.write({"FUNCTION", "LOAD", library + "1 end)"});
+  REQUIRE(members.run_until([&] {
+    return members.ask(other, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n";
+  }));
+  REQUIRE(members.ask(other, {"SET", key, "client"}) == "+OK\r\n");
+  REQUIRE(members.ask(other, {"FUNCTION", "LOAD", library + "2 end)"}) == "$3\r\nlib\r\n");
+  members.world.mend();
+  members.run(5'000);
+  CHECK(members.ask(other, {"GET", key}) == "$6\r\nclient\r\n");
+  CHECK(members.ask(other, {"FCALL", "f", "0"}) == ":2\r\n");
+  CHECK_FALSE(members.sources[kHome].is_connected());
+}
+
+TEST_CASE("cluster replicaof: uncertain commands are applied once, without a full copy",
+          "[replica]") {
+  FollowingMembers members;
+  members.copy(dump({}));
+  const std::string key = members.key_led_by(2);
+  for (int i = 0; i < 20; ++i) members.write({"INCR", key});
+  members.kill(2);
+  for (int i = 0; i < 20; ++i) members.write({"INCR", key});
+  members.await_stream();
+  CHECK(members.ask(0, {"GET", key}) == "$2\r\n40\r\n");
+  CHECK(members.sources[kHome].connections == 1);
+}
+
+TEST_CASE("cluster replicaof: another node continues the stream of a dead holder", "[replica]") {
+  FollowingMembers members;
+  members.copy(dump({{"n", "100"}}));
+  members.write({"SET", "session", "x", "PXAT", "1"});
+  for (int i = 0; i < 5; ++i) members.write({"INCR", "n"});
+  members.await_stream();
+  members.kill(kHome);
+  const uint64_t offset = members.await_resume();
+  CHECK(members.holder != kHome);
+  REQUIRE(offset < kFirstOffset + members.stream.size());  // some commands come again
+
+  SECTION("from the same source") {
+    members.say("+CONTINUE\r\n" + members.stream.substr(offset - kFirstOffset));
+    members.write({"INCR", "n"});
+    members.write({"PERSIST", "session"});  // no primary has expired it
+    members.await_stream();
+    CHECK(members.ask(2, {"MGET", "n", "session"}) == "*2\r\n$3\r\n106\r\n$1\r\nx\r\n");
+  }
+  SECTION("unless the source has failed over, and may lack what was applied") {
+    members.say(fmt::format("+CONTINUE {}\r\n", kMark));
+    CHECK(members.await_psync() == FollowingMembers::psync("?", -1));
+  }
+}
+
+TEST_CASE("cluster replicaof: every node answers LOADING during a full copy", "[replica]") {
+  FollowingMembers members;
+  std::vector<std::pair<std::string, std::string>> keys;
+  for (int i = 0; i < 50; ++i) keys.emplace_back(std::to_string(i), "x");
+  const std::string file = dump(keys);
+  const size_t half = file.size() / 2;
+  members.say(fmt::format("+FULLRESYNC {} {}\r\n${}\r\n{}", kId, kFirstOffset, file.size(),
+                          file.substr(0, half)));
+  members.run(200);
+  for (size_t i = 0; i < 3; ++i) {
+    CHECK(members.ask(i, {"GET", "49"}).starts_with("-LOADING"));
+    CHECK(members.ask(i, {"DBSIZE"}).starts_with("-LOADING"));
+  }
+  members.say(file.substr(half));
+  members.await_stream();
+  for (size_t i = 0; i < 3; ++i) CHECK(members.ask(i, {"GET", "49"}) == "$1\r\nx\r\n");
+}
+
+TEST_CASE("cluster replicaof: markers are not seen, counted or evicted", "[replica]") {
+  FollowingMembers members;
+  members.copy(dump({{"a", "1"}}));
+  CHECK(members.ask(0, {"DBSIZE"}) == ":1\r\n");
+  CHECK(members.ask(0, {"KEYS", "*"}) == "*1\r\n$1\r\na\r\n");
+  CHECK(members.ask(0, {"RANDOMKEY"}) == "$1\r\na\r\n");
+  DurableMachine& full = members.machine(0);
+  for (const char* policy : {"volatile-ttl", "volatile-random"}) {
+    full.set("maxmemory-policy", policy);
+    full.host().heap_bytes = 1000;
+    full.set("maxmemory", "10");
+    members.run(200);
+    full.set("maxmemory", "0");
+    CHECK(has(members.ask(0, {"INFO", "stats"}), "\nevicted_keys:0\r"));
+  }
+  REQUIRE(members.ask(2, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+  members.run(1'000);
+  CHECK(has(members.ask(0, {"INFO", "stats"}), "\nexpired_keys:0\r"));
+  size_t entries = 0;
+  for (uint16_t i = 0; i < ThreeMembers::kPartitions; ++i) {
+    entries += full.node().store().db(DbIndex{i}).size();
+  }
+  CHECK(entries == 1);
+}
+
+}  // namespace quoris::server::replica_test
