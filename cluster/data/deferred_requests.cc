@@ -85,8 +85,13 @@ std::vector<DeferredRequests::Deferred> DeferredRequests::take_if(const Predicat
 }
 
 std::vector<DeferredRequests::Deferred> DeferredRequests::take_stalled(uint64_t now_us) {
-  return take([now_us](NodeNumber /*from*/, const Request& /*request*/, uint64_t moved_us) {
-    return now_us > moved_us + kStallMaxUs;
+  const auto is_stalled = [now_us](uint64_t moved_us) { return now_us > moved_us + kStallMaxUs; };
+  // Called each turn, so it looks at single requests only if it has to.
+  if (std::ranges::none_of(queues_, is_stalled, [](auto& one) { return one.second.moved_us; })) {
+    return {};
+  }
+  return take([&](NodeNumber /*from*/, const Request& /*request*/, uint64_t moved_us) {
+    return is_stalled(moved_us);
   });
 }
 

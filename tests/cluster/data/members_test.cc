@@ -311,6 +311,7 @@ TEST_CASE("members: a tail that would be dropped on its way is not sent", "[data
   const Mark before = bench.copy().mark();
   for (uint64_t id = 1; id <= 50; ++id) {
     bench.ask(kSecond, id, "SET a " + std::string(1'000, 'x'));
+    bench.acknowledge(kSecond, bench.copy().mark().place.count);  // or further writes would wait
   }
   REQUIRE(bench.heard<LostPlace>(kThird).size() == 1);
   bench.stand(kThird, before, 2);
