@@ -57,6 +57,8 @@ std::vector<int64_t> ClusterTime::offsets_of(std::span<const PeerClocks> peers, 
   for (const PeerClocks& peer : peers) {
     const std::optional<ClockEstimate::Reading>& reading = peer.*source;
     if (!reading || reading->requested_us < valid_since_us_) continue;
+    // A process was frozen meanwhile: such a sample would agree with almost any clock.
+    if (reading->rtt_us / 2 > static_cast<uint64_t>(limit_us_)) continue;
     const bool is_equal =
         std::abs(reading->offset_us - own_us) <= static_cast<int64_t>(reading->rtt_us / 2);
     offsets_us.push_back(is_equal ? own_us : reading->offset_us);

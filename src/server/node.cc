@@ -175,6 +175,10 @@ int64_t Node::read_time_us() {
 
 void Node::refresh_time() {
   const std::optional<int64_t> time_us = known_time_us();
+  if (time_us && !knows_time_ && started_at_s_ != 0) [[unlikely]] {
+    // The start was noted by the wall clock.
+    started_at_s_ += (*time_us - env_.clock.wall_us()) / 1'000'000;
+  }
   knows_time_ = time_us.has_value();
   now_us_ = time_us ? *time_us : env_.clock.wall_us();
   data_time_ms_ = member::data_time_ms(time_us);

@@ -287,6 +287,10 @@ void Saving::give_up_if_stuck() {
 
 void Saving::tick() {
   if (!durability_.is_ready() || !node_.knows_copies()) return;
+  // A member has noted its start by its wall clock, which may be ahead of the cluster time.
+  if (node_.cluster() != nullptr) {
+    figures_.last_save_s = std::min(figures_.last_save_s, node_.now_us() / 1'000'000);
+  }
   give_up_if_stuck();
   // While the log can't be written no snapshot becomes good.
   if (is_running() || durability_.log_fails()) return;

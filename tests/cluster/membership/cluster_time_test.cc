@@ -163,6 +163,13 @@ TEST_CASE("cluster time: slow answers do not move it") {
   CHECK(keeper.error_us() == 0);
 }
 
+TEST_CASE("cluster time: an answer that took a minute confirms no clock") {
+  Timekeeper keeper(3);
+  keeper.wall_error_us = -20'000'000;
+  keeper.hear(0, 0, 0, 60'000'000);
+  CHECK_FALSE(keeper.time.is_known());
+}
+
 TEST_CASE("cluster time: a paused machine knows at the first answer that it is behind") {
   Timekeeper keeper = with_right_clocks(5);
   keeper.pause(kHourUs);

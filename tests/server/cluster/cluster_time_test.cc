@@ -71,6 +71,7 @@ TEST_CASE("cluster time: a node that starts cut off does not use its wall clock"
   REQUIRE(members.run_until([&] { return members.ask(0, {"GET", "hinted"}) == "$1\r\nv\r\n"; }));
   CHECK(members.ask(2, {"TTL", key}).starts_with(":35"));
   CHECK(error_s(members, newest_stamp_ms(members, 0)) < 10);
+  CHECK(error_s(members, members.machine(2).node().started_at_s() * 1'000) < 20);
 }
 
 TEST_CASE("expiry: replicas do not answer a read of what they take for expired", "[server]") {
