@@ -1,7 +1,6 @@
 #include "net/uv_transport.h"
 
 #include <fmt/format.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
@@ -21,26 +20,6 @@
 namespace quoris::net {
 
 namespace {
-
-// More addresses of one name than these are not tried.
-constexpr size_t kAddressesMax = 8;
-
-struct RemoteAddress {
-  sockaddr_storage storage{};
-  socklen_t length = 0;
-
-  [[nodiscard]] const sockaddr* get() const { return reinterpret_cast<const sockaddr*>(&storage); }
-};
-
-std::vector<RemoteAddress> addresses_of(const addrinfo* list) {
-  std::vector<RemoteAddress> found;
-  for (; list != nullptr && found.size() < kAddressesMax; list = list->ai_next) {
-    RemoteAddress& address = found.emplace_back();
-    address.length = list->ai_addrlen;
-    std::memcpy(&address.storage, list->ai_addr, list->ai_addrlen);
-  }
-  return found;
-}
 
 // "127.0.0.1" or "::1"; nothing for a name.
 std::vector<RemoteAddress> parse_address(const HostPort& to) {
@@ -63,15 +42,15 @@ std::vector<RemoteAddress> parse_address(const HostPort& to) {
 // A stream that is not connected yet; afterwards it hands everything on to the UvStream.
 class ConnectingStream final : public Stream, private Deferred {
  public:
-  ConnectingStream(EventLoop& loop, const ConnectOptions& options, HostPort to,
-                   ConnectHandler& handler)
-      : loop_(loop), options_(options), to_(std::move(to)), handler_(handler) {}
+  ConnectingStream(EventLoop& loop, const ConnectOptions& options,
+                   std::shared_ptr<Resolver> resolver, HostPort to, ConnectHandler& handler)
+      : loop_(loop),
+        options_(options),
+        resolver_(std::move(resolver)),
+        to_(std::move(to)),
+        handler_(handler) {}
 
-  ~ConnectingStream() override {
-    if (look_up_ == nullptr) return;
-    look_up_->stream = nullptr;
-    uv_cancel(reinterpret_cast<uv_req_t*>(&look_up_->request));
-  }
+  ~ConnectingStream() override { resolver_->cancel(lookup_); }
 
   void start();
 
@@ -123,18 +102,11 @@ class ConnectingStream final : public Stream, private Deferred {
   [[nodiscard]] bool is_unix() const override { return false; }
 
  private:
-  // Outlives the stream if that is destroyed while libuv's threads look the name up.
-  struct LookUp {
-    uv_getaddrinfo_t request{};
-    ConnectingStream* stream = nullptr;
-  };
-
   [[nodiscard]] std::string text() const { return format_host_port(to_); }
 
   void run_deferred() override { try_next(); }
 
-  void look_up();
-  void looked_up(int status, const addrinfo* list);
+  void looked_up(Result<std::vector<RemoteAddress>> found);
   void try_next();
   [[nodiscard]] Status begin(const RemoteAddress& address);
   [[nodiscard]] Status watch();
@@ -145,9 +117,10 @@ class ConnectingStream final : public Stream, private Deferred {
 
   EventLoop& loop_;
   ConnectOptions options_;
+  std::shared_ptr<Resolver> resolver_;
   HostPort to_;
   ConnectHandler& handler_;
-  LookUp* look_up_ = nullptr;  // owned by libuv while it works
+  Resolver::RequestId lookup_{0};
   std::vector<RemoteAddress> addresses_;
   size_t next_ = 0;
   // The attempt under way. The watcher goes before its socket.
@@ -164,46 +137,17 @@ class ConnectingStream final : public Stream, private Deferred {
 void ConnectingStream::start() {
   addresses_ = parse_address(to_);
   if (addresses_.empty()) {
-    look_up();
+    lookup_ = resolver_->resolve(to_, [this](auto found) { looked_up(std::move(found)); });
   } else {
     loop_.defer(*this);
   }
 }
 
-void ConnectingStream::look_up() {
-  look_up_ = new LookUp;
-  look_up_->stream = this;
-  look_up_->request.data = look_up_;
-  addrinfo hints{};
-  hints.ai_family = AF_UNSPEC;
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = AI_NUMERICSERV;
-  const std::string port = std::to_string(to_.port);
-  const int status = uv_getaddrinfo(
-      loop_.raw(), &look_up_->request,
-      [](uv_getaddrinfo_t* request, int result, addrinfo* list) {
-        const std::unique_ptr<LookUp> owned(static_cast<LookUp*>(request->data));
-        ConnectingStream* self = owned->stream;
-        if (self != nullptr) {
-          self->look_up_ = nullptr;
-          self->loop_.request_turn();
-          self->looked_up(result, list);
-        }
-        uv_freeaddrinfo(list);
-      },
-      to_.host.c_str(), port.c_str(), &hints);
-  if (status == 0) return;
-  delete std::exchange(look_up_, nullptr);
-  error_ = uv_error("cannot look up " + to_.host, status);
-  loop_.defer(*this);
-}
-
-void ConnectingStream::looked_up(int status, const addrinfo* list) {
-  if (status != 0) {
-    error_ =
-        Error{Errc::not_found, fmt::format("cannot look up {}: {}", to_.host, uv_strerror(status))};
+void ConnectingStream::looked_up(Result<std::vector<RemoteAddress>> found) {
+  if (found) {
+    addresses_ = std::move(found).value();
   } else {
-    addresses_ = addresses_of(list);
+    error_ = found.error();
   }
   try_next();
 }
@@ -299,7 +243,7 @@ void ConnectingStream::fail() {
 }  // namespace
 
 std::unique_ptr<Stream> UvTransport::connect(const HostPort& to, ConnectHandler& handler) {
-  auto stream = std::make_unique<ConnectingStream>(loop_, options_, to, handler);
+  auto stream = std::make_unique<ConnectingStream>(loop_, options_, resolver_, to, handler);
   stream->start();
   return stream;
 }

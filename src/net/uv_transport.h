@@ -1,6 +1,6 @@
 // UvTransport: connections to other nodes over libuv (base/transport.h).
 //
-// A name is looked up by libuv's threads, an address in figures at once. The addresses are tried
+// A name is looked up by the Resolver, a numeric address is used at once. The addresses are tried
 // one after the other, each for connect_ms; the first that answers is taken, and the connection is
 // a UvStream from then on. As in Listener, libuv only watches the socket: it is ours to open.
 //
@@ -18,6 +18,7 @@
 
 #include "base/transport.h"
 #include "net/event_loop.h"
+#include "net/resolver.h"
 
 namespace quoris::net {
 
@@ -31,7 +32,9 @@ class UvTransport final : public Transport {
  public:
   // REQUIRES: `loop` outlives this and its streams.
   explicit UvTransport(EventLoop& loop, const ConnectOptions& options = {})
-      : loop_(loop), options_(options) {}
+      : loop_(loop),
+        options_(options),
+        resolver_(std::make_shared<Resolver>(loop, ResolverOptions{})) {}
 
   [[nodiscard]] std::unique_ptr<Stream> connect(const HostPort& to,
                                                 ConnectHandler& handler) override;
@@ -39,6 +42,7 @@ class UvTransport final : public Transport {
  private:
   EventLoop& loop_;
   ConnectOptions options_;
+  std::shared_ptr<Resolver> resolver_;  // shared with the streams, which may outlive this
 };
 
 }  // namespace quoris::net
