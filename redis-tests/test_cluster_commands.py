@@ -87,7 +87,8 @@ class BesideRedis(Founder):
                           ("COUNTKEYSINSLOT", "x"), ("GETKEYSINSLOT", "x", "1"),
                           ("GETKEYSINSLOT", "1", "x"), ("GETKEYSINSLOT", "1", "-1"),
                           ("GETKEYSINSLOT", "16384", "1"), ("GETKEYSINSLOT", "0", "0"),
-                          ("MYSHARDID",), ("NODES", "x"), ("SLOTS", "x"), ("LINKS",), ()):
+                          ("MYSHARDID",), ("NODES", "x"), ("SLOTS", "x"), ("LINKS",), (),
+                          ("REPLICAS", "0" * 40)):
             self.same("CLUSTER", *arguments)
 
     def test_what_cluster_clients_say_before_they_begin(self):
@@ -148,8 +149,7 @@ class BesideRedis(Founder):
         if quoris_is_oracle():
             self.skipTest("the oracle has it")
         for arguments in (("MEET", "127.0.0.1", "7000"), ("FORGET", "0" * 40), ("ADDSLOTS", "1"),
-                          ("SETSLOT", "1", "STABLE"), ("RESET",), ("BUMPEPOCH",),
-                          ("REPLICAS", "0" * 40)):
+                          ("SETSLOT", "1", "STABLE"), ("RESET",), ("BUMPEPOCH",)):
             text = self.client.ask("CLUSTER", *arguments).value
             self.assertTrue(text.startswith(b"ERR CLUSTER %s does not apply here: " %
                                             arguments[0].encode()), text)
@@ -204,12 +204,13 @@ class OneNode(NodeClusterClients, Tools):
 
 def has_three_masters_with_slots(server):
     with server.client() as client:
-        return (is_ok(server) and client.call("CLUSTER", "INFO").count(b"cluster_size:3") == 1
-                and b"cluster_partitions_moving:0" in client.call("INFO", "cluster"))
+        info = client.call("INFO", "cluster")
+        return (is_ok(server) and b"cluster_size:3" in info
+                and b"cluster_partitions_moving:0" in info)
 
 
 class ThreeNodes(NodeClusterClients, Tools):
-    """A cluster of three processes on this machine. Each shows itself as the master of all slots,
+    """A cluster of three processes on this machine. All show one master of all slots,
     unless clients are to go from node to node by themselves."""
 
     @classmethod
@@ -228,16 +229,25 @@ class ThreeNodes(NodeClusterClients, Tools):
             wait_until(lambda one=server: has_three_masters_with_slots(one),
                        "three nodes serve all slots", 30)
 
-    def test_clients_go_from_node_to_node(self):
+    def use_slots_mode(self):
         for server in self.servers:
             client = server.client()
             self.addCleanup(client.close)
             client.call("CONFIG", "SET", "cluster-client-mode", "slots")
             self.addCleanup(client.call, "CONFIG", "SET", "cluster-client-mode", "any")
+
+    def test_clients_go_from_node_to_node(self):
+        self.use_slots_mode()
         self.run_script("ioredis_cluster.cjs", 3)
         self.run_script("node_redis_cluster.cjs", 3)
 
+    def test_redis_cli_finds_one_master(self):
+        done = self.run_tool("redis-cli", "--cluster", "info", f"127.0.0.1:{self.servers[2].port}")
+        self.assertIn("16384 slots | 2 slaves", done)
+        self.assertIn("keys in 1 masters", done)
+
     def test_redis_benchmark_builds_its_map(self):
+        self.use_slots_mode()
         done = self.run_tool("redis-benchmark", "--cluster", "-n", "3000", "-r", "1000", "-t",
                              "set,get", "-q")
         self.assertIn("Cluster has 3 master nodes", done)

@@ -178,10 +178,12 @@ class Sentinels(Ends):
         killed, stopped, last = cluster.nodes
         subscribers = [self.subscribe(node) for node in (stopped, last)]
         killed.kill()
-        for node, subscriber in zip((stopped, last), subscribers):
-            switch = f"mymaster {killed.host} {killed.port} {node.host} {node.port}"
-            self.assertEqual(subscriber.read().plain(),
-                             [b"message", b"+switch-master", switch.encode()])
+        heard = [subscriber.read().plain() for subscriber in subscribers]
+        host, port = last.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
+        switch = f"mymaster {killed.host} {killed.port} {host} {port}"
+        self.assertEqual(heard, [[b"message", b"+switch-master", switch.encode()]] * 2)
+        if int(port) == last.port:
+            stopped, last = last, stopped
         killed.begin(bare=True)
         cluster.wait_agreed(3)
         cluster.wait_settled()

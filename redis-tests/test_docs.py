@@ -57,7 +57,7 @@ def script_of(page):
     ports = {}
     commands = re.sub(r"\b(?:[78]00\d|6380)\b",
                       lambda port: ports.setdefault(port[0], str(harness.free_port())), commands)
-    commands = re.sub(r"^(redis-benchmark --cluster -p (\d+) .*)$", r"settle \2\n\1", commands,
+    commands = re.sub(r"^(redis-cli --cluster info [\d.]+:(\d+))$", r"settle \2\n\1", commands,
                       flags=re.MULTILINE)
     if "--bootstrap-expect" in commands:
         commands = re.sub(r"^redis-cli -p (\d+) ", r"formed \1\n\g<0>", commands, count=1,

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/planted.h"
+#include "cluster/topology/client_master.h"
 #include "cluster/topology/cluster_views.h"
 #include "cluster/topology/merge.h"
 #include "cluster/topology/planner.h"
@@ -111,6 +112,16 @@ class Decider {
     if (orders_.changes.empty()) planning.planned = map_.version;
     std::erase_if(orders_.changes,
                   [this](const topology::MapChange& change) { return !may_be_removed(change); });
+  }
+
+  // The record comes first, because another change may bring the former master back. It is a
+  // SetSetting, which all releases know.
+  void record_client_master() {
+    if (!map_.is_founded()) return;
+    const auto record = topology::record_client_master(map_, topology::client_master(map_));
+    if (!record) return;
+    orders_.changes.insert(orders_.changes.begin(),
+                           topology::SetSetting{.name = record->name, .value = record->value});
   }
 
   [[nodiscard]] Orders take() { return std::move(orders_); }
@@ -415,6 +426,7 @@ Orders Duties::decide(const topology::ClusterMap& map, const raft::Configuration
   decider.look_at_links();
   decider.look_at_voters();
   decider.look_at_partitions(planning_);
+  decider.record_client_master();
   return decider.take();
 }
 

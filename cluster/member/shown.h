@@ -41,6 +41,8 @@ struct ClusterView {
   NodeNumber leader = topology::kNoNode;  // none is known
   std::vector<ShownMember> shown;         // of map().members, in their order
   bool is_for_tls = false;  // the client that is to see it speaks TLS, and is told ports for that
+  // If set, the client sees one shard with this master, and all other members as its replicas.
+  NodeNumber master = topology::kNoNode;
 
   [[nodiscard]] const topology::ClusterMap& map() const {
     return shared != nullptr ? *shared : lone;

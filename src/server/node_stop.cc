@@ -66,6 +66,7 @@ bool Node::abort_shutdown() {
 void Node::leave(bool now) {
   if (now || !serves_shared_data_) return say_good_bye();
   gives_partitions_ = true;
+  shared_data_->master_switches().resign();
   shared_data_->replication().leave([this] { dismiss_clients(); });
 }
 

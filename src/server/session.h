@@ -45,6 +45,7 @@ enum class UnblockReason : uint8_t {
   timeout,         // its time is up
   client_timeout,  // CLIENT UNBLOCK TIMEOUT: as if its time were up
   client_unblock,  // CLIENT UNBLOCK ERROR
+  isolated,        // the node is cut off from the majority of its cluster
 };
 
 // What a blocked session waits for. `on_end` writes the reply; it is not called when the client

@@ -12,6 +12,7 @@
 #include "command/errors.h"
 #include "command/help.h"
 #include "server/cluster/cluster_replies.h"
+#include "server/cluster/master_queries.h"
 #include "server/cluster/shared_data.h"
 #include "server/node.h"
 #include "server/node_context.h"
@@ -22,14 +23,17 @@ namespace {
 namespace errors = command::errors;
 using command::is;
 
+constexpr std::string_view kNodeIsNoMaster = "ERR The specified node is not a master";
+
 void reply_kept(NodeContext& context, ClusterReplies::Kind kind) {
   if (clustered(context) == nullptr) return;
   Node& node = context.node();
-  ClusterView view = cluster_view_for(node, context.session().stream());
-  const bool is_one_shard = kind != ClusterReplies::Kind::nodes && node.shared_data() != nullptr &&
-                            node.values().cluster_client_mode == ClusterClientMode::any;
-  if (is_one_shard) view = as_one_shard(std::move(view));
-  node.cluster_replies().write(kind, view, context.reply());
+  const auto write = [&node, kind](resp::ReplyWriter& reply, const ClusterView& view) {
+    node.cluster_replies().write(kind, view, reply);
+  };
+  // NODES does not wait: its flags tell the client that the master is failing.
+  if (kind != ClusterReplies::Kind::nodes) return reply_with_living_master(context, write);
+  write(context.reply(), cluster_view_for(node, context.session().stream()));
 }
 
 // --- keys of a slot -----------------------------------------------------------------------------
@@ -104,7 +108,8 @@ member::Member* as_member(NodeContext& context) {
 void handle_cluster_info(NodeContext& context) {
   const member::Member* cluster = clustered(context);
   if (cluster == nullptr) return;
-  const ClusterFigures figures = cluster_figures(cluster->view());
+  const ClusterFigures figures =
+      cluster_figures(cluster_view_for(context.node(), context.session().stream()));
   context.reply().verbatim("txt", cluster_info_text(figures, cluster->channel()));
 }
 
@@ -120,6 +125,23 @@ void handle_cluster_slots(NodeContext& context) {
 
 void handle_cluster_shards(NodeContext& context) {
   reply_kept(context, ClusterReplies::Kind::shards);
+}
+
+void handle_cluster_replicas(NodeContext& context) {
+  if (clustered(context) == nullptr) return;
+  const ClusterView view = cluster_view_for(context.node(), context.session().stream());
+  if (view.master == topology::kNoNode) return handle_cluster_not_ours(context);
+  const topology::Member* const master = view.map().find_identity(context.argument(2));
+  resp::ReplyWriter& reply = context.reply();
+  if (master == nullptr)
+    return reply.error(
+        fmt::format("ERR Unknown node {}", context.argument(2).substr(0, topology::kNameMax)));
+  if (master->number != view.master) return reply.error(kNodeIsNoMaster);
+  const std::vector<std::string> lines = cluster_nodes_lines(view);
+  reply.array(lines.size() - 1);
+  for (const std::string& line : lines) {
+    if (!line.starts_with(master->identity)) reply.bulk(line);
+  }
 }
 
 void handle_cluster_myid(NodeContext& context) {
@@ -238,8 +260,10 @@ void handle_cluster_help(NodeContext& context) {
       "    What the cluster moves and how long that takes, or what it would move.",
       "REMOVE <node>",
       "    A node that is down won't come back: others take over what it held.",
+      "REPLICAS <id>",
+      "    The lines of NODES for the master's replicas, where cluster-client-mode is any.",
       "SHARDS",
-      "    The nodes with the slots that each is primary of.",
+      "    The shards with their slots and nodes; one shard where cluster-client-mode is any.",
       "SLOT-STATS SLOTSRANGE <start> <end>|ORDERBY key-count [LIMIT <n>] [ASC|DESC]",
       "    How many keys the slots have that this node is primary of. Looks at every key.",
       "SLOTS",

@@ -27,6 +27,7 @@ void handle_cluster_links(NodeContext& context);
 void handle_cluster_myid(NodeContext& context);
 void handle_cluster_nodes(NodeContext& context);
 void handle_cluster_shards(NodeContext& context);
+void handle_cluster_replicas(NodeContext& context);
 void handle_cluster_slots(NodeContext& context);
 void handle_cluster_slot_stats(NodeContext& context);
 // What Redis Cluster has and this one has not: an error that names what to use instead.

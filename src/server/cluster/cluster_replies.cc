@@ -31,6 +31,13 @@ std::vector<Epoch> epochs_by_member(const ClusterMap& map) {
   return epochs;
 }
 
+constexpr SlotRange kAllSlots{.first = Slot{0}, .last = Slot{topology::kSlots - 1}};
+
+// Null unless the view is shown as one shard.
+const Member* shard_master(const ClusterView& view) {
+  return view.master == topology::kNoNode ? nullptr : view.map().find(view.master);
+}
+
 std::string_view failure_flag(const Member& member, const member::ShownMember& shown) {
   if (member.state == MemberState::down) return ",fail";
   return shown.state == member::ShownState::suspect ? ",fail?" : "";
@@ -90,6 +97,16 @@ void write_primary_slots(resp::ReplyWriter& reply, const ClusterView& view) {
   for (const Row& row : rows) write_slots_row(reply, view, row.slots, *row.primary, {});
 }
 
+void write_one_shard_slots(resp::ReplyWriter& reply, const ClusterView& view,
+                           const Member& master) {
+  std::vector<const Member*> replicas;
+  for (const Member& member : view.map().members) {
+    if (member.state == MemberState::up && &member != &master) replicas.push_back(&member);
+  }
+  reply.array(1);
+  write_slots_row(reply, view, kAllSlots, master, replicas);
+}
+
 // --- SHARDS -------------------------------------------------------------------------------------
 
 std::string_view health_of(const Member& member) {
@@ -104,7 +121,8 @@ std::string_view health_of(const Member& member) {
 }
 
 // Every client is told of both ports.
-void write_shards_node(resp::ReplyWriter& reply, const ClusterMap& map, const Member& member) {
+void write_shards_node(resp::ReplyWriter& reply, const ClusterMap& map, const Member& member,
+                       std::string_view role) {
   const std::string& host = topology::client_host(member);
   const bool has_name = is_host_name(host);
   const uint16_t tls_port = topology::tls_port_of(map, member.number);
@@ -124,39 +142,75 @@ void write_shards_node(resp::ReplyWriter& reply, const ClusterMap& map, const Me
   field("ip", has_name && is_ip_address(member.addresses.host) ? member.addresses.host : host);
   field("endpoint", host);
   if (has_name) field("hostname", host);
-  field("role", "master");
+  field("role", role);
   reply.bulk("replication-offset");
   reply.integer(0);
   field("health", health_of(member));
+}
+
+// The caller adds the array of the shard's nodes.
+void begin_shard(resp::ReplyWriter& reply, const std::vector<SlotRange>& slots) {
+  reply.map(2);
+  reply.bulk("slots");
+  reply.array(2 * slots.size());
+  for (const SlotRange& range : slots) {
+    reply.integer(raw(range.first));
+    reply.integer(raw(range.last));
+  }
+  reply.bulk("nodes");
+}
+
+void write_one_shard(resp::ReplyWriter& reply, const ClusterMap& map, const Member& master) {
+  reply.array(1);
+  begin_shard(reply, {kAllSlots});
+  reply.array(map.members.size());
+  write_shards_node(reply, map, master, "master");
+  for (const Member& member : map.members) {
+    if (&member != &master) write_shards_node(reply, map, member, "replica");
+  }
 }
 
 }  // namespace
 
 // --- NODES --------------------------------------------------------------------------------------
 
-std::string cluster_nodes_text(const ClusterView& view) {
+std::vector<std::string> cluster_nodes_lines(const ClusterView& view) {
   const ClusterMap& map = view.map();
-  const std::vector<std::vector<SlotRange>> slots = slots_by_member(map);
-  const std::vector<Epoch> epochs = epochs_by_member(map);
-  std::string text;
-  const auto out = std::back_inserter(text);
+  const Member* const master = shard_master(view);
+  std::vector<std::vector<SlotRange>> slots = slots_by_member(map);
+  std::vector<Epoch> epochs = epochs_by_member(map);
+  if (master != nullptr) {
+    std::ranges::fill(epochs, std::ranges::max(epochs));
+    std::ranges::fill(slots, std::vector<SlotRange>());
+    slots[static_cast<size_t>(master - map.members.data())] = {kAllSlots};
+  }
+  std::vector<std::string> lines(map.members.size());
   for (size_t i = 0; i < map.members.size(); ++i) {
     const Member& member = map.members[i];
     const std::string& host = topology::client_host(member);
+    const bool is_replica = master != nullptr && master != &member;
+    const auto out = std::back_inserter(lines[i]);
     fmt::format_to(out, "{} {}:{}@{}", member.identity, host, told_port(view, member),
                    member.addresses.cluster_port);
     if (is_host_name(host)) fmt::format_to(out, ",{}", host);
-    fmt::format_to(out, " {}master{} - 0 0 {} {}", member.number == view.self ? "myself," : "",
-                   failure_flag(member, view.shown[i]), raw(epochs[i]),
+    fmt::format_to(out, " {}{}{} {} 0 0 {} {}", member.number == view.self ? "myself," : "",
+                   is_replica ? "slave" : "master", failure_flag(member, view.shown[i]),
+                   is_replica ? master->identity : "-", raw(epochs[i]),
                    view.shown[i].is_linked ? "connected" : "disconnected");
     if (!slots[i].empty()) fmt::format_to(out, " {}", topology::format_ranges(slots[i]));
-    text += '\n';
   }
+  return lines;
+}
+
+std::string cluster_nodes_text(const ClusterView& view) {
+  std::string text;
+  for (const std::string& line : cluster_nodes_lines(view)) text += line + '\n';
   return text;
 }
 
 void write_cluster_slots(resp::ReplyWriter& reply, const ClusterView& view, bool with_replicas) {
   const ClusterMap& map = view.map();
+  if (const Member* master = shard_master(view)) return write_one_shard_slots(reply, view, *master);
   if (!with_replicas) return write_primary_slots(reply, view);
   const auto deferred = reply.open();
   size_t rows = 0;
@@ -171,19 +225,13 @@ void write_cluster_slots(resp::ReplyWriter& reply, const ClusterView& view, bool
 
 void write_cluster_shards(resp::ReplyWriter& reply, const ClusterView& view) {
   const ClusterMap& map = view.map();
+  if (const Member* master = shard_master(view)) return write_one_shard(reply, map, *master);
   const std::vector<std::vector<SlotRange>> slots = slots_by_member(map);
   reply.array(map.members.size());
   for (size_t i = 0; i < map.members.size(); ++i) {
-    reply.map(2);
-    reply.bulk("slots");
-    reply.array(2 * slots[i].size());
-    for (const SlotRange& range : slots[i]) {
-      reply.integer(raw(range.first));
-      reply.integer(raw(range.last));
-    }
-    reply.bulk("nodes");
+    begin_shard(reply, slots[i]);
     reply.array(1);
-    write_shards_node(reply, map, map.members[i]);
+    write_shards_node(reply, map, map.members[i], "master");
   }
 }
 
@@ -199,6 +247,10 @@ ClusterFigures cluster_figures(const ClusterView& view) {
     figures.nodes_with_slots += holdings[i].primary > 0 ? 1 : 0;
     figures.current_epoch = std::max(figures.current_epoch, epochs[i]);
     if (map.members[i].number == view.self) figures.own_epoch = epochs[i];
+  }
+  if (shard_master(view) != nullptr) {
+    figures.nodes_with_slots = 1;
+    figures.own_epoch = figures.current_epoch;
   }
   for (const topology::Partition& partition : map.partitions) {
     const Member* const primary = map.find(partition.primary.node);
@@ -241,6 +293,7 @@ void ClusterReplies::write(Kind kind, const ClusterView& view, resp::ReplyWriter
   const std::vector<Member>& members = view.map().members;
   Key key{.version = view.map().version,
           .self = view.self,
+          .master = view.master,
           .host = members.empty() ? std::string() : members[0].addresses.host,
           .shown = view.shown};
   if (kept.bytes.empty() || kept.key != key) {

@@ -1,8 +1,9 @@
 // What CLUSTER INFO, NODES, SLOTS and SHARDS answer, in redis-server 7.0.15's formats, from which
 // cluster clients build their maps.
 //
-// What Redis has no word for: every node is a `master`, because each is primary of some slots and
-// replica of others. A node's epoch is the highest one among the partitions that it is primary of.
+// A view with a master is shown as one shard. In any other view every node is a `master`, because
+// each is primary of some slots and replica of others. A master's epoch is the highest one among
+// the partitions of its slots.
 // Times of pings and pongs are 0: nobody reads them, and replies can be kept while nothing changes.
 // A client is told the port that it can use, with TLS or without (tls_ports.h).
 // Where clients are told a host name, it stands as address and as host name: some read only one.
@@ -24,6 +25,9 @@ namespace quoris::server {
 
 // "...\n" per node, without an end of its own.
 [[nodiscard]] std::string cluster_nodes_text(const ClusterView& view);
+
+// The same lines without their ends, in the order of members.
+[[nodiscard]] std::vector<std::string> cluster_nodes_lines(const ClusterView& view);
 
 // `with_replicas`: the other replicas that are up stand behind each run's primary. Without them
 // runs end only where the primary changes.
@@ -67,6 +71,7 @@ class ClusterReplies {
   struct Key {
     LogIndex version{0};
     NodeNumber self{0};
+    NodeNumber master{0};
     std::string host;  // of the first member: a lone one is shown where its client has found it
     std::vector<member::ShownMember> shown;
 

@@ -221,8 +221,15 @@ constexpr CommandSpec reset() {
   return row;
 }
 
+constexpr CommandSpec replicas_report(std::string_view name, std::string_view since) {
+  CommandSpec row = not_ours_report(name, kNodeIdArgument, since);
+  row.summary = "Lists the master's replicas, where cluster-client-mode is any.";
+  row.node_handler = &handle_cluster_replicas;
+  return row;
+}
+
 constexpr CommandSpec slaves() {
-  CommandSpec row = not_ours_report("SLAVES", kNodeIdArgument, "3.0.0");
+  CommandSpec row = replicas_report("SLAVES", "3.0.0");
   row.deprecated_since = "5.0.0";
   row.replaced_by = "`CLUSTER REPLICAS`";
   return row;
@@ -381,14 +388,14 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .summary = "Gives up a node that is down: others take over what it held.",
      .arguments = kNodeArgument,
      .node_handler = &handle_cluster_remove},
-    not_ours_report("REPLICAS", kNodeIdArgument, "5.0.0"),
+    replicas_report("REPLICAS", "5.0.0"),
     not_ours("REPLICATE", 3, kNodeIdArgument, "3.0.0"),
     reset(),
     not_ours("SAVECONFIG", 2, {}, "3.0.0"),
     not_ours("SET-CONFIG-EPOCH", 3, kEpochArgument, "3.0.0"),
     not_ours("SETSLOT", -4, kSetslotArguments, "3.0.0"),
-    since_7(report("SHARDS", "Lists the nodes with the slots that each is primary of.",
-                   &handle_cluster_shards)),
+    since_7(
+        report("SHARDS", "Lists the shards with their slots and nodes.", &handle_cluster_shards)),
     slaves(),
     {.name = "SLOT-STATS",
      .arity = -4,

@@ -6,6 +6,7 @@
 
 #include "base/host_port.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/client_master.h"
 #include "cluster/topology/tls_ports.h"
 #include "server/monitoring/keyspace_figures.h"
 #include "server/node.h"
@@ -34,6 +35,7 @@ ClusterView cluster_view(Node& node) {
 ClusterView cluster_view_for(Node& node, const Stream& client) {
   ClusterView view = cluster_view(node);
   view.is_for_tls = client.is_encrypted();
+  view.master = sole_master(node);
   const std::vector<topology::Member>& members = view.map().members;
   const bool is_guess = members.size() == 1 && topology::client_host(members[0]) == "127.0.0.1" &&
                         node.values().announce_host.empty();
@@ -73,19 +75,17 @@ std::vector<member::MemberDetails> details_of_members(Node& node, const ClusterV
   return all;
 }
 
-ClusterView as_one_shard(ClusterView view) {
-  if (view.shared != nullptr) view.lone = *std::exchange(view.shared, nullptr);
-  std::vector<NodeNumber> reachable;
-  for (const topology::Member& member : view.lone.members) {
-    const bool is_up = member.state == topology::MemberState::up;
-    if (is_up || member.number == view.self) reachable.push_back(member.number);
-  }
-  for (topology::Partition& partition : view.lone.partitions) {
-    partition.primary.node = view.self;
-    partition.replicas = reachable;
-    partition.future.clear();
-  }
-  return view;
+NodeNumber sole_master(Node& node) {
+  const member::Member* const cluster = node.cluster();
+  const bool serves_all_keys = cluster != nullptr && cluster->is_member() &&
+                               cluster->map().shares_data() &&
+                               node.values().cluster_client_mode == ClusterClientMode::any;
+  return serves_all_keys ? topology::client_master(cluster->map()) : topology::kNoNode;
+}
+
+bool has_current_map(const member::Member& cluster) {
+  return cluster.map().members.size() == 1 || !cluster.is_from_before(cluster.map().version) ||
+         cluster.is_held_back();
 }
 
 uint16_t told_port(const ClusterView& view, const topology::Member& member) {

@@ -13,6 +13,10 @@
 #include "cluster/member/shown.h"
 #include "cluster/topology/cluster_views.h"
 
+namespace quoris::member {
+class Member;
+}
+
 namespace quoris::server {
 
 class Node;
@@ -30,10 +34,13 @@ using member::ClusterView;
 // A node that has not been told its address is shown at the one where `client` has reached it.
 void fill_own_address(const Stream& client, ClusterView& view);
 
-// The same cluster as one shard that this node is the master of, and the others replicas. Where any
-// node answers for all keys, that is what clients of Redis Cluster have to believe: asked one after
-// the other, nodes would name each key several times.
-[[nodiscard]] ClusterView as_one_shard(ClusterView view);
+// The member that clients are told is the master of all slots. Where any node answers for all keys
+// there must be only one, or clients that ask every master would count each key several times.
+// kNoNode if nodes answer for their own keys only: each of them is a master then.
+[[nodiscard]] NodeNumber sole_master(Node& node);
+
+// False while a node that has restarted may still have an outdated map.
+[[nodiscard]] bool has_current_map(const member::Member& cluster);
 
 // What this node knows of each of the view's members, in their order.
 [[nodiscard]] std::vector<member::MemberDetails> details_of_members(Node& node,

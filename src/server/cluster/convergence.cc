@@ -8,6 +8,7 @@
 #include "server/cluster/far_request.h"
 #include "server/cluster/gathering.h"
 #include "server/cluster/router.h"
+#include "server/cluster/shared_data.h"
 #include "server/node.h"
 
 namespace quoris::server {
@@ -35,7 +36,10 @@ void Convergence::wait(Session& session, int64_t timeout_ms) {
   for (uint16_t i = 0; i < partitions; ++i) waiter->left.push_back(PartitionIndex{i});
   node_.replies().hold(session);
   ask(waiter, waiter->left.size());
-  if (timeout_ms <= 0) return;
+  if (timeout_ms <= 0) {
+    return node_.shared_data()->isolation().watch_wait(
+        session, [this, waiter](std::string_view error) { answer(*waiter, error); });
+  }
   static_cast<void>(node_.env().timers.schedule(static_cast<uint64_t>(timeout_ms) * kUsPerMs,
                                                 [this, waiter] { answer(*waiter, ":0\r\n"); }));
 }

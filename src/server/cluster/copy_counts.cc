@@ -10,6 +10,7 @@
 #include "server/cluster/gathering.h"
 #include "server/cluster/merging.h"
 #include "server/cluster/router.h"
+#include "server/cluster/shared_data.h"
 #include "server/node.h"
 
 namespace quoris::server {
@@ -20,7 +21,12 @@ void CopyCounts::wait(Session& session, int64_t wanted, int64_t timeout_ms) {
   waiter->wanted = wanted;
   node_.replies().hold(session);
   ask(waiter, Level::quorum);
-  if (timeout_ms <= 0) return;
+  if (timeout_ms <= 0) {
+    return node_.shared_data()->isolation().watch_wait(
+        session, [this, waiter](std::string_view error) {
+          if (!std::exchange(waiter->is_answered, true)) node_.replies().fill(waiter->slot, error);
+        });
+  }
   static_cast<void>(node_.env().timers.schedule(static_cast<uint64_t>(timeout_ms) * kUsPerMs,
                                                 [this, waiter] { answer(*waiter); }));
 }

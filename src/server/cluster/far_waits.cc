@@ -121,6 +121,16 @@ bool FarWaits::end_when_answered(SessionId id, UnblockReason reason) {
   return true;
 }
 
+void FarWaits::fail_all() {
+  std::vector<SessionId> failed;
+  for (const auto& [id, wait] : waits_) {
+    if (wait.is_read || !end_when_answered(id, UnblockReason::isolated)) failed.push_back(id);
+  }
+  for (const SessionId id : failed) {
+    node_.clients().unblock(*node_.clients().find(id), UnblockReason::isolated);
+  }
+}
+
 void FarWaits::look_again_later() {
   if (waits_.empty() || std::exchange(looks_again_, true)) return;
   static_cast<void>(node_.env().timers.schedule(kAskAgainUs, [this] {
@@ -302,6 +312,8 @@ void FarWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason)
     reply.raw(found->second.reply);
   } else if (reason == UnblockReason::client_unblock) {
     reply.error(command::errors::kUnblocked);
+  } else if (reason == UnblockReason::isolated) {
+    reply.error(router_.cut_off_error(*node_.clients().find(id)));
   } else {
     reply.null_array();
   }

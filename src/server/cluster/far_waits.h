@@ -65,6 +65,10 @@ class FarWaits final : public store::KeyWaiters {
   // be lost. False: nothing was asked, and the wait can end at once.
   [[nodiscard]] bool end_when_answered(SessionId id, UnblockReason reason);
 
+  // Ends all waits with an error, because this node is isolated. A wait for which a primary may be
+  // taking an element ends when that request does.
+  void fail_all();
+
   // The session is going away.
   void forget(SessionId id);
 

@@ -1,8 +1,8 @@
-// MasterSwitches: +switch-master, for clients of Redis Sentinel that subscribe to it.
+// MasterSwitches: publishes +switch-master to this node's subscribers (clients of Redis Sentinel)
+// when the client master changes, and passes that role on when this node stops.
 //
-// Each node names itself as the master (sentinel_replies.h). When another one is gone, a client
-// that had been sent there is to come here: so this node tells its own subscribers. One that stops
-// tells its own where to go.
+// Where each node names itself as master (cluster_view.h), the loss of any other member is
+// announced as a switch to this node.
 #pragma once
 
 #include <map>
@@ -24,19 +24,28 @@ class MasterSwitches {
   // Both outlive this.
   MasterSwitches(Node& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
-  // Tells of the members that have gone since the last call.
+  // Announces the switches since the last call.
   void look();
+
+  // This node begins to stop. If it is the client master it proposes a successor, so that clients
+  // are sent there by the time that this node disconnects them.
+  void resign();
 
   // This node is about to end.
   void tell_of_end();
 
  private:
+  void announce_master();
+  void announce_lost_members();
+  // Null if no other member is up and well.
+  [[nodiscard]] const topology::Member* successor() const;
   void tell(const std::string& from, const std::string& to);
 
   Node& node_;
   member::Member& cluster_;
   LogIndex seen_{0};
   std::map<NodeNumber, std::string> living_;  // by that map: host and port
+  std::string master_;                        // host and port of the last known client master
 };
 
 }  // namespace quoris::server

@@ -462,8 +462,12 @@ bool Router::refuse_if_cut_off(const Session& session, bool is_write, resp::Repl
     return false;
   if (!is_write && session.consistency.read < Level::quorum) return false;
   count(asked_at(session.consistency, is_write), member::Outcome::refused, 0);
-  reply.error(serves_slots(session) ? errors::kClusterCutOff : errors::kCutOff);
+  reply.error(cut_off_error(session));
   return true;
+}
+
+std::string_view Router::cut_off_error(const Session& session) const {
+  return serves_slots(session) ? errors::kClusterCutOff : errors::kCutOff;
 }
 
 }  // namespace quoris::server

@@ -107,6 +107,9 @@ class Router {
   [[nodiscard]] bool refuse_if_cut_off(const Session& session, bool is_write,
                                        resp::ReplyWriter& reply);
 
+  // The error that refuse_if_cut_off() writes.
+  [[nodiscard]] std::string_view cut_off_error(const Session& session) const;
+
   // The fate of a command that ran here at once.
   void settle(const member::Ticket& ticket, PartitionIndex partition, member::Outcome outcome,
               std::string&& content);

@@ -2,12 +2,14 @@
 
 #include <array>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "cluster/member/member.h"
 #include "command/errors.h"
 #include "command/help.h"
 #include "server/cluster/cluster_commands.h"
+#include "server/cluster/master_queries.h"
 #include "server/cluster/sentinel_replies.h"
 #include "server/cluster/shared_data.h"
 #include "server/node.h"
@@ -30,9 +32,11 @@ std::optional<ClusterView> named_view(NodeContext& context) {
   return view;
 }
 
-// A node that hears no majority refuses commands: clients had better go to another.
-bool serves_clients(Node& node) {
-  return node.shared_data() == nullptr || !node.shared_data()->replication().is_cut_off();
+// A node names no master while it is cut off, or while its map is still the one from before its
+// restart. Clients then ask another node.
+bool knows_master(Node& node) {
+  if (node.shared_data() != nullptr && node.shared_data()->replication().is_cut_off()) return false;
+  return sole_master(node) == topology::kNoNode || has_current_map(*node.cluster());
 }
 
 void reply_named(NodeContext& context, void (*write)(resp::ReplyWriter&, const ClusterView&)) {
@@ -44,21 +48,30 @@ void reply_named(NodeContext& context, void (*write)(resp::ReplyWriter&, const C
 }  // namespace
 
 void handle_sentinel_get_master_address(NodeContext& context) {
-  const std::optional<ClusterView> view = named_view(context);
-  if (!view || !serves_clients(context.node())) return context.reply().null_array();
-  write_master_address(context.reply(), *view);
+  if (!named_view(context)) return context.reply().null_array();
+  Node& node = context.node();
+  reply_with_living_master(context, [&node](resp::ReplyWriter& reply, const ClusterView& view) {
+    if (!knows_master(node)) return reply.null_array();
+    write_master_address(reply, view);
+  });
 }
 
 void handle_sentinel_master(NodeContext& context) {
-  const std::optional<ClusterView> view = named_view(context);
-  if (!view) return context.reply().error(command::errors::kNoSuchMaster);
-  write_master(context.reply(), *view, context.argument(2), serves_clients(context.node()));
+  if (!named_view(context)) return context.reply().error(command::errors::kNoSuchMaster);
+  Node& node = context.node();
+  const std::string name(context.argument(2));
+  reply_with_living_master(context,
+                           [&node, name](resp::ReplyWriter& reply, const ClusterView& view) {
+                             write_master(reply, view, name, knows_master(node));
+                           });
 }
 
 void handle_sentinel_masters(NodeContext& context) {
-  const std::optional<ClusterView> view = members_view(context);
-  if (!view) return context.reply().array(0);
-  write_masters(context.reply(), *view, serves_clients(context.node()));
+  if (!members_view(context)) return context.reply().array(0);
+  Node& node = context.node();
+  reply_with_living_master(context, [&node](resp::ReplyWriter& reply, const ClusterView& view) {
+    write_masters(reply, view, knows_master(node));
+  });
 }
 
 void handle_sentinel_sentinels(NodeContext& context) { reply_named(context, &write_sentinels); }
@@ -74,15 +87,15 @@ void handle_sentinel_help(NodeContext& context) {
       "CKQUORUM <master-name>",
       "    Whether a majority of the nodes lives.",
       "GET-MASTER-ADDR-BY-NAME <master-name>",
-      "    Host and port of this node: every node serves all data.",
+      "    Host and port of the master. Any other node serves all data, too.",
       "MASTER <master-name>",
-      "    This node, as a master. The name is the cluster's, or mymaster.",
+      "    The master. The name is the cluster's, or mymaster.",
       "MASTERS",
       "    The same for both names.",
       "MYID",
       "    This node's id.",
       "REPLICAS <master-name>",
-      "    The other living nodes, as replicas.",
+      "    The living nodes but the master, as replicas.",
       "SENTINELS <master-name>",
       "    The other living nodes, as sentinels.",
   });

@@ -23,19 +23,20 @@ constexpr std::string_view kFailoverMs = "4000";
 
 using InstanceFields = std::vector<std::pair<std::string_view, std::string>>;
 
-const Member& self_of(const ClusterView& view) {
-  const Member* self = view.map().find(view.self);
-  QUORIS_ASSERT(self != nullptr);
-  return *self;
+const Member& named_master(const ClusterView& view) {
+  const Member* master =
+      view.map().find(view.master != topology::kNoNode ? view.master : view.self);
+  QUORIS_ASSERT(master != nullptr);
+  return *master;
 }
 
-// All but this node and those that are down or under suspicion.
-std::vector<const Member*> living_others(const ClusterView& view) {
+// All but `excluded` and those that are down or under suspicion.
+std::vector<const Member*> living_except(const ClusterView& view, NodeNumber excluded) {
   std::vector<const Member*> living;
   const std::vector<Member>& members = view.map().members;
   for (size_t i = 0; i < members.size(); ++i) {
     const bool is_alive = view.shown[i].state == member::ShownState::alive;
-    if (is_alive && members[i].number != view.self) living.push_back(&members[i]);
+    if (is_alive && members[i].number != excluded) living.push_back(&members[i]);
   }
   return living;
 }
@@ -85,21 +86,22 @@ bool is_master_name(const ClusterView& view, std::string_view name) {
 }
 
 void write_master_address(resp::ReplyWriter& reply, const ClusterView& view) {
-  const Member& self = self_of(view);
+  const Member& master = named_master(view);
   reply.array(2);
-  reply.bulk(topology::client_host(self));
-  reply.bulk_integer(told_port(view, self));
+  reply.bulk(topology::client_host(master));
+  reply.bulk_integer(told_port(view, master));
 }
 
 void write_master(resp::ReplyWriter& reply, const ClusterView& view, std::string_view name,
                   bool serves) {
-  const std::string others = fmt::to_string(living_others(view).size());
+  const Member& master = named_master(view);
+  const bool is_down = !serves || master.state == topology::MemberState::down;
   InstanceFields fields =
-      fields_of(view, self_of(view), std::string(name), serves ? "master" : "master,s_down,o_down");
+      fields_of(view, master, std::string(name), is_down ? "master,s_down,o_down" : "master");
   add_role(fields, "master");
   fields.emplace_back("config-epoch", "0");
-  fields.emplace_back("num-slaves", others);
-  fields.emplace_back("num-other-sentinels", others);
+  fields.emplace_back("num-slaves", fmt::to_string(living_except(view, master.number).size()));
+  fields.emplace_back("num-other-sentinels", fmt::to_string(living_except(view, view.self).size()));
   fields.emplace_back("quorum", fmt::to_string(majority_of(view)));
   fields.emplace_back("failover-timeout", kFailoverMs);
   fields.emplace_back("parallel-syncs", "1");
@@ -113,7 +115,7 @@ void write_masters(resp::ReplyWriter& reply, const ClusterView& view, bool serve
 }
 
 void write_sentinels(resp::ReplyWriter& reply, const ClusterView& view) {
-  const std::vector<const Member*> living = living_others(view);
+  const std::vector<const Member*> living = living_except(view, view.self);
   reply.array(living.size());
   for (const Member* member : living) {
     InstanceFields fields = fields_of(view, *member, member->identity, "sentinel");
@@ -125,8 +127,8 @@ void write_sentinels(resp::ReplyWriter& reply, const ClusterView& view) {
 }
 
 void write_replicas(resp::ReplyWriter& reply, const ClusterView& view) {
-  const Member& self = self_of(view);
-  const std::vector<const Member*> living = living_others(view);
+  const Member& master = named_master(view);
+  const std::vector<const Member*> living = living_except(view, master.number);
   reply.array(living.size());
   for (const Member* member : living) {
     InstanceFields fields =
@@ -134,8 +136,8 @@ void write_replicas(resp::ReplyWriter& reply, const ClusterView& view) {
     add_role(fields, "slave");
     fields.emplace_back("master-link-down-time", "0");
     fields.emplace_back("master-link-status", "ok");
-    fields.emplace_back("master-host", topology::client_host(self));
-    fields.emplace_back("master-port", fmt::to_string(told_port(view, self)));
+    fields.emplace_back("master-host", topology::client_host(master));
+    fields.emplace_back("master-port", fmt::to_string(told_port(view, master)));
     fields.emplace_back("slave-priority", "100");
     fields.emplace_back("slave-repl-offset", "0");
     fields.emplace_back("replica-announced", "1");
@@ -144,7 +146,7 @@ void write_replicas(resp::ReplyWriter& reply, const ClusterView& view) {
 }
 
 void write_quorum(resp::ReplyWriter& reply, const ClusterView& view) {
-  const size_t usable = living_others(view).size() + 1;
+  const size_t usable = living_except(view, view.self).size() + 1;
   if (usable < majority_of(view)) return reply.error(command::errors::no_quorum(usable));
   reply.simple(fmt::format(
       "OK {} usable Sentinels. Quorum and failover authorization can be reached", usable));

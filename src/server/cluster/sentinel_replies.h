@@ -1,7 +1,8 @@
 // What SENTINEL answers in a cluster, in the formats of redis-server 7.0.15's sentinel mode.
 //
-// Applications that find their server by Redis Sentinel go on when their node dies: each node names
-// itself as the master, and the other living ones as sentinels to ask later, and as replicas.
+// Applications that find their server by Redis Sentinel go on when their node dies. The master is
+// the view's, or this node if the view has none. All living nodes are sentinels, and all of them
+// but the master are replicas.
 // Nobody is pinged for this: times since the last ping are 0.
 // Pure, over ClusterView. REQUIRES of each view: this node is a member.
 #pragma once
@@ -21,11 +22,11 @@ namespace quoris::server {
 // One of them.
 [[nodiscard]] bool is_master_name(const ClusterView& view, std::string_view name);
 
-// Host and port of this node.
+// Host and port of the master.
 void write_master_address(resp::ReplyWriter& reply, const ClusterView& view);
 
-// `serves`: this node hears a majority. Without one it shows itself as down, so that clients ask
-// another node.
+// `serves`: this node knows the present master. If not, it shows the master as down, so that
+// clients ask another node.
 void write_master(resp::ReplyWriter& reply, const ClusterView& view, std::string_view name,
                   bool serves);
 

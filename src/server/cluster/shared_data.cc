@@ -43,6 +43,8 @@ void SharedData::receive() {
   node_.memory_limit().serve_copies();
   news_.receive();
   master_switches_.look();
+  master_queries_.check();
+  isolation_.check();
   router_.transactions().run_waiting();
   backpressure_.begin_commands();
 }

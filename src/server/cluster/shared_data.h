@@ -15,6 +15,8 @@
 #include "server/cluster/executor.h"
 #include "server/cluster/explainer.h"
 #include "server/cluster/handover.h"
+#include "server/cluster/isolation.h"
+#include "server/cluster/master_queries.h"
 #include "server/cluster/master_switches.h"
 #include "server/cluster/news.h"
 #include "server/cluster/router.h"
@@ -77,6 +79,10 @@ class SharedData final : private member::Journal {
 
   [[nodiscard]] MasterSwitches& master_switches() { return master_switches_; }
 
+  [[nodiscard]] MasterQueries& master_queries() { return master_queries_; }
+
+  [[nodiscard]] Isolation& isolation() { return isolation_; }
+
   // Takes what has come from other nodes since the last turn. REQUIRES: no command runs.
   void receive();
 
@@ -99,6 +105,8 @@ class SharedData final : private member::Journal {
   Explainer explainer_;
   Handover handover_;
   MasterSwitches master_switches_;
+  MasterQueries master_queries_{node_};
+  Isolation isolation_{node_, replication_, router_};
 };
 
 }  // namespace quoris::server

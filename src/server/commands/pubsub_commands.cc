@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "command/errors.h"
 #include "command/help.h"
+#include "server/cluster/shared_data.h"
 #include "server/node.h"
 #include "server/node_context.h"
 
@@ -114,6 +115,16 @@ void count_subscribers(NodeContext& context, Kind kind) {
   }
 }
 
+// The subscribers of an isolated node have gone to other nodes, which a message would not reach.
+bool refuse_if_isolated(NodeContext& context) {
+  SharedData* const shared = context.node().shared_data();
+  const Session& session = context.session();
+  if (shared == nullptr || !shared->isolation().is_isolated()) return false;
+  if (session.consistency.write == Level::any || session.is_inner) return false;
+  context.reply().error(shared->router().cut_off_error(session));
+  return true;
+}
+
 }  // namespace
 
 void handle_subscribe(NodeContext& context) { subscribe(context, Kind::channel); }
@@ -132,11 +143,13 @@ void handle_ssubscribe(NodeContext& context) {
 void handle_sunsubscribe(NodeContext& context) { unsubscribe(context, Kind::shard_channel); }
 
 void handle_publish(NodeContext& context) {
+  if (refuse_if_isolated(context)) return;
   const size_t sent = context.node().pubsub().publish(context.argument(1), context.argument(2));
   context.reply().integer(static_cast<int64_t>(sent));
 }
 
 void handle_spublish(NodeContext& context) {
+  if (refuse_if_isolated(context)) return;
   const size_t sent =
       context.node().pubsub().publish_to_shard(context.argument(1), context.argument(2));
   context.reply().integer(static_cast<int64_t>(sent));

@@ -476,7 +476,7 @@ TEST_CASE("CLUSTER JOIN: a node that nobody has let in yet is told whom to ask",
   CHECK(has(table, "n2       10.0.0.2:7000  FOLLOWER  ALIVE  the cluster stops\r\n"));
 }
 
-TEST_CASE("SENTINEL: each node of a cluster is the master, by two names", "[server]") {
+TEST_CASE("SENTINEL: without shared data each node is the master, by two names", "[server]") {
   Cluster cluster(3);
   for (size_t i = 0; i < 3; ++i) {
     const std::string address = fmt::format("*2\r\n$8\r\n10.0.0.{}\r\n$4\r\n7000\r\n", i + 1);
@@ -513,7 +513,7 @@ TEST_CASE("CLUSTER: what does not apply names what does", "[server]") {
     CHECK(cluster.client(0).received().substr(0, 13) == "-ERR CLUSTER ");
     ++refused;
   }
-  CHECK(refused == 16);
+  CHECK(refused == 14);
 }
 
 TEST_CASE("a cluster has one database, and no commands that need two", "[server]") {

@@ -1,0 +1,58 @@
+// Isolation: sends away the clients that would wait in vain on a node that is cut off from the
+// majority, so that they connect to another node.
+//
+// Commands fail by themselves on such a node, but blocked clients and subscribers send none. While
+// the node is isolated, blocked clients get an error and subscribers are disconnected. A new
+// subscription is accepted and disconnected by the next sweep: libraries resubscribe after a lost
+// connection, but not after an error. Subscribers that read at ANY stay connected.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string_view>
+
+#include "base/ids.h"
+
+namespace quoris::member {
+class Replication;
+}
+
+namespace quoris::server {
+
+class Node;
+class Router;
+class Session;
+
+class Isolation {
+ public:
+  // All three outlive this.
+  Isolation(Node& node, member::Replication& replication, Router& router)
+      : node_(node), replication_(replication), router_(router) {}
+
+  // Called in every turn. REQUIRES: no command runs.
+  void check();
+
+  // True if the node is cut off or declared down, and has had no lease for longer than an election.
+  [[nodiscard]] bool is_isolated() const;
+
+  // Registers a wait for replicas that has no timeout (WAIT, WAITCONVERGED). `fail` gets the error
+  // reply if the node becomes isolated, even if the wait has ended by then. A session that writes
+  // at ANY keeps waiting: this is how it learns that its writes were handed off.
+  using Fail = std::function<void(std::string_view reply)>;
+  void watch_wait(const Session& session, Fail fail);
+
+ private:
+  void fail_waits();
+  void disconnect_subscribers();
+
+  Node& node_;
+  member::Replication& replication_;
+  Router& router_;
+  uint64_t checked_ns_ = 0;
+  uint32_t checks_ = 0;
+  uint32_t checks_without_lease_ = 0;  // consecutive
+  std::map<SessionId, Fail> waits_;    // the latest of each session
+};
+
+}  // namespace quoris::server
