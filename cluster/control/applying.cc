@@ -139,6 +139,7 @@ std::string Control::why_stale(const Member& member) const {
   const membership::Member* seen = gossip_->find(member.number);
   if (seen == nullptr) return {};
   if ((seen->notes.flags & membership::Notes::kDiskFailing) != 0) return ": its disk fails";
+  if ((seen->notes.flags & membership::Notes::kStuck) != 0) return ": a script blocks it";
   if ((seen->notes.flags & membership::Notes::kLoading) != 0) return ": it is loading its data";
   int64_t offset_us = seen->notes.clock_offset_us;
   if ((seen->notes.flags & membership::Notes::kClockKnown) == 0) {
@@ -242,6 +243,7 @@ void Control::publish_notes() {
   }
   if (phase_ == Phase::stopping) notes.flags |= Notes::kLeaving;
   if (declines_partitions_) notes.flags |= Notes::kDeclinesPartitions;
+  if (is_stuck_) notes.flags |= Notes::kStuck;
   if (owes_writes_) notes.flags |= Notes::kOwesWrites;
   if (map_.shares_data()) {
     notes.flags |= loading_notes();

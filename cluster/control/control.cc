@@ -363,8 +363,8 @@ bool Control::is_held_back() const {
 
 bool Control::is_well(NodeNumber member) const {
   using membership::Notes;
-  constexpr uint32_t kUnfit =
-      Notes::kDiskFailing | Notes::kLeaving | Notes::kLoading | Notes::kDeclinesPartitions;
+  constexpr uint32_t kUnfit = Notes::kDiskFailing | Notes::kLeaving | Notes::kLoading |
+                              Notes::kDeclinesPartitions | Notes::kStuck;
   const membership::Member* seen = gossip_ == nullptr ? nullptr : gossip_->find(member);
   return seen != nullptr && seen->standing.health == membership::Health::alive &&
          (seen->notes.flags & kUnfit) == 0;

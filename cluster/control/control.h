@@ -178,6 +178,12 @@ class Control final : private raft::StorageOwner {
   // A member spoke an older version when it was last connected, even if it is down now.
   [[nodiscard]] bool has_seen_member_before(uint16_t protocol) const;
 
+  // Another member speaks at least this version of the protocol, as far as this node has met it.
+  [[nodiscard]] bool speaks(NodeNumber member, uint16_t protocol) const {
+    const auto version = versions_.find(member);
+    return version != versions_.end() && version->second >= protocol;
+  }
+
   // This node gets no lease for a reason of its own (its clock, its disk), though it hears a
   // majority.
   [[nodiscard]] bool is_held_back() const;
@@ -215,6 +221,9 @@ class Control final : private raft::StorageOwner {
 
   // This node is to lead no partitions for a while, and tells the others.
   void decline_partitions(bool declines);
+
+  // A script has blocked this node for too long: the leader makes it stale until that ends.
+  void set_stuck(bool is_stuck) { is_stuck_ = is_stuck; }
 
   // Where this node serves clients that speak TLS, for the map. 0: nowhere.
   void set_tls_port(uint16_t port) { tls_port_ = port; }
@@ -446,6 +455,7 @@ class Control final : private raft::StorageOwner {
   std::optional<uint64_t> loading_since_us_;  // nothing: its data is loaded
   bool declines_partitions_ = false;
   bool owes_writes_ = false;
+  bool is_stuck_ = false;
   uint16_t needed_version_ = 0;
   std::string_view held_;  // since that version
   std::function<void()> stopped_;

@@ -162,6 +162,10 @@ class Decider {
     return !member.departs && member.state != MemberState::joining;
   }
 
+  [[nodiscard]] static bool is_stuck(const MemberView& seen) {
+    return (seen.flags & membership::Notes::kStuck) != 0;
+  }
+
   [[nodiscard]] static bool has_disk(const MemberView& seen) {
     return (seen.flags & membership::Notes::kDiskFailing) == 0;
   }
@@ -183,13 +187,14 @@ class Decider {
   [[nodiscard]] bool is_unfit(const Member& member, const MemberView& seen) const {
     const std::optional<int64_t> offset = offset_us(seen);
     const bool is_loading = map_.shares_data() && (seen.flags & membership::Notes::kLoading) != 0;
-    return !has_disk(seen) || is_loading || (offset && !is_right(member, *offset));
+    return !has_disk(seen) || is_stuck(seen) || is_loading ||
+           (offset && !is_right(member, *offset));
   }
 
   // It is known that it may.
   [[nodiscard]] bool is_fit(const Member& member, const MemberView& seen) const {
     const std::optional<int64_t> offset = offset_us(seen);
-    return has_disk(seen) && offset && is_right(member, *offset);
+    return has_disk(seen) && !is_stuck(seen) && offset && is_right(member, *offset);
   }
 
   // Not asked of a member that is up: while that loads it wants no lease.

@@ -26,7 +26,7 @@ constexpr uint64_t kPauseUs = 20'000;
 
 void Coordinator::submit(Command command, Ended ended) {
   const LaneKey key(command.partition, command.connection);
-  const uint64_t due_us = way_.now_us() + command.timeout_us;
+  const uint64_t due_us = way_.working_us() + command.timeout_us;
   Open request{.id = ++last_id_,
                .command = std::move(command),
                .ended = std::move(ended),
@@ -94,7 +94,7 @@ void Coordinator::pump(Lane& lane) {
   if (!is_settled && !QUORIS_PLANTED("data: a request overtakes those of the last epoch")) return;
   for (Open& request : lane.requests) {
     if (request.is_sent || request.is_given_up) continue;
-    if (way_.now_us() < request.not_before_us) return;
+    if (way_.now_us() < request.not_before_us || is_blocked(request)) return;
     const bool is_passed = request.attempt > 0 && request.id < lane.executed;
     if (is_passed && !QUORIS_PLANTED("data: a request is asked again behind a later one")) {
       continue;  // tick() ends it
@@ -112,15 +112,15 @@ void Coordinator::pump(Lane& lane) {
     request.executor = entry->primary;
     request.sent_us = way_.now_us();
     request.outdated_us = 0;
-    way_.send(entry->primary.node,
-              {.where = {.partition = request.command.partition, .epoch = entry->epoch},
-               .id = request.id,
-               .attempt = ++request.attempt,
-               .read = request.command.read,
-               .write = request.command.write,
-               .is_read = request.command.is_read,
-               .content = request.command.content},
-              request.due_us);
+    request.position =
+        way_.send(entry->primary.node,
+                  {.where = {.partition = request.command.partition, .epoch = entry->epoch},
+                   .id = request.id,
+                   .attempt = ++request.attempt,
+                   .read = request.command.read,
+                   .write = request.command.write,
+                   .is_read = request.command.is_read,
+                   .content = request.command.content});
   }
 }
 
@@ -130,7 +130,7 @@ void Coordinator::settle(const LaneKey& key, uint64_t id, Outcome outcome, std::
   const auto request = std::ranges::find(lane.requests, id, &Open::id);
   // A read leaves nothing behind that anybody could be uncertain of.
   if (request->command.is_read && outcome == Outcome::uncertain) outcome = Outcome::refused;
-  const bool is_refused = outcome == Outcome::refused || outcome == Outcome::hopeless;
+  const bool is_refused = outcome != Outcome::done && outcome != Outcome::uncertain;
   if (!is_refused) lane.executed = std::max(lane.executed, id);
   const Ended ended = std::move(request->ended);
   lane.requests.erase(request);
@@ -149,6 +149,10 @@ void Coordinator::on_answer(Answer answer) {
   const LaneKey key = known->second;
   Open* request = find(key, answer.id);
   if (!request->is_sent || request->attempt != answer.attempt) return;
+  if (answer.outcome == Outcome::done) {
+    uint64_t& oldest = completed_.try_emplace(request->executor.node, answer.id).first->second;
+    oldest = std::min(oldest, answer.id);
+  }
   if (answer.outcome != Outcome::refused) {
     return settle(key, answer.id, answer.outcome, std::move(answer.reply));
   }
@@ -201,13 +205,49 @@ void Coordinator::on_copy_answer(NodeNumber from, CopyAnswer answer) {
   QUORIS_INVARIANT(request.command.is_read);
   QUORIS_REACHED("data: replicas answer a read by agreement");
   ++agreed_;
+  take_back(request);
   settle(key, id, Outcome::done, std::string(*reply));
 }
 
-void Coordinator::lose(const LaneKey& key, Open& request) {
-  if (!request.command.is_read && !QUORIS_PLANTED("data: a write is sent twice")) {
-    return settle(key, request.id, Outcome::uncertain, {});
+bool Coordinator::take_back(Open& request) {
+  if (!request.is_sent) return true;
+  if (!way_.take_back(request.command.partition, request.executor, request.position)) return false;
+  QUORIS_REACHED("data: a request is taken back before it has left");
+  return true;
+}
+
+bool Coordinator::is_blocked(const Open& request) const {
+  const Command& command = request.command;
+  return way_.is_blocked(command.partition, command.is_read ? command.read : command.write);
+}
+
+void Coordinator::extend(Open& request, const topology::Partition& entry, uint64_t working_us) {
+  const uint64_t latest_us = working_us + request.command.timeout_us;
+  // Only older requests count as progress: there are finitely many, so the wait ends.
+  const auto completed = completed_.find(entry.primary.node);
+  const bool is_queued = completed != completed_.end() && completed->second < request.id;
+  request.due_us =
+      is_queued ? latest_us
+                : std::min(latest_us, request.due_us + way_.paused_us(request.command.partition));
+}
+
+void Coordinator::on_withdrawn(const topology::Primary& executor,
+                               const member::Withdrawal& withdrawal) {
+  for (auto& [key, lane] : lanes_) {
+    for (Open& request : lane.requests) {
+      const bool is_within =
+          request.position > withdrawal.after && request.position <= withdrawal.last;
+      if (is_within && request.executor == executor) request.is_sent = false;
+    }
   }
+}
+
+void Coordinator::lose(const LaneKey& key, Open& request) {
+  // A read that has run for long may be an endless script, which would block the next primary too.
+  const bool may_repeat = request.command.is_read
+                              ? way_.now_us() <= request.sent_us + request.command.timeout_us
+                              : QUORIS_PLANTED("data: a write is sent twice");
+  if (!take_back(request) && !may_repeat) return settle(key, request.id, Outcome::uncertain, {});
   request.is_sent = false;
   ++request.attempt;  // an answer that comes after all is to the one before
 }
@@ -219,9 +259,10 @@ bool Coordinator::is_lost(Open& request, const topology::Partition& entry) {
     return false;
   }
   const uint64_t now_us = way_.now_us();
-  if (request.outdated_us == 0) request.outdated_us = now_us;
-  const uint64_t since_us =
-      way_.is_current(request.executor) ? request.outdated_us : request.sent_us;
+  if (request.outdated_us == 0 || way_.is_busy(request.executor.node)) request.outdated_us = now_us;
+  const uint64_t since_us = way_.is_current(request.executor) || way_.is_busy(request.executor.node)
+                                ? request.outdated_us
+                                : request.sent_us;
   return now_us > since_us + kSilenceUs;
 }
 
@@ -246,7 +287,7 @@ void Coordinator::on_restart(NodeNumber node, BootNumber boot) {
 }
 
 void Coordinator::tick() {
-  const uint64_t now_us = way_.now_us();
+  const uint64_t working_us = way_.working_us();
   std::vector<uint64_t> ended;
   std::vector<uint64_t> lost;
   for (auto& [key, lane] : lanes_) {
@@ -254,17 +295,21 @@ void Coordinator::tick() {
     const topology::Partition* entry = way_.entry(key.first);
     for (Open& request : lane.requests) {
       const bool is_passed = !request.is_sent && request.attempt > 0 && request.id < lane.executed;
-      if (now_us > request.due_us || is_passed || request.is_given_up) {
+      if (entry != nullptr) extend(request, *entry, working_us);
+      const bool is_over = is_passed || request.is_given_up || working_us > request.due_us;
+      if (is_over || (!request.is_sent && is_blocked(request))) {
         ended.push_back(request.id);
       } else if (entry != nullptr && is_lost(request, *entry)) {
         lost.push_back(request.id);
       }
     }
   }
+  completed_.clear();
   for (const uint64_t id : ended) {
     const LaneKey key = lane_of_.at(id);
-    const bool is_sent = find(key, id)->is_sent;
-    settle(key, id, is_sent ? Outcome::uncertain : Outcome::refused, {});
+    Open& request = *find(key, id);
+    const Outcome refusal = is_blocked(request) ? Outcome::busy : Outcome::refused;
+    settle(key, id, take_back(request) ? refusal : Outcome::uncertain, {});
   }
   for (const uint64_t id : lost) {
     const auto known = lane_of_.find(id);

@@ -20,6 +20,7 @@
 #include "base/ids.h"
 #include "cluster/data/agreement.h"
 #include "cluster/data/messages.h"
+#include "cluster/member/contract/busy.h"
 #include "cluster/member/contract/request.h"
 #include "cluster/topology/cluster_map.h"
 
@@ -45,8 +46,21 @@ class Coordinator {
     // All that this node owes to the partition's primary is on its way there: requests may follow.
     [[nodiscard]] virtual bool has_offered(PartitionIndex /*partition*/) { return true; }
 
-    // Its client has got an answer by `until_us`: it must not arrive later.
-    virtual void send(NodeNumber to, Request request, uint64_t until_us) = 0;
+    // Returns the request's position on its way to that process.
+    virtual uint64_t send(NodeNumber to, Request request) = 0;
+    // The request at this position is not sent from now on. Returns true if it surely never runs,
+    // because it has neither left this node nor run here.
+    virtual bool take_back(PartitionIndex partition, const topology::Primary& executor,
+                           uint64_t position) = 0;
+
+    // As in Surroundings.
+    [[nodiscard]] virtual uint64_t working_us() const = 0;
+    [[nodiscard]] virtual uint64_t paused_us(PartitionIndex partition) const = 0;
+    // The node is working on a long command, and keeps its partitions.
+    [[nodiscard]] virtual bool is_busy(NodeNumber node) const = 0;
+    // A script past busy-reply-threshold blocks a node that requests at this level need.
+    [[nodiscard]] virtual bool is_blocked(PartitionIndex partition, Level level) const = 0;
+
     // Of all who have a copy of the partition.
     virtual void ask_copies(CopyQuestion question) = 0;
   };
@@ -59,6 +73,8 @@ class Coordinator {
   // The map is new, or a node can be reached.
   void look_again();
   void on_restart(NodeNumber node, BootNumber boot);
+  // The executor has promised to refuse these requests.
+  void on_withdrawn(const topology::Primary& executor, const member::Withdrawal& withdrawal);
   void tick();
 
   [[nodiscard]] size_t open() const { return lane_of_.size(); }
@@ -91,10 +107,11 @@ class Coordinator {
     bool is_given_up = false;
     Epoch epoch{0};  // of the last attempt
     topology::Primary executor;
+    uint64_t position = 0;  // Way::send()
     uint64_t sent_us = 0;
     uint64_t outdated_us = 0;  // when tick() first saw a later epoch; 0: it has not
     uint64_t not_before_us = 0;
-    uint64_t due_us = 0;
+    uint64_t due_us = 0;           // by Way::working_us()
     uint64_t copies_asked_us = 0;  // or when it came
     Agreement agreement;
   };
@@ -111,6 +128,11 @@ class Coordinator {
   [[nodiscard]] bool has_any(const LaneKey& key, const Is& is) const;
   void pump(Lane& lane);
   void settle(const LaneKey& key, uint64_t id, Outcome outcome, std::string&& reply);
+  // Returns true if the request surely never runs.
+  bool take_back(Open& request);
+  [[nodiscard]] bool is_blocked(const Open& request) const;
+  // Moves the request's deadline while it waits for a node that is working.
+  void extend(Open& request, const topology::Partition& entry, uint64_t working_us);
   // The executor can't say any more what became of it.
   void lose(const LaneKey& key, Open& request);
   // The executor is none any more, and has had time to say what became of the request.
@@ -123,6 +145,8 @@ class Coordinator {
   Way& way_;
   std::map<LaneKey, Lane> lanes_;
   std::map<uint64_t, LaneKey> lane_of_;  // of each open request
+  // The oldest request that each primary has completed since the last tick.
+  std::map<NodeNumber, uint64_t> completed_;
   uint64_t last_id_ = 0;
   uint64_t agreed_ = 0;
 };

@@ -93,6 +93,7 @@ void Leadership::inherit(Leadership& last) {
   pending_ = std::exchange(last.pending_, {});
   for (const auto& [node, follower] : last.followers_) followers_[node].known = follower.known;
   runs_ = last.runs_;
+  progress_us_ = last.progress_us_;
   last_done_ = std::exchange(last.last_done_, {});
   tickets_ = std::exchange(last.tickets_, 0);
 }
@@ -322,15 +323,25 @@ void Leadership::tick() {
   }
   if (waits_for_room_) serve_waiting();
   serve_held_up();
-  while (!pending_.empty() && around_.now_us() > pending_.front().since_us + member::kRequestUs) {
-    give_up(pending_.front(), false);
-    pending_.pop_front();
-  }
+  time_out_pending();
   // A question is lost with the process that was asked.
   const bool asks =
       std::ranges::any_of(pending_, [](const Pending& one) { return one.round != 0; });
   if (asks) static_cast<void>(around_.ask_round(index_));
   release();
+}
+
+// Replicas that work through a backlog, or that are busy, are waited for.
+void Leadership::time_out_pending() {
+  const bool has_progressed = std::exchange(has_progressed_, false);
+  if (pending_.empty()) return;
+  const uint64_t now_us = around_.working_us();
+  const auto since_us = [this] { return std::max(pending_.front().since_us, progress_us_); };
+  progress_us_ = has_progressed ? now_us : std::min(now_us, since_us() + around_.paused_us(index_));
+  while (!pending_.empty() && now_us > since_us() + member::kRequestUs) {
+    give_up(pending_.front(), false);
+    pending_.pop_front();
+  }
 }
 
 // --- requests -----------------------------------------------------------------------------------
@@ -369,6 +380,16 @@ void Leadership::admit(const Waiting& waiting) {
   waiting_bytes_ += request.content.size();
 }
 
+bool Leadership::withdraw_own(uint64_t id) {
+  const auto found = std::ranges::find_if(waiting_, [&](const Waiting& one) {
+    return one.from == around_.self() && !one.is_offer && one.request.id == id;
+  });
+  if (found == waiting_.end()) return false;
+  waiting_bytes_ -= found->request.content.size();
+  waiting_.erase(found);
+  return true;
+}
+
 bool Leadership::is_copy_given_up() const {
   return around_.now_us() > lacks_since_us_ + kLackingUs;
 }
@@ -395,7 +416,7 @@ void Leadership::serve(const Waiting& waiting) {
                   .ticket = {},
                   .id = request.id,
                   .attempt = request.attempt,
-                  .since_us = around_.now_us(),
+                  .since_us = around_.working_us(),
                   .reply = {}};
   const LocalRun ran{.before = copy_.mark().place.count,
                      .read = request.read,
@@ -478,8 +499,10 @@ void Leadership::note_done(uint64_t connection, uint64_t run) {
 }
 
 void Leadership::settle_later(const LocalRun& ran, const Ticket& ticket, std::string&& content) {
-  Pending pending{
-      .ticket = ticket, .run = runs_, .since_us = around_.now_us(), .reply = std::move(content)};
+  Pending pending{.ticket = ticket,
+                  .run = runs_,
+                  .since_us = around_.working_us(),
+                  .reply = std::move(content)};
   note_ran(pending, ran);
   if (pending.is_read) {
     ++tickets_;
@@ -690,6 +713,7 @@ void Leadership::release() {
     finish(pending, Outcome::done);
     return true;
   };
+  has_progressed_ = has_progressed_ || (!pending_.empty() && may_answer(pending_.front(), now_us));
   std::erase_if(pending_, answer);
   pending_bytes_.set(0);
   for (const Pending& pending : pending_) pending_bytes_ += pending.bytes();

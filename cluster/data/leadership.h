@@ -116,6 +116,9 @@ class Leadership {
 
   void on_request(NodeNumber from, const Request& request) { admit({from, request, false}); }
 
+  // Drops a request of this node's own coordinator. Returns false if it is not waiting here.
+  [[nodiscard]] bool withdraw_own(uint64_t id);
+
   // Of a node that owes a write: it waits and is answered like a request.
   void on_offer(NodeNumber from, const Offer& offer);
 
@@ -155,7 +158,7 @@ class Leadership {
     bool is_read = false;  // it changed nothing
     uint64_t needs = 0;    // the count that a quorum has to have
     uint64_t round = 0;    // that it has to confirm; 0: none
-    uint64_t since_us = 0;
+    uint64_t since_us = 0;  // by Surroundings::working_us()
     std::string reply;    // or, for `ticket`, the content
     uint64_t traced = 0;  // Executor::take_traced()
     size_t change_bytes = 0;
@@ -206,6 +209,7 @@ class Leadership {
   [[nodiscard]] bool is_stuck(NodeNumber node) const;
   [[nodiscard]] bool is_good_replica(NodeNumber node, uint64_t lag_max_us) const;
   void note_owing(NodeNumber node, uint64_t count);
+  void time_out_pending();
   void finish(Pending& pending, Outcome outcome);
   void give_up(Pending& pending, bool may_ask_again);
   void note_answered(const Pending& pending);
@@ -247,6 +251,8 @@ class Leadership {
   std::deque<Pending> pending_;
   Tally pending_bytes_;
   size_t last_change_bytes_ = 0;
+  bool has_progressed_ = false;  // the oldest pending request was answered since the last tick
+  uint64_t progress_us_ = 0;     // no timeout of a pending request starts earlier
   uint64_t lacks_since_us_ = 0;  // a copy, for writes at ALL; 0: none
   uint64_t runs_ = 0;
   // The last run of each connection that changed something, is answered or went another way,

@@ -52,6 +52,11 @@ class Partition {
     if (leadership_ != nullptr) leadership_->note_request(connection);
   }
 
+  // Leadership::withdraw_own().
+  [[nodiscard]] bool withdraw_own(uint64_t id) {
+    return leadership_ != nullptr && leadership_->withdraw_own(id);
+  }
+
   void enter(const topology::Partition& entry, BootNumber boot);
   void open();
   // Without a tick nothing is missed.

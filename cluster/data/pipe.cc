@@ -22,7 +22,7 @@ void append_head(std::string& out, size_t size, uint64_t flags) {
 
 }  // namespace
 
-void Pipe::add(const Bytes& item, bool is_change, uint64_t until_us) {
+void Pipe::add(const Bytes& item, bool is_change) {
   // It will ask for what it lacks once it has heard that it lost its place.
   if (is_change && lost_at_ > acknowledged_) {
     lost_ += item->size() + kPartOverhead;
@@ -34,8 +34,7 @@ void Pipe::add(const Bytes& item, bool is_change, uint64_t until_us) {
                       .begin = begin,
                       .size = size,
                       .is_last = begin + size == item->size(),
-                      .is_change = is_change,
-                      .until_us = until_us});
+                      .is_change = is_change});
     waiting_ += size + kPartOverhead;
     if (is_change) changes_ += size + kPartOverhead;
   }
@@ -63,21 +62,31 @@ void Pipe::drop_changes() {
   lost_at_ = acknowledged_ + parts_.size();
 }
 
+bool Pipe::withdraw(uint64_t position) {
+  QUORIS_ASSERT(position <= last_added());
+  for (uint64_t number = position; number > acknowledged_; --number) {
+    Part& part = parts_[number - acknowledged_ - 1];
+    if (number < position && part.is_last) break;
+    QUORIS_ASSERT(!part.is_change);
+    drop(part);
+  }
+  return position > left_;
+}
+
 bool Pipe::next(Turn& turn) {
   if (!has_more()) return false;
   turn.acknowledged = received_;
   turn.first = acknowledged_ + sent_ + 1;
   turn.parts.clear();
   while (sent_ < parts_.size()) {
-    Part& part = parts_[sent_];
-    const bool is_over = part.until_us != 0 && part.until_us < now_us_;
-    if (is_over && part.item != nullptr) drop(part);
+    const Part& part = parts_[sent_];
     if (!turn.parts.empty() && turn.parts.size() + part.size > kFrameBytes) break;
     const uint64_t flags = (part.is_last ? kLast : 0) | (part.item == nullptr ? kDropped : 0);
     append_head(turn.parts, part.size, flags);
     if (part.item != nullptr) turn.parts.append(*part.item, part.begin, part.size);
     ++sent_;
   }
+  left_before_ = std::exchange(left_, std::max(left_, acknowledged_ + sent_));
   owes_word_ = false;
   return true;
 }
@@ -85,11 +94,11 @@ bool Pipe::next(Turn& turn) {
 void Pipe::take_back(const Turn& turn) {
   QUORIS_ASSERT(turn.first > acknowledged_);
   sent_ = std::min(sent_, static_cast<size_t>(turn.first - acknowledged_ - 1));
+  left_ = left_before_;
   owes_word_ = true;
 }
 
 void Pipe::note_time(uint64_t now_us) {
-  now_us_ = now_us;
   const uint64_t last = acknowledged_ + parts_.size();
   const uint64_t noted = ages_.empty() ? acknowledged_ : ages_.back().last;
   if (last > noted) ages_.push_back({.last = last, .since_us = now_us});
@@ -146,6 +155,8 @@ bool Pipe::receive_part(std::string_view bytes, bool is_last,
 }
 
 void Pipe::restart() {
+  left_before_restart_ = std::exchange(left_, 0);
+  refused_until_ = 0;
   parts_.clear();
   ages_.clear();
   acknowledged_ = 0;

@@ -12,6 +12,7 @@
 // Pure. docs/protocol.md, "Fence" 4.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -44,8 +45,14 @@ class Pipe {
 
   void add(const Bytes& item) { add(item, false); }
 
-  // Of no use any more after that moment: if it has not gone out by then, it never does.
-  void add_until(const Bytes& item, uint64_t until_us) { add(item, false, until_us); }
+  // Returns the position of the item that was added last: the number of its last part.
+  [[nodiscard]] uint64_t last_added() const { return acknowledged_ + parts_.size(); }
+
+  // The item at this position is not sent from now on. Returns true if it has never left whole.
+  bool withdraw(uint64_t position);
+
+  // No item behind this position has left for the process before the last restart().
+  [[nodiscard]] uint64_t last_sent_before_restart() const { return left_before_restart_; }
 
   // Fills `first`, `parts` and `acknowledged`. False: nothing is to be said.
   [[nodiscard]] bool next(Turn& turn);
@@ -89,6 +96,16 @@ class Pipe {
   // Some parts of a large item have come, and the others are on their way.
   [[nodiscard]] bool has_begun_item() const { return !item_.empty(); }
 
+  // Marks the items up to this position as withdrawn by their sender. Returns the position of the
+  // last item that was handed on, for which it is too late. May be called from within receive().
+  uint64_t refuse_until(uint64_t position) {
+    refused_until_ = std::max(refused_until_, position);
+    return received_;
+  }
+
+  // The item that receive() is handing on has been withdrawn.
+  [[nodiscard]] bool is_refusing() const { return received_ <= refused_until_; }
+
   // The other side has become another process.
   void restart();
 
@@ -101,7 +118,6 @@ class Pipe {
     size_t size = 0;
     bool is_last = true;  // of its item
     bool is_change = false;
-    uint64_t until_us = 0;  // 0: for ever
   };
 
   // Of the parts up to number `last` and behind those of the Age before.
@@ -110,7 +126,7 @@ class Pipe {
     uint64_t since_us = 0;
   };
 
-  void add(const Bytes& item, bool is_change, uint64_t until_us = 0);
+  void add(const Bytes& item, bool is_change);
   void drop(Part& part);
   void drop_changes();
   void on_acknowledged(uint64_t number);
@@ -120,7 +136,10 @@ class Pipe {
   size_t waiting_max_;
   std::deque<Part> parts_;  // that are not acknowledged
   std::deque<Age> ages_;
-  uint64_t now_us_ = 0;
+  uint64_t left_ = 0;         // the highest number of a part that may have left
+  uint64_t left_before_ = 0;  // the same before the last next()
+  uint64_t left_before_restart_ = 0;
+  uint64_t refused_until_ = 0;
   uint64_t acknowledged_ = 0;  // the number of the part before them
   size_t sent_ = 0;            // so many of them are on their way
   size_t waiting_ = 0;         // their bytes

@@ -369,6 +369,7 @@ bool Replicator::on_item(NodeNumber from, std::string_view bytes) {
     const auto* request = std::get_if<Request>(&*item);
     if (request != nullptr && !(is_valid(request->read) && is_valid(request->write))) return false;
     if (request != nullptr) {
+      if (refuse_if_withdrawn(from, *request)) return true;
       ++commands_;
       admit(from, std::move(*item));
       return true;
@@ -583,17 +584,6 @@ bool Replicator::is_current(const topology::Primary& primary) const {
          !peer->second.pipe.is_full();
 }
 
-void Replicator::send(NodeNumber to, Request request, uint64_t until_us) {
-  tell(LogTopic::replication, "partition {}: request {} goes to node {}, epoch {}",
-       raw(request.where.partition), request.id, raw(to), raw(request.where.epoch));
-  if (to == parts_.self) {
-    requests_.emplace_back(std::move(request));
-  } else {
-    kept_values_.tell(to);
-    peer_of(to).pipe.add_until(encoded(Item(std::move(request))), until_us);
-  }
-}
-
 void Replicator::ask_copies(CopyQuestion question) {
   // One that is busy answers by itself, and a large value takes its time.
   const bool is_early = QUORIS_LIMIT(kEarlyAgreementPoint, false, true);
@@ -647,6 +637,7 @@ void Replicator::on_own_change(DbIndex db, std::span<const store::Mutation> batc
 }
 
 void Replicator::tick() {
+  follow_busy_peers();
   lease_until_us_.reset();
   walk_rest_us_ = std::min(std::exchange(commands_, 0) * kRestOfCommandUs, kRestMaxUs);
   awaiting_ = 0;

@@ -40,6 +40,7 @@ namespace quoris::data {
 using member::Followers;
 using member::Journal;
 using member::Walks;
+using member::Withdrawal;
 
 class Network {
  public:
@@ -89,6 +90,7 @@ class Replicator final : public store::BatchListener,
     Log* topics = nullptr;                   // Surroundings::tell()
     // Of a key. By its slot, unless told otherwise.
     Owed::PartitionOf partition_of = {};
+    member::BusyPeers* busy = nullptr;  // null: no node is ever busy
   };
 
   Replicator(const Parts& parts, uint16_t partitions);
@@ -222,6 +224,13 @@ class Replicator final : public store::BatchListener,
 
   // What clients that keep values have to hear.
   [[nodiscard]] KeptValues& kept_values() { return kept_values_; }
+
+  // --- busy nodes (replicator_requests.cc) ------------------------------------------------------
+  [[nodiscard]] bool is_blocked(PartitionIndex partition, Level level) const override;
+  // Promises to refuse the coordinator's requests that have not been read yet. Returns nothing if
+  // the withdrawal is between other processes. It may be called while a request runs.
+  [[nodiscard]] std::optional<Withdrawal> grant_withdrawal(NodeNumber from, Withdrawal withdrawal);
+  void on_withdrawn(NodeNumber from, const Withdrawal& withdrawal);
 
   // --- time -------------------------------------------------------------------------------------
   void tick();
@@ -438,7 +447,12 @@ class Replicator final : public store::BatchListener,
   // --- Coordinator::Way
   [[nodiscard]] const topology::Partition* entry(PartitionIndex partition) const override;
   [[nodiscard]] bool is_current(const topology::Primary& primary) const override;
-  void send(NodeNumber to, Request request, uint64_t until_us) override;
+  uint64_t send(NodeNumber to, Request request) override;
+  bool take_back(PartitionIndex partition, const topology::Primary& executor,
+                 uint64_t position) override;
+  [[nodiscard]] uint64_t working_us() const override;
+  [[nodiscard]] uint64_t paused_us(PartitionIndex partition) const override;
+  [[nodiscard]] bool is_busy(NodeNumber node) const override;
 
   [[nodiscard]] bool has_offered(PartitionIndex partition) override {
     return offers_.offer_for(partition);
@@ -457,6 +471,10 @@ class Replicator final : public store::BatchListener,
   void touch(PartitionIndex index) { touched_.add(index); }
 
   [[nodiscard]] bool is_silent(PartitionIndex partition, uint64_t for_us) const;
+  [[nodiscard]] bool has_busy_peer() const;
+  [[nodiscard]] bool is_in_service(NodeNumber node) const;
+  void follow_busy_peers();
+  [[nodiscard]] bool refuse_if_withdrawn(NodeNumber from, const Request& request);
   void compare_next();
   void tell_newest(Peer& peer);
   void on_own_change(DbIndex db, std::span<const store::Mutation> batch);
@@ -530,6 +548,8 @@ class Replicator final : public store::BatchListener,
   uint64_t compared_us_ = 0;  // when the last partition's copies were
   uint16_t next_compared_ = 0;
   bool is_comparing_paused_ = false;
+  uint64_t ticked_us_ = 0;  // by working_us()
+  uint64_t tick_us_ = 0;    // between the last two ticks
   uint64_t round_ = 0;
   bool is_round_open_ = false;  // in this turn
   std::deque<std::pair<PartitionIndex, size_t>> recent_order_;

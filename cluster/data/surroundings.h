@@ -60,6 +60,10 @@ class Surroundings {
   [[nodiscard]] virtual NodeNumber self() const = 0;
   [[nodiscard]] virtual uint64_t now_us() const = 0;  // monotonic
   [[nodiscard]] virtual int64_t now_ms() const = 0;   // the cluster time
+  // The clock of request timeouts, which stands still while this node is busy.
+  [[nodiscard]] virtual uint64_t working_us() const = 0;
+  // The time since the last tick if a busy node holds up the partition's requests, otherwise 0.
+  [[nodiscard]] virtual uint64_t paused_us(PartitionIndex partition) const = 0;
   [[nodiscard]] virtual const topology::ClusterMap& map() const = 0;
   [[nodiscard]] virtual bool has_lease(uint64_t at_us) const = 0;
   [[nodiscard]] virtual Copies& copies() = 0;

@@ -34,6 +34,8 @@ Result<std::unique_ptr<Member>> Member::open(const Parts& parts, const control::
   if (!control) return control.error();
   self->control_ = std::move(control).value();
   self->switchboard_->connect(*self->control_);
+  self->busy_ = std::make_unique<BusyNodes>(parts.env.clock, self->bus(), *self->control_);
+  self->switchboard_->connect(*self->busy_);
   return self;
 }
 

@@ -44,6 +44,7 @@ struct Options;
 
 namespace quoris::member {
 
+class BusyNodes;
 class DataPath;
 class Switchboard;
 
@@ -94,6 +95,9 @@ class Member final : public TurnHandler {
 
   void begin_breath();
   void end_breath();
+
+  // Long commands, here and on other nodes.
+  [[nodiscard]] BusyNodes& busy() { return *busy_; }
 
   // --- what is known --------------------------------------------------------------------------
   [[nodiscard]] bool is_member() const;
@@ -210,6 +214,7 @@ class Member final : public TurnHandler {
   // In the order in which they need each other.
   std::unique_ptr<Switchboard> switchboard_;
   std::unique_ptr<control::Control> control_;
+  std::unique_ptr<BusyNodes> busy_;
 
   Clock& clock_;
   MoveReports moves_;

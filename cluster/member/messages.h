@@ -6,6 +6,7 @@
 #include "cluster/bus/message_table.h"
 #include "cluster/control/messages.h"
 #include "cluster/data/messages.h"
+#include "cluster/member/busy_messages.h"
 #include "cluster/member/word.h"
 
 namespace quoris::member {
@@ -13,6 +14,7 @@ namespace quoris::member {
 using DataMessages = bus::MessageTable<bus::Row<"TURN", 60, bus::LinkKind::data, data::Turn>,
                                        bus::Row<"WORD", 61, bus::LinkKind::data, Word>>;
 
-using AllMessages = bus::JoinedTable<bus::ChannelMessages, control::ControlMessages, DataMessages>;
+using AllMessages =
+    bus::JoinedTable<bus::ChannelMessages, control::ControlMessages, DataMessages, BusyMessages>;
 
 }  // namespace quoris::member

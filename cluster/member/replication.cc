@@ -11,6 +11,7 @@
 #include "cluster/bus/channel.h"
 #include "cluster/data/copies.h"
 #include "cluster/data/replicator.h"
+#include "cluster/member/busy_nodes.h"
 #include "cluster/member/data_time.h"
 #include "cluster/member/found_copies.h"
 #include "cluster/member/handovers.h"
@@ -173,9 +174,13 @@ void Replication::start(Found found) {
           .waiting_bytes_max = buffer_limit_,
           .walks = QUORIS_LIMIT("data: resyncs go in tiny slices", data::WalkSizes(), kTinySlices),
           .compare_every_us = compare_every_us_,
-          .topics = &parts_.log},
+          .topics = &parts_.log,
+          .busy = &parts_.member.busy()},
       static_cast<uint16_t>(map.partitions.size()));
   partitions_ = static_cast<uint16_t>(map.partitions.size());
+  parts_.member.busy().set_grant([this](NodeNumber from, const Withdrawal& withdrawal) {
+    return replicator_->grant_withdrawal(from, withdrawal);
+  });
   requests_.emplace(*replicator_);
   relief_.emplace(replicator_->relief());
   routes_ = std::make_unique<Routes>(
@@ -241,7 +246,9 @@ void Replication::tick() {
 }
 
 void Replication::receive() {
-  if (replicator_ == nullptr || !std::exchange(has_news_, false)) return;
+  if (replicator_ == nullptr) return;
+  parts_.member.busy().note_turn();
+  if (!std::exchange(has_news_, false)) return;
   // The next tick tries again.
   if (QUORIS_FAULT_POINT("member: maps and frames are handled late")) return;
   entered_map_ = parts_.member.map().version;
@@ -256,6 +263,9 @@ void Replication::receive() {
   for (Routes::Arrived& arrived : routes_->take_turns()) {
     note_program(arrived.turn, arrived.speaks);
     if (!replicator_->on_turn(arrived.from, std::move(arrived.turn))) routes_->reject(arrived.from);
+  }
+  for (const auto& [from, withdrawal] : parts_.member.busy().take_granted()) {
+    replicator_->on_withdrawn(from, withdrawal);
   }
   if (std::exchange(is_tick_due_, false)) {
     replicator_->tick();

@@ -35,6 +35,7 @@ std::optional<LocalRun> Requests::begin_run(PartitionIndex partition, uint64_t c
                                             Level read, Level write, bool is_read) {
   if (QUORIS_FAULT_POINT("member: a local command is forwarded")) return std::nullopt;
   if (!replicator_.may_run_here(partition, connection, write)) return std::nullopt;
+  if (replicator_.is_blocked(partition, is_read ? read : write)) return std::nullopt;
   return replicator_.begin_run(partition, read, write, is_read);
 }
 

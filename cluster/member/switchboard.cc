@@ -27,6 +27,7 @@ bool Switchboard::wants_turn() const {
 void Switchboard::begin_breath() {
   is_breathing_ = true;
   control_->begin_breath();
+  busy_->note_breath();
 }
 
 void Switchboard::end_breath() {
@@ -68,6 +69,7 @@ Status Switchboard::on_message(const bus::Sender& from, bus::Words words) {
   const bus::RowInfo* row = data_ != nullptr && !words.empty()
                                 ? bus::find_row(data_->messages(), words.front())
                                 : nullptr;
+  if (row == nullptr && BusyNodes::takes(words)) return busy_->on_message(from, words);
   if (row == nullptr) return control_->on_message(from, words);
   if (row->link != from.link) {
     return Error{Errc::corrupt,

@@ -2,8 +2,8 @@
 // concern: control, or the data path.
 //
 // A frame goes by the row of its name: the data path's own are checked for their link and handed
-// over, all others are control's. The data path learns of links, of room on them, of the map and of
-// the lease within a turn only, never in a breath, however they came about.
+// over, BusyNodes gets its own, all others are control's. The data path learns of links, of room on
+// them, of the map and of the lease within a turn only, never in a breath, however they came about.
 #pragma once
 
 #include <map>
@@ -13,6 +13,7 @@
 
 #include "cluster/bus/bus.h"
 #include "cluster/control/control.h"
+#include "cluster/member/busy_nodes.h"
 #include "cluster/member/data_path.h"
 
 namespace quoris::member {
@@ -27,6 +28,8 @@ class Switchboard final : private bus::BusOwner {
   void connect(control::Control& control) { control_ = &control; }
 
   void connect(DataPath& data) { data_ = &data; }
+
+  void connect(BusyNodes& busy) { busy_ = &busy; }
 
   [[nodiscard]] bus::Bus& bus() { return bus_; }
 
@@ -65,6 +68,7 @@ class Switchboard final : private bus::BusOwner {
   bus::Bus bus_;
   control::Control* control_ = nullptr;
   DataPath* data_ = nullptr;
+  BusyNodes* busy_ = nullptr;
   bool is_breathing_ = false;
 
   // Links that the data path can send on, by the peer's id: when one goes down its number may be

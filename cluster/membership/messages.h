@@ -70,6 +70,8 @@ struct Notes {
   // The member must not be removed yet: it departs and has writes that others' partitions lack, or
   // clients; or it doesn't know that it departs.
   static constexpr uint32_t kOwesWrites = 1U << 6;
+  // A script has blocked the member for too long: others are to take over its partitions.
+  static constexpr uint32_t kStuck = 1U << 10;
   // Partitions that it leads and of which not all copies are in line, and one more; 0: not known.
   static constexpr uint32_t kBehind = 0xFFFF'0000;
 

@@ -6,6 +6,7 @@
 #include <cstdlib>
 
 #include "base/assert.h"
+#include "cluster/member/busy_nodes.h"
 #include "cluster/topology/formation.h"
 #include "server/cluster/map_settings.h"
 #include "server/monitoring/status_report.h"
@@ -407,13 +408,38 @@ void Machine::on_fatal(const std::string& why) {
   end_soon(ProcessEvent::gave_up);
 }
 
-// One loop for both: here no command takes so long that the cluster would have to be served within.
+void Machine::run_long_script(const LongScript& script) {
+  if (is_serving() && member() != nullptr && !life_->script) life_->script = script;
+}
+
+// The node's timers wake the loop often enough.
+bool Machine::breathe_in_script() {
+  if (!life_->script) return false;
+  member::Member& member = *life_->member;
+  const uint64_t now_us = world_.now_us();
+  if (now_us >= life_->script->ends_us) {
+    member.busy().end_script();
+    life_->script.reset();
+    return false;
+  }
+  const bool is_overdue = now_us >= life_->script->threshold_us;
+  member.busy().note_script({.has_written = true, .is_past_threshold = is_overdue});
+  if (is_overdue && now_us >= life_->script->failover_us) member.busy().fail_over();
+  member.begin_breath();
+  member.run_turn();
+  member.end_breath();
+  return true;
+}
+
+// One loop for both: a long command is played between two turns of the node.
 void Machine::run_turn() {
+  if (breathe_in_script()) return;
   if (life_->member != nullptr) life_->member->run_turn();
   life_->node->run_turn();
 }
 
 bool Machine::wants_turn() const {
+  if (life_->script) return false;
   return life_->node->wants_turn() || (life_->member != nullptr && life_->member->wants_turn());
 }
 

@@ -74,6 +74,19 @@ class Machine final : private server::NodeEdge,
   // runs.
   void stop_cleanly();
 
+  // A script that holds the node's loop, by the times of the world.
+  struct LongScript {
+    uint64_t ends_us = 0;
+    uint64_t threshold_us = 0;  // from then on it is past busy-reply-threshold
+    uint64_t failover_us = 0;   // and past busy-failover-delay
+  };
+
+  // Until the script ends the node makes no turns, and its member only breathes. The script changes
+  // no data. Harmless where no member serves, or a script runs already.
+  void run_long_script(const LongScript& script);
+
+  [[nodiscard]] bool runs_long_script() const { return life_ && life_->script; }
+
   // --- its place in the cluster ------------------------------------------------------------------
   // It is taken out of the store and started. REQUIRES: it is not deployed.
   void deploy();
@@ -197,6 +210,7 @@ class Machine final : private server::NodeEdge,
     std::optional<Log> member_log;
     std::unique_ptr<member::Member> member;  // null: there is no cluster
     std::optional<server::Node> node;
+    std::optional<LongScript> script;
   };
 
   enum class Armed : uint8_t { nothing, power, kill };
@@ -229,6 +243,8 @@ class Machine final : private server::NodeEdge,
   void on_fatal(const std::string& why);
   void end_process();
   void end_soon(ProcessEvent event);
+  // Returns false if no long script runs any more.
+  [[nodiscard]] bool breathe_in_script();
   void after_turn();
   void start_after(uint64_t delay_us);
   void note(ProcessEvent event);

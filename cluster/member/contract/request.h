@@ -17,9 +17,11 @@ enum class Outcome : uint8_t {
   refused = 2,    // it surely did not happen: it may be asked again
   uncertain = 3,  // it may have happened, and may yet take effect
   hopeless = 4,   // as refused, and asked again it would be so for a while
+  busy = 5,       // as hopeless, because a script blocks a node. Never sent to another node
 };
 
-// How long a request waits for its primary. Above a failover, below what client libraries wait.
+// How long a request waits for a primary without progress. Above a failover, below what client
+// libraries wait.
 inline constexpr uint64_t kRequestUs = 2'500'000;
 
 // A command of a client, for the primary of its keys.

@@ -6,6 +6,7 @@
 #include "base/fault_point.h"
 #include "base/field_codec.h"
 #include "base/planted.h"
+#include "base/units.h"
 #include "command/errors.h"
 #include "server/cluster/expiring_reads.h"
 #include "server/cluster/shared_data.h"
@@ -100,6 +101,11 @@ void Executor::begin(FarRequestReader& request, PartitionIndex partition, Forwar
 }
 
 void Executor::execute(PartitionIndex partition, std::string_view content, std::string& reply) {
+  // Many short requests in one frame hold the loop as long as one slow command does.
+  if (node_.dispatcher().clock_ns() > breathed_ns_ + kNsPerMs) {
+    breathed_ns_ = node_.dispatcher().clock_ns();
+    node_.breather().breathe();
+  }
   FarRequestReader request(content);
   const FarClientRuns client(node_.tracking(), {.node = origin_, .client = request.client()});
   if (request.trace() != 0) [[unlikely]]

@@ -58,6 +58,7 @@ class Executor final : public member::Executor {
 
   Node& node_;
   NodeNumber origin_{0};  // of the request that runs
+  uint64_t breathed_ns_ = 0;
   std::vector<std::string_view> arguments_;
 };
 

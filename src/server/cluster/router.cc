@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/units.h"
+#include "cluster/member/busy_nodes.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "cluster/topology/tls_ports.h"
@@ -26,6 +27,16 @@ namespace {
 
 constexpr std::string_view kCopyMissing =
     "-UNAVAILABLE nothing was done: ALL needs every copy of these keys, and one is missing\r\n";
+
+// The error names the command that kills what blocks the other node.
+std::string_view busy_reply(const member::BusyNodes& busy) {
+  static const std::string kOfScript = '-' + std::string(errors::kBusy) + "\r\n";
+  static const std::string kOfFunction = '-' + std::string(errors::kBusyFunction) + "\r\n";
+  const bool is_function = std::ranges::any_of(busy.scripts(), [](const auto& one) {
+    return one.script.is_past_threshold && one.script.is_function;
+  });
+  return is_function ? kOfFunction : kOfScript;
+}
 
 AskedAt asked_at(const Consistency& levels, bool is_write) {
   return {.level = is_write ? levels.write : levels.read, .is_write = is_write};
@@ -371,6 +382,7 @@ void Router::settle(const member::Ticket& ticket, PartitionIndex partition, memb
 
 std::string_view Router::error_of(member::Outcome outcome) const {
   if (outcome == member::Outcome::uncertain) return errors::kUncertain;
+  if (outcome == member::Outcome::busy) return busy_reply(cluster_.busy());
   if (serves_slots()) return errors::kClusterDown;
   if (outcome == member::Outcome::hopeless) return kCopyMissing;
   return replication_.is_cut_off() ? errors::kCutOffReply : errors::kNoPrimary;
@@ -451,6 +463,7 @@ void Router::count(const AskedAt& asked, member::Outcome outcome, uint64_t took_
       break;
     case member::Outcome::refused:
     case member::Outcome::hopeless:
+    case member::Outcome::busy:
       ++ends.refused;
       break;
   }

@@ -10,6 +10,7 @@
 #include "command/errors.h"
 #include "command/help.h"
 #include "script/shebang.h"
+#include "server/cluster/remote_kill.h"
 #include "server/node.h"
 #include "server/node_context.h"
 
@@ -157,11 +158,7 @@ void handle_function_restore(NodeContext& context) {
   functions.change(context, std::move(next));
 }
 
-void handle_function_kill(NodeContext& context) {
-  const std::string_view refusal = context.node().scripts().kill(true);
-  if (refusal.empty()) return context.reply().ok();
-  context.reply().error(refusal);
-}
+void handle_function_kill(NodeContext& context) { kill_script(context, true); }
 
 void handle_function_stats(NodeContext& context) {
   Node& node = context.node();

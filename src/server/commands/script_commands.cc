@@ -5,6 +5,7 @@
 #include "command/args.h"
 #include "command/errors.h"
 #include "command/help.h"
+#include "server/cluster/remote_kill.h"
 #include "server/node.h"
 #include "server/node_context.h"
 
@@ -74,11 +75,7 @@ void handle_script_help(NodeContext& context) {
   command::reply_help(context.reply(), "SCRIPT", kLines);
 }
 
-void handle_script_kill(NodeContext& context) {
-  const std::string_view refusal = context.node().scripts().kill(false);
-  if (refusal.empty()) return context.reply().ok();
-  context.reply().error(refusal);
-}
+void handle_script_kill(NodeContext& context) { kill_script(context, false); }
 
 void handle_script_load(NodeContext& context) {
   const auto loaded = context.node().scripts().engine().load(context.argument(2), true);

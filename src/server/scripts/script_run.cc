@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/units.h"
+#include "cluster/member/busy_nodes.h"
+#include "cluster/member/member.h"
 #include "command/errors.h"
 #include "server/cluster/shared_data.h"
 #include "server/min_replicas.h"
@@ -31,6 +33,10 @@ ScriptRun::ScriptRun(Node& node, Session& session, const Caller& caller, Rules r
       rules_(rules),
       began_ns_(node.dispatcher().clock_ns()),
       breathed_ns_(began_ns_) {}
+
+ScriptRun::~ScriptRun() {
+  if (has_told_cluster_) node_.cluster()->busy().end_script();
+}
 
 std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
   const command::Command* const command = node_.commands().find_request(arguments);
@@ -128,21 +134,45 @@ bool ScriptRun::pause() {
 
 void ScriptRun::look_around(uint64_t now_ns) {
   if (rules_.is_alone) return;
-  node_.breather().breathe();
   const auto threshold_ms = static_cast<uint64_t>(node_.values().busy_reply_threshold_ms);
-  if (threshold_ms == 0) return;
-  if (now_ns - began_ns_ < threshold_ms * kNsPerMs || now_ns < next_look_ns_) return;
+  const uint64_t ran_ms = (now_ns - began_ns_) / kNsPerMs;
+  const bool is_overdue = threshold_ms != 0 && ran_ms >= threshold_ms;
+  if (node_.cluster() != nullptr) {
+    tell_cluster(is_overdue ? std::optional(ran_ms - threshold_ms) : std::nullopt);
+  }
+  node_.breather().breathe();
+  if (!is_overdue || now_ns < next_look_ns_) return;
   if (next_look_ns_ == 0) {
     node_.log().write(LogLevel::warning,
                       "a script has been running for {} ms: others are answered BUSY. SCRIPT KILL "
                       "ends it if it has written nothing",
-                      (now_ns - began_ns_) / kNsPerMs);
+                      ran_ms);
   }
   node_.command_batches().serve_while_busy();
   // Looking at many clients takes its time, too: the script gets nine tenths.
   const uint64_t took_ns = node_.env().clock.monotonic_ns() - now_ns;
   next_look_ns_ = now_ns + took_ns + std::max(kLookNs, 9 * took_ns);
   if (is_killed_) node_.log().write(LogLevel::notice, "the script was ended by SCRIPT KILL");
+}
+
+void ScriptRun::tell_cluster(std::optional<uint64_t> overdue_ms) {
+  member::BusyNodes& busy = node_.cluster()->busy();
+  has_told_cluster_ = true;
+  busy.note_script({.is_function = node_.scripts().running_function() != nullptr,
+                    .has_written = has_written_,
+                    .is_past_threshold = overdue_ms.has_value()});
+  if (busy.take_kill()) {
+    kill();
+    next_look_ns_ = 1;  // look_around() logs it now
+  }
+  // A script that has not written can be killed, which costs no failover.
+  const auto delay_ms = static_cast<uint64_t>(node_.values().busy_failover_delay_ms);
+  if (!has_written_ || delay_ms == 0 || overdue_ms.value_or(0) < delay_ms) return;
+  if (!busy.fail_over()) return;
+  node_.log().write(
+      LogLevel::warning,
+      "the script has written and does not end: other nodes take over this node's "
+      "partitions. SHUTDOWN NOSAVE ends the process and discards the script's writes");
 }
 
 }  // namespace quoris::server

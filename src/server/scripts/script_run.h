@@ -27,6 +27,9 @@ class ScriptRun final : public script::Host {
 
   // `session`: for whom its commands run. `caller`: who runs the script, and whose rights hold.
   ScriptRun(Node& node, Session& session, const Caller& caller, Rules rules);
+  ~ScriptRun() override;
+  ScriptRun(const ScriptRun&) = delete;
+  ScriptRun& operator=(const ScriptRun&) = delete;
 
   // The script is to end. REQUIRES: !has_written(): half of what it does is worse than waiting.
   void kill() { is_killed_ = true; }
@@ -44,6 +47,9 @@ class ScriptRun final : public script::Host {
  private:
   // Lets other nodes run, and other clients once the script counts as busy.
   void look_around(uint64_t now_ns);
+  // Tells the other nodes about the script, and takes their SCRIPT KILL. `overdue_ms`: how long the
+  // script has run past busy-reply-threshold, if it has.
+  void tell_cluster(std::optional<uint64_t> overdue_ms);
   // Why the command may not run as the node is; empty: it may.
   [[nodiscard]] std::string state_against(const command::Command& command) const;
   [[nodiscard]] bool has_keys_elsewhere(const command::Command& command, Arguments arguments) const;
@@ -58,6 +64,7 @@ class ScriptRun final : public script::Host {
   int steps_ = kStepsFirst;    // until the next interrupt()
   uint64_t next_look_ns_ = 0;  // at clients, once the script counts as busy
   bool is_killed_ = false;
+  bool has_told_cluster_ = false;
   bool has_written_ = false;  // what was begun is not stopped by memory or disk
 };
 

@@ -223,10 +223,17 @@ bool Scripts::is_debugged(const Caller& session, const command::Command& command
 
 std::string_view Scripts::kill(bool is_function) {
   if (running_ == nullptr) return errors::kNoScriptRuns;
-  if (running_->has_written()) return errors::kScriptHasWritten;
-  if (is_function != running_function_.has_value()) return busy_error();
-  running_->kill();
-  return {};
+  const std::string_view refused = kill_refusal(
+      {.is_function = running_function_.has_value(), .has_written = running_->has_written()},
+      is_function);
+  if (refused.empty()) running_->kill();
+  return refused;
+}
+
+std::string_view Scripts::kill_refusal(const member::LongScript& script, bool is_function) {
+  if (script.has_written) return errors::kScriptHasWritten;
+  if (is_function == script.is_function) return {};
+  return script.is_function ? errors::kBusyFunction : errors::kBusy;
 }
 
 std::span<const std::string_view> Scripts::for_others(const command::Command& command,

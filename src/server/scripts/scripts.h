@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cluster/member/contract/busy.h"
 #include "command/data_context.h"
 #include "command/table.h"
 #include "script/engine.h"
@@ -47,6 +48,10 @@ class Scripts {
 
   // SCRIPT KILL, FUNCTION KILL. Returns why what runs can't be ended, or nothing.
   [[nodiscard]] std::string_view kill(bool is_function);
+
+  // Returns why that command can't end the script, or nothing.
+  [[nodiscard]] static std::string_view kill_refusal(const member::LongScript& script,
+                                                     bool is_function);
 
   // What others are told while it runs. REQUIRES: is_running().
   [[nodiscard]] std::string_view busy_error() const;

@@ -413,6 +413,12 @@ constexpr SettingRow kRows[] = {
      .help = "Milliseconds after which a running script counts as busy: other clients are answered "
              "`-BUSY` until it ends, and SCRIPT KILL and SHUTDOWN NOSAVE are taken. 0: never; "
              "clients then wait as long as it takes."},
+    {.name = "busy-failover-delay",
+     .group = SettingGroup::commands,
+     .flags = not_in_redis,
+     .kind = Integer{.field = &V::busy_failover_delay_ms, .low = 0, .high = kInt64Max},
+     .help = "Milliseconds past busy-reply-threshold after which other nodes take over the "
+             "partitions of a node whose script has written and still runs. 0: never."},
     {.name = "script-memory-limit",
      .group = SettingGroup::commands,
      .flags = not_in_redis,

@@ -26,7 +26,7 @@ bool ClusterChecker::is_well(Machine& machine) {
   const uint64_t now_us = world().now_us();
   return machine.is_deployed() && machine.is_serving() && machine.control() != nullptr &&
          machine.control()->raft() != nullptr && !machine.has_lost_its_log() &&
-         !machine.control()->storage()->has_failed() &&
+         !machine.control()->storage()->has_failed() && !machine.runs_long_script() &&
          !disturbances_.of_node(machine.index(), now_us, now_us);
 }
 

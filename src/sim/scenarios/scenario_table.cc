@@ -9,6 +9,7 @@ namespace quoris::sim {
 extern const ScenarioRow kBankScenario;
 extern const ScenarioRow kBootstrapScenario;
 extern const ScenarioRow kEvictionScenario;
+extern const ScenarioRow kLongScriptsScenario;
 extern const ScenarioRow kMinReplicasScenario;
 extern const ScenarioRow kMixedLevelsScenario;
 extern const ScenarioRow kOutOfMemoryScenario;
@@ -29,6 +30,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kBankScenario,           //
       &kBootstrapScenario,      //
       &kEvictionScenario,       //
+      &kLongScriptsScenario,  //
       &kMinReplicasScenario,    //
       &kMixedLevelsScenario,    //
       &kOutOfMemoryScenario,    //

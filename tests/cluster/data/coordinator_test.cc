@@ -27,8 +27,24 @@ struct Desk : Coordinator::Way {
     return primary == reachable;
   }
 
-  void send(NodeNumber /*to*/, Request request, uint64_t /*until_us*/) override {
+  uint64_t send(NodeNumber /*to*/, Request request) override {
     sent.push_back(std::move(request));
+    return sent.size();
+  }
+
+  bool take_back(PartitionIndex /*partition*/, const topology::Primary& /*executor*/,
+                 uint64_t position) override {
+    return position > last_left;
+  }
+
+  [[nodiscard]] uint64_t working_us() const override { return now; }
+
+  [[nodiscard]] uint64_t paused_us(PartitionIndex /*partition*/) const override { return 0; }
+
+  [[nodiscard]] bool is_busy(NodeNumber /*node*/) const override { return false; }
+
+  [[nodiscard]] bool is_blocked(PartitionIndex /*partition*/, Level /*level*/) const override {
+    return false;
   }
 
   void ask_copies(CopyQuestion question) override { questions.push_back(std::move(question)); }
@@ -55,6 +71,7 @@ struct Desk : Coordinator::Way {
   }
 
   uint64_t now = 1'000;
+  uint64_t last_left = UINT64_MAX;  // later requests are still on this node
   topology::Partition entry_;
   topology::Primary reachable{.node = NodeNumber{1}, .boot = BootNumber{1}};
   std::vector<Request> sent;
@@ -64,6 +81,39 @@ struct Desk : Coordinator::Way {
 };
 
 using Ends = std::vector<std::string>;
+
+TEST_CASE("coordinator: a write that never left the node is not uncertain", "[data]") {
+  Desk desk;
+  desk.last_left = 1;
+  desk.ask("INCR a");
+  desk.ask("INCR b");
+
+  SECTION("it is refused at its timeout") {
+    desk.now += member::kRequestUs + 1;
+    desk.coordinator.tick();
+    CHECK(desk.ends == Ends{"INCR a: uncertain", "INCR b: refused"});
+  }
+
+  SECTION("it goes to the next process") {
+    desk.reachable.boot = desk.entry_.primary.boot = BootNumber{2};
+    desk.entry_.epoch = Epoch{2};
+    desk.coordinator.on_restart(NodeNumber{1}, BootNumber{2});
+    CHECK(desk.ends == Ends{"INCR a: uncertain"});
+    REQUIRE(desk.sent.size() == 3);
+    CHECK(desk.sent.back().content == "INCR b");
+  }
+}
+
+TEST_CASE("coordinator: a request waits while older ones are answered, not newer ones", "[data]") {
+  Desk desk;
+  for (const char* content : {"a", "b", "c", "d", "e"}) desk.ask(content);
+  for (const size_t answered : {0, 1, 3, 4}) {
+    desk.now += member::kRequestUs * 3 / 4;
+    desk.answer(answered, Outcome::done);
+    desk.coordinator.tick();
+  }
+  CHECK(desk.ends == Ends{"a: done", "b: done", "d: done", "e: done", "c: uncertain"});
+}
 
 TEST_CASE("coordinator: a new epoch gets nothing before the last one is settled", "[data]") {
   Desk desk;

@@ -45,6 +45,25 @@ TEST_CASE("pipe: what a link has lost comes again, once and in order", "[data]")
   CHECK(line.received == std::vector<std::string>{"a", "b", "c", "d"});
 }
 
+TEST_CASE("pipe: an item can be withdrawn until it has left", "[data]") {
+  Line line;
+  line.near.add(item_of("left"));
+  const uint64_t left = line.near.last_added();
+  line.carry(line.near, line.far, false);
+  line.near.add(item_of(std::string(2 * Pipe::kFrameBytes, 'x')));
+  const uint64_t large = line.near.last_added();
+  line.near.add(item_of("kept"));
+  // The first half of the large item leaves, and the link refuses the second.
+  Turn turn;
+  REQUIRE((line.near.next(turn) && line.near.next(turn)));
+  line.near.take_back(turn);
+  line.near.resend();
+  CHECK(line.near.withdraw(large));
+  CHECK_FALSE(line.near.withdraw(left));
+  line.carry(line.near, line.far);
+  CHECK(line.received == std::vector<std::string>{"kept"});
+}
+
 TEST_CASE("pipe: an acknowledgement frees what was sent", "[data]") {
   Line line;
   line.near.add(item_of(std::string(1'000, 'x')));

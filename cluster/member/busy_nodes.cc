@@ -1,0 +1,156 @@
+#include "cluster/member/busy_nodes.h"
+
+#include <variant>
+
+#include "base/assert.h"
+#include "base/fault_point.h"
+#include "base/units.h"
+#include "cluster/bus/channel.h"
+#include "cluster/control/control.h"
+#include "cluster/member/busy_messages.h"
+
+namespace quoris::member {
+
+namespace {
+
+// A node is busy after this time without a turn, and repeats its notice at this interval. Shorter:
+// ordinary slow commands cause messages. Longer: more of a request's timeout passes unnoticed.
+constexpr uint64_t kBusyNoticeUs = 100'000;
+
+// A notice expires after this time. Shorter: a late notice makes a busy node look lost. Longer: a
+// busy node that dies delays its requests for longer.
+constexpr uint64_t kBusyNoticeLifeUs = 5 * kBusyNoticeUs;
+
+// With fewer replicas, no majority is left to take over.
+constexpr uint8_t kFailoverReplicasMin = 3;
+
+template <class Message>
+void send_busy_message(bus::Links& links, NodeNumber to, const Message& message) {
+  static_cast<void>(bus::Channel<BusyMessages>(links).send(to, message));
+}
+
+}  // namespace
+
+uint64_t BusyNodes::now_us() const { return clock_.monotonic_ns() / kNsPerUs; }
+
+// --- this node ----------------------------------------------------------------------------------
+
+void BusyNodes::note_turn() {
+  is_turning_ = true;
+  if (std::exchange(is_busy_, false)) send_notices();
+  if (busy_.empty()) return;
+  const uint64_t now = now_us();
+  std::erase_if(busy_,
+                [now](const auto& one) { return now > one.second.at_us + kBusyNoticeLifeUs; });
+}
+
+void BusyNodes::note_breath() {
+  const uint64_t now = now_us();
+  if (std::exchange(is_turning_, false)) held_since_us_ = counted_us_ = now;
+  if (held_since_us_ == 0 || now < held_since_us_ + kBusyNoticeUs) return;
+  busy_us_ += now - std::exchange(counted_us_, now);
+  if (std::exchange(is_busy_, true) && now < noticed_us_ + kBusyNoticeUs) return;
+  QUORIS_REACHED("member: a node is busy");
+  send_notices();
+}
+
+void BusyNodes::send_notices() {
+  noticed_us_ = now_us();
+  const BusyNotice notice{
+      .boot = control_.boot(), .is_busy = is_busy_, .script = script_, .killed = killed_};
+  for (const topology::Member& member : control_.map().members) {
+    if (control_.speaks(member.number, bus::kVersionAfterFirstRelease)) {
+      send_busy_message(links_, member.number, notice);
+    }
+  }
+  links_.flush();
+}
+
+void BusyNodes::note_script(const LongScript& script) {
+  const uint64_t number = script_.number != 0 ? script_.number : ++scripts_;
+  script_ = script;
+  script_.number = number;
+}
+
+bool BusyNodes::fail_over() {
+  QUORIS_ASSERT(script_.is_past_threshold);
+  if (is_failing_over_ || control_.map().replication_in_force < kFailoverReplicasMin) return false;
+  is_failing_over_ = true;
+  control_.set_stuck(true);
+  return true;
+}
+
+bool BusyNodes::take_kill() {
+  if (std::exchange(to_kill_, 0) != script_.number || script_.has_written) return false;
+  QUORIS_ASSERT(script_.number != 0);
+  killed_ = script_.number;
+  return true;
+}
+
+void BusyNodes::end_script() {
+  const LongScript ended = std::exchange(script_, {});
+  if (std::exchange(is_failing_over_, false)) control_.set_stuck(false);
+  if (is_busy_ && ended.is_past_threshold) send_notices();
+}
+
+// --- other nodes --------------------------------------------------------------------------------
+
+std::vector<BusyNodes::RemoteScript> BusyNodes::scripts() const {
+  std::vector<RemoteScript> running;
+  for (const auto& [node, heard] : busy_) {
+    if (heard.running.script.number != 0) running.push_back(heard.running);
+  }
+  return running;
+}
+
+void BusyNodes::kill(const RemoteScript& target) {
+  send_busy_message(links_, target.node,
+                    KillScript{.boot = target.boot, .script = target.script.number});
+  links_.flush();
+}
+
+bool BusyNodes::was_killed(const RemoteScript& target) const {
+  const auto found = killed_at_.find(target.node);
+  return found != killed_at_.end() && found->second == std::pair(target.boot, target.script.number);
+}
+
+Activity BusyNodes::activity_of(NodeNumber node) const {
+  const auto found = busy_.find(node);
+  if (found == busy_.end()) return Activity::normal;
+  return found->second.running.script.is_past_threshold ? Activity::blocked : Activity::busy;
+}
+
+void BusyNodes::withdraw(NodeNumber primary, const Withdrawal& withdrawal) {
+  send_busy_message(links_, primary, WithdrawRequest{.withdrawal = withdrawal});
+  links_.flush();
+}
+
+// --- the bus ------------------------------------------------------------------------------------
+
+bool BusyNodes::takes(bus::Words words) {
+  return !words.empty() && bus::find_row(BusyMessages::kRows, words.front()) != nullptr;
+}
+
+Status BusyNodes::on_message(const bus::Sender& from, bus::Words words) {
+  const auto message = bus::Channel<BusyMessages>::decode(from, words);
+  if (!message) return message.error();
+  const NodeNumber node = from.number;
+  if (node == topology::kNoNode) return ok();
+  if (const auto* notice = std::get_if<BusyNotice>(&*message)) {
+    if (notice->killed != 0) killed_at_[node] = {notice->boot, notice->killed};
+    busy_.erase(node);
+    if (!notice->is_busy) return ok();
+    busy_[node] = {.at_us = now_us(),
+                   .running = {.node = node, .boot = notice->boot, .script = notice->script}};
+  } else if (const auto* request = std::get_if<WithdrawRequest>(&*message)) {
+    const auto granted = grant_ ? grant_(node, request->withdrawal) : std::nullopt;
+    if (granted) send_busy_message(links_, node, WithdrawReply{.withdrawal = *granted});
+  } else if (const auto* reply = std::get_if<WithdrawReply>(&*message)) {
+    granted_[node] = reply->withdrawal;
+  } else if (const auto& kill = std::get<KillScript>(*message); kill.boot == control_.boot()) {
+    to_kill_ = kill.script;
+  }
+  return ok();
+}
+
+}  // namespace quoris::member

@@ -1,0 +1,58 @@
+// What the server and the data path know about nodes whose loop is held by a long command.
+// docs/protocol.md, "Busy nodes".
+#pragma once
+
+#include <cstdint>
+
+#include "base/fields.h"
+#include "base/ids.h"
+
+namespace quoris::member {
+
+enum class Activity : uint8_t {
+  normal,   // or unknown
+  busy,     // the node is alive and working, but handles no data meanwhile
+  blocked,  // the same, by a script that has run past busy-reply-threshold
+};
+
+// A script that holds its node's loop.
+struct LongScript {
+  uint64_t number = 0;  // unique in its process; 0: no script
+  bool is_function = false;
+  bool has_written = false;
+  bool is_past_threshold = false;
+
+  static constexpr FieldList<&LongScript::number, &LongScript::is_function,
+                             &LongScript::has_written, &LongScript::is_past_threshold>
+      kFields{};
+};
+
+// Requests that a coordinator takes back from a blocked primary, by their positions in the pipe
+// between these two processes. The coordinator asks for all up to `last`. The primary sets `after`
+// to the last position that it has begun to handle, and will refuse the requests in between.
+struct Withdrawal {
+  BootNumber coordinator{0};
+  BootNumber primary{0};
+  uint64_t after = 0;
+  uint64_t last = 0;
+
+  static constexpr FieldList<&Withdrawal::coordinator, &Withdrawal::primary, &Withdrawal::after,
+                             &Withdrawal::last>
+      kFields{};
+};
+
+// The view of the data path.
+class BusyPeers {
+ public:
+  virtual ~BusyPeers() = default;
+
+  // A monotonic clock that stands still while this node is busy. Request timeouts use it.
+  [[nodiscard]] virtual uint64_t working_us() const = 0;
+  // False: all other nodes are normal.
+  [[nodiscard]] virtual bool is_any_busy() const = 0;
+  [[nodiscard]] virtual Activity activity_of(NodeNumber node) const = 0;
+  // Sends the request once. It may be lost.
+  virtual void withdraw(NodeNumber primary, const Withdrawal& withdrawal) = 0;
+};
+
+}  // namespace quoris::member
