@@ -52,9 +52,8 @@ std::optional<std::string> error_of(Parts parts, bool is_write) {
   }
   const auto uncertain =
       std::ranges::find(parts, member::Outcome::uncertain, &Gathering::Part::outcome);
-  if (uncertain != parts.end()) return uncertain->reply;
-  if (std::ranges::all_of(parts, &Gathering::Part::is_error)) return failed->reply;
-  return done_in_part(failed->reply);
+  const std::string& error = (uncertain != parts.end() ? uncertain : failed)->reply;
+  return std::ranges::all_of(parts, &Gathering::Part::is_error) ? error : done_in_part(error);
 }
 
 int64_t number_of(std::string_view reply) {

@@ -41,6 +41,7 @@ TEST_CASE("cut off: a node refuses at every level what only a primary may do", "
       REQUIRE(at_once({"CONSISTENCY", level}) == "+OK\r\n");
       CHECK(at_once({"INCR", key}).starts_with(kUnavailable));
       CHECK(at_once({"WATCH", key}).starts_with(kUnavailable));
+      REQUIRE(at_once({"UNWATCH"}) == "+OK\r\n");  // or the EXEC would answer nil
       REQUIRE(at_once({"MULTI"}) == "+OK\r\n");
       REQUIRE(at_once({"INCR", key}) == "+QUEUED\r\n");
       CHECK(at_once({"EXEC"}).starts_with(kUnavailable));

@@ -47,7 +47,8 @@ TEST_CASE("honest replies: a split write is refused only if all parts are", "[se
   CHECK(of_write({done, done}) == "none");
   CHECK(of_write({refused, refused}) == refused.reply);
   CHECK(of_write({refused, uncertain}) == uncertain.reply);
-  CHECK(of_write({done, refused, uncertain}) == uncertain.reply);
+  CHECK(of_write({done, refused, uncertain}) ==
+        "-UNCERTAIN it was done for some of the keys only: UNCERTAIN lost\r\n");
   CHECK(of_write({refused, done}) ==
         "-UNCERTAIN it was done for some of the keys only: NOPRIMARY why\r\n");
 }
