@@ -155,12 +155,12 @@ class Leadership {
     uint64_t id = 0;
     uint32_t attempt = 0;
     Level level = Level::quorum;
-    bool is_read = false;  // it changed nothing
-    uint64_t needs = 0;    // the count that a quorum has to have
-    uint64_t round = 0;    // that it has to confirm; 0: none
+    bool is_read = false;   // it changed nothing
+    uint64_t needs = 0;     // the count that a quorum has to have
+    uint64_t round = 0;     // that it has to confirm; 0: none
     uint64_t since_us = 0;  // by Surroundings::working_us()
-    std::string reply;    // or, for `ticket`, the content
-    uint64_t traced = 0;  // Executor::take_traced()
+    std::string reply;      // or, for `ticket`, the content
+    uint64_t traced = 0;    // Executor::take_traced()
     size_t change_bytes = 0;
 
     [[nodiscard]] size_t bytes() const { return reply.size() + change_bytes; }

@@ -41,7 +41,11 @@ bool Replicator::take_back(PartitionIndex partition, const topology::Primary& ex
     const Request* request = std::get_if<Request>(&own);
     return request != nullptr && request->id == position;
   };
-  return std::erase_if(requests_, is_it) > 0 || at(partition).withdraw_own(position);
+  const auto is_deferred = [&](NodeNumber from, const Request& request) {
+    return from == parts_.self && request.id == position;
+  };
+  return std::erase_if(requests_, is_it) > 0 || !deferred_.take_if(is_deferred).empty() ||
+         at(partition).withdraw_own(position);
 }
 
 // --- busy nodes ---------------------------------------------------------------------------------

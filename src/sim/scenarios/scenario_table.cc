@@ -30,7 +30,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kBankScenario,           //
       &kBootstrapScenario,      //
       &kEvictionScenario,       //
-      &kLongScriptsScenario,  //
+      &kLongScriptsScenario,    //
       &kMinReplicasScenario,    //
       &kMixedLevelsScenario,    //
       &kOutOfMemoryScenario,    //
