@@ -118,7 +118,7 @@ class Decider {
   // SetSetting, which all releases know.
   void record_client_master() {
     if (!map_.is_founded()) return;
-    const auto record = topology::record_client_master(map_, topology::client_master(map_));
+    const auto record = topology::record_client_master(map_, choose_client_master());
     if (!record) return;
     orders_.changes.insert(orders_.changes.begin(),
                            topology::SetSetting{.name = record->name, .value = record->value});
@@ -150,6 +150,20 @@ class Decider {
       return false;
     }
     return true;
+  }
+
+  // A member that declines partitions stays up, but it is stopping or refuses its clients' writes.
+  [[nodiscard]] NodeNumber choose_client_master() const {
+    const auto declines = [](const MemberView& seen) {
+      return (seen.flags & membership::Notes::kDeclinesPartitions) != 0;
+    };
+    const NodeNumber master = topology::client_master(map_);
+    if (!declines(view_.look(master))) return master;
+    const auto successor = std::ranges::find_if(map_.members, [&](const Member& member) {
+      const MemberView seen = view_.look(member.number);
+      return member.state == MemberState::up && seen.health == Health::alive && !declines(seen);
+    });
+    return successor != map_.members.end() ? successor->number : master;
   }
 
   void forget_wishes(const topology::Plan& plan) {

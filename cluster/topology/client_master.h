@@ -2,7 +2,7 @@
 // Redis Sentinel. The role has no meaning for replication, because any node serves all keys.
 //
 // With one partition the client master is that partition's primary. Otherwise the map's settings
-// record it, so that it changes only when it stops being up, and stays when its predecessor
+// record it, so that it changes only when it fails or goes, and stays when its predecessor
 // returns. The founder is the client master until another member is recorded. Release 0.1.0 stores
 // the setting like any other and ignores it. Pure.
 #pragma once

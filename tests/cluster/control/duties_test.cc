@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 #include <map>
 
+#include "cluster/topology/client_master.h"
 #include "tests/cluster/topology/test_cluster.h"
 
 namespace quoris::control {
@@ -449,6 +450,19 @@ TEST_CASE("duties: who loads its data for long is stale, where data is shared", 
     scene.seen[node(1)].flags = Notes::kLoading;
     CHECK(scene.decide().hand_over);
   }
+}
+
+TEST_CASE("duties: a client master that refuses writes is replaced for good", "[control]") {
+  Scene scene(3);
+  scene.share_data(1);
+  scene.seen[node(1)].flags |= Notes::kDeclinesPartitions;
+  scene.seen[node(2)].flags |= Notes::kDeclinesPartitions;
+  const Orders orders = scene.decide();
+  REQUIRE(orders.changes.size() == 1);
+  scene.cluster.must(orders.changes.front());
+  CHECK(topology::client_master(scene.cluster.map) == node(3));
+  scene.seen[node(1)].flags = Notes::kHasLoaded;
+  CHECK(scene.decide().changes.empty());
 }
 
 TEST_CASE("duties: a leader that isn't fit, or departs, hands over", "[control]") {
