@@ -136,7 +136,7 @@ class Upgrade(ClusterTest):
         for node in cluster.nodes[:2]:
             node.begin()
         cluster.wait(lambda: cluster.all_say("n3", "DOWN"), "one is missing", JOIN_S * 2)
-        cluster.nodes[0].call("CLUSTER", "REMOVE", "n3")
+        cluster.nodes[0].call("CLUSTER", "REMOVE", "n3", "FORCE")
         cluster.wait(lambda: all("brought together" in node.output() for node in cluster.up),
                      "all keys are handed over", HANDED_OVER_S + JOIN_S)
         for node in cluster.up:

@@ -229,6 +229,8 @@ void Control::publish_notes() {
     constexpr uint64_t kMembers = 100;
     told_keys_ = keys_;
     told_behind_ = behind_;
+    const bool is_understood = members_before(bus::kVersionAfterFirstRelease).empty();
+    told_redundancy_ = is_understood ? redundancy_ : membership::Redundancy();
     keys_due_us_ = now.monotonic_us + options_.keys_us * (1 + map_.members.size() / kMembers);
   }
   notes.keys = told_keys_;
@@ -248,6 +250,7 @@ void Control::publish_notes() {
   if (map_.shares_data()) {
     notes.flags |= loading_notes();
     notes.set_behind(count_of(told_behind_));
+    notes.set_redundancy(told_redundancy_);
   }
   gossip_->set_notes(notes);
 }

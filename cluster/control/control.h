@@ -216,6 +216,10 @@ class Control final : private raft::StorageOwner {
 
   void set_behind(const Behind& behind) { behind_ = behind; }
 
+  void set_redundancy(const membership::Redundancy& redundancy) { redundancy_ = redundancy; }
+
+  [[nodiscard]] const membership::Redundancy& redundancy() const { return redundancy_; }
+
   // Nothing: they were not counted since the map changed.
   [[nodiscard]] std::optional<uint32_t> behind() const { return count_of(behind_); }
 
@@ -452,6 +456,8 @@ class Control final : private raft::StorageOwner {
   uint64_t told_keys_ = 0;
   Behind behind_;
   Behind told_behind_;
+  membership::Redundancy redundancy_;
+  membership::Redundancy told_redundancy_;
   std::optional<uint64_t> loading_since_us_;  // nothing: its data is loaded
   bool declines_partitions_ = false;
   bool owes_writes_ = false;

@@ -7,6 +7,7 @@
 #include "base/planted.h"
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/cluster_views.h"
+#include "cluster/topology/departures.h"
 #include "cluster/topology/merge.h"
 #include "cluster/topology/planner.h"
 #include "cluster/topology/primaries.h"
@@ -170,6 +171,7 @@ class Decider {
     if (!plan.is_settled() || plan.blocked > 0) return;
     std::ranges::move(topology::forget_wishes(map_), std::back_inserter(orders_.changes));
     std::ranges::move(topology::forget_tls_ports(map_), std::back_inserter(orders_.changes));
+    std::ranges::move(topology::forget_departures(map_), std::back_inserter(orders_.changes));
   }
 
   static bool stays(const Member& member) {
@@ -304,6 +306,9 @@ class Decider {
     const Incarnation incarnation = seen.boot == member.boot
                                         ? std::max(member.incarnation, seen.incarnation)
                                         : member.incarnation;
+    if (member.state == MemberState::down) {
+      if (auto mark = topology::mark_returned(map_, member)) orders_.changes.push_back(*mark);
+    }
     orders_.changes.emplace_back(topology::ChangeState{
         .member = {.number = member.number, .boot = member.boot, .version = map_.version},
         .from = member.state,
@@ -416,9 +421,11 @@ class Decider {
     if (map_.is_merging() && topology::contains(topology::awaited_members(map_), node)) {
       return false;
     }
-    const MemberView seen = view_.look(node);
-    const bool has_to_give = map_.find(node)->state != MemberState::down &&
-                             (seen.flags & membership::Notes::kOwesWrites) != 0;
+    // A leaving member that is down may hold hints, which nobody else has.
+    const Member& member = *map_.find(node);
+    const bool has_to_give = member.state == MemberState::down
+                                 ? !topology::is_removed(map_, member)
+                                 : (view_.look(node).flags & membership::Notes::kOwesWrites) != 0;
     return node != self_ && !configuration_.is_voter(node) && !has_to_give;
   }
 

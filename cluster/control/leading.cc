@@ -250,8 +250,8 @@ bool Control::has_seen_member_before(uint16_t protocol) const {
 // A voter that is here and near the end of the log; kNobody: Raft is to find one.
 NodeNumber Control::best_successor() const {
   using membership::Notes;
-  constexpr uint32_t kHarmless =
-      Notes::kClockKnown | Notes::kHasLoaded | Notes::kOwesWrites | Notes::kBehind;
+  constexpr uint32_t kHarmless = Notes::kClockKnown | Notes::kHasLoaded | Notes::kOwesWrites |
+                                 Notes::kBehind | Notes::kSpare | Notes::kDamaged;
   const View view(*this);
   for (const NodeNumber voter : raft_->configuration().voters) {
     const Member* member = map_.find(voter);

@@ -11,6 +11,7 @@
 #include "cluster/control/node_file.h"
 #include "cluster/raft/configuration.h"
 #include "cluster/raft/raft_files.h"
+#include "cluster/topology/departures.h"
 #include "cluster/topology/map_change.h"
 #include "cluster/topology/map_check.h"
 #include "cluster/topology/map_codec.h"
@@ -112,6 +113,7 @@ class Rebuilder {
       const Member before = *map_.find(number);
       if (before.state != MemberState::down) set_state(before, MemberState::down);
       if (!before.departs) apply(topology::SetDeparting{.member = seen(number), .departs = true});
+      if (const auto mark = topology::mark_given_up(map_, number)) apply(*mark);
     }
   }
 

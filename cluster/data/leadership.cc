@@ -13,6 +13,7 @@
 #include "base/planted.h"
 #include "cluster/data/coordinator.h"
 #include "cluster/data/offers.h"
+#include "cluster/topology/departures.h"
 
 namespace quoris::data {
 
@@ -51,10 +52,12 @@ constexpr uint64_t kLackingUs = 250'000;
 // still. Shorter: a slow fsync refuses writes at ALL. Longer: more of them end as uncertain.
 constexpr uint64_t kOwingMaxUs = 1'000'000;
 
-// It was removed for good, so no answer will come.
+// The node was given up: a takeover goes on without it, even if that loses writes.
 bool is_gone(const topology::ClusterMap& map, NodeNumber node) {
   const topology::Member* member = map.find(node);
-  return member == nullptr || member->is_given_up();
+  if (member == nullptr || topology::is_given_up(map, *member)) return true;
+  return QUORIS_PLANTED("data: a leaving node that is down is given up") && member->departs &&
+         member->state == topology::MemberState::down;
 }
 
 bool is_above(const Place& one, const Place& other) {
@@ -163,6 +166,8 @@ Leadership::Choice Leadership::choose(bool with_shortened) const {
                !QUORIS_PLANTED("data: a removed node is waited for")) {
       ++choice.answered;
       ++choice.lacking;
+    } else if (topology::is_removed(around_.map(), *around_.map().find(node))) {
+      ++choice.removed;
     }
   }
   for (const auto& [node, mark] : marks) {
@@ -182,6 +187,8 @@ Leadership::Choice Leadership::choose(bool with_shortened) const {
                         (choice.best != NodeNumber{0} && mark->claim <= choice.place) ||
                         QUORIS_PLANTED("data: a shortened copy counts in a takeover");
     ++(counts ? choice.counted : choice.lacking);
+    const bool is_blank = mark->state == CopyState::partial && mark->claim == Place();
+    ++(counts || is_blank ? choice.sure : choice.damaged);
   }
   return choice;
 }
@@ -196,9 +203,20 @@ void Leadership::decide() {
                             : entry_.replicas.size();
   if (choice.best != NodeNumber{0} && choice.counted >= majority) {
     take(choice);
-  } else if (choice.answered >= needed) {
+  } else if (choice.answered >= needed || can_skip_removed(choice)) {
     choose_the_rest(choice.lacking);
   }
+}
+
+// Only removed nodes have not answered, and every majority includes a replica that vouches for all
+// it has acknowledged. With an even number of replicas half of them are enough for that.
+bool Leadership::can_skip_removed(const Choice& choice) const {
+  const size_t replicas = entry_.replicas.size();
+  return choice.answered + choice.removed == replicas && 2 * choice.sure >= replicas;
+}
+
+bool Leadership::is_held_by_damage() const {
+  return phase_ == Phase::gathering && choose(false).damaged > 0;
 }
 
 // Too few copies are sure to have what was answered, and no other one will come.
@@ -539,8 +557,8 @@ void Leadership::send_change(uint64_t count, const std::string& batch) {
 std::vector<NodeNumber> Leadership::followed_by() const {
   std::vector<NodeNumber> nodes;
   for (const auto& [node, follower] : followers_) {
-    const bool is_here = node == around_.self();
-    if (follower.is_in_line && !is_here && around_.is_linked(node)) nodes.push_back(node);
+    const bool is_self = node == around_.self();
+    if (follower.is_in_line && !is_self && around_.is_linked(node)) nodes.push_back(node);
   }
   return nodes;
 }
@@ -626,10 +644,18 @@ bool Leadership::is_stuck(NodeNumber node) const {
          (node == around_.self() || around_.has_room(node));
 }
 
+bool Leadership::is_here(NodeNumber node) const {
+  return lag_of(node) && (node == around_.self() || around_.is_linked(node)) && !is_stuck(node);
+}
+
 bool Leadership::are_here(const std::vector<NodeNumber>& nodes) const {
-  return std::ranges::all_of(nodes, [this](NodeNumber node) {
-    return lag_of(node) && (node == around_.self() || around_.is_linked(node)) && !is_stuck(node);
-  });
+  return std::ranges::all_of(nodes, [this](NodeNumber node) { return is_here(node); });
+}
+
+size_t Leadership::spare_replicas() const {
+  const auto in_sync = static_cast<size_t>(
+      std::ranges::count_if(entry_.replicas, [this](NodeNumber node) { return is_here(node); }));
+  return in_sync - std::min(in_sync, entry_.replicas.size() / 2 + 1);
 }
 
 bool Leadership::has_all_copies() const {

@@ -139,6 +139,11 @@ class Leadership {
   // A change was made that no request asked for (expiry).
   void send_change(uint64_t count, const std::string& batch);
 
+  // Counts the replicas beyond a majority that are in sync and can be reached.
+  [[nodiscard]] size_t spare_replicas() const;
+  // The takeover waits, and a replica that has answered may have lost acknowledged writes.
+  [[nodiscard]] bool is_held_by_damage() const;
+
  private:
   enum class Phase : uint8_t {
     gathering,  // the places of the copies
@@ -179,6 +184,9 @@ class Leadership {
     size_t counted = 0;  // towards a majority
     size_t answered = 0;
     size_t lacking = 0;
+    size_t removed = 0;  // did not answer; removed, but not given up
+    size_t sure = 0;     // answered, and acknowledged nothing that the best one lacks
+    size_t damaged = 0;  // answered, and may have lost what they acknowledged
   };
 
   // Another copy, or this node's own.
@@ -191,6 +199,7 @@ class Leadership {
 
   void decide();
   [[nodiscard]] Choice choose(bool with_shortened) const;
+  [[nodiscard]] bool can_skip_removed(const Choice& choice) const;
   void choose_the_rest(size_t lacking);
   void take(const Choice& choice);
   void fetch(NodeNumber from, const Place& place);
@@ -202,6 +211,7 @@ class Leadership {
   void refuse(NodeNumber to, const Request& request, Outcome outcome = Outcome::refused);
   [[nodiscard]] bool has_room() const;
   [[nodiscard]] bool are_in_line() const;
+  [[nodiscard]] bool is_here(NodeNumber node) const;
   [[nodiscard]] bool are_here(const std::vector<NodeNumber>& nodes) const;
   [[nodiscard]] bool can_write_all() const;
   [[nodiscard]] bool is_copy_given_up() const;

@@ -42,6 +42,9 @@ class Partition {
     return is_primary_ && (leadership_ == nullptr || !leadership_->is_complete());
   }
 
+  // Null unless this node is the primary; the takeover may be incomplete.
+  [[nodiscard]] const Leadership* primary_role() const { return leadership_.get(); }
+
   // REQUIRES: is_led_here().
   [[nodiscard]] Leadership& leadership() { return *leadership_; }
 

@@ -255,12 +255,6 @@ bool Replicator::is_silent(PartitionIndex partition, uint64_t for_us) const {
   return peer == peers_.end() || parts_.now_us() > peer->second.well_us + for_us;
 }
 
-Replicator::Behind Replicator::behind() const {
-  const auto is_behind = [](const auto& partition) { return partition->is_behind(); };
-  return {.map = map_.version,
-          .partitions = static_cast<uint32_t>(std::ranges::count_if(partitions_, is_behind))};
-}
-
 std::vector<Followers> Replicator::followers() const {
   std::map<NodeNumber, Followers> found;
   for (const auto& partition : partitions_) {

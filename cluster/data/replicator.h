@@ -257,6 +257,8 @@ class Replicator final : public store::BatchListener,
   struct Behind {
     LogIndex map{0};
     uint32_t partitions = 0;
+    std::optional<uint32_t> spare_replicas{};  // the least of any partition led here
+    bool has_damaged_replicas = false;         // Leadership::is_held_by_damage() of any
   };
 
   [[nodiscard]] Behind behind() const;

@@ -164,6 +164,10 @@ void Member::set_behind(LogIndex map_version, uint32_t partitions) {
   control_->set_behind({.map_version = map_version, .partitions = partitions});
 }
 
+void Member::set_redundancy(std::optional<uint32_t> spare_replicas, bool has_damaged_replicas) {
+  control_->set_redundancy({.spare = spare_replicas, .is_damaged = has_damaged_replicas});
+}
+
 void Member::set_loading(bool is_loading) { control_->set_loading(is_loading); }
 
 bus::Links& Member::links() { return switchboard_->bus(); }

@@ -184,6 +184,9 @@ class Member final : public TurnHandler {
   // Of so many partitions that this node leads by that map not all copies are in line.
   void set_behind(LogIndex map_version, uint32_t partitions);
 
+  // Tells the other members MemberDetails::spare_replicas and has_damaged_replicas.
+  void set_redundancy(std::optional<uint32_t> spare_replicas, bool has_damaged_replicas);
+
   // Where it serves clients that speak TLS, for the map. 0: nowhere.
   void set_tls_port(uint16_t port);
 

@@ -272,6 +272,7 @@ void Replication::receive() {
     if (++ticks_ % kTicksBetweenLooks == 0) {
       const data::Replicator::Behind behind = replicator_->behind();
       parts_.member.set_behind(behind.map, behind.partitions);
+      parts_.member.set_redundancy(behind.spare_replicas, behind.has_damaged_replicas);
       parts_.member.set_owes_writes(keeps_something());
       if (parts_.member.has_lease()) {
         readiness_.update(parts_.member.map(), parts_.member.number(), *replicator_,

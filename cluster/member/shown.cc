@@ -34,6 +34,11 @@ std::string_view raft_part(const raft::Raft* raft, NodeNumber number) {
   return raft->configuration().is_learner(number) ? "learner" : "none";
 }
 
+void show_redundancy(const membership::Redundancy& redundancy, MemberDetails& details) {
+  details.spare_replicas = redundancy.spare;
+  details.has_damaged_replicas = redundancy.is_damaged;
+}
+
 size_t count_health(const membership::Gossip& gossip, Health health) {
   size_t count = 0;
   for (const membership::Member& member : gossip.members()) {
@@ -125,6 +130,7 @@ MemberDetails Member::details(NodeNumber member) const {
     details.round_trip_us = 0;
     details.map_version = raw(map().version);
     details.behind = control_->behind();
+    show_redundancy(control_->redundancy(), details);
     return details;
   }
   if (const auto left_us = control_->granted_left_us(member)) {
@@ -138,6 +144,7 @@ MemberDetails Member::details(NodeNumber member) const {
     details.map_version = heard->notes.map_version;
     details.keys = heard->notes.keys;
     details.behind = heard->notes.behind();
+    show_redundancy(heard->notes.redundancy(), details);
   }
   return details;
 }

@@ -67,6 +67,10 @@ struct MemberDetails {
   std::optional<uint32_t> behind{};       // partitions that it leads, with copies not in line
   std::optional<ShownLoad> load{};
   std::string_view raft = "none";  // voter, learner
+  // In-sync replicas beyond a majority, in the weakest partition that the member leads.
+  std::optional<uint32_t> spare_replicas{};
+  // A takeover there waits because replicas may have lost acknowledged writes (a power cut).
+  bool has_damaged_replicas = false;
 };
 
 // --- links --------------------------------------------------------------------------------------

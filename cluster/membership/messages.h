@@ -55,6 +55,12 @@ struct Opinion {
       kFields{};
 };
 
+// The state of the partitions that a member leads (member::MemberDetails explains the fields).
+struct Redundancy {
+  std::optional<uint32_t> spare{};
+  bool is_damaged = false;
+};
+
 // What others want to know of a member, published by itself. Gossip carries it and does not look
 // into it.
 struct Notes {
@@ -72,6 +78,10 @@ struct Notes {
   static constexpr uint32_t kOwesWrites = 1U << 6;
   // A script has blocked the member for too long: others are to take over its partitions.
   static constexpr uint32_t kStuck = 1U << 10;
+  // Redundancy: `spare` plus one (0: not known), and `is_damaged`. Set only while no member runs
+  // 0.1.0, whose leader takes unknown flags for trouble.
+  static constexpr uint32_t kSpare = 0x7000;
+  static constexpr uint32_t kDamaged = 0x8000;
   // Partitions that it leads and of which not all copies are in line, and one more; 0: not known.
   static constexpr uint32_t kBehind = 0xFFFF'0000;
 
@@ -91,6 +101,18 @@ struct Notes {
 
   void set_behind(std::optional<uint32_t> partitions) {
     flags = (flags & ~kBehind) | (partitions ? (*partitions + 1) << 16U : 0);
+  }
+
+  [[nodiscard]] Redundancy redundancy() const {
+    const uint32_t count = (flags & kSpare) >> 12U;
+    return {.spare = count == 0 ? std::nullopt : std::optional(count - 1),
+            .is_damaged = (flags & kDamaged) != 0};
+  }
+
+  void set_redundancy(const Redundancy& redundancy) {
+    flags &= ~(kSpare | kDamaged);
+    if (redundancy.spare) flags |= ((*redundancy.spare + 1) << 12U) & kSpare;
+    if (redundancy.is_damaged) flags |= kDamaged;
   }
 
   bool operator==(const Notes&) const = default;

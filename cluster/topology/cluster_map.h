@@ -76,9 +76,6 @@ struct Member {
   std::string program;         // its version
   LogIndex changed{0};         // the map's version when anything of this changed last
 
-  // True if it was removed while it is down: nobody waits for it, or for what it holds.
-  [[nodiscard]] bool is_given_up() const { return departs && state == MemberState::down; }
-
   bool operator==(const Member&) const = default;
   static constexpr FieldList<&Member::number, &Member::identity, &Member::name, &Member::addresses,
                              &Member::rack, &Member::weight, &Member::boot, &Member::state,

@@ -8,6 +8,7 @@
 
 #include "base/field_codec.h"
 #include "base/planted.h"
+#include "base/text.h"
 #include "cluster/topology/map_check.h"
 
 namespace quoris::topology {
@@ -500,6 +501,18 @@ Result<Applied, Refused> apply(ClusterMap& map, LogIndex index, const MapChange&
   Applier applier(map, index);
   return std::visit([&applier](const auto& alternative) { return applier.apply(alternative); },
                     change);
+}
+
+std::vector<MapChange> forget_member_settings(const ClusterMap& map, std::string_view prefix) {
+  std::vector<MapChange> changes;
+  for (const Setting& setting : map.settings) {
+    if (!setting.name.starts_with(prefix)) continue;
+    const auto number = parse_uint64(std::string_view(setting.name).substr(prefix.size()));
+    const bool is_there = number && *number <= kNodeNumberMax &&
+                          map.find(static_cast<NodeNumber>(*number)) != nullptr;
+    if (!is_there) changes.emplace_back(SetSetting{.name = setting.name, .value = std::nullopt});
+  }
+  return changes;
 }
 
 void skip(ClusterMap& map, LogIndex index) {

@@ -111,7 +111,7 @@ struct AnnounceBoot {
 };
 
 // LEAVE, REMOVE and their end. A node that departs gets nothing any more; the planner moves away
-// what it holds, down or not. False: it stays after all.
+// what it holds, down or not. False: it stays after all. See also departures.h.
 struct SetDeparting {
   SeenMember member;
   bool departs = true;
@@ -283,6 +283,10 @@ struct Refused {
 // REQUIRES: index > map.version, check(map).
 [[nodiscard]] Result<Applied, Refused> apply(ClusterMap& map, LogIndex index,
                                              const MapChange& change);
+
+// Removes the settings `<prefix><number>` whose number belongs to no member.
+[[nodiscard]] std::vector<MapChange> forget_member_settings(const ClusterMap& map,
+                                                            std::string_view prefix);
 
 // An entry of Raft's log that isn't about the map. REQUIRES: index > map.version.
 void skip(ClusterMap& map, LogIndex index);

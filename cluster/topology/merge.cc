@@ -5,6 +5,8 @@
 #include <optional>
 #include <string_view>
 
+#include "cluster/topology/departures.h"
+
 namespace quoris::topology {
 
 namespace {
@@ -28,7 +30,7 @@ bool has_handed_over(const ClusterMap& map, NodeNumber member) {
 std::vector<NodeNumber> awaited_members(const ClusterMap& map) {
   std::vector<NodeNumber> awaited;
   for (const Member& member : map.members) {
-    if (member.is_given_up() || has_handed_over(map, member.number)) continue;
+    if (is_given_up(map, member) || has_handed_over(map, member.number)) continue;
     awaited.push_back(member.number);
   }
   return awaited;
@@ -50,7 +52,7 @@ MergeStep next_merge_step(const ClusterMap& map,
     return step;
   }
   for (const Member& member : map.members) {
-    if (!member.is_given_up() && !can_merge(member)) step.awaited.push_back(member.number);
+    if (!is_given_up(map, member) && !can_merge(member)) step.awaited.push_back(member.number);
   }
   if (step.awaited.empty()) step.changes.emplace_back(data_is(kMergingData));
   return step;

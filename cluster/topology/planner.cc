@@ -113,8 +113,9 @@ class PrimaryPlacement {
 bool is_hopeless(const ClusterMap& map, const Partition& partition) {
   return std::ranges::any_of(partition.future, [&](NodeNumber node) {
     const Member& member = *map.find(node);
-    if (contains(partition.replicas, node)) return member.is_given_up();
-    return member.state == MemberState::down || member.departs;
+    const bool is_down = member.state == MemberState::down;
+    if (contains(partition.replicas, node)) return is_down && member.departs;
+    return is_down || member.departs;
   });
 }
 

@@ -36,15 +36,7 @@ uint16_t client_port(const ClusterMap& map, const Member& member, bool speaks_tl
 }
 
 std::vector<MapChange> forget_tls_ports(const ClusterMap& map) {
-  std::vector<MapChange> changes;
-  for (const Setting& setting : map.settings) {
-    if (!setting.name.starts_with(kTlsPortOf)) continue;
-    const auto number = parse_uint64(std::string_view(setting.name).substr(kTlsPortOf.size()));
-    const bool is_there = number && *number <= kNodeNumberMax &&
-                          map.find(static_cast<NodeNumber>(*number)) != nullptr;
-    if (!is_there) changes.emplace_back(SetSetting{.name = setting.name, .value = std::nullopt});
-  }
-  return changes;
+  return forget_member_settings(map, kTlsPortOf);
 }
 
 }  // namespace quoris::topology

@@ -110,7 +110,13 @@ constexpr auto kSlotStatsTips = std::array{kNondeterministic, kAllShards};
 
 // --- our own ------------------------------------------------------------------------------------
 
-constexpr auto kNodeArgument = std::to_array<Argument>({{.name = "node"}});
+constexpr auto kRemoveArguments = std::to_array<Argument>({
+    {.name = "node"},
+    {.name = "force",
+     .type = ArgumentType::pure_token,
+     .token = "FORCE",
+     .flags = Argument::optional},
+});
 
 constexpr auto kOptionalNode =
     std::to_array<Argument>({{.name = "node", .flags = Argument::optional}});
@@ -380,13 +386,13 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
     report("NODES", "Lists the nodes with their slots, a line each.", &handle_cluster_nodes),
     plan(),
     {.name = "REMOVE",
-     .arity = 3,
+     .arity = -3,
      .flags = kChanges | noscript | no_multi,
      .group = CommandGroup::cluster,
      .since = "0.1.0",
      .complexity = "O(1); the answer comes once the map says so",
-     .summary = "Gives up a node that is down: others take over what it held.",
-     .arguments = kNodeArgument,
+     .summary = "Removes a node that is down. If that may lose data, it needs FORCE.",
+     .arguments = kRemoveArguments,
      .node_handler = &handle_cluster_remove},
     replicas_report("REPLICAS", "5.0.0"),
     not_ours("REPLICATE", 3, kNodeIdArgument, "3.0.0"),

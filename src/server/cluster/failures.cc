@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cluster/topology/departures.h"
+
 namespace quoris::server {
 
 namespace {
@@ -23,6 +25,8 @@ bool is_majority(size_t some, size_t all) { return 2 * some > all; }
 // Of so many, as many can be gone.
 size_t most_gone(size_t all) { return all == 0 ? 0 : (all - 1) / 2; }
 
+size_t beyond_majority(size_t some, size_t all) { return some - std::min(some, all / 2 + 1); }
+
 // With one less it is none any more.
 bool is_bare_majority(size_t some, size_t all) {
   return is_majority(some, all) && !is_majority(some - 1, all);
@@ -38,10 +42,30 @@ bool is_majority_on(const topology::ClusterMap& map, const topology::Partition& 
 
 }  // namespace
 
-size_t failures_tolerated(const topology::ClusterMap& map,
+size_t failures_tolerated(const member::ClusterView& view,
                           const std::vector<member::MemberDetails>& details) {
-  const auto voters = static_cast<size_t>(std::ranges::count_if(details, &is_voter));
-  return std::min(most_gone(voters), most_gone(map.replication_in_force));
+  const topology::ClusterMap& map = view.map();
+  size_t voters = 0;
+  size_t voters_up = 0;
+  size_t tolerated = topology::kReplicationFactorMax;
+  std::vector<NodeNumber> up;
+  for (size_t i = 0; i < map.members.size(); ++i) {
+    voters += is_voter(details[i]) ? 1 : 0;
+    const member::ShownState state = view.shown[i].state;
+    if (state != member::ShownState::alive && state != member::ShownState::leaving) continue;
+    up.push_back(map.members[i].number);
+    voters_up += is_voter(details[i]) ? 1 : 0;
+    // Only primaries know which of the replicas that are up are also in sync.
+    if (const auto spare = details[i].spare_replicas)
+      tolerated = std::min<size_t>(tolerated, *spare);
+  }
+  for (const topology::Partition& partition : map.partitions) {
+    const auto replicas_up = std::ranges::count_if(
+        partition.replicas, [&up](NodeNumber node) { return topology::contains(up, node); });
+    tolerated = std::min(
+        tolerated, beyond_majority(static_cast<size_t>(replicas_up), partition.replicas.size()));
+  }
+  return std::min(tolerated, beyond_majority(voters_up, voters));
 }
 
 // There are always as many voters as that takes: no key has more copies than there may be voters.
@@ -52,10 +76,10 @@ size_t failures_tolerated_then(const topology::ClusterMap& map) {
 }
 
 size_t partitions_lost(const topology::ClusterMap& map) {
-  const auto is_given_up = [](const topology::Member& member) { return member.is_given_up(); };
+  const auto is_gone = [&map](const topology::Member& member) { return is_removed(map, member); };
   return static_cast<size_t>(
       std::ranges::count_if(map.partitions, [&](const topology::Partition& partition) {
-        return is_majority_on(map, partition, is_given_up);
+        return is_majority_on(map, partition, is_gone);
       }));
 }
 

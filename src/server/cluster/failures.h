@@ -15,15 +15,16 @@ namespace quoris::server {
 
 inline constexpr std::string_view kNothingStops = "-";
 
-// How many nodes may fail at a time if all are up. `details`: of the map's members, in their order.
-[[nodiscard]] size_t failures_tolerated(const topology::ClusterMap& map,
+// How many more nodes may fail right now: every partition keeps a majority of replicas that are up
+// and in sync, and the voters keep theirs. `details`: one for each member of the view.
+[[nodiscard]] size_t failures_tolerated(const member::ClusterView& view,
                                         const std::vector<member::MemberDetails>& details);
 
 // The same when all that the map wishes for is done: who departs is gone, and the others hold as
 // many copies as they can.
 [[nodiscard]] size_t failures_tolerated_then(const topology::ClusterMap& map);
 
-// Counts the partitions that have a majority of their copies on nodes that were given up.
+// Counts the partitions that have a majority of their copies on nodes that were removed.
 [[nodiscard]] size_t partitions_lost(const topology::ClusterMap& map);
 
 // True if a majority of the partition's copies is on nodes that are not down.

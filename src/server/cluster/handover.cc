@@ -141,7 +141,8 @@ void Handover::declare() {
   if (names.empty() || !awaited_.may_log(names, now_ns)) return;
   node_.log().write(LogLevel::notice,
                     "cluster: data commands are answered with -LOADING until these have handed "
-                    "over their keys: {}. One that won't come back is given up with CLUSTER REMOVE",
+                    "over their keys: {}. One that won't come back is given up with CLUSTER REMOVE "
+                    "<node> FORCE",
                     names);
 }
 

@@ -1,10 +1,17 @@
 // CLUSTER JOIN, LEAVE, REMOVE, FAILOVER: who belongs to the cluster, and who leads.
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
 
 #include "base/host_port.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/departures.h"
 #include "command/args.h"
 #include "command/errors.h"
+#include "server/cluster/change_costs.h"
 #include "server/cluster/cluster_commands.h"
 #include "server/cluster/cluster_view.h"
 #include "server/cluster/map_changes.h"
@@ -61,6 +68,55 @@ void join_by(NodeContext& context, member::Member& cluster) {
   context.reply().ok();
 }
 
+// --- removal ------------------------------------------------------------------------------------
+
+std::string removal_needs_force(std::string_view node, std::string_view cost) {
+  return fmt::format(
+      "ERR nothing was given up: without node '{0}' {1}. Start it again, or accept the loss with "
+      "CLUSTER REMOVE {0} FORCE",
+      node, cost);
+}
+
+std::string changed_during_removal(std::string_view node) {
+  return fmt::format("ERR node '{}' came back, or its removal was cancelled: see NODES", node);
+}
+
+std::optional<std::string> present_removal_cost(Node& node, NodeNumber number) {
+  const ClusterView view = node.cluster()->view();
+  return removal_cost(view.map(), details_of_members(node, view), number);
+}
+
+// The cost that FORCE accepts includes the members that were removed before, so it gives them up
+// too. A member that is merely leaving is never given up by another's removal.
+std::vector<ChangeStep> removal_steps(const ClusterMap& seen, NodeNumber number, bool is_forced) {
+  std::vector<ChangeStep> steps{
+      [number](const ClusterMap& map) { return topology::mark_removed(map, number); },
+      [number](const ClusterMap& map) -> std::optional<topology::MapChange> {
+        const Member* member = map.find(number);
+        if (member == nullptr || member->state != MemberState::down) return std::nullopt;
+        return depart(number, true)(map);
+      }};
+  if (!is_forced) return steps;
+  for (const Member& member : seen.members) {
+    if (member.number != number && !is_removed(seen, member)) continue;
+    steps.emplace_back([removed = member.number](const ClusterMap& map) {
+      return topology::mark_given_up(map, removed);
+    });
+  }
+  return steps;
+}
+
+// Other changes may have been applied since the command was checked.
+void reply_to_removal(Node& node, NodeNumber number, resp::ReplyWriter& reply) {
+  const ClusterMap& map = node.cluster()->map();
+  const Member* member = map.find(number);
+  if (member == nullptr) return reply.ok();
+  if (!is_removed(map, *member)) return reply.error(changed_during_removal(member->name));
+  const std::optional<std::string> cost = present_removal_cost(node, number);
+  if (cost) return reply.error(removal_needs_force(member->name, *cost));
+  reply.ok();
+}
+
 }  // namespace
 
 void handle_cluster_join(NodeContext& context) {
@@ -82,7 +138,7 @@ void handle_cluster_join(NodeContext& context) {
 
 void handle_cluster_leave(NodeContext& context) {
   if (context.count() > 3) return context.reply().error(errors::kSyntax);
-  const member::Member* cluster = as_member(context);
+  member::Member* cluster = as_member(context);
   if (cluster == nullptr) return;
   const Member* member = member_argument(context, *cluster);
   if (member == nullptr) return;
@@ -91,10 +147,19 @@ void handle_cluster_leave(NodeContext& context) {
     return context.reply().error(errors::is_down(member->name));
   }
   if (count_staying(cluster->map()) < 2) return context.reply().error(errors::kLastNodeStays);
-  change_map(context, {depart(member->number, true)});
+  const ChangeStep mark = [number = member->number](const ClusterMap& map) {
+    return topology::mark_leaving(map, number);
+  };
+  // Both changes are proposed at once, so that they happen even if the client does not wait.
+  if (const auto change = mark(cluster->map())) {
+    cluster->propose(*change, [](const member::ProposalResult& /*result*/) {});
+  }
+  change_map(context, {depart(member->number, true), mark});
 }
 
 void handle_cluster_remove(NodeContext& context) {
+  const bool is_forced = context.count() == 4 && is(context.argument(3), "FORCE");
+  if (context.count() > 3 && !is_forced) return context.reply().error(errors::kSyntax);
   const member::Member* cluster = as_member(context);
   if (cluster == nullptr) return;
   const Member* member = member_argument(context, *cluster);
@@ -104,9 +169,17 @@ void handle_cluster_remove(NodeContext& context) {
                                      ? errors::is_not_down_yet(member->name)
                                      : errors::is_not_down(member->name));
   }
-  if (member->departs) return context.reply().ok();
-  if (count_staying(cluster->map()) < 2) return context.reply().error(errors::kLastNodeStays);
-  change_map(context, {depart(member->number, true)});
+  if (!member->departs && count_staying(cluster->map()) < 2) {
+    return context.reply().error(errors::kLastNodeStays);
+  }
+  Node& node = context.node();
+  const NodeNumber number = member->number;
+  if (const std::optional<std::string> cost = present_removal_cost(node, number)) {
+    if (!is_forced) return context.reply().error(removal_needs_force(member->name, *cost));
+    node.log().write(LogLevel::warning, "cluster: removing {} by force: {}", member->name, *cost);
+  }
+  change_map(context, removal_steps(cluster->map(), number, is_forced),
+             [&node, number](resp::ReplyWriter& reply) { reply_to_removal(node, number, reply); });
 }
 
 void handle_cluster_failover(NodeContext& context) {

@@ -9,12 +9,14 @@
 
 #include "base/text.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/departures.h"
 #include "cluster/topology/map_check.h"
 #include "cluster/topology/wishes.h"
 #include "command/args.h"
 #include "command/errors.h"
 #include "command/help.h"
 #include "server/cluster/cluster_commands.h"
+#include "server/cluster/failures.h"
 #include "server/cluster/map_changes.h"
 #include "server/cluster/map_watch.h"
 #include "server/cluster/node_table.h"
@@ -101,7 +103,7 @@ class Supposition {
     if (is_join) return join(word);
     const topology::Member* member = topology::find_member(map_, word);
     if (member == nullptr) return errors::no_such_node(word);
-    if (is_leave) return depart(*member);
+    if (is_leave) return leave(*member);
     if (is_remove) return lose(*member);
     if (next_ == words_.size()) return std::string(errors::kSyntax);
     if (is_weight) {
@@ -136,13 +138,22 @@ class Supposition {
     return apply(topology::SetDeparting{.member = seen(member)});
   }
 
+  [[nodiscard]] std::string leave(const topology::Member& member) {
+    if (member.departs) return {};
+    const auto mark = topology::mark_leaving(map_, member.number);
+    const std::string error = mark ? apply(*mark) : std::string();
+    return error.empty() ? depart(member) : error;
+  }
+
   // As if it had failed, whether it has or not.
   [[nodiscard]] std::string lose(const topology::Member& member) {
     if (member.state != MemberState::down) {
       std::string error = change_state(member, MemberState::down);
       if (!error.empty()) return error;
     }
-    return depart(member);
+    const auto mark = topology::mark_removed(map_, member.number);
+    const std::string error = mark ? apply(*mark) : std::string();
+    return error.empty() ? depart(member) : error;
   }
 
   [[nodiscard]] std::string take_number(Wish wish, int64_t most) {
@@ -188,6 +199,7 @@ void handle_cluster_plan(NodeContext& context) {
   const auto supposed = Supposition(view.map(), context.arguments().subspan(2)).read();
   if (!supposed) return context.reply().error(supposed.error());
   shown.details.resize(supposed->members.size());  // newcomers are the last ones
+  shown.failures_tolerated = failures_tolerated_then(*supposed);
   shown.plan = topology::make_plan(*supposed);
   shown.moves = context.node().map_watch()->moves.forecast(*supposed, shown.plan);
   write_plan(context.reply(), *supposed, shown);

@@ -3,12 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
 #include "base/host_port.h"
 #include "cluster/topology/planner.h"
 #include "cluster/topology/wishes.h"
+#include "server/cluster/change_costs.h"
 #include "server/cluster/failures.h"
 #include "server/cluster/reply_fields.h"
 
@@ -58,19 +58,12 @@ std::string describe_moves(const topology::MoveFigures& moves, size_t member) {
 
 // "512 -> 384 copies" of each node whose number of copies changes.
 void write_changes(resp::ReplyWriter& reply, const ClusterMap& map, const topology::Plan& plan) {
-  std::map<NodeNumber, std::pair<size_t, size_t>> copies;
-  for (const topology::Partition& partition : map.partitions) {
-    for (const NodeNumber node : partition.replicas) ++copies[node].first;
-    for (const NodeNumber node : partition.settled()) ++copies[node].second;
-  }
-  for (const topology::PlaceStep& move : plan.moves) {
-    for (const NodeNumber node : map.find(move.partition)->settled()) --copies[node].second;
-    for (const NodeNumber node : move.replicas) ++copies[node].second;
-  }
+  const std::vector<ReplicaCounts> counts = count_replicas(map, plan);
   Fields fields(reply);
-  for (const auto& [node, count] : copies) {
-    if (count.first == count.second) continue;
-    fields.text(map.find(node)->name, fmt::format("{} -> {} copies", count.first, count.second));
+  for (size_t i = 0; i < counts.size(); ++i) {
+    const auto [now, planned] = counts[i];
+    if (now == planned) continue;
+    fields.text(map.members[i].name, fmt::format("{} -> {} copies", now, planned));
   }
 }
 
@@ -135,7 +128,7 @@ void write_nodes_full(resp::ReplyWriter& reply, const ClusterView& view,
                       const topology::MoveFigures& moves) {
   const std::vector<Member>& members = view.map().members;
   const std::vector<Holding> holdings = topology::holdings(view.map());
-  const size_t tolerated = failures_tolerated(view.map(), details);
+  const size_t tolerated = failures_tolerated(view, details);
   reply.array(members.size());
   for (size_t i = 0; i < members.size(); ++i) {
     const Member& member = members[i];
@@ -193,7 +186,15 @@ PlanState plan_state(const ClusterMap& map, const ShownPlan& shown) {
   const std::vector<member::MemberDetails>& details = shown.details;
   const std::vector<Holding> holdings = topology::holdings(map);
   PlanState state{.behind = 0};
+  bool are_all_up = true;
   for (size_t i = 0; i < map.members.size(); ++i) {
+    const Member& member = map.members[i];
+    // A member that is joining is about to get replicas.
+    const bool is_needed =
+        holdings[i].replica > 0 || member.state == topology::MemberState::joining;
+    const bool is_up = topology::can_be_primary(map, member.number) &&
+                       !topology::contains(shown.suspects, member.number);
+    if (is_needed && !is_up) are_all_up = false;
     if (map.members[i].state == topology::MemberState::down) state.down += holdings[i].replica;
     if (holdings[i].primary == 0) continue;
     // What a node has counted by an older map says nothing of this one.
@@ -201,8 +202,8 @@ PlanState plan_state(const ClusterMap& map, const ShownPlan& shown) {
         state.behind && details[i].behind && details[i].map_version == raw(map.version);
     state.behind = is_known ? std::optional(*state.behind + *details[i].behind) : std::nullopt;
   }
-  state.is_settled = shown.is_in_touch && plan.is_settled() && plan.blocked == 0 &&
-                     state.down == 0 && state.behind == 0;
+  state.is_settled = shown.is_in_touch && plan.is_settled() && plan.blocked == 0 && are_all_up &&
+                     state.behind == 0;
   return state;
 }
 
@@ -213,7 +214,7 @@ void write_plan(resp::ReplyWriter& reply, const ClusterMap& map, const ShownPlan
   fields.text("state", state.is_settled ? "settled" : "unsettled");
   fields.number("partitions", map.partitions.size());
   fields.number("copies-of-each", map.replication_in_force);
-  fields.number("failures-tolerated", failures_tolerated_then(map));
+  fields.number("failures-tolerated", shown.failures_tolerated);
   fields.number("moving", plan.moving);
   fields.number("to-move", plan.moves.size());
   fields.number("to-hand-over", plan.handovers.size());
@@ -227,6 +228,9 @@ void write_plan(resp::ReplyWriter& reply, const ClusterMap& map, const ShownPlan
   fields.begin("nodes");
   write_changes(reply, map, plan);
   fields.number("lost", partitions_lost(map));
+  fields.number("failures-tolerated-after", failures_tolerated_then(map));
+  fields.begin("warnings");
+  write_lines(reply, plan_warnings(map, plan, shown.details));
 }
 
 void write_ring_key(resp::ReplyWriter& reply, const ClusterMap& map, std::string_view key) {

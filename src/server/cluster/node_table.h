@@ -54,7 +54,9 @@ struct ShownPlan {
   topology::Plan plan{};                         // all of it
   topology::MoveFigures moves{};                 // by that
   std::vector<member::MemberDetails> details{};  // of the map's members, in their order
-  bool is_in_touch = false;  // this node hears a majority; nothing counts as settled else
+  bool is_in_touch = false;            // this node hears a majority; nothing counts as settled else
+  std::vector<NodeNumber> suspects{};  // up by the map, but silent; sorted
+  size_t failures_tolerated = 0;
 };
 
 struct PlanState {

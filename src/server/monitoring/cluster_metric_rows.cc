@@ -4,7 +4,6 @@
 
 #include "base/text.h"
 #include "base/units.h"
-#include "server/cluster/failures.h"
 #include "server/monitoring/metric_writer.h"
 #include "server/monitoring/metrics.h"
 #include "server/monitoring/scrape.h"
@@ -169,12 +168,9 @@ constexpr auto kClusterMetrics = std::to_array<Metric>({
            return as_number(plan_state(scrape.view.map(), scrape.plan).is_settled);
          }},
     {.name = "quoris_cluster_failures_tolerated",
-     .help = "Nodes that may fail at once, and all goes on.",
+     .help = "How many more nodes may fail now without stopping any partition.",
      .of_cluster = true,
-     .value =
-         [](const Scrape& scrape) {
-           return as_number(failures_tolerated(scrape.view.map(), scrape.plan.details));
-         }},
+     .value = [](const Scrape& scrape) { return as_number(scrape.plan.failures_tolerated); }},
     {.name = "quoris_cluster_nodes",
      .help = "Nodes by their state.",
      .of_cluster = true,

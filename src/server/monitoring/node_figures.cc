@@ -1,6 +1,7 @@
 #include "server/monitoring/node_figures.h"
 
 #include "cluster/member/member.h"
+#include "server/cluster/failures.h"
 #include "server/cluster/map_watch.h"
 #include "server/cluster/shared_data.h"
 #include "server/node.h"
@@ -32,10 +33,16 @@ Histogram client_latency(Node& node) {
 
 ShownPlan present_plan(Node& node, const ClusterView& view) {
   MoveWatch& watch = node.map_watch()->moves;
-  return {.plan = watch.plan(),
-          .moves = watch.figures(),
-          .details = details_of_members(node, view),
-          .is_in_touch = node.cluster()->has_lease()};
+  ShownPlan shown{.plan = watch.plan(),
+                  .moves = watch.figures(),
+                  .details = details_of_members(node, view),
+                  .is_in_touch = node.cluster()->has_lease()};
+  for (size_t i = 0; i < view.shown.size(); ++i) {
+    if (view.shown[i].state != member::ShownState::suspect) continue;
+    shown.suspects.push_back(view.map().members[i].number);
+  }
+  shown.failures_tolerated = failures_tolerated(view, shown.details);
+  return shown;
 }
 
 CopiesHere copies_here(Node& node) {

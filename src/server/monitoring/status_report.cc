@@ -104,7 +104,7 @@ void write_cluster(const Look& look, JsonWriter& out) {
   out.number("map_version", raw(map.version));
   out.number("replication_factor", map.replication_in_force);
   out.number("partitions", map.partitions.size());
-  out.number("failures_tolerated", failures_tolerated(map, look.plan.details));
+  out.number("failures_tolerated", look.plan.failures_tolerated);
   out.boolean("settled", look.is_member() && plan_state(map, look.plan).is_settled);
   write_moves(look, out);
   out.name("faults");

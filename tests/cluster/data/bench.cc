@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "persistence/mutation_codec.h"
+#include "tests/cluster/data/given_up.h"
 
 namespace quoris::data::testing {
 
@@ -99,6 +100,12 @@ void Bench::declare_down(NodeNumber member) {
 void Bench::remove(NodeNumber member) {
   map_.find(member)->departs = true;
   declare_down(member);
+}
+
+void Bench::give_up(NodeNumber member) {
+  remove(member);
+  set_given_up(map_, member);
+  declare_down(member);  // applies the map again
 }
 
 // --- talk ----------------------------------------------------------------------------------------

@@ -42,6 +42,8 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
   void declare_down(NodeNumber member);
   // It is down, and an operator has removed it for good.
   void remove(NodeNumber member);
+  // The same with FORCE.
+  void give_up(NodeNumber member);
 
   // --- talk --------------------------------------------------------------------------------------
   // False: it made no sense.

@@ -7,6 +7,7 @@
 
 #include "sim/check/linearizability.h"
 #include "tests/cluster/data/data_machine.h"
+#include "tests/cluster/data/given_up.h"
 
 namespace quoris::data::testing {
 
@@ -417,7 +418,10 @@ void DataWorld::heal() {
     at(1'000'000, [this] {
       commit(
           [this](topology::ClusterMap& map) {
-            map.find(machines_[*dead_]->number)->departs = true;
+            topology::Member& dead = *map.find(machines_[*dead_]->number);
+            dead.departs = true;
+            dead.state = topology::MemberState::down;
+            set_given_up(map, dead.number);
           },
           fmt::format("node {} is removed for good", *dead_));
     });

@@ -33,9 +33,20 @@ TEST_CASE("takeovers: nobody waits for a node that was removed for good", "[data
     Bench bench;
     take_over_shortened(bench);
     REQUIRE(bench.heard<Fetch>(kThird).empty());
-    bench.remove(kSecond);
+    bench.give_up(kSecond);
     bench.pass(50);
     return bench.heard<Fetch>(kThird).size() == 1;
+  });
+}
+
+TEST_CASE("takeovers: a node that departs is awaited if it may have the only copy of a write",
+          "[data]") {
+  tell("data: a leaving node that is down is given up", [] {
+    Bench bench;
+    take_over_shortened(bench);
+    bench.remove(kSecond);
+    bench.pass(50);
+    return bench.heard<Fetch>(kThird).empty();
   });
 }
 

@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 #include <vector>
 
+#include "cluster/topology/departures.h"
 #include "tests/cluster/topology/test_cluster.h"
 
 namespace quoris::topology::testing {
@@ -70,6 +71,8 @@ TEST_CASE("merge: a member that was given up is not waited for", "[topology]") {
   cluster.set_state(node(2), MemberState::down);
   CHECK(step_without(cluster.map, 2).awaited.size() == (is_early ? 1 : 3));
   cluster.depart(node(2));
+  CHECK(contains(step_without(cluster.map, 2).awaited, node(2)));
+  cluster.must(mark_given_up(cluster.map, node(2)).value());
   if (is_early) carry_out(cluster);
   CHECK(awaited_members(cluster.map) == nodes({1, 3}));
 }

@@ -376,7 +376,9 @@ TEST_CASE("CLUSTER REMOVE: of a node that is down, else LEAVE is the word", "[se
   cluster.kill(other);
   CHECK(cluster.ask(leader, {"CLUSTER", "LEAVE", name}) ==
         "-ERR node '" + name + "' is down: use CLUSTER REMOVE if it won't come back\r\n");
-  CHECK(cluster.wait(leader, {"CLUSTER", "REMOVE", name}) == "+OK\r\n");
+  // These nodes keep their own keys.
+  CHECK(has(cluster.ask(leader, {"CLUSTER", "REMOVE", name}), "has not handed over are lost"));
+  CHECK(cluster.wait(leader, {"CLUSTER", "REMOVE", name, "FORCE"}) == "+OK\r\n");
 }
 
 TEST_CASE("CLUSTER LEAVE: without a majority the answer says whether anybody was asked",

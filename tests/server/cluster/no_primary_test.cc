@@ -60,7 +60,8 @@ TEST_CASE("a node with the only copies is removed: the plan warns, the loss coun
   constexpr std::string_view kNoneLost = "\r\nlost\r\n:0\r\n";
   CHECK(has(members.ask(0, {"CLUSTER", "PLAN"}), kNoneLost));
   CHECK(has(members.ask(0, {"CLUSTER", "PLAN", "REMOVE", number}), kNoneLost) == !is_lost);
-  REQUIRE(members.ask(0, {"CLUSTER", "REMOVE", number}) == "+OK\r\n");
+  REQUIRE((members.ask(0, {"CLUSTER", "REMOVE", number}) == "+OK\r\n") == !is_lost);
+  if (is_lost) REQUIRE(members.ask(0, {"CLUSTER", "REMOVE", number, "FORCE"}) == "+OK\r\n");
   REQUIRE(members.run_until([&] { return members.is_settled(is_lost ? "1" : "2"); }, 30'000));
   CHECK(members.ask(0, {"EXISTS", key}) == (is_lost ? ":0\r\n" : ":1\r\n"));
   uint64_t losses = 0;

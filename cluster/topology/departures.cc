@@ -1,0 +1,87 @@
+#include "cluster/topology/departures.h"
+
+#include <fmt/format.h>
+
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace quoris::topology {
+
+namespace {
+
+constexpr std::string_view kDepartureOf = "departure-of-";
+constexpr std::string_view kLeavingMark = "leaving";
+constexpr std::string_view kReturnedMark = "returned";
+
+std::string departure_setting(NodeNumber node) {
+  return fmt::format("{}{}", kDepartureOf, raw(node));
+}
+
+std::string given_up_mark(const Member& member) {
+  return fmt::format("given-up-{}", raw(member.changed));
+}
+
+// Empty: there is none.
+std::string_view mark_of(const ClusterMap& map, NodeNumber node) {
+  const std::string* mark = map.find_setting(departure_setting(node));
+  return mark == nullptr ? std::string_view() : std::string_view(*mark);
+}
+
+std::optional<MapChange> set_mark(const ClusterMap& map, NodeNumber node, std::string_view mark) {
+  if (mark_of(map, node) == mark) return std::nullopt;
+  return SetSetting{.name = departure_setting(node),
+                    .value = mark.empty() ? std::nullopt : std::optional(std::string(mark))};
+}
+
+// A successor has taken the member's name.
+bool is_superseded(const Member& member) { return member.name.find('#') != std::string::npos; }
+
+bool is_down_and_departs(const Member& member) {
+  return member.departs && member.state == MemberState::down;
+}
+
+}  // namespace
+
+bool is_removed(const ClusterMap& map, const Member& member) {
+  if (!is_down_and_departs(member)) return false;
+  return is_superseded(member) || mark_of(map, member.number) != kLeavingMark;
+}
+
+bool is_given_up(const ClusterMap& map, const Member& member) {
+  if (!is_down_and_departs(member)) return false;
+  const std::string_view mark = mark_of(map, member.number);
+  return mark == given_up_mark(member) || (is_superseded(member) && mark != kReturnedMark);
+}
+
+std::optional<MapChange> mark_leaving(const ClusterMap& map, NodeNumber node) {
+  const Member* member = map.find(node);
+  if (member == nullptr || is_superseded(*member)) return std::nullopt;
+  return set_mark(map, node, kLeavingMark);
+}
+
+std::optional<MapChange> mark_removed(const ClusterMap& map, NodeNumber node) {
+  const Member* member = map.find(node);
+  const bool is_down = member != nullptr && member->state == MemberState::down;
+  if (!is_down || mark_of(map, node) != kLeavingMark) return std::nullopt;
+  return set_mark(map, node, {});
+}
+
+std::optional<MapChange> mark_given_up(const ClusterMap& map, NodeNumber node) {
+  const Member* member = map.find(node);
+  if (member == nullptr || !is_down_and_departs(*member) || is_given_up(map, *member)) {
+    return std::nullopt;
+  }
+  return set_mark(map, node, given_up_mark(*member));
+}
+
+std::optional<MapChange> mark_returned(const ClusterMap& map, const Member& member) {
+  if (!is_superseded(member)) return std::nullopt;
+  return set_mark(map, member.number, kReturnedMark);
+}
+
+std::vector<MapChange> forget_departures(const ClusterMap& map) {
+  return forget_member_settings(map, kDepartureOf);
+}
+
+}  // namespace quoris::topology

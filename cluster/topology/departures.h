@@ -1,0 +1,48 @@
+// Departures: why a member departs, and so what may be done without it while it is down.
+//
+//   leaving    LEAVE. The cluster waits for the member, as it does for any other that is down.
+//   removed    REMOVE. The cluster goes on without it wherever that loses no acknowledged write.
+//   given up   REMOVE FORCE, or a successor under its name. The cluster goes on at any cost.
+//
+// A takeover decides whether it would lose writes, not the command. So a REMOVE that races with
+// other changes, or was checked against a stale map, can make a partition wait but never lose data.
+//
+// The reason is the setting `departure-of-<number>`, which nodes of 0.1.0 apply and keep. A member
+// that departs without the setting counts as removed; maps of 0.1.0 have only such members.
+// Pure.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "cluster/topology/cluster_map.h"
+#include "cluster/topology/map_change.h"
+
+namespace quoris::topology {
+
+// The member is down, and an operator or a successor has said that it will not come back.
+[[nodiscard]] bool is_removed(const ClusterMap& map, const Member& member);
+
+// The member is removed, and the loss of whatever only it holds was accepted.
+[[nodiscard]] bool is_given_up(const ClusterMap& map, const Member& member);
+
+// The changes below are empty if the map needs none.
+
+// Accompanies the SetDeparting of a LEAVE.
+[[nodiscard]] std::optional<MapChange> mark_leaving(const ClusterMap& map, NodeNumber node);
+
+// Revokes mark_leaving() for a member that is down.
+[[nodiscard]] std::optional<MapChange> mark_removed(const ClusterMap& map, NodeNumber node);
+
+// Gives up a member that is down and departs. The mark is void once the member changes in any way,
+// even before the mark is applied: a member that returns may acknowledge new writes.
+[[nodiscard]] std::optional<MapChange> mark_given_up(const ClusterMap& map, NodeNumber node);
+
+// Must be applied before a member that has a successor is declared up again: the successor does not
+// give it up a second time.
+[[nodiscard]] std::optional<MapChange> mark_returned(const ClusterMap& map, const Member& member);
+
+// Removes the settings of nodes that are no longer members.
+[[nodiscard]] std::vector<MapChange> forget_departures(const ClusterMap& map);
+
+}  // namespace quoris::topology

@@ -1,0 +1,18 @@
+// REMOVE FORCE for maps that tests edit by hand.
+#pragma once
+
+#include <algorithm>
+#include <variant>
+
+#include "cluster/topology/departures.h"
+
+namespace quoris::data::testing {
+
+// REQUIRES: the member is down and departs.
+inline void set_given_up(topology::ClusterMap& map, NodeNumber member) {
+  const auto mark = std::get<topology::SetSetting>(topology::mark_given_up(map, member).value());
+  map.settings.push_back({.name = mark.name, .value = mark.value.value()});
+  std::ranges::sort(map.settings, {}, &topology::Setting::name);
+}
+
+}  // namespace quoris::data::testing
