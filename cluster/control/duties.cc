@@ -424,7 +424,8 @@ class Decider {
     // A leaving member that is down may hold hints, which nobody else has.
     const Member& member = *map_.find(node);
     const bool has_to_give = member.state == MemberState::down
-                                 ? !topology::is_removed(map_, member)
+                                 ? !topology::is_removed(map_, member) &&
+                                       !QUORIS_PLANTED("control: a leaver that is down is dropped")
                                  : (view_.look(node).flags & membership::Notes::kOwesWrites) != 0;
     return node != self_ && !configuration_.is_voter(node) && !has_to_give;
   }

@@ -71,6 +71,9 @@ class Observer {
 
   virtual void on_fault(const FaultEvent& /*fault*/) {}
 
+  // The operator asks for REMOVE of this machine's member, with or without FORCE.
+  virtual void on_removal(Machine& /*machine*/) {}
+
   // The operator has knowingly given up a member's data (a forced REMOVE).
   virtual void on_discarded(NodeNumber /*node*/) {}
 

@@ -181,13 +181,19 @@ void StampsChecker::on_node_log(Machine& machine, LogLevel /*level*/, std::strin
   }
 }
 
-// Also what went with its taker's disk.
+void StampsChecker::on_fault(const FaultEvent& fault) {
+  if (fault.kind == FaultKind::wipe && fault.begins) on_removal(world().machine(fault.node));
+}
+
+void StampsChecker::on_removal(Machine& machine) { abandoned_.insert(machine.keyspace()); }
+
+// Also what went with its taker's disk. A node that merely leaves hands its hints over first.
 bool StampsChecker::is_excused(const Write& write) {
   if (write.is_excused || write.taker == Write::kNobody || write.is_forgotten) {
     return write.is_excused;
   }
   const Machine& taker = world().machine(Machine::index_of_keyspace(write.taker));
-  return !taker.is_deployed() || taker.keyspace() != write.taker;
+  return taker.keyspace() != write.taker && abandoned_.contains(write.taker);
 }
 
 // --- in the end ----------------------------------------------------------------------------------

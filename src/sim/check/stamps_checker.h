@@ -16,6 +16,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -69,6 +70,8 @@ class StampsChecker final : public Checker {
   void on_process(Machine& machine, ProcessEvent event) override;
   void on_node_log(Machine& machine, LogLevel level, std::string_view line) override;
   void on_operation(const Operation& operation) override;
+  void on_fault(const FaultEvent& fault) override;
+  void on_removal(Machine& machine) override;
   void on_rest() override;
 
   void on_batch(Machine& machine, std::span<const store::Mutation> batch);
@@ -87,6 +90,7 @@ class StampsChecker final : public Checker {
   std::map<std::string, Writes, std::less<>> writes_;  // by key
   std::map<size_t, Heard> heard_;                      // by machine
   std::vector<std::unique_ptr<Ear>> ears_;
+  std::set<size_t> abandoned_;  // keyspaces that the operator has removed or wiped
   uint64_t owed_ = 0;
   uint64_t conflicts_ = 0;
   uint64_t unseen_conflicts_ = 0;  // pushed out of the log in the turn in which they came

@@ -5,10 +5,10 @@
 // Faults begin one after another with pauses between; those that last may overlap. In a cluster
 // some of them are for the leader, whoever that is then. At the end of the faulty part everything
 // heals, and on_quiet() is called; who was told to leave goes on leaving. Which operations a fault
-// excuses is kept: disturbances(). Faults of members go only as far as an operator would: no more
-// than one disk of a voter is lost before others have taken its place, and enough members stay.
-// fault_driver_cluster.cc has what only a cluster knows, fault_driver_members.cc who comes and
-// goes, fault_driver_data.cc what needs shared data, fault_driver_acts.cc what is done by hand.
+// excuses is kept: disturbances(). No more than one disk of a voter is lost before others have
+// taken its place. The kind `leave` keeps enough members; fault_driver_operator.cc takes no such
+// care. fault_driver_cluster.cc has what only a cluster knows, fault_driver_members.cc who comes
+// and goes, fault_driver_data.cc what needs shared data, fault_driver_acts.cc what is done by hand.
 #pragma once
 
 #include <array>
@@ -21,6 +21,7 @@
 #include "sim/clients/asker.h"
 #include "sim/clients/client.h"
 #include "sim/faults/acts.h"
+#include "sim/faults/careless_operator.h"
 #include "sim/faults/disturbances.h"
 #include "sim/world.h"
 
@@ -108,6 +109,7 @@ class FaultDriver final : public Observer {
 
   // --- fault_driver_cluster.cc
   void cut_links(const Links& links, uint64_t lasts_us);
+  void cut_between(std::vector<size_t> groups, uint64_t lasts_us);
   void split_nodes(const Planned& planned);
   void cut_a_pair(const Planned& planned);
   void spoil_channel(const Planned& planned);
@@ -115,20 +117,8 @@ class FaultDriver final : public Observer {
   void look_after_logs();
 
   // --- fault_driver_members.cc
-  // Somebody who is to leave; from `back_us` on it is to stay after all.
-  struct Leaver {
-    size_t node = 0;
-    size_t keyspace = 0;  // of the machine as long as it is the one that was let go
-    uint64_t back_us = ~uint64_t{0};
-    bool is_called_back = false;
-    LogIndex seen{0};  // the version of the newest map that was looked at
-  };
-
   void bring_in(const Planned& planned);
   void let_go(const Planned& planned);
-  void begin_leave(size_t node, uint64_t back_us);
-  void see_off(Leaver leaver);
-  void look_again(const Leaver& leaver);
   void empty_disk(const Planned& planned);
   [[nodiscard]] bool may_leave(size_t node);
   [[nodiscard]] size_t members_that_stay();
@@ -145,6 +135,11 @@ class FaultDriver final : public Observer {
   void let_fall_behind(const Planned& planned);
   void look_into_ambush(Machine& machine);
   void die(Machine& machine, const Planned& planned);
+
+  // --- fault_driver_operator.cc
+  [[nodiscard]] CarelessOperator& careless();
+  void begin_by_operator(const Planned& planned);
+  void fail_together(Planned planned, const std::vector<size_t>& nodes);
 
   // --- fault_driver_acts.cc
   void play(const Act& act);
@@ -172,6 +167,7 @@ class FaultDriver final : public Observer {
   uint64_t blackout_us_ = 0;       // armed: about so long; 0: not
   std::optional<Planned> ambush_;  // who comes to that moment next dies
   std::unique_ptr<Asker> operator_;
+  std::unique_ptr<CarelessOperator> careless_;
   std::vector<Links> cut_by_hand_;     // by node
   std::vector<size_t> network_spans_;  // of these cuts, in disturbances_; by node
 };

@@ -38,21 +38,27 @@ void FaultDriver::cut_links(const Links& links, uint64_t lasts_us) {
   });
 }
 
-void FaultDriver::split_nodes(const Planned& planned) {
+void FaultDriver::cut_between(std::vector<size_t> groups, uint64_t lasts_us) {
   Links links;
+  for (size_t a = 0; a < world_.nodes(); ++a) {
+    for (size_t b = 0; b < world_.nodes(); ++b) {
+      if (groups[a] == groups[b]) continue;
+      links.emplace_back(world_.machine(a).host(), world_.machine(b).host());
+    }
+  }
+  disturb_network(std::min(world_.now_us() + lasts_us, until_us_), std::move(groups));
+  cut_links(links, lasts_us);
+}
+
+void FaultDriver::split_nodes(const Planned& planned) {
   std::string group;
   std::vector<size_t> groups(world_.nodes());
   for (size_t a = 0; a < world_.nodes(); ++a) {
     groups[a] = (planned.strength >> (a % 64)) % 2;
     if (groups[a] != 0) group += fmt::format(" {}", a + 1);
-    for (size_t b = 0; b < world_.nodes(); ++b) {
-      if (groups[a] == (planned.strength >> (b % 64)) % 2) continue;
-      links.emplace_back(world_.machine(a).host(), world_.machine(b).host());
-    }
   }
-  disturb_network(std::min(world_.now_us() + planned.lasts_us, until_us_), std::move(groups));
   tell(planned, true, fmt::format("the group{} for {} ms", group, planned.lasts_us / kUsPerMs));
-  cut_links(links, planned.lasts_us);
+  cut_between(std::move(groups), planned.lasts_us);
 }
 
 void FaultDriver::cut_a_pair(const Planned& planned) {

@@ -56,6 +56,10 @@ bool has_unanswered(const data::Replicator& replicator) {
 void FaultDriver::begin_on_data(const Planned& planned) {
   if (planned.kind == lead_alone || planned.kind == long_cut) return leave_alone(planned);
   if (planned.kind == cancel_wish) return wish_and_cancel(planned);
+  if (planned.kind == leave_and_fail || planned.kind == remove_down ||
+      planned.kind == any_command) {
+    return begin_by_operator(planned);
+  }
   down_us_[planned.node] = planned.lasts_us;
   if (planned.kind == crash_ahead) return let_fall_behind(planned);
   tell(planned, true);

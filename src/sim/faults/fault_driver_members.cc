@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/units.h"
 #include "sim/cluster_looks.h"
 #include "sim/faults/fault_driver.h"
 
@@ -13,11 +12,6 @@ namespace quoris::sim {
 namespace {
 
 using enum FaultKind;
-
-// The operator who sees a node off asks so often; and turns its machine off when it has not found
-// out by itself that it is no member any more.
-constexpr uint64_t kSeeOffUs = 300 * kUsPerMs;
-constexpr uint64_t kFindOutUs = 5 * kUsPerSecond;
 
 // Fewer are no cluster any more.
 constexpr size_t kMembersMin = 2;
@@ -91,53 +85,7 @@ void FaultDriver::let_go(const Planned& planned) {
   if (!may_leave(planned.node)) return;
   ++played_[static_cast<size_t>(planned.kind)];
   tell(planned, true);
-  begin_leave(planned.node, Leaver().back_us);
-}
-
-void FaultDriver::begin_leave(size_t node, uint64_t back_us) {
-  Machine& machine = world_.machine(node);
-  note_absence(node);
-  machine.expect_removal();
-  see_off({.node = node, .keyspace = machine.keyspace(), .back_us = back_us});
-}
-
-void FaultDriver::see_off(Leaver leaver) {
-  Machine& machine = world_.machine(leaver.node);
-  if (!machine.is_deployed() || machine.keyspace() != leaver.keyspace) return;
-  const topology::ClusterMap* map = newest_map(world_);
-  // Nodes that have just started know an older map, until a leader tells them what is committed.
-  if (map == nullptr || map->version < leaver.seen) return look_again(leaver);
-  leaver.seen = map->version;
-  const topology::Member* member = map->find_name(machine.node_name());
-  if (member == nullptr) {
-    world_.queue().schedule(kFindOutUs, [&machine, keyspace = leaver.keyspace] {
-      if (machine.keyspace() == keyspace) machine.retire();
-    });
-    return;
-  }
-  const bool departs = member->departs;
-  if (leaver.is_called_back && !departs) {
-    machine.expect_to_stay();
-    return note_presence(leaver.node);
-  }
-  Machine* leader = leader_of(world_);
-  if (departs && world_.now_us() >= leaver.back_us) {
-    // What was proposed to let it go is out of date from here on.
-    leaver.is_called_back = true;
-    if (leader != nullptr) tell_node(leader->index(), "CLUSTER CANCEL");
-  } else if (!departs && leader != nullptr) {
-    const topology::SetDeparting change{
-        .member = {.number = member->number, .boot = member->boot, .version = map->version},
-        .departs = true};
-    leader->post([change](control::Control& control) {
-      control.propose(change, [](const control::ProposalResult& /*result*/) {});
-    });
-  }
-  look_again(leaver);
-}
-
-void FaultDriver::look_again(const Leaver& leaver) {
-  world_.queue().schedule(kSeeOffUs, [this, leaver] { see_off(leaver); });
+  careless().leave(planned.node);
 }
 
 void FaultDriver::empty_disk(const Planned& planned) {
@@ -173,13 +121,14 @@ void FaultDriver::wish_and_cancel(const Planned& planned) {
   const uint64_t number = planned.strength >> 8;
   if (planned.strength % 3 == 0 && may_leave(planned.node)) {
     tell(planned, true, "it is to leave, and then not");
-    return begin_leave(planned.node, back_us);
+    careless().leave(planned.node);
+  } else {
+    const std::string wish = planned.strength % 3 == 1
+                                 ? fmt::format("CONFIG SET replication-factor {}", 2 + number % 3)
+                                 : fmt::format("CONFIG SET weight {}", 1 + number % 4);
+    tell(planned, true, wish);
+    tell_node(planned.node, wish);
   }
-  const std::string wish = planned.strength % 3 == 1
-                               ? fmt::format("CONFIG SET replication-factor {}", 2 + number % 3)
-                               : fmt::format("CONFIG SET weight {}", 1 + number % 4);
-  tell(planned, true, wish);
-  tell_node(planned.node, wish);
   world_.queue().schedule_at(back_us, [this, planned] {
     const Machine* leader = leader_of(world_);
     tell_node(leader == nullptr ? planned.node : leader->index(), "CLUSTER CANCEL");

@@ -53,6 +53,9 @@ constexpr std::array<FaultRow, kFaultKinds> kFaults = {{
     {crash_in_move, "crash_in_move", FaultTarget::data, 500, 2'000},
     {long_cut, "long_cut", FaultTarget::data, 5'000, 15'000},
     {cancel_wish, "cancel_wish", FaultTarget::data, 20, 6'000},
+    {leave_and_fail, "leave_and_fail", FaultTarget::data, 2'500, 8'000},
+    {remove_down, "remove_down", FaultTarget::data, 2'500, 8'000},
+    {any_command, "any_command", FaultTarget::data},
 }};
 
 constexpr bool are_in_order() {
@@ -90,6 +93,7 @@ constexpr std::array kMembers = {join, leave, wipe};
 constexpr std::array kCopies = {crash_in_takeover, crash_in_walk, power_cut_in_snapshot,
                                 lead_alone,        crash_ahead,   crash_at_write,
                                 crash_in_move,     long_cut,      cancel_wish};
+constexpr std::array kOperator = {leave_and_fail, remove_down, any_command, join};
 constexpr std::array kCalm = {slow_link, pause, kill, restart, join, leave};
 
 struct Profile {
@@ -113,6 +117,8 @@ constexpr std::array kProfiles = {
     Profile{.shown = {"members", "members that come, go, and lose their disk"}, .kinds = kMembers},
     Profile{.shown = {"copies", "deaths and cuts at the moments that matter to shared data"},
             .kinds = kCopies},
+    Profile{.shown = {"operator", "a careless operator: any command that the server accepts"},
+            .kinds = kOperator},
 };
 
 constexpr std::string_view kAll = "all";

@@ -62,6 +62,9 @@ enum class FaultKind : uint8_t {
   crash_in_move,      // partitions are to move, and who leads one of them dies while it does
   long_cut,           // as lead_alone, for so long that much is owed
   cancel_wish,        // partitions are to move, and the operator has second thoughts
+  leave_and_fail,     // nodes are told to leave, and are then frozen, killed or cut off
+  remove_down,        // nodes fail and are removed, by force now and then; they come back later
+  any_command,        // LEAVE, REMOVE, CANCEL, FAILOVER, MOVES; another factor, weight or rack
   count_of_kinds,
 };
 

@@ -1,0 +1,36 @@
+// A careless operator loses only what the server has announced.
+#include <catch2/catch.hpp>
+#include <string>
+
+#include "base/planted.h"
+#include "tests/sim/runs.h"
+
+namespace quoris::sim {
+namespace {
+
+SimOptions careless_options(const std::string& faults, const std::string& factor) {
+  return options_of({"--shared", "--nodes", "4", "--partitions", "4", "--replication-factor",
+                     factor, "--clients", "1", "--time", "12s", "--faults", faults});
+}
+
+TEST_CASE("careless operator: whatever the server accepts loses nothing unannounced", "[sim]") {
+  const SimOptions options = careless_options("operator", GENERATE("1", "2", "3"));
+  const SimReport report = run_simulation(options, 1);
+  INFO(complaints_of(report) << "\n" << replay_command(options, 1));
+  CHECK(report.passed());
+  CHECK(report.cluster.leaves > 0);
+}
+
+TEST_CASE("careless operator: a leaving node that is given up is found", "[sim]") {
+  if (!kHasPlantedBugs) return;
+  SimOptions options = careless_options("leave_and_fail", "1");
+  options.plant = "data: a leaving node that is down is given up";
+  bool is_found = false;
+  for (uint64_t seed = 1; seed <= 10 && !is_found; ++seed) {
+    is_found = is_complaint_of(run_simulation(options, seed), "losses", "no fault explains");
+  }
+  CHECK(is_found);
+}
+
+}  // namespace
+}  // namespace quoris::sim
