@@ -40,8 +40,6 @@ void end(const std::shared_ptr<Waiter>& waiter, std::string error) {
   waiter->node.map_watch()->settings.look();
   waiter->node.map_watch()->functions.look();
   waiter->node.map_watch()->users.look();
-  LinkSequencer* const link = waiter->node.replica().sequencer_of(raw(waiter->session));
-  if (link != nullptr && !error.empty()) link->break_chains();
   waiter->error = std::move(error);
   waiter->node.clients().unblock(*session, UnblockReason::ready);
 }
@@ -127,6 +125,9 @@ void change_map(NodeContext& context, std::vector<ChangeStep> steps,
   node.clients().block(
       context.session(), 0,
       [waiter, reply = std::move(reply)](resp::ReplyWriter& out, UnblockReason reason) {
+        LinkSequencer* const link = waiter->node.replica().sequencer_of(raw(waiter->session));
+        const bool has_failed = reason != UnblockReason::ready || !waiter->error.empty();
+        if (link != nullptr && has_failed) link->break_chains();
         if (reason == UnblockReason::client_unblock) return out.error(errors::kUnblocked);
         if (reason != UnblockReason::ready) {
           return out.error(errors::change_uncertain("unblocked"));

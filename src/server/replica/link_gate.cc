@@ -25,7 +25,7 @@ void write_link_marker(Node& node, DbIndex partition, const LinkMarker& marker) 
   const store::Mutation mutation{.kind = store::MutationKind::put_string,
                                  .db = partition,
                                  .encoding = store::Encoding::raw,
-                                 .version = node.store().versions().next(node.now_ms()),
+                                 .version = node.store().versions().next(node.data_time_ms()),
                                  .expire_at_ms = store::kLinkMarkerExpiryMs,
                                  .key = store::kLinkMarkerKey,
                                  .value = value};

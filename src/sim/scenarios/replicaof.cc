@@ -1,17 +1,22 @@
 // Scenario: the cluster follows a simulated Redis that keeps appending to a few logs.
 //
 // While it follows, each log is a prefix of the source's (nothing twice, nothing skipped), a key
-// that was read is never missing, and no full copy is made without need. Then either the cluster
-// must catch up after the last fault, or the operator sends REPLICAOF NO ONE while faults and the
-// source go on, and overwrites the logs: those values must stay.
+// that was read is never missing, no full copy is made without need, and the link of a node that is
+// down is taken over. Then either the cluster must catch up after the last fault, or the operator
+// sends REPLICAOF NO ONE while faults and the source go on, and overwrites the logs: those values
+// must stay.
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "cluster/control/control.h"
+#include "server/replica/source_setting.h"
 #include "sim/clients/scripted_client.h"
 #include "sim/clients/sim_source.h"
 #include "sim/scenarios/scenario.h"
@@ -71,15 +76,24 @@ class Replicaof final : public Scenario {
   static constexpr uint64_t kRetryUs = 200'000;
   static constexpr uint64_t kStepsPerLease = 40;
   static constexpr uint64_t kStepsPerDrop = 300;
+  static constexpr uint64_t kLookUs = 50'000;
+  static constexpr uint64_t kTakeoverUs = 2'000'000;
   static constexpr int kCatchUpTries = 75;
   static constexpr std::string_view kClientValue = "written after the switch";
 
   enum class Phase : uint8_t { before, following, switching, switched };
 
+  // As one machine sees the link.
+  struct Orphaned {
+    uint64_t looked_us = 0;
+    uint64_t since_us = 0;  // it should have taken the link over from then on
+  };
+
   [[nodiscard]] static std::string log_key(size_t index) { return fmt::format("log:{}", index); }
 
+  // These sort last, so a full copy leaves them missing for longest.
   [[nodiscard]] static std::string constant_key(size_t index) {
-    return fmt::format("constant:{}", index);
+    return fmt::format("unchanged:{}", index);
   }
 
   // --- the source
@@ -162,6 +176,42 @@ class Replicaof final : public Scenario {
     });
   }
 
+  // --- the takeover
+  // True if the link's node is down, and this one is the first in line and can reach the leader.
+  [[nodiscard]] static bool should_take_over(Machine& machine) {
+    if (!machine.is_serving() || machine.node()->is_stopping()) return false;
+    const topology::ClusterMap& map = machine.member()->map();
+    const std::optional<server::SourceSetting> source = server::source_in(map);
+    const auto is_up = [](const topology::Member* member) {
+      return member != nullptr && member->state == topology::MemberState::up;
+    };
+    if (!source || is_up(map.find(source->holder)) || is_up(map.find(source->home))) return false;
+    const auto first =
+        std::ranges::find(map.members, topology::MemberState::up, &topology::Member::state);
+    return first != map.members.end() && first->number == machine.member()->number() &&
+           machine.observe([](control::Control& control) { return control.lease_left_us() > 0; });
+  }
+
+  void on_turn(Machine& machine) override {
+    // With a sick disk the leader may grant leases and still commit nothing.
+    if (has_disk_faults() || machine.member() == nullptr) return;
+    Orphaned& orphaned = orphaned_[machine.index()];
+    const uint64_t now_us = world().now_us();
+    if (now_us < orphaned.looked_us + kLookUs) return;
+    const bool has_stalled = now_us > std::exchange(orphaned.looked_us, now_us) + 4 * kLookUs;
+    if (has_stalled || !should_take_over(machine)) orphaned.since_us = now_us;
+    if (now_us < orphaned.since_us + kTakeoverUs) return;
+    orphaned.since_us = now_us;
+    complain(fmt::format("{} does not take over the link of a node that is down", machine.name()));
+  }
+
+  [[nodiscard]] bool has_disk_faults() const {
+    return std::ranges::any_of(context().options.fault_kinds, [](FaultKind kind) {
+      return kind == FaultKind::slow_disk || kind == FaultKind::full_disk ||
+             kind == FaultKind::failing_writes || kind == FaultKind::failing_syncs;
+    });
+  }
+
   // --- the reader
   void read() {
     if (is_finished()) return;
@@ -233,6 +283,7 @@ class Replicaof final : public Scenario {
   uint64_t steps_ = 0;
   std::string lease_;  // the key that has an expiry time at the source
   std::set<std::string> seen_;
+  std::map<size_t, Orphaned> orphaned_;   // by machine
   std::vector<uint64_t> overwritten_us_;  // by log
 };
 
