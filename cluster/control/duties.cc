@@ -421,13 +421,17 @@ class Decider {
     if (map_.is_merging() && topology::contains(topology::awaited_members(map_), node)) {
       return false;
     }
-    // A leaving member that is down may hold hints, which nobody else has.
-    const Member& member = *map_.find(node);
-    const bool has_to_give = member.state == MemberState::down
-                                 ? !topology::is_removed(map_, member) &&
-                                       !QUORIS_PLANTED("control: a leaver that is down is dropped")
-                                 : (view_.look(node).flags & membership::Notes::kOwesWrites) != 0;
-    return node != self_ && !configuration_.is_voter(node) && !has_to_give;
+    return node != self_ && !configuration_.is_voter(node) && !may_hold_hints(*map_.find(node));
+  }
+
+  // Nobody else has its hints, and it cannot report them while it is down or loads its data.
+  [[nodiscard]] bool may_hold_hints(const Member& member) const {
+    if (member.state == MemberState::down) {
+      return !topology::is_removed(map_, member) &&
+             !QUORIS_PLANTED("control: a leaver that is down is dropped");
+    }
+    const MemberView seen = view_.look(member.number);
+    return !has_loaded(seen) || (seen.flags & membership::Notes::kOwesWrites) != 0;
   }
 
   const topology::ClusterMap& map_;

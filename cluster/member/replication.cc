@@ -146,6 +146,7 @@ void Replication::start(Found found) {
   QUORIS_ASSERT(replicator_ == nullptr);
   const topology::ClusterMap& map = parts_.member.map();
   QUORIS_ASSERT(map.shares_data());
+  parts_.member.set_owes_writes(true);  // until keeps_something() has looked
   frames_ = std::make_unique<Frames>(*this);
   replicator_ = std::make_unique<data::Replicator>(
       data::Replicator::Parts{

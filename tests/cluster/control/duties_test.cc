@@ -309,6 +309,27 @@ TEST_CASE("duties: a member that departs gives away the writes that it owes firs
   CHECK(carry_out());
 }
 
+TEST_CASE("duties: a member that departs and has restarted reads its hints first", "[control]") {
+  Scene scene(3);
+  scene.cluster.depart(node(3));
+  std::erase(scene.configuration.voters, node(3));
+  scene.share_data(0);
+  scene.seen[node(3)].flags = 0;
+  const auto is_member_later = [&scene] {
+    for (int round = 0; round < 10; ++round) {
+      for (const topology::MapChange& change : scene.decide().changes) {
+        static_cast<void>(scene.cluster.propose(change));
+      }
+      scene.cluster.end_moves([](const topology::Partition& /*partition*/) { return true; });
+    }
+    return scene.cluster.map.find(node(3)) != nullptr;
+  };
+  scene.limits.moves_at_once = topology::kAllAtOnce;
+  CHECK(is_member_later());
+  scene.seen[node(3)].flags = Notes::kHasLoaded;
+  CHECK_FALSE(is_member_later());
+}
+
 TEST_CASE("duties: a voter is not let go while the others are no majority without it",
           "[control]") {
   Scene scene(3);
