@@ -119,8 +119,8 @@ bool FarTransactions::execute(Session& session, resp::ReplyWriter& reply) {
       [](const QueuedCommand& queued) { return is_about_data(*queued.command); });
   if (!has_data && !session.is_watching()) return false;
   const bool is_refused = router_.refuse_if_cut_off(session, may_write(session), reply);
-  const std::optional<PartitionIndex> partition =
-      is_refused ? std::nullopt : partition_of(session, reply);
+  std::optional<PartitionIndex> partition;
+  if (!is_refused) partition = partition_of(session, reply);
   const access::User* const user = user_of_queue(session);
   const bool may_name = router_.may_name(user);
   if (partition && !may_name) reply.error(errors::kRightsNotKnown);
@@ -129,6 +129,7 @@ bool FarTransactions::execute(Session& session, resp::ReplyWriter& reply) {
     session.unwatch();
     return true;
   }
+  const PartitionIndex target = *partition;
   FarRequestWriter request(FarKind::transaction, session, user);
   request.number(session.is_watching() ? session.watched().size() : 0);
   if (session.is_watching()) {
@@ -164,9 +165,9 @@ bool FarTransactions::execute(Session& session, resp::ReplyWriter& reply) {
     finish(*answered);
   };
   if (!is_read && (answered->transaction.flags_of_all & command::readonly) != 0) {
-    router_.ask_mixed(session, *partition, request.take(), std::move(ended));
+    router_.ask_mixed(session, target, request.take(), std::move(ended));
   } else {
-    router_.ask(session, *partition, is_read, request.take(), std::move(ended));
+    router_.ask(session, target, is_read, request.take(), std::move(ended));
   }
   return true;
 }
