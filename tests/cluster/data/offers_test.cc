@@ -218,7 +218,8 @@ TEST_CASE("offers: a local command does not overtake a hint behind a write at AL
 
 TEST_CASE("offers: an overloaded primary refuses no hint", "[data]") {
   tell("data: a hint waits like a request", [] {
-    Bench bench;
+    // With the usual buffer limit, requests would wait before the partition is overloaded.
+    Bench bench(1, size_t{1} << 20, size_t{1} << 30);
     lead(bench);
     bench.ask(kSecond, 1, "SET large " + std::string(size_t{1} << 20, 'x'));
     for (uint64_t id = 2; id < 70; ++id) bench.ask(kSecond, id, "GET large");
