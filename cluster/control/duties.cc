@@ -153,7 +153,7 @@ class Decider {
     return true;
   }
 
-  // A member that declines partitions stays up, but it is stopping or refuses its clients' writes.
+  // A member that declines partitions stays up, but it is stopping or its disk takes no writes.
   [[nodiscard]] NodeNumber choose_client_master() const {
     const auto declines = [](const MemberView& seen) {
       return (seen.flags & membership::Notes::kDeclinesPartitions) != 0;

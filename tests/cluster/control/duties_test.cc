@@ -473,7 +473,7 @@ TEST_CASE("duties: who loads its data for long is stale, where data is shared", 
   }
 }
 
-TEST_CASE("duties: a client master that refuses writes is replaced for good", "[control]") {
+TEST_CASE("duties: a client master whose disk fails is replaced for good", "[control]") {
   Scene scene(3);
   scene.share_data(1);
   scene.seen[node(1)].flags |= Notes::kDeclinesPartitions;
