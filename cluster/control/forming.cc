@@ -61,11 +61,11 @@ void Control::add_end_of_forming(std::vector<topology::MapChange>& changes) {
 void Control::on_called_by_other_cluster(const bus::RefusalReport& report) {
   if (phase_ != Phase::member || number_ != kFounder) return;
   // A larger cluster may have formed while this node was down.
-  const size_t members = peers_.known_map().members.size();
   const bool is_in_doubt =
-      (members < kMembersWithoutWait && may_be_second_cluster()) ||
-      (members == 1 && QUORIS_PLANTED("control: a stranger stops a lone member"));
-  if (!is_in_doubt) return;
+      peers_.known_map().members.size() < kMembersWithoutWait && may_be_second_cluster();
+  if (!is_in_doubt && !QUORIS_PLANTED("control: a stranger stops a founder that has served")) {
+    return;
+  }
   QUORIS_REACHED("control: a founder on an empty disk is found by its cluster");
   fatal(fmt::format(
       "{} at {} belongs to a cluster that knows another node at this address: this node has "

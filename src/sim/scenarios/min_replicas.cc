@@ -156,7 +156,7 @@ void configure_min_replicas(SimRng& rng, SimOptions& options) {
 extern const ScenarioRow kMinReplicasScenario = {
     .name = "min-replicas",
     .help = "min-replicas-to-write: no write is taken while too few replicas follow",
-    .permille = 30,
+    .permille = 70,
     .is_exclusive = true,
     .configure = &configure_min_replicas,
     .make = &make_scenario<MinReplicas>};

@@ -16,6 +16,7 @@ extern const ScenarioRow kOutOfMemoryScenario;
 extern const ScenarioRow kOwnKeysScenario;
 extern const ScenarioRow kPipelinesScenario;
 extern const ScenarioRow kQueuesScenario;
+extern const ScenarioRow kReadyNodesScenario;
 extern const ScenarioRow kRenewedTtlsScenario;
 extern const ScenarioRow kReplicaofScenario;
 extern const ScenarioRow kSecondFounderScenario;
@@ -37,6 +38,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kOwnKeysScenario,        //
       &kPipelinesScenario,      //
       &kQueuesScenario,         //
+      &kReadyNodesScenario,     //
       &kRenewedTtlsScenario,    //
       &kReplicaofScenario,      //
       &kSecondFounderScenario,  //
