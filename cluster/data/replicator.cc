@@ -155,6 +155,8 @@ void Replicator::on_map(const topology::ClusterMap& map) {
   map_ = map;
   lease_until_us_.reset();
   if (QUORIS_PLANTED("data: a start waits for no lease")) open();
+  // First, because note_boot() sends lost reads again, in the new epoch.
+  if (!QUORIS_PLANTED("data: a repeated read overtakes a hint")) offers_.look_again();
   for (const topology::Member& member : map_.members) {
     if (member.number != parts_.self) note_boot(member.number, member.boot);
   }

@@ -73,12 +73,21 @@ void Bench::open() {
   turn();
 }
 
-void Bench::restart(NodeNumber number) {
+void Bench::replace_process(NodeNumber number) {
   Member& member = members_.at(number);
   member.boot = static_cast<BootNumber>(raw(member.boot) + 1);
   member.pipe.restart();
   member.heard.clear();
   map_.find(number)->boot = member.boot;
+}
+
+void Bench::restart(NodeNumber member, NodeNumber primary) {
+  replace_process(member);
+  begin_epoch(primary, kAll);
+}
+
+void Bench::restart(NodeNumber member) {
+  replace_process(member);
   map_.version = static_cast<LogIndex>(raw(map_.version) + 1);
   replicator->on_map(map_);
   turn();

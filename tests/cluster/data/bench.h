@@ -37,6 +37,8 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
   void open();
   // Another process of that member.
   void restart(NodeNumber member);
+  // The same, and the same map begins an epoch with that primary.
+  void restart(NodeNumber member, NodeNumber primary);
   void link(NodeNumber member, bool is_up);
   // As the leader does with one that is silent.
   void declare_down(NodeNumber member);
@@ -109,6 +111,8 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
     Pipe pipe;
     std::vector<Item> heard;
   };
+
+  void replace_process(NodeNumber number);
 
   void on_batch(std::span<const store::Mutation> batch) override;
 

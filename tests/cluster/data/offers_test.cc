@@ -216,6 +216,26 @@ TEST_CASE("offers: a local command does not overtake a hint behind a write at AL
   });
 }
 
+TEST_CASE("offers: a read that its primary's restart has lost follows the hint again", "[data]") {
+  tell("data: a repeated read overtakes a hint", [] {
+    Bench bench;
+    follow(bench);
+    let_all_speak(bench);
+    owe(bench, "a");
+    bench.replicator->submit({.connection = 1, .is_read = true, .content = "GET a"},
+                             [](Outcome, std::string&&) {});
+    bench.turn();
+    REQUIRE(bench.heard<Request>(kSecond).size() == 1);
+    bench.restart(kSecond, kThird);
+    bool is_offered = false;
+    for (const Item& item : bench.heard_all(kThird)) {
+      if (std::holds_alternative<Request>(item)) return is_offered;
+      is_offered = is_offered || std::holds_alternative<Offer>(item);
+    }
+    return false;
+  });
+}
+
 TEST_CASE("offers: an overloaded primary refuses no hint", "[data]") {
   tell("data: a hint waits like a request", [] {
     // With the usual buffer limit, requests would wait before the partition is overloaded.
