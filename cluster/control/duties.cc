@@ -374,6 +374,11 @@ class Decider {
   // One that departs, or is away for long, or whose disk has failed as long ago: that it lives
   // helps nobody.
   [[nodiscard]] std::optional<NodeNumber> weakest_voter() const {
+    // A departing voter that is down goes first: until then the others may be indispensable.
+    for (const NodeNumber voter : configuration_.voters) {
+      const bool is_down = map_.find(voter)->state == MemberState::down;
+      if (voter != self_ && must_go(voter) && is_down) return voter;
+    }
     for (const NodeNumber voter : configuration_.voters) {
       if (voter != self_ && must_go(voter)) return voter;
     }

@@ -14,9 +14,10 @@ SimOptions careless_options(const std::string& faults, const std::string& factor
 }
 
 TEST_CASE("careless operator: whatever the server accepts loses nothing unannounced", "[sim]") {
+  constexpr uint64_t kSeed = 4;  // nodes join, fail and leave
   const SimOptions options = careless_options("operator", GENERATE("1", "2", "3"));
-  const SimReport report = run_simulation(options, 1);
-  INFO(complaints_of(report) << "\n" << replay_command(options, 1));
+  const SimReport report = run_simulation(options, kSeed);
+  INFO(complaints_of(report) << "\n" << replay_command(options, kSeed));
   CHECK(report.passed());
   CHECK(report.cluster.leaves > 0);
 }

@@ -67,6 +67,8 @@ void FaultDriver::begin_by_operator(const Planned& planned) {
     });
   }
   for (const size_t node : victims) careless().leave(node);
+  // Nodes that never learn that they leave go on taking hints.
+  if (rng.chance(300)) return fail_together(planned, victims);
   world_.queue().schedule(rng.below(pauses ? kWhilePausedUs : kWhileMovingUs),
                           [this, planned, victims] { fail_together(planned, victims); });
 }

@@ -339,6 +339,15 @@ TEST_CASE("duties: a voter is not let go while the others are no majority withou
   CHECK_FALSE(scene.decide().configuration);
 }
 
+TEST_CASE("duties: of two voters that depart, the one that is down goes first", "[control]") {
+  Scene scene(3);
+  scene.cluster.set_state(node(3), MemberState::down);
+  scene.gone(3, true);
+  scene.cluster.depart(node(2));
+  scene.cluster.depart(node(3));
+  CHECK(is_change(scene.decide(), raft::ChangeKind::demote, 3));
+}
+
 TEST_CASE("duties: one that stops is let go at once", "[control]") {
   Scene scene(3);
   scene.seen[node(2)].flags = Notes::kLeaving;
