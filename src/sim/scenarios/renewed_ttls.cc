@@ -214,9 +214,9 @@ class RenewedTtls final : public Scenario {
 
 void add_ttl_faults(SimRng& rng, SimOptions& options) {
   if (rng.chance(600)) add_fault(options, FaultKind::clock_jump);
-  if (rng.chance(600)) {
-    add_fault(options, rng.chance(500) ? FaultKind::partition_outbound : FaultKind::flicker);
-  }
+  // Short network partitions let replicas expire what their primary has renewed.
+  add_fault(options, FaultKind::partition_outbound);
+  if (rng.chance(700)) add_fault(options, FaultKind::flicker);
 }
 
 }  // namespace
@@ -224,6 +224,7 @@ void add_ttl_faults(SimRng& rng, SimOptions& options) {
 extern const ScenarioRow kRenewedTtlsScenario = {
     .name = "renewed-ttls",
     .help = "no key or field expires early or comes back, and a lock has one holder",
+    .permille = 350,
     .configure = &add_ttl_faults,
     .make = &make_scenario<RenewedTtls>};
 
