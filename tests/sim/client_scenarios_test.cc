@@ -1,0 +1,50 @@
+// The scenarios of client workloads pass on the code as it is, and each reports a planted bug.
+#include <catch2/catch.hpp>
+#include <string>
+
+#include "base/planted.h"
+#include "tests/sim/runs.h"
+
+namespace quoris::sim {
+namespace {
+
+SimOptions small_cluster_with(const std::string& scenarios, std::vector<std::string> more) {
+  more.insert(more.end(), {"--search", "--scenario", scenarios, "--nodes", "3", "--time", "12s",
+                           "--replication-factor", "3", "--clients", "1"});
+  return options_of(std::move(more));
+}
+
+TEST_CASE("client scenarios: all pass together under crashes and partitions", "[sim]") {
+  const SimOptions options =
+      small_cluster_with("bank,mixed-levels,own-keys,pipelines,queues,split-commands,streams",
+                         {"--faults", "kill,long_cut", "--partitions", "4"});
+  const SimReport report = run_simulation(options, 1);
+  INFO(complaints_of(report));
+  CHECK(report.passed());
+}
+
+TEST_CASE("client scenarios: each reports a planted bug", "[sim]") {
+  if (!kHasPlantedBugs) return;
+  using Text = std::string;
+  const auto [scenario, faults, partitions, bug] = GENERATE(table<Text, Text, Text, Text>({
+      {"bank", "kill,power_cut", "1", "server: a failed WATCH does not spoil EXEC"},
+      {"mixed-levels", "lead_alone", "1",
+       "data: a write without effect is answered at the read level"},
+      {"own-keys", "crash_at_write", "1", "data: a write is sent twice"},
+      {"pipelines", "crash_at_write", "1", "data: a write is sent twice"},
+      {"queues", "kill", "2", "server: a blocked client relies on notifications"},
+      {"split-commands", "long_cut", "4", "server: a split write reports its first error"},
+      {"streams", "crash_at_write", "1", "data: a write is sent twice"},
+  }));
+  INFO(scenario);
+  const SimOptions options = small_cluster_with(
+      scenario, {"--faults", faults, "--partitions", partitions, "--plant", bug});
+  bool is_found = false;
+  for (uint64_t seed = 1; seed <= 60 && !is_found; ++seed) {
+    is_found = is_complaint_of(run_simulation(options, seed), scenario);
+  }
+  CHECK(is_found);
+}
+
+}  // namespace
+}  // namespace quoris::sim
