@@ -144,6 +144,7 @@ void Coordinator::settle(const LaneKey& key, uint64_t id, Outcome outcome, std::
 }
 
 void Coordinator::on_answer(Answer answer) {
+  QUORIS_PEER_INVARIANT(answer.id <= last_id_);
   const auto known = lane_of_.find(answer.id);
   if (known == lane_of_.end()) return;
   const LaneKey key = known->second;
@@ -189,6 +190,7 @@ void Coordinator::ask_copies(PartitionIndex partition, Lane& lane) {
 }
 
 void Coordinator::on_copy_answer(NodeNumber from, CopyAnswer answer) {
+  QUORIS_PEER_INVARIANT(answer.place.synced == answer.where.epoch);
   const auto known = lane_of_.find(answer.id);
   if (known == lane_of_.end()) return;
   const LaneKey key = known->second;

@@ -272,7 +272,7 @@ size_t Copy::awaiting() const {
 void Copy::put_off(const Change& change) {
   later_bytes_ += change.batch.size();
   QUORIS_REACHED("data: a change waits for the installation of a resync");
-  if (later_bytes_ > QUORIS_LIMIT("data: few changes may wait", kLaterBytesMax, 200)) {
+  if (later_bytes_ > QUORIS_LIMIT("data: resyncs go in tiny slices", kLaterBytesMax, 100)) {
     // Behind the gap it says where it stands.
     later_.clear();
     later_bytes_ = change.batch.size();
@@ -300,6 +300,7 @@ bool Copy::awaits(Epoch epoch, uint64_t request) const {
 
 void Copy::on_tail(const TailChange& change) {
   if (!awaits(change.where.epoch, change.request) || is_held_up()) return;
+  QUORIS_PEER_INVARIANT(mark_.state != CopyState::partial);
   asked_us_ = around_.now_us();
   if (change.count != mark_.place.count + 1) return;
   if (!take(change.of, change.count, change.batch)) ++request_;  // tick() asks anew

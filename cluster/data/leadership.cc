@@ -600,6 +600,8 @@ uint64_t Leadership::acknowledged_by(NodeNumber node) const {
 }
 
 void Leadership::on_acknowledged(NodeNumber from, uint64_t count) {
+  QUORIS_PEER_INVARIANT(phase_ >= Phase::begun);
+  QUORIS_PEER_INVARIANT(count <= copy_.mark().place.count);
   Follower& follower = followers_[from];
   if (count >= follower.acknowledged) follower.owes_since_us = around_.now_us();
   follower.acknowledged = std::max(follower.acknowledged, count + 1);

@@ -32,6 +32,9 @@ class Partition {
 
   [[nodiscard]] const topology::Partition& entry() const { return entry_; }
 
+  // This process has had its first lease, and takes part in the protocol.
+  [[nodiscard]] bool is_open() const { return is_open_; }
+
   // Commands may run here, and nowhere else.
   [[nodiscard]] bool is_led_here() const {
     return leadership_ != nullptr && leadership_->is_active();

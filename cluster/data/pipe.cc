@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/field_codec.h"
+#include "base/invariant.h"
 
 namespace quoris::data {
 
@@ -118,6 +119,7 @@ void Pipe::on_acknowledged(uint64_t number) {
 }
 
 bool Pipe::receive(const Turn& turn, const std::function<bool(std::string_view)>& handle) {
+  QUORIS_PEER_INVARIANT(turn.acknowledged <= acknowledged_ + parts_.size());
   if (turn.acknowledged > acknowledged_ + parts_.size()) return false;
   on_acknowledged(turn.acknowledged);
   const char* at = turn.parts.data();

@@ -11,6 +11,7 @@
 #include "server/cluster/map_settings.h"
 #include "server/monitoring/status_report.h"
 #include "server/versions.h"
+#include "sim/cluster_looks.h"
 #include "sim/heap_model.h"
 #include "sim/world.h"
 
@@ -122,6 +123,7 @@ void Machine::start() {
                           .directory = life->directory.get(),
                           .cluster = life->member.get()});
   life_ = std::move(life);
+  life_->node->outbox().add_listener(*this);
   world_.network().listen(host_, kClientPort, life_->node->clients());
   loop_.set_turn_handler(this);
   life_->node->start();
@@ -447,6 +449,11 @@ bool Machine::wants_turn() const {
 
 void Machine::write(LogLevel level, std::string_view line) {
   for (Observer* observer : world_.observers()) observer->on_node_log(*this, level, line);
+}
+
+void Machine::on_batch(std::span<const store::Mutation> batch) {
+  if (replicator_of(*this) == nullptr) return;
+  for (Observer* observer : world_.observers()) observer->on_batch(*this, batch);
 }
 
 void Machine::on_disk_step(SimDisk::Operation operation, const std::string& path,

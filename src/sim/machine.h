@@ -27,6 +27,7 @@
 #include "sim/env/sim_loop.h"
 #include "sim/env/sim_network.h"
 #include "sim/observer.h"
+#include "store/outbox.h"
 
 namespace quoris::sim {
 
@@ -35,7 +36,8 @@ class World;
 class Machine final : private server::NodeEdge,
                       private TurnHandler,
                       private LogSink,
-                      private DiskWatcher {
+                      private DiskWatcher,
+                      private store::BatchListener {
  public:
   static constexpr uint16_t kClientPort = 6379;
   static constexpr uint16_t kClusterPort = 16379;
@@ -228,6 +230,11 @@ class Machine final : private server::NodeEdge,
   // --- TurnHandler -------------------------------------------------------------------------------
   void run_turn() override;
   [[nodiscard]] bool wants_turn() const override;
+
+  // --- store::BatchListener ----------------------------------------------------------------------
+  void on_batch(std::span<const store::Mutation> batch) override;
+
+  void on_turn_end() override {}
 
   // --- LogSink, DiskWatcher ----------------------------------------------------------------------
   void write(LogLevel level, std::string_view line) override;

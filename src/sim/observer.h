@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,6 +17,7 @@
 #include "sim/env/sim_network.h"
 #include "sim/faults/faults.h"
 #include "sim/history.h"
+#include "store/mutation.h"
 
 namespace quoris::sim {
 
@@ -64,6 +66,9 @@ class Observer {
 
   // Behind each turn of a node.
   virtual void on_turn(Machine& /*machine*/) {}
+
+  // A batch that a node has written while it takes part in replication.
+  virtual void on_batch(Machine& /*machine*/, std::span<const store::Mutation> /*batch*/) {}
 
   virtual void on_node_log(Machine& /*machine*/, LogLevel /*level*/, std::string_view /*line*/) {}
 

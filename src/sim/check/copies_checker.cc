@@ -61,16 +61,18 @@ void CopiesChecker::look_at(Machine& machine, PartitionIndex partition, const da
   const Looked looked{.place = mark.place, .digest = keyspace.digest()};
   if (std::exchange(looked_[{machine.index(), partition}], looked) == looked) return;
   std::map<data::Place, Seen>& places = seen_[partition];
-  const Seen now{
-      .entries = hash_of_entries(keyspace), .node = machine.index(), .at_us = world().now_us()};
-  const auto [before, is_new] = places.emplace(mark.place, now);
-  if (!is_new && before->second.entries != now.entries) {
+  Seen now{.digest = looked.digest, .node = machine.index(), .at_us = world().now_us()};
+  // Every node samples the same positions. At rest all are compared.
+  if (is_at_rest_ || mark.place.count % kEntriesEvery == 0) now.entries = hash_of_entries(keyspace);
+  Seen& before = places.emplace(mark.place, now).first->second;
+  const bool have_entries = before.entries && now.entries;
+  if (before.digest != now.digest || (have_entries && before.entries != now.entries)) {
     complain(fmt::format(
         "{} us: {} has other entries of partition {} at place ({}, {}) than node {} had at {} us",
         now.at_us, machine.name(), raw(partition), raw(mark.place.synced), mark.place.count,
-        before->second.node + 1, before->second.at_us));
-    before->second = now;
+        before.node + 1, before.at_us));
   }
+  if (now.entries || before.digest != now.digest) before = now;
   if (places.size() > kPlacesMax) places.erase(places.begin());
 }
 
@@ -82,6 +84,7 @@ void CopiesChecker::on_rest() {
   const std::string plan = plan_left(world());
   if (!plan.empty()) complain("in the end " + plan);
   looked_.clear();
+  is_at_rest_ = true;
   for (size_t i = 0; i < world().nodes(); ++i) look_at(world().machine(i), true);
   const std::string apart = missing.empty() ? copies_apart(world()) : std::string();
   if (!apart.empty()) complain("in the end " + apart);

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -38,8 +39,12 @@ class CopiesChecker final : public Checker {
   // Places of a partition whose entries are remembered.
   static constexpr size_t kPlacesMax = 2'000;
 
+  // Values are hashed at one position in so many, because that reads the whole partition.
+  static constexpr uint64_t kEntriesEvery = 16;
+
   struct Seen {
-    uint64_t entries = 0;  // their hash
+    uint64_t digest = 0;                // of the versions
+    std::optional<uint64_t> entries{};  // a hash of the values too
     size_t node = 0;
     uint64_t at_us = 0;
   };
@@ -66,6 +71,7 @@ class CopiesChecker final : public Checker {
   uint64_t quiet_at_us_ = 0;                                    // 0: faults go on
   uint64_t settled_after_us_ = 0;                               // 0: not yet
   bool has_complained_ = false;
+  bool is_at_rest_ = false;
 };
 
 }  // namespace quoris::sim

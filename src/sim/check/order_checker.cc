@@ -2,8 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
+#include "server/cluster/shared_data.h"
 #include "sim/check/register_checker.h"
 #include "sim/clients/workload.h"
+#include "sim/cluster_looks.h"
 #include "sim/world.h"
 
 namespace quoris::sim {
@@ -30,6 +34,20 @@ void OrderChecker::on_operation(const Operation& operation) {
     complain(fmt::format("{} us: client {} read {} as {} and {} as {}, which are written together",
                          operation.ended_us, operation.client, first.target, shown(first.text),
                          second.target, shown(second.text)));
+  }
+}
+
+// Replicas and logs may end after any batch, so both keys of a pair have to be in one.
+void OrderChecker::on_batch(Machine& machine, std::span<const store::Mutation> batch) {
+  for (const store::Mutation& mutation : batch) {
+    const std::string partner = partner_of(mutation.key);
+    if (partner.empty() || raw(mutation.db) >= machine.node()->shared_data()->partitions())
+      continue;
+    if (!replicator_of(machine)->partition(PartitionIndex{raw(mutation.db)}).is_led_here())
+      continue;
+    if (std::ranges::find(batch, partner, &store::Mutation::key) != batch.end()) continue;
+    complain(fmt::format("{} us: {} has written {} in a batch without {}", world().now_us(),
+                         machine.name(), mutation.key, partner));
   }
 }
 

@@ -16,6 +16,7 @@ class OrderChecker final : public Checker {
 
  private:
   void on_operation(const Operation& operation) override;
+  void on_batch(Machine& machine, std::span<const store::Mutation> batch) override;
   void on_process(Machine& machine, ProcessEvent event) override;
 };
 

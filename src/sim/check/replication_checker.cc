@@ -57,6 +57,10 @@ void ReplicationChecker::look_at_replica(Machine& machine, PartitionIndex index)
   const NodeNumber number = machine.control()->number();
   Replica& replica = states_[raw(index)].replicas[number];
   const topology::Partition& entry = partition.entry();
+  if (partition.is_open() && std::exchange(replica.fence, entry.epoch) > entry.epoch) {
+    complain_of(index,
+                fmt::format("{} has gone back to epoch {}", machine.name(), raw(entry.epoch)));
+  }
   if (const std::optional<uint64_t> count = copy.acknowledged()) {
     replica.acknowledged = std::max(replica.acknowledged, {.synced = entry.epoch, .count = *count});
     replica.reached = std::max(replica.reached, replica.acknowledged);

@@ -4,6 +4,7 @@
 //    the replicas have changed. A write at ALL is in all of them.
 //  - Every later epoch begins with all acknowledged writes, unless Losses allows otherwise.
 //  - A replica never forgets what it has acknowledged: it has it, or it knows that it may lack it.
+//  - A replica never returns to an older epoch, not even after a restart.
 //  - An epoch has one primary, and no primary holds a lease while a later one serves. So at most
 //    one node answers STRONG reads of a partition.
 //
@@ -33,6 +34,7 @@ class ReplicationChecker final : public Checker {
 
   struct Replica {
     data::Place acknowledged;  // the highest position that it has to remember
+    Epoch fence{0};            // the newest epoch in which it has taken part
     data::Place reached;       // the highest that it may ever have acknowledged
   };
 

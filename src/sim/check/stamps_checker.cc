@@ -24,37 +24,15 @@ PartitionIndex partition_of_key(const topology::ClusterMap& map, std::string_vie
 
 }  // namespace
 
-// A process's outbox has it for as long as there is one.
-class StampsChecker::Ear final : public store::BatchListener {
- public:
-  Ear(StampsChecker& checker, Machine& machine) : checker_(checker), machine_(machine) {}
-
-  void on_batch(std::span<const store::Mutation> batch) override {
-    checker_.on_batch(machine_, batch);
-  }
-
-  void on_turn_end() override {}
-
- private:
-  StampsChecker& checker_;
-  Machine& machine_;
-};
-
 StampsChecker::StampsChecker(World& world, Losses& losses, server::AppendFsync policy)
     : Checker(world), losses_(losses), policy_(policy) {}
-
-StampsChecker::~StampsChecker() = default;
 
 // --- what is heard -------------------------------------------------------------------------------
 
 void StampsChecker::on_turn(Machine& machine) {
   if (!world().shares_data() || replicator_of(machine) == nullptr) return;
   Heard& heard = heard_[machine.index()];
-  if (heard.life != machine.lives()) {
-    heard = {.life = machine.lives()};
-    ears_.push_back(std::make_unique<Ear>(*this, machine));
-    machine.node()->outbox().add_listener(*ears_.back());
-  }
+  if (heard.life != machine.lives()) heard = {.life = machine.lives()};
   note_conflicts(machine, heard);
 }
 

@@ -14,7 +14,6 @@
 #pragma once
 
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -25,14 +24,12 @@
 #include "server/settings/settings.h"
 #include "sim/check/losses.h"
 #include "sim/observer.h"
-#include "store/outbox.h"
 
 namespace quoris::sim {
 
 class StampsChecker final : public Checker {
  public:
   StampsChecker(World& world, Losses& losses, server::AppendFsync policy);
-  ~StampsChecker() override;
 
   [[nodiscard]] std::string_view name() const override { return "stamps"; }
 
@@ -42,8 +39,6 @@ class StampsChecker final : public Checker {
   [[nodiscard]] uint64_t conflicts() const { return conflicts_; }
 
  private:
-  class Ear;
-
   struct Write {
     static constexpr size_t kNobody = ~size_t{0};
 
@@ -74,7 +69,7 @@ class StampsChecker final : public Checker {
   void on_removal(Machine& machine) override;
   void on_rest() override;
 
-  void on_batch(Machine& machine, std::span<const store::Mutation> batch);
+  void on_batch(Machine& machine, std::span<const store::Mutation> batch) override;
   void note_owed(Machine& machine, const store::Mutation& mutation);
   void note_forgotten(Machine& machine, std::string_view key);
   void note_conflicts(Machine& machine, Heard& heard);
@@ -89,7 +84,6 @@ class StampsChecker final : public Checker {
   server::AppendFsync policy_;
   std::map<std::string, Writes, std::less<>> writes_;  // by key
   std::map<size_t, Heard> heard_;                      // by machine
-  std::vector<std::unique_ptr<Ear>> ears_;
   std::set<size_t> abandoned_;  // keyspaces that the operator has removed or wiped
   uint64_t owed_ = 0;
   uint64_t conflicts_ = 0;

@@ -11,7 +11,7 @@ namespace quoris::sim {
 
 namespace {
 
-constexpr uint64_t kEnabledPermille = 250;
+constexpr uint64_t kEnabledPermille = 333;
 constexpr std::array<uint64_t, 4> kFiringPermille = {5, 20, 80, 300};
 
 }  // namespace

@@ -1,6 +1,6 @@
 // SeededFaultPoints: the simulator's side of base/fault_point.h.
 //
-// The seed enables each fault point with a probability of one in four, and gives it a rate. Points
+// The seed enables each fault point with a probability of one in three, and gives it a rate. Points
 // stop firing when the faults end, so that the cluster can come to rest; tiny limits stay.
 // It is installed while it lives, and complains about broken invariants (base/invariant.h).
 #pragma once

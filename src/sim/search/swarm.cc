@@ -123,7 +123,12 @@ void Swarm::draw_faults() {
     const bool is_aimed = target == FaultTarget::data || target == FaultTarget::members;
     urn.insert(urn.end(), is_aimed ? 2 : 1, kind);
   }
-  for (uint64_t left = draws.between(1, 6); left > 0; --left) {
+  // Most rules of the protocol matter only around a failover, so most runs get a cause for one.
+  using enum FaultKind;
+  constexpr std::array kFailovers = {kill,       power_cut, crash_ahead,       crash_at_write,
+                                     lead_alone, split,     crash_in_takeover, crash_in_walk};
+  if (draws.chance(800)) add_fault(options_, kFailovers[draws.below(kFailovers.size())]);
+  for (uint64_t left = draws.between(1, 4); left > 0; --left) {
     add_fault(options_, urn[draws.below(urn.size())]);
   }
 }
