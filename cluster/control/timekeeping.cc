@@ -2,6 +2,7 @@
 // clocks, and logs what an operator has to know about them.
 #include <algorithm>
 #include <cstdlib>
+#include <vector>
 
 #include "base/planted.h"
 #include "base/units.h"
@@ -33,8 +34,18 @@ std::optional<int64_t> Control::cluster_time_us() const {
 void Control::adjust_time() {
   if (gossip_ == nullptr) return;
   const membership::Moment now = moment();
-  const size_t members = peers_.known_map().members.size();
-  const int64_t step_us = time_.update(gossip_->clocks(now), members, now);
+  const std::vector<membership::PeerClocks> clocks = gossip_->clocks(now);
+  const auto knows_time = [](const auto& peer) { return peer.cluster_time.has_value(); };
+  const bool is_cold_start = !time_.is_known() && std::ranges::none_of(clocks, knows_time);
+  // A cold start does not wait for non-voters that are down. Otherwise a cluster with a leader
+  // could stay without leases, and so without the moves that remove its lost members.
+  const auto counts = [&](const topology::Member& member) {
+    return !is_cold_start || member.state != topology::MemberState::down ||
+           member.number == number_ || raft_->configuration().is_voter(member.number) ||
+           gossip_->clock(member.number, now).has_value();
+  };
+  const auto members = std::ranges::count_if(peers_.known_map().members, counts);
+  const int64_t step_us = time_.update(clocks, static_cast<size_t>(members), now);
   if (const auto since_us = time_.wants_samples_since_us(now.monotonic_us)) {
     gossip_->sample_clocks(*since_us, now);
   }

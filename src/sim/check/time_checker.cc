@@ -29,8 +29,14 @@ size_t smallest_majority(World& world) {
   size_t members = world.nodes();
   for (size_t i = 0; i < world.nodes(); ++i) {
     const control::Control* const control = world.machine(i).control();
-    if (control == nullptr || !control->is_member()) continue;
-    members = std::min(members, control->map().members.size());
+    if (control == nullptr || control->raft() == nullptr) continue;
+    // A cold start does not wait for non-voters that are down.
+    const auto counts = [control](const topology::Member& member) {
+      return member.state != topology::MemberState::down ||
+             control->raft()->configuration().is_voter(member.number);
+    };
+    const auto counted = std::ranges::count_if(control->map().members, counts);
+    members = std::min(members, static_cast<size_t>(counted));
   }
   return members / 2 + 1;
 }

@@ -1,6 +1,7 @@
 // The cluster time in whole clusters of Controls whose wall clocks are wrong.
 #include <catch2/catch.hpp>
 #include <cstdlib>
+#include <vector>
 
 #include "tests/cluster/control/control_world.h"
 
@@ -76,6 +77,28 @@ TEST_CASE("control: two members that start with different clocks wait until they
   world.node(1).clock().jump_wall_us(-kClockJumpUs);
   await_leases(world);
   CHECK(time_error_ms(world, 0) <= 1);
+}
+
+TEST_CASE("control: a majority of the voters finds the time after a restart", "[control]") {
+  ControlWorld world(4);
+  world.start_all();
+  await_leases(world);
+  world.advance_ms(2'000);
+  REQUIRE(world.voters() == 3);
+  const size_t leader = world.leader();
+  std::vector<size_t> survivors{leader};
+  for (size_t i = 0; i < world.size(); ++i) {
+    if (i == leader) continue;
+    const bool votes =
+        world.control(leader).raft()->configuration().is_voter(world.control(i).number());
+    if (votes && survivors.size() < 2) survivors.push_back(i);
+  }
+  for (size_t i = 0; i < world.size(); ++i) world.node(i).kill();
+  for (const size_t i : survivors) REQUIRE(world.node(i).start());
+  for (const size_t i : survivors) {
+    world.until([&] { return world.control(i).lease_left_us() > 0; }, 30'000, "a lease");
+    CHECK(time_error_ms(world, i) <= 1);
+  }
 }
 
 TEST_CASE("control: all clocks are set together, and the time follows them", "[control]") {
