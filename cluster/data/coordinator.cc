@@ -169,8 +169,10 @@ void Coordinator::on_answer(Answer answer) {
 
 bool Coordinator::may_agree(const Lane& lane) {
   const Command& command = lane.requests.front().command;
-  const bool is_alone =
-      lane.requests.size() == 1 || QUORIS_PLANTED("data: copies answer in front of others");
+  // Replicas would show a later write of the connection, also one that has been answered.
+  const bool is_passed = lane.requests.front().id < lane.executed;
+  const bool is_alone = (lane.requests.size() == 1 && !is_passed) ||
+                        QUORIS_PLANTED("data: copies answer in front of others");
   const bool may_ask = !command.key.empty() || command.has_keys;
   return is_alone && command.is_read && command.read != Level::all && may_ask;
 }

@@ -352,6 +352,14 @@ TEST_CASE("coordinator: what copies may not answer shows when they do", "[data]"
     desk.wait();
     return desk.questions.empty();
   });
+  testing::tell("data: copies answer in front of others", [] {
+    Silent desk;
+    desk.ask("GET", true);
+    desk.ask("SET");
+    desk.answer(1, Outcome::done);
+    desk.wait();
+    return desk.questions.empty();
+  });
   testing::tell("data: one copy answers a read", [] {
     Silent desk;
     desk.ask("GET", true);
