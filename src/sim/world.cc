@@ -64,11 +64,15 @@ std::vector<HostPort> World::seeds_for(const Machine& newcomer) {
   std::vector<HostPort> seeds;
   const bool is_founder = newcomer.index() == 0 && newcomer.is_first_of_its_name();
   if (is_founder || newcomer.is_second_founder()) return seeds;
-  for (const auto& machine : machines_) {
-    if (machine.get() == &newcomer || !machine->is_deployed() || machine->is_leaving()) continue;
-    if (machine->is_second_founder()) continue;
-    seeds.push_back({.host = network_.address(machine->host()), .port = Machine::kClusterPort});
-    if (seeds.size() == kSeeds) break;
+  // Nodes that leave are the last resort: without a seed the newcomer would found a cluster.
+  for (const bool is_leaving : {false, true}) {
+    for (const auto& machine : machines_) {
+      if (machine.get() == &newcomer || !machine->is_deployed()) continue;
+      if (machine->is_leaving() != is_leaving || machine->is_second_founder()) continue;
+      seeds.push_back({.host = network_.address(machine->host()), .port = Machine::kClusterPort});
+      if (seeds.size() == kSeeds) break;
+    }
+    if (!seeds.empty()) break;
   }
   return seeds;
 }
