@@ -15,6 +15,10 @@ namespace {
 // dead one.
 constexpr uint64_t kSilenceUs = 100'000;
 
+// The same for an old primary that still has a link. It may have begun a long command, so this
+// exceeds the 100 ms after which a busy node says so (member/busy_nodes.cc).
+constexpr uint64_t kLinkedSilenceUs = 250'000;
+
 // A read that the primary has not answered for so long is asked of the copies, each time anew.
 // Less: copies read where a primary is only busy.
 constexpr uint64_t kReadPatienceUs = 100'000;
@@ -264,10 +268,10 @@ bool Coordinator::is_lost(Open& request, const topology::Partition& entry) {
   }
   const uint64_t now_us = way_.now_us();
   if (request.outdated_us == 0 || way_.is_busy(request.executor.node)) request.outdated_us = now_us;
-  const uint64_t since_us = way_.is_current(request.executor) || way_.is_busy(request.executor.node)
-                                ? request.outdated_us
-                                : request.sent_us;
-  return now_us > since_us + kSilenceUs;
+  if (way_.is_current(request.executor) || way_.is_busy(request.executor.node)) {
+    return now_us > request.outdated_us + kLinkedSilenceUs;
+  }
+  return now_us > request.sent_us + kSilenceUs;
 }
 
 void Coordinator::look_again() {

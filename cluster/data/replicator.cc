@@ -230,6 +230,8 @@ void Replicator::on_link(NodeNumber member, bool is_up) {
 }
 
 bool Replicator::on_turn(NodeNumber from, Turn turn) {
+  // The pipe to a removed member is gone, and its last frames may still arrive.
+  if (from < map_.next_number && map_.find(from) == nullptr) return true;
   note_boot(from, turn.from);
   const bool is_for_this =
       turn.to == parts_.boot || QUORIS_PLANTED("data: frames to an earlier process are handled");

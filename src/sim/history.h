@@ -56,6 +56,7 @@ struct Operation {
   std::string error = {};      // its first word; of unknown ones why
   std::string complaint = {};  // a reply that does not fit its request
   bool is_batch = false;       // its writes are there wholly or not at all
+  bool is_at_all = false;      // its connection has chosen the level ALL
   std::vector<Action> actions;
 };
 

@@ -17,6 +17,11 @@ bool ProgressChecker::is_excused(const Operation& operation) {
   }
   if (has_fault_points_ && !is_quiet_) return true;
   if (from_us < world().forming_until_us()) return true;
+  // ALL waits until a lost replica is replaced; CopiesChecker bounds that time.
+  if (operation.is_at_all && operation.outcome != Outcome::ok &&
+      !copies_in_disorder(world()).empty()) {
+    return true;
+  }
   if (disturbances_.of_node(operation.node, from_us, to_us)) return true;
   const bool is_newcomer = world().is_cluster() && operation.error == "LOADING";
   if (!world().shares_data() && !is_newcomer) return false;

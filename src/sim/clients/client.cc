@@ -59,6 +59,7 @@ void SimClient::on_connected() {
   ++connections_;
   backoff_us_ = 0;
   focus_ = {};
+  is_at_all_ = false;
   if (options_.roams && rng_.chance(kHastyPermille)) focus_ = Workload::some_focus(rng_);
   think();
 }
@@ -128,6 +129,8 @@ void SimClient::send_one(ByteChain& out) {
   operation.node = node_;
   operation.keyspace = keyspace();
   operation.invoked_us = world_.now_us();
+  if (request.kind == RequestKind::consistency) is_at_all_ = request.token == "ALL";
+  operation.is_at_all = is_at_all_;
   out.append(request.bytes);
   request.bytes.clear();
   pending_.push_back(std::move(request));

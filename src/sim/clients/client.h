@@ -100,6 +100,7 @@ class SimClient final : private ConnectHandler {
   uint64_t connections_ = 0;  // there were so many
   uint64_t backoff_us_ = 0;
   Focus focus_;  // of the connection
+  bool is_at_all_ = false;
   bool is_thinking_ = false;
   TimerId think_timer_{0};
   TimerId deadline_{0};

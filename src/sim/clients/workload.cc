@@ -313,7 +313,8 @@ void Maker::make_other(RequestKind kind) {
   if (kind == bgsave) return ask("BGSAVE", {"BGSAVE", "SCHEDULE"});
   if (kind == consistency) {
     constexpr std::array<std::string_view, 3> kLevels = {"QUORUM", "STRONG", "ALL"};
-    return ask("CONSISTENCY", {"CONSISTENCY", kLevels[rng_.below(kLevels.size())]});
+    request_.token = kLevels[rng_.below(kLevels.size())];
+    return ask("CONSISTENCY", {"CONSISTENCY", request_.token});
   }
   request_.token = value_of("echo");
   ask("ECHO", {"ECHO", request_.token});

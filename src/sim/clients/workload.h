@@ -54,7 +54,7 @@ struct Request {
   RequestKind kind = RequestKind::get;
   std::string bytes;
   size_t replies = 1;
-  std::string token = {};  // echo
+  std::string token = {};  // of an echo; the level of a CONSISTENCY
   Operation operation;
 };
 

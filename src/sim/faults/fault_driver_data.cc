@@ -101,7 +101,8 @@ void FaultDriver::leave_alone(const Planned& planned) {
 }
 
 void FaultDriver::let_fall_behind(const Planned& planned) {
-  const size_t others = std::max<size_t>(nodes_at_start_, 2) - 1;
+  if (nodes_at_start_ < 2) return die(world_.machine(planned.node), planned);
+  const size_t others = nodes_at_start_ - 1;
   const size_t behind = (planned.node + 1 + (planned.strength >> 8) % others) % (others + 1);
   const uint64_t after_us = kBehindMinUs + (planned.strength >> 16) % (kBehindMaxUs - kBehindMinUs);
   tell(planned, true,
