@@ -9,6 +9,15 @@
 
 namespace quoris::membership {
 
+namespace {
+
+// A sample may be off by half its round trip. Lower: more starts have to sample twice.
+constexpr uint64_t kStartRttMaxUs = 100'000;
+
+bool is_delayed(const PeerClocks& peer) { return peer.wall && peer.wall->rtt_us > kStartRttMaxUs; }
+
+}  // namespace
+
 std::optional<int64_t> ClusterTime::read(Moment now) const {
   if (!is_known_) return std::nullopt;
   if (follows_wall_) return now.wall_us;
@@ -43,7 +52,13 @@ int64_t ClusterTime::update(std::span<const PeerClocks> peers, size_t members, M
   if (walls && !walls->has_majority) walls.reset();
   const std::optional<Median> times = median_of(std::move(times_us), members);
   if (!is_known_) {
-    begin(walls, times, now);
+    // A delayed sample would start the time with an error that takes long to slew away.
+    const bool has_asked_again = recheck_until_us_ != 0;
+    if (!has_asked_again && std::ranges::any_of(peers, is_delayed)) {
+      recheck(now.monotonic_us);
+    } else {
+      begin(walls, times, now);
+    }
     return 0;
   }
   QUORIS_ASSERT(times.has_value());

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "cluster/topology/formation.h"
 #include "cluster/topology/tls_ports.h"
 #include "server/cluster/failures.h"
 
@@ -267,7 +268,9 @@ ClusterFigures cluster_figures(const ClusterView& view) {
       figures.slots_ok += count;
     }
   }
-  figures.is_ok = view.leader != topology::kNoNode && figures.slots_down == 0 &&
+  const bool awaits_members =
+      topology::is_forming(view.map()) && topology::expected_members(view.map()) > 1;
+  figures.is_ok = !awaits_members && view.leader != topology::kNoNode && figures.slots_down == 0 &&
                   figures.slots_assigned == topology::kSlots;
   return figures;
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/host_port.h"
+#include "cluster/topology/formation.h"
 #include "cluster/topology/planner.h"
 #include "cluster/topology/wishes.h"
 #include "server/cluster/change_costs.h"
@@ -203,7 +204,7 @@ PlanState plan_state(const ClusterMap& map, const ShownPlan& shown) {
     state.behind = is_known ? std::optional(*state.behind + *details[i].behind) : std::nullopt;
   }
   state.is_settled = shown.is_in_touch && plan.is_settled() && plan.blocked == 0 && are_all_up &&
-                     state.behind == 0;
+                     state.behind == 0 && !topology::is_forming(map);
   return state;
 }
 

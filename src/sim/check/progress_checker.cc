@@ -18,10 +18,8 @@ bool ProgressChecker::is_excused(const Operation& operation) {
   if (has_fault_points_ && !is_quiet_) return true;
   if (from_us < world().forming_until_us()) return true;
   // ALL waits until a lost replica is replaced; CopiesChecker bounds that time.
-  if (operation.is_at_all && operation.outcome != Outcome::ok &&
-      !copies_in_disorder(world()).empty()) {
-    return true;
-  }
+  const bool is_failed_at_all = operation.is_at_all && operation.outcome != Outcome::ok;
+  if (is_failed_at_all && from_us < all_in_sync_from_us_) return true;
   if (disturbances_.of_node(operation.node, from_us, to_us)) return true;
   const bool is_newcomer = world().is_cluster() && operation.error == "LOADING";
   if (!world().shares_data() && !is_newcomer) return false;
@@ -53,6 +51,14 @@ void ProgressChecker::on_operation(const Operation& operation) {
                   "node {} to {}, asked at {} us: {} ({})",
                   operation.ended_us, operation.client, operation.node + 1, operation.command,
                   operation.invoked_us, name_of(operation.outcome), operation.error));
+}
+
+void ProgressChecker::on_turn(Machine& /*machine*/) {
+  constexpr uint64_t kLookUs = 50'000;
+  if (!is_quiet_ || world().now_us() < next_look_us_) return;
+  next_look_us_ = world().now_us() + kLookUs;
+  // The primary learns of the last replica a little later.
+  if (!copies_in_disorder(world()).empty()) all_in_sync_from_us_ = next_look_us_ + kLookUs;
 }
 
 void ProgressChecker::on_process(Machine& machine, ProcessEvent event) {

@@ -28,6 +28,7 @@ class ProgressChecker final : public Checker {
 
  private:
   void on_operation(const Operation& operation) override;
+  void on_turn(Machine& machine) override;
   void on_process(Machine& machine, ProcessEvent event) override;
   void on_node_log(Machine& machine, LogLevel level, std::string_view line) override;
 
@@ -43,6 +44,8 @@ class ProgressChecker final : public Checker {
   uint64_t kept_ = 0;
   uint64_t kept_in_quiet_ = 0;
   bool is_quiet_ = false;
+  uint64_t next_look_us_ = 0;
+  uint64_t all_in_sync_from_us_ = 0;  // since the faults ended
 };
 
 }  // namespace quoris::sim

@@ -217,6 +217,10 @@ TEST_CASE("coordinator: who gives a partition away has time to refuse what it le
     CHECK(desk.sent.size() == 2);
   }
   SECTION("it says nothing") {
+    // A busy notice leaves after 100 ms, and may still be on its way.
+    desk.now += 150'000;
+    desk.coordinator.tick();
+    CHECK(desk.ends.empty());
     desk.now += 100'001;
     desk.coordinator.tick();
     CHECK(desk.ends == Ends{"INCR a: uncertain"});

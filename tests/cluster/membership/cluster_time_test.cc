@@ -74,6 +74,16 @@ Timekeeper with_right_clocks(size_t members) {
   return keeper;
 }
 
+TEST_CASE("cluster time: a start does not rely on a delayed sample", "[membership]") {
+  Timekeeper keeper(3);
+  keeper.wall_error_us = kHourUs;
+  keeper.hear(0, 0, 0, 600'000);
+  CHECK_FALSE(keeper.time.is_known());
+  CHECK(keeper.wants_samples());
+  keeper.hear(0, 0, 0, 2'000);
+  CHECK(std::abs(keeper.error_us()) <= 1'000);
+}
+
 TEST_CASE("cluster time: a lone member follows its wall clock") {
   Timekeeper keeper(1);
   keeper.update();

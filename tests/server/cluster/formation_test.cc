@@ -108,6 +108,8 @@ TEST_CASE("formation: bootstrap-expect blocks until the members hold their repli
     CHECK(cluster.ask(node, {"CONSISTENCY", "ANY", "SET", "k", "1"}).starts_with(kIsForming));
     CHECK(cluster.ask(node, {"FUNCTION", "FLUSH"}).starts_with(kIsForming));
     CHECK_FALSE(cluster.is_ready(node));
+    CHECK_THAT(cluster.ask(node, {"CLUSTER", "PLAN"}), Catch::Contains("unsettled"));
+    CHECK_THAT(cluster.ask(node, {"CLUSTER", "INFO"}), Catch::Contains("cluster_state:fail"));
   }
   cluster.kill(0);
   REQUIRE(cluster.begin_life(0));
