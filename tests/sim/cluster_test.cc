@@ -183,7 +183,7 @@ TEST_CASE("cluster: a newcomer may be kept out only while its own clock is wrong
   Bench bench(3);
   bench.run(10 * kUsPerSecond);
   bench.world.machine(wrong).clock().jump_wall_us(2'000'000);
-  ProgressChecker progress(bench.world, bench.faults.disturbances());
+  ProgressChecker progress(bench.world, bench.faults.disturbances(), false);
   const auto refuse = [&](std::string error) {
     static_cast<Observer&>(progress).on_operation({.node = 2,
                                                    .command = "GET",

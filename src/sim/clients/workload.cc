@@ -438,7 +438,7 @@ Workload::Weights Workload::draw_weights(SimRng& rng) {
   // Every mix reads and writes, and the expensive requests stay rare.
   ++weight_of(RequestKind::get);
   ++weight_of(RequestKind::set);
-  weight_of(RequestKind::bgsave) /= kWeightMax / 2;
+  weight_of(RequestKind::bgsave) /= 15;
   weight_of(RequestKind::set_large) /= 4;
   return weights;
 }
