@@ -31,7 +31,7 @@ struct Copying {
     source.accept();
     CHECK(source.heard() == request({"PING"}));
     source.say(node, "+PONG\r\n");
-    CHECK(source.heard() == request({"CLUSTER", "KEYSLOT", "key"}));
+    CHECK(source.heard() == request({"CLUSTER", "COUNTKEYSINSLOT", "0"}));
     source.say(node, "-ERR This instance has cluster support disabled\r\n");
     CHECK(source.heard() == request({"REPLCONF", "listening-port", "6379"}));
     source.say(node, "+OK\r\n");

@@ -43,7 +43,7 @@ SourceLink::SourceLink(Node& node, Transport& transport, Options options, Taker&
   }
   greetings_.push_back({"PING"});
   // Only a node of a Redis Cluster answers with a number.
-  greetings_.push_back({"CLUSTER", "KEYSLOT", "key"});
+  greetings_.push_back({"CLUSTER", "COUNTKEYSINSLOT", "0"});
   greetings_.push_back({"REPLCONF", "listening-port", std::to_string(client_port(node.values()))});
   greetings_.push_back({"REPLCONF", "capa", "eof", "capa", "psync2"});
   // Valkey writes its snapshot for this version. Without one it has no way to say when fields
