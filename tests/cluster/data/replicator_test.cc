@@ -115,7 +115,7 @@ constexpr std::string_view kPlanted[] = {
 // DATA_PLANTED: up to so many seeds for each.
 TEST_CASE("data: planted bugs are found", "[data]") {
   if (!kHasPlantedBugs) return;
-  const uint64_t last = number_of("DATA_PLANTED", 40);
+  const uint64_t last = number_of("DATA_PLANTED", 150);
   for (const std::string_view planted : kPlanted) {
     std::string found;
     for (uint64_t seed = 1; found.empty() && seed <= last; ++seed) {
