@@ -36,7 +36,8 @@ TEST_CASE("min-replicas: every kind of write is refused while a replica is missi
     CHECK(members.ask(node, {"GET", key}) == "$1\r\n1\r\n");
   }
   REQUIRE(members.begin_life(2));
-  CHECK(members.run_until([&] { return members.ask(1, {"INCR", key}) == ":2\r\n"; }));
+  REQUIRE(members.run_until([&] { return members.ask(1, {"INCRBY", key, "0"}) == ":1\r\n"; }));
+  CHECK(members.ask(1, {"INCR", key}) == ":2\r\n");
 }
 
 TEST_CASE("min-replicas: a replica whose disk stands still counts until max-lag", "[server]") {

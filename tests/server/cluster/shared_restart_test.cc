@@ -166,6 +166,7 @@ TEST_CASE("shared data: what another node leads neither expires nor is evicted h
   cluster.begin_life();
   node = &cluster.machine.node();
   cluster.machine.set("maxmemory", "1000");
+  cluster.world.node(0).clock().jump_wall_us(5'000'000);  // a lone member's time follows it
   cluster.machine.advance_ms(5'000);
   CHECK(held_keys(*node) == keys);
   CHECK(led_keys(*node).keys == 0);

@@ -54,10 +54,11 @@ TEST_CASE("STATUS: all members with their figures", "[status]") {
   CHECK_FALSE(has(text, "\"p50\":null"));
   CHECK(has(text, "\"if_it_fails\":null}"));
   size_t told = 0;
-  for (size_t at = 0; (at = text.find("\"keys\":20,\"memory\":1000000,", at)) != std::string::npos;
-       ++at) {
-    ++told;
-  }
+  // Each node holds the same keys.
+  const std::string figures =
+      fmt::format("\"keys\":20,\"memory\":{},", members.machine(0).node().counted_memory());
+  for (size_t at = 0; (at = text.find(figures, at)) != std::string::npos; ++at) ++told;
+  INFO(text);
   CHECK(told == 3);  // the others have told theirs
   // Primary and copies of each partition.
   const size_t table = text.find("\"partitions\":[[");
