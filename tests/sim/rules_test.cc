@@ -47,15 +47,19 @@ TEST_CASE("rules: one for copies that is taken out of whole nodes shows", "[sim]
            {"--clients", "3"},
            "20s"},
       Rule{"topology: a restart keeps the epoch", "copies", "lead_alone", 1, {"--clients", "3"}},
-      Rule{"data: a copy out of line takes changes", "copies", "copies", 2}));
+      Rule{"data: a copy out of line takes changes",
+           "copies",
+           "lead_alone",
+           1,
+           {"--clients", "3"}}));
 }
 
 TEST_CASE("rules: one for takeovers that is taken out of whole nodes shows", "[sim]") {
   check_shows(GENERATE(Rule{"data: one copy decides a takeover", "registers", "crash_ahead", 1},
                        Rule{"data: a lost end is not noticed", "registers", kPower, 1},
                        Rule{"data: a shortened copy counts in a takeover", "registers", kPower, 1},
-                       Rule{"data: a majority is enough where none is whole", "registers",
-                            "crash_ahead,crash_in_takeover", 8}));
+                       Rule{"data: a majority is enough where none is whole", "replication",
+                            "crash_ahead,crash_in_takeover,power_cut", 1}));
 }
 
 TEST_CASE("rules: one for replies that is taken out of whole nodes shows", "[sim]") {
@@ -70,7 +74,11 @@ TEST_CASE("rules: one for replies that is taken out of whole nodes shows", "[sim
            "lead_alone",
            1,
            {"--clients", "3"}},
-      Rule{"data: a read asks nobody for a newer epoch", "registers", "copies", 4},
+      Rule{"data: a read asks nobody for a newer epoch",
+           "registers",
+           "lead_alone,long_cut",
+           5,
+           {"--clients", "4", "--partitions", "128", "--workload", "registers"}},
       Rule{"data: one copy answers a read", "registers", "lead_alone", 4, {"--clients", "3"}}));
 }
 
