@@ -65,7 +65,7 @@ const topology::Member* member_of(Machine& machine, const topology::ClusterMap& 
   return control == nullptr ? nullptr : map.find_identity(control->identity());
 }
 
-// Of a clock that is this far off nobody can say on which side of the limit it is seen.
+// A clock that is off by more than this may be measured on either side of the limit.
 constexpr int64_t kSureUs = 350'000;
 
 bool most_clocks_are_right(World& world) {

@@ -268,7 +268,7 @@ class BankScenario final : public ClientScenario {
 
 }  // namespace
 
-extern const ScenarioRow kBankScenario = {
+extern constexpr ScenarioRow kBankScenario = {
     .name = "bank",
     .help = "transfers by WATCH with MULTI and by scripts: atomic, linearizable, no lost update",
     .make = &make_scenario<BankScenario>};

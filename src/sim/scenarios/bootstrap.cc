@@ -98,7 +98,7 @@ class Bootstrap final : public Scenario {
   ScriptedClient writer_;
   ScriptedClient operator_;
   size_t expected_ = 0;
-  Machine* late_ = nullptr;  // kept down for now
+  Machine* late_ = nullptr;  // the node that starts late
   bool has_had_members_ = false;
 };
 
@@ -109,7 +109,7 @@ void configure_bootstrap(SimRng& rng, SimOptions& options) {
 
 }  // namespace
 
-extern const ScenarioRow kBootstrapScenario = {
+extern constexpr ScenarioRow kBootstrapScenario = {
     .name = "bootstrap",
     .help = "bootstrap-expect: no write succeeds before that many members hold their replicas",
     .permille = 200,

@@ -135,7 +135,7 @@ void configure_long_scripts(SimRng& rng, SimOptions& options) {
 
 }  // namespace
 
-extern const ScenarioRow kLongScriptsScenario = {
+extern constexpr ScenarioRow kLongScriptsScenario = {
     .name = "long-scripts",
     .help = "scripts hold nodes for seconds: requests wait or get -BUSY, and none is uncertain",
     .permille = 80,

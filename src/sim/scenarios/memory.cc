@@ -213,7 +213,7 @@ void configure_slow_readers(SimRng& rng, SimOptions& options) {
 
 }  // namespace
 
-extern const ScenarioRow kEvictionScenario = {
+extern constexpr ScenarioRow kEvictionScenario = {
     .name = "eviction",
     .help = "keys with a TTL fill maxmemory: only they are evicted, and only from then on",
     .permille = 20,
@@ -224,7 +224,7 @@ extern const ScenarioRow kEvictionScenario = {
         },
     .make = &make_memory_scenario<MemoryScenario::Fill::until_eviction>};
 
-extern const ScenarioRow kOutOfMemoryScenario = {
+extern constexpr ScenarioRow kOutOfMemoryScenario = {
     .name = "out-of-memory",
     .help = "memory fills up under noeviction, so that all workloads meet -OOM",
     .permille = 60,
@@ -232,7 +232,7 @@ extern const ScenarioRow kOutOfMemoryScenario = {
                     SimOptions& options) { MemoryScenario::configure(options, "noeviction"); },
     .make = &make_memory_scenario<MemoryScenario::Fill::until_refusal>};
 
-extern const ScenarioRow kSlowReadersScenario = {
+extern constexpr ScenarioRow kSlowReadersScenario = {
     .name = "slow-readers",
     .help = "large replies that are not read: buffers stay bounded and no key is evicted",
     .permille = 120,

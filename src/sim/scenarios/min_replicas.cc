@@ -153,7 +153,7 @@ void configure_min_replicas(SimRng& rng, SimOptions& options) {
 
 }  // namespace
 
-extern const ScenarioRow kMinReplicasScenario = {
+extern constexpr ScenarioRow kMinReplicasScenario = {
     .name = "min-replicas",
     .help = "min-replicas-to-write: no write is taken while too few replicas follow",
     .permille = 70,

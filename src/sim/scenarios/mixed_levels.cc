@@ -187,7 +187,7 @@ class MixedLevelsScenario final : public ClientScenario {
 
 }  // namespace
 
-extern const ScenarioRow kMixedLevelsScenario = {
+extern constexpr ScenarioRow kMixedLevelsScenario = {
     .name = "mixed-levels",
     .help = "idempotent writes are repeated at other levels: each is kept as its level promises",
     .make = &make_scenario<MixedLevelsScenario>};

@@ -189,7 +189,7 @@ class OwnKeysScenario final : public ClientScenario {
 
 }  // namespace
 
-extern const ScenarioRow kOwnKeysScenario = {
+extern constexpr ScenarioRow kOwnKeysScenario = {
     .name = "own-keys",
     .help = "pipelines that mix levels, ANY included, on private keys: every reply is predicted",
     .make = &make_scenario<OwnKeysScenario>};

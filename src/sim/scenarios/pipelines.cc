@@ -213,7 +213,7 @@ class PipelinesScenario final : public ClientScenario {
 
 }  // namespace
 
-extern const ScenarioRow kPipelinesScenario = {
+extern constexpr ScenarioRow kPipelinesScenario = {
     .name = "pipelines",
     .help = "deep pipelines and STRONG readers on one partition: in order, once, never stale",
     .permille = 350,

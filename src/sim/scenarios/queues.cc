@@ -230,7 +230,7 @@ class QueuesScenario final : public ClientScenario {
 
 }  // namespace
 
-extern const ScenarioRow kQueuesScenario = {
+extern constexpr ScenarioRow kQueuesScenario = {
     .name = "queues",
     .help = "RPUSH with BLPOP and BLMOVE: each element once and in order, no consumer stuck",
     .permille = 200,

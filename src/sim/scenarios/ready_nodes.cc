@@ -54,7 +54,7 @@ class ReadyNodes final : public Scenario {
 
 }  // namespace
 
-extern const ScenarioRow kReadyNodesScenario = {
+extern constexpr ScenarioRow kReadyNodesScenario = {
     .name = "ready-nodes",
     .help = "/health/ready: a node is not ready before its replicas have arrived",
     .permille = 300,

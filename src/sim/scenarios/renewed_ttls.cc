@@ -221,7 +221,7 @@ void add_ttl_faults(SimRng& rng, SimOptions& options) {
 
 }  // namespace
 
-extern const ScenarioRow kRenewedTtlsScenario = {
+extern constexpr ScenarioRow kRenewedTtlsScenario = {
     .name = "renewed-ttls",
     .help = "no key or field expires early or comes back, and a lock has one holder",
     .permille = 350,

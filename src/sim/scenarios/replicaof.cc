@@ -177,7 +177,7 @@ class Replicaof final : public Scenario {
   }
 
   // --- the takeover
-  // True if the link's node is down, and this one is the first in line and can reach the leader.
+  // True if the link's node is down, and this one is its successor and can reach the leader.
   [[nodiscard]] static bool should_take_over(Machine& machine) {
     if (!machine.is_serving() || machine.node()->is_stopping()) return false;
     const topology::ClusterMap& map = machine.member()->map();
@@ -294,7 +294,7 @@ void configure_replicaof(SimRng& /*rng*/, SimOptions& options) {
 
 }  // namespace
 
-extern const ScenarioRow kReplicaofScenario = {
+extern constexpr ScenarioRow kReplicaofScenario = {
     .name = "replicaof",
     .help = "follows a simulated Redis exactly; nothing of it takes effect after REPLICAOF NO ONE",
     .permille = 100,

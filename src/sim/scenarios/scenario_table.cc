@@ -6,6 +6,7 @@
 
 namespace quoris::sim {
 
+// NOLINTBEGIN(readability-identifier-naming): these constants are defined constexpr
 extern const ScenarioRow kBankScenario;
 extern const ScenarioRow kBootstrapScenario;
 extern const ScenarioRow kEvictionScenario;
@@ -25,6 +26,8 @@ extern const ScenarioRow kSplitCommandsScenario;
 extern const ScenarioRow kStrangerScenario;
 extern const ScenarioRow kStreamsScenario;
 extern const ScenarioRow kUniqueKeysScenario;
+
+// NOLINTEND(readability-identifier-naming)
 
 std::span<const ScenarioRow* const> scenario_rows() {
   static constexpr std::array kScenarios = {

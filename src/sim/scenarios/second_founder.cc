@@ -127,7 +127,7 @@ void configure_second_founder(SimRng& /*rng*/, SimOptions& options) {
 
 }  // namespace
 
-extern const ScenarioRow kSecondFounderScenario = {
+extern constexpr ScenarioRow kSecondFounderScenario = {
     .name = "second-founder",
     .help = "a node restarts on an empty disk without seeds: it answers nothing, and exits",
     .permille = 150,

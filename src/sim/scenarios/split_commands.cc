@@ -165,7 +165,7 @@ class SplitCommandsScenario final : public ClientScenario {
 
 }  // namespace
 
-extern const ScenarioRow kSplitCommandsScenario = {
+extern constexpr ScenarioRow kSplitCommandsScenario = {
     .name = "split-commands",
     .help = "MSET and DEL across partitions: OK keeps all parts, a refusal shows none",
     .make = &make_scenario<SplitCommandsScenario>};

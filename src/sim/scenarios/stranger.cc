@@ -106,7 +106,7 @@ class Stranger final : public Scenario,
 
 }  // namespace
 
-extern const ScenarioRow kStrangerScenario = {
+extern constexpr ScenarioRow kStrangerScenario = {
     .name = "stranger",
     .help = "another cluster calls the founder's address: a founder that has served goes on",
     .permille = 300,

@@ -234,7 +234,7 @@ class StreamsScenario final : public ClientScenario {
 
 }  // namespace
 
-extern const ScenarioRow kStreamsScenario = {
+extern constexpr ScenarioRow kStreamsScenario = {
     .name = "streams",
     .help = "XADD, XREADGROUP and XACK: ids grow, entries stay, each is delivered once",
     .permille = 200,

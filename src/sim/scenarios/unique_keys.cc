@@ -82,7 +82,7 @@ class UniqueKeys final : public Scenario {
 
 }  // namespace
 
-extern const ScenarioRow kUniqueKeysScenario = {
+extern constexpr ScenarioRow kUniqueKeysScenario = {
     .name = "unique-keys",
     .help = "each write has its own key: acknowledged keys exist, refused keys do not",
     .permille = 400,
