@@ -405,14 +405,16 @@ class Decider {
     return spare;
   }
 
-  // A majority of the others is here.
+  // A majority of the others is here. They must have acknowledged the current map: a voter that
+  // died just before a LEAVE still looks alive, and the smaller configuration might need it.
   [[nodiscard]] bool can_do_without(NodeNumber voter) const {
     const size_t others = configuration_.voters.size() - 1;
     const auto here =
         static_cast<size_t>(std::ranges::count_if(configuration_.voters, [&](NodeNumber other) {
           if (other == voter) return false;
           const MemberView seen = view_.look(other);
-          return other == self_ || (is_here(*map_.find(other), seen) && has_disk(seen));
+          return other == self_ ||
+                 (is_here(*map_.find(other), seen) && has_disk(seen) && !seen.lacks_map);
         }));
     return here > others / 2;
   }

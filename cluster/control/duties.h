@@ -45,6 +45,7 @@ struct MemberView {
   std::optional<int64_t> clock_to_leader_us{};  // as the leader has measured it
   std::optional<uint64_t> keys{};  // that it holds, not long ago. Nothing: not known in this life
   bool has_caught_up = false;      // its Raft answers, and its log is near the leader's end
+  bool lacks_map = false;          // it has not acknowledged the log entry of the current map
   bool is_lease_over = false;
   uint64_t down_us = 0;    // since when gossip takes it for down; 0: it doesn't
   uint64_t alive_us = 0;   // the same for alive

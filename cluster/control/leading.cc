@@ -118,6 +118,7 @@ class Control::View final : public LeaderView {
       const uint64_t match = raw(found->second.match());
       const uint64_t heard_us = found->second.heard_us;
       view.silent_us = now_us_ - std::min(now_us_, heard_us);
+      view.lacks_map = match < raw(control_.map_.version);
       view.has_caught_up = match != 0 &&
                            match + raft::kPromoteLagMax >= raw(control_.raft_->last_index()) &&
                            view.silent_us <= control_.options_.raft.election_timeout_us;

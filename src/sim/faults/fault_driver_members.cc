@@ -99,6 +99,8 @@ void FaultDriver::empty_disk(const Planned& planned) {
   constexpr size_t kVotersMin = 3;
   const raft::Raft& raft = *world_.machine(leader->index()).control()->raft();
   if (raft.configuration().voters.size() < kVotersMin) return;
+  // An entry that this node has acknowledged may be a LEAVE, after which two voters remain.
+  if (raft.applied_index() < raft.last_index()) return;
   ++played_[static_cast<size_t>(planned.kind)];
   tell(planned, true);
   down_us_[planned.node] = planned.lasts_us;

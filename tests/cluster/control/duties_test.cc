@@ -348,6 +348,15 @@ TEST_CASE("duties: of two voters that depart, the one that is down goes first", 
   CHECK(is_change(scene.decide(), raft::ChangeKind::demote, 3));
 }
 
+TEST_CASE("duties: a leaving voter stays until the others have acknowledged that", "[control]") {
+  Scene scene(3);
+  scene.cluster.depart(node(2));
+  scene.seen[node(3)].lacks_map = true;
+  CHECK_FALSE(scene.decide().configuration);
+  scene.seen[node(3)].lacks_map = false;
+  CHECK(is_change(scene.decide(), raft::ChangeKind::demote, 2));
+}
+
 TEST_CASE("duties: one that stops is let go at once", "[control]") {
   Scene scene(3);
   scene.seen[node(2)].flags = Notes::kLeaving;
