@@ -32,4 +32,13 @@ const std::string* Agreement::add(NodeNumber from, CopyAnswer answer,
   return is_enough || QUORIS_PLANTED("data: one copy answers a read") ? &last.reply : nullptr;
 }
 
+Place Agreement::position(NodeNumber node) const {
+  const CopyAnswer& agreed = answers_.at(node);
+  Place lowest = agreed.place;
+  for (const auto& [other, answer] : answers_) {
+    if (say_the_same(answer, agreed)) lowest = std::min(lowest, answer.place);
+  }
+  return lowest;
+}
+
 }  // namespace quoris::data

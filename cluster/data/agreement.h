@@ -23,6 +23,9 @@ class Agreement {
   [[nodiscard]] const std::string* add(NodeNumber from, CopyAnswer answer,
                                        const topology::Partition& entry);
 
+  // The lowest position among the replicas that agree with `node`. REQUIRES: it has answered.
+  [[nodiscard]] Place position(NodeNumber node) const;
+
   void clear() { answers_.clear(); }
 
  private:

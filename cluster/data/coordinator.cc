@@ -5,6 +5,7 @@
 #include "base/fault_point.h"
 #include "base/invariant.h"
 #include "base/planted.h"
+#include "cluster/data/watcher.h"
 
 namespace quoris::data {
 
@@ -154,6 +155,8 @@ void Coordinator::on_answer(Answer answer) {
   const LaneKey key = known->second;
   Open* request = find(key, answer.id);
   if (!request->is_sent || request->attempt != answer.attempt) return;
+  // Only one primary's queue keeps a connection's order: nothing behind it is in another epoch.
+  QUORIS_INVARIANT(lanes_.at(key).requests.back().epoch <= request->epoch);
   if (answer.outcome == Outcome::done) {
     uint64_t& oldest = completed_.try_emplace(request->executor.node, answer.id).first->second;
     oldest = std::min(oldest, answer.id);
@@ -212,6 +215,9 @@ void Coordinator::on_copy_answer(NodeNumber from, CopyAnswer answer) {
   if (reply == nullptr) return;
   QUORIS_INVARIANT(request.command.is_read);
   QUORIS_REACHED("data: replicas answer a read by agreement");
+  if (Watcher::installed != nullptr) {
+    Watcher::installed->on_agreement(key.first, *entry, request.agreement.position(from));
+  }
   ++agreed_;
   take_back(request);
   settle(key, id, Outcome::done, std::string(*reply));

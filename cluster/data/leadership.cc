@@ -13,6 +13,7 @@
 #include "base/planted.h"
 #include "cluster/data/coordinator.h"
 #include "cluster/data/offers.h"
+#include "cluster/data/watcher.h"
 #include "cluster/topology/departures.h"
 
 namespace quoris::data {
@@ -47,10 +48,6 @@ constexpr size_t kChangeWeightMax = size_t{8} << 20;
 // behind them. Longer: fewer are refused where a copy is back soon. Shorter: others wait less with
 // them.
 constexpr uint64_t kLackingUs = 250'000;
-
-// Nor is one that owes acknowledgements and has given none for so long: its disk fails or stands
-// still. Shorter: a slow fsync refuses writes at ALL. Longer: more of them end as uncertain.
-constexpr uint64_t kOwingMaxUs = 1'000'000;
 
 // The node was given up: a takeover goes on without it, even if that loses writes.
 bool is_gone(const topology::ClusterMap& map, NodeNumber node) {
@@ -237,6 +234,14 @@ void Leadership::choose_the_rest(size_t lacking) {
 }
 
 void Leadership::take(const Choice& choice) {
+  // All other replicas will discard what the chosen one lacks.
+  const auto loses_nothing = [&](NodeNumber node) {
+    const auto standing = standings_.find(node);
+    if (node != around_.self() && standing == standings_.end()) return true;
+    const Mark& mark = node == around_.self() ? copy_.mark() : standing->second.mark;
+    return !mark.is_whole() || mark.place <= choice.place;
+  };
+  QUORIS_INVARIANT(std::ranges::all_of(entry_.replicas, loses_nothing));
   if (choice.best == around_.self()) return begin();
   fetch(choice.best, choice.place);
 }
@@ -464,6 +469,9 @@ void Leadership::note_ran(Pending& pending, const LocalRun& ran) const {
   pending.needs = copy_.mark().place.count;
   pending.is_read = pending.needs == ran.before;
   if (!pending.is_read) pending.change_bytes = last_change_bytes_;
+  if (Watcher::installed != nullptr && pending.is_read) [[unlikely]] {
+    pending.watched = Watcher::installed->on_read(around_.self());
+  }
   if (QUORIS_PLANTED("data: a write without effect is answered at the read level")) {
     pending.level = pending.is_read ? ran.read : ran.write;
   } else if (ran.is_read) {
@@ -502,6 +510,10 @@ void Leadership::note_answered(const Pending& pending) {
   QUORIS_INVARIANT(is_active());
   QUORIS_INVARIANT(pending.needs <= copy_.mark().place.count);
   answered_ = std::max(answered_, pending.needs);
+  if (Watcher::installed != nullptr) [[unlikely]] {
+    Watcher::installed->on_reply(
+        index_, entry_, {.level = pending.level, .count = pending.needs, .read = pending.watched});
+  }
   if (pending.level < Level::quorum) return;
   promised_.by_quorum = std::max(promised_.by_quorum.value_or(0), pending.needs);
   if (pending.level != Level::all) return;
@@ -614,59 +626,6 @@ void Leadership::on_acknowledged(NodeNumber from, uint64_t count) {
   count_quorum();
   // Its own come when the turn is over: then nothing runs any more before the next.
   if (from != around_.self()) serve_held_up();
-}
-
-std::optional<uint64_t> Leadership::lag_of(NodeNumber node) const {
-  const auto found = followers_.find(node);
-  if (found == followers_.end() || !found->second.is_in_line) return std::nullopt;
-  const uint64_t all = copy_.mark().place.count + 1;
-  return all - std::min(all, found->second.acknowledged);
-}
-
-uint64_t Leadership::lacking_at(NodeNumber node) const {
-  const auto found = followers_.find(node);
-  const bool is_known = found != followers_.end() && found->second.known;
-  const uint64_t count = copy_.mark().place.count;
-  return count - std::min(count, is_known ? *found->second.known : first_);
-}
-
-bool Leadership::are_in_line() const {
-  const auto is_in_line = [this](NodeNumber node) { return lag_of(node).has_value(); };
-  return std::ranges::all_of(entry_.replicas, is_in_line) &&
-         std::ranges::all_of(entry_.future, is_in_line);
-}
-
-bool Leadership::is_complete() const { return is_active() && are_in_line(); }
-
-// Of a copy in line. While much is on its way there, that is what takes so long.
-bool Leadership::is_stuck(NodeNumber node) const {
-  const Follower& follower = followers_.at(node);
-  return follower.acknowledged <= copy_.mark().place.count &&
-         around_.now_us() > follower.owes_since_us + kOwingMaxUs &&
-         (node == around_.self() || around_.has_room(node));
-}
-
-bool Leadership::is_here(NodeNumber node) const {
-  return lag_of(node) && (node == around_.self() || around_.is_linked(node)) && !is_stuck(node);
-}
-
-bool Leadership::are_here(const std::vector<NodeNumber>& nodes) const {
-  return std::ranges::all_of(nodes, [this](NodeNumber node) { return is_here(node); });
-}
-
-size_t Leadership::spare_replicas() const {
-  const auto in_sync = static_cast<size_t>(
-      std::ranges::count_if(entry_.replicas, [this](NodeNumber node) { return is_here(node); }));
-  return in_sync - std::min(in_sync, entry_.replicas.size() / 2 + 1);
-}
-
-bool Leadership::has_all_copies() const {
-  return are_here(entry_.replicas) && are_here(entry_.future);
-}
-
-// Those of newcomers are needed once they count: until then a move stops nothing.
-bool Leadership::can_write_all() const {
-  return are_here(entry_.replicas) && (!newcomers_count_ || are_here(entry_.future));
 }
 
 // What a majority of them has, as in Follower.
@@ -791,6 +750,7 @@ void Leadership::follow_move() {
   }
   QUORIS_INVARIANT(newcomers_count_);
   is_reported_ = true;
+  if (Watcher::installed != nullptr) Watcher::installed->on_move_complete(index_, entry_);
   around_.report_move(index_, entry_.epoch);
 }
 

@@ -166,6 +166,7 @@ class Leadership {
     uint64_t since_us = 0;  // by Surroundings::working_us()
     std::string reply;      // or, for `ticket`, the content
     uint64_t traced = 0;    // Executor::take_traced()
+    uint64_t watched = 0;   // Watcher::on_read()
     size_t change_bytes = 0;
 
     [[nodiscard]] size_t bytes() const { return reply.size() + change_bytes; }

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/planted.h"
+#include "cluster/data/watcher.h"
 
 namespace quoris::data {
 
@@ -133,6 +134,13 @@ void Partition::end_turn() {
 
 void Partition::on_logged(uint64_t generation, uint64_t count, bool is_mark) {
   copy_.on_logged(generation, count, is_mark);
+  if (Watcher::installed == nullptr) [[likely]] {
+    return;
+  }
+  if (const std::optional<uint64_t> logged = copy_.acknowledged()) {
+    Watcher::installed->on_logged(index_, around_.self(),
+                                  {.synced = entry_.epoch, .count = *logged});
+  }
 }
 
 void Partition::acknowledge() {

@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/fault_point.h"
+#include "base/planted.h"
 #include "base/units.h"
 #include "cluster/bus/channel.h"
 #include "cluster/data/copies.h"
@@ -137,9 +138,11 @@ void Replication::begin(const Loaded& loaded) {
     found = found_->take(*loaded.directory, *loaded.recovered, parts_.member.boot());
   }
   found_.reset();
+  const bool skips_marks =
+      found.is_shortened && QUORIS_PLANTED("data: a lost end is not written down");
   start(std::move(found));
   // The next start is to find them in any case, as they are taken now.
-  log_marks();
+  if (!skips_marks) log_marks();
 }
 
 void Replication::start(Found found) {

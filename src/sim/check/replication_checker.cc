@@ -12,10 +12,6 @@ namespace quoris::sim {
 
 namespace {
 
-std::string position_text(const data::Place& position) {
-  return fmt::format("({}, {})", raw(position.synced), position.count);
-}
-
 // The replica's history includes that position, as far as its mark can tell.
 bool includes(const data::Mark& mark, const data::Place& position) {
   if (position.synced == mark.place.synced) return position.count <= mark.place.count;
@@ -26,22 +22,33 @@ bool includes(const data::Mark& mark, const data::Place& position) {
 
 }  // namespace
 
+ReplicationChecker::ReplicationChecker(World& world, Losses& losses)
+    : Checker(world), losses_(losses), watcher_before_(installed) {
+  installed = this;
+}
+
+ReplicationChecker::~ReplicationChecker() { installed = watcher_before_; }
+
 void ReplicationChecker::on_turn(Machine& machine) {
   if (replicator_of(machine) == nullptr) return;
   const std::vector<topology::Partition>& entries = machine.control()->map().partitions;
   states_.resize(entries.size());
-  size_t& next = next_[machine.index()];
+  note_lease(machine);
+  check_streams(machine);
+  size_t& next = processes_[machine.index()].next;
   for (size_t left = std::min(entries.size(), kPartitionsPerTurn); left > 0; --left) {
     next = (next + 1) % entries.size();
     const PartitionIndex index{static_cast<uint16_t>(next)};
     look_at_replica(machine, index);
     look_at_primary(machine, index);
+    check_written(machine, index);
     if (entries[next].epoch > states_[next].majority_checked) check_majority(index, entries[next]);
   }
 }
 
 // A process that ends may have acknowledged more since its last turn was looked at.
 void ReplicationChecker::on_process(Machine& machine, ProcessEvent event) {
+  if (event == ProcessEvent::started) processes_[machine.index()].lease_until_us = 0;
   if (event == ProcessEvent::started || replicator_of(machine) == nullptr) return;
   for (size_t i = 0; i < states_.size(); ++i) {
     const data::Mark& mark =
@@ -51,12 +58,61 @@ void ReplicationChecker::on_process(Machine& machine, ProcessEvent event) {
   }
 }
 
+void ReplicationChecker::on_batch(Machine& machine, std::span<const store::Mutation> batch) {
+  std::optional<data::Recount>& written = processes_[machine.index()].written;
+  if (!written) written.emplace(static_cast<uint16_t>(machine.control()->map().partitions.size()));
+  written->on_batch(batch);
+}
+
+void ReplicationChecker::check_written(Machine& machine, PartitionIndex index) {
+  const std::optional<data::Recount>& written = processes_[machine.index()].written;
+  if (!written) return;
+  const data::Mark& logged = written->marks()[raw(index)];
+  const data::Mark& mark = replicator_of(machine)->partition(index).copy().mark();
+  if (logged == mark) return;
+  complain_of(index, fmt::format("{} is at {} in state {}, but its log says {} in state {}",
+                                 machine.name(), position_text(mark.place), raw(mark.state),
+                                 position_text(logged.place), raw(logged.state)));
+}
+
+void ReplicationChecker::check_streams(Machine& primary) {
+  uint64_t& next_us = processes_[primary.index()].next_streams_look_us;
+  if (world().now_us() < next_us) return;
+  next_us = world().now_us() + kStreamsLookUs;
+  const data::Replicator& replicator = *replicator_of(primary);
+  for (const member::Followers& follower : replicator.followers()) {
+    if (follower.lag == 0 || follower.lag_bytes > 0) continue;
+    // The frames for a removed member are discarded.
+    if (primary.control()->map().find(follower.node) == nullptr) continue;
+    Machine* const replica = machine_of(world(), follower.node);
+    if (replica == nullptr || replicator_of(*replica) == nullptr) continue;
+    for (size_t i = 0; i < states_.size(); ++i) {
+      const PartitionIndex index{static_cast<uint16_t>(i)};
+      const data::Partition& partition = replicator.partition(index);
+      if (partition.is_led_here()) check_stream(partition, index, *replica);
+    }
+  }
+}
+
+// REQUIRES: no change is on its way from the primary to the replica.
+void ReplicationChecker::check_stream(const data::Partition& led, PartitionIndex index,
+                                      Machine& replica) {
+  const data::Copy& copy = replicator_of(replica)->partition(index).copy();
+  const data::Place& newest = led.copy().mark().place;
+  const data::Place& position = copy.mark().place;
+  if (!copy.is_in_line() || copy.has_work() || position.synced != newest.synced) return;
+  if (position == newest) return;
+  complain_of(index, fmt::format("{} takes itself for in sync at {}, and nothing will bring it {}",
+                                 replica.name(), position_text(position), position_text(newest)));
+}
+
 void ReplicationChecker::look_at_replica(Machine& machine, PartitionIndex index) {
   const data::Partition& partition = replicator_of(machine)->partition(index);
   const data::Copy& copy = partition.copy();
   const NodeNumber number = machine.control()->number();
   Replica& replica = states_[raw(index)].replicas[number];
   const topology::Partition& entry = partition.entry();
+  if (partition.is_open() && entry.epoch != replica.fence) replica.fenced_at = ++step_;
   if (partition.is_open() && std::exchange(replica.fence, entry.epoch) > entry.epoch) {
     complain_of(index,
                 fmt::format("{} has gone back to epoch {}", machine.name(), raw(entry.epoch)));
@@ -150,7 +206,7 @@ void ReplicationChecker::check_majority(PartitionIndex index, const topology::Pa
   State& state = states_[raw(index)];
   state.majority_checked = std::max(state.majority_checked, entry.epoch);
   if (!state.promised) return;
-  if (count_holders(index, entry.replicas, *state.promised) > entry.replicas.size() / 2) return;
+  if (is_on_majority(index, entry.replicas, *state.promised)) return;
   complain_of(index, fmt::format("{} is acknowledged, but no majority of epoch {} has logged it",
                                  position_text(*state.promised), raw(entry.epoch)));
 }
@@ -164,6 +220,15 @@ size_t ReplicationChecker::count_holders(PartitionIndex index, const std::vector
     if (machine != nullptr && replicator_of(*machine) != nullptr) look_at_replica(*machine, index);
     return replica.reached >= position;
   }));
+}
+
+bool ReplicationChecker::is_on_majority(PartitionIndex index, const std::vector<NodeNumber>& nodes,
+                                        const data::Place& position) {
+  return count_holders(index, nodes, position) > nodes.size() / 2;
+}
+
+std::string ReplicationChecker::position_text(const data::Place& position) {
+  return fmt::format("({}, {})", raw(position.synced), position.count);
 }
 
 void ReplicationChecker::complain_of(PartitionIndex index, const std::string& text) {

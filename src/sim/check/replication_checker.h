@@ -7,6 +7,12 @@
 //  - A replica never returns to an older epoch, not even after a restart.
 //  - An epoch has one primary, and no primary holds a lease while a later one serves. So at most
 //    one node answers STRONG reads of a partition.
+//  - A command without effect is answered at QUORUM or above only if a majority has received
+//    something since it ran, and knew no later epoch when it ran. At STRONG a lease will do.
+//  - What an agreement read shows is in the logs of a majority, of the new replicas too.
+//  - When a move ends, a majority of the new replicas has logged all that was answered.
+//  - A replica that is in sync and has handled all frames of its primary has all its changes.
+//  - Replaying the batches that a node has written gives the marks that it has in memory.
 //
 // With more than kPartitionsPerTurn partitions, each turn looks at the next few of them.
 #pragma once
@@ -18,23 +24,28 @@
 #include <vector>
 
 #include "cluster/data/partition.h"
+#include "cluster/data/recount.h"
+#include "cluster/data/watcher.h"
 #include "sim/check/losses.h"
 #include "sim/observer.h"
 
 namespace quoris::sim {
 
-class ReplicationChecker final : public Checker {
+class ReplicationChecker final : public Checker, private data::Watcher {
  public:
-  ReplicationChecker(World& world, Losses& losses) : Checker(world), losses_(losses) {}
+  ReplicationChecker(World& world, Losses& losses);
+  ~ReplicationChecker() override;
 
   [[nodiscard]] std::string_view name() const override { return "replication"; }
 
  private:
   static constexpr size_t kPartitionsPerTurn = 8;
+  static constexpr uint64_t kStreamsLookUs = 50'000;
 
   struct Replica {
     data::Place acknowledged;  // the highest position that it has to remember
     Epoch fence{0};            // the newest epoch in which it has taken part
+    uint64_t fenced_at = 0;    // the step at which that was seen
     data::Place reached;       // the highest that it may ever have acknowledged
   };
 
@@ -43,6 +54,7 @@ class ReplicationChecker final : public Checker {
     // The highest position that a reply at QUORUM or above has relied on.
     std::optional<data::Place> promised;
     data::Place promised_by_all;
+    data::Place answered;  // the same at any level
     // The newest epoch that has served requests, and its primary's mark at that time.
     Epoch epoch{0};
     topology::Primary primary;
@@ -51,8 +63,16 @@ class ReplicationChecker final : public Checker {
     size_t losses_seen = 0;
   };
 
+  struct Process {
+    size_t next = 0;  // the partition to look at next
+    uint64_t next_streams_look_us = 0;
+    uint64_t lease_until_us = 0;           // the latest that it has had, by its own clock
+    std::optional<data::Recount> written;  // of all batches, those of earlier processes too
+  };
+
   void on_turn(Machine& machine) override;
   void on_process(Machine& machine, ProcessEvent event) override;
+  void on_batch(Machine& machine, std::span<const store::Mutation> batch) override;
 
   void look_at_replica(Machine& machine, PartitionIndex index);
   void look_at_primary(Machine& machine, PartitionIndex index);
@@ -62,11 +82,34 @@ class ReplicationChecker final : public Checker {
   void check_majority(PartitionIndex index, const topology::Partition& entry);
   [[nodiscard]] size_t count_holders(PartitionIndex index, const std::vector<NodeNumber>& nodes,
                                      const data::Place& position);
+  [[nodiscard]] bool is_on_majority(PartitionIndex index, const std::vector<NodeNumber>& nodes,
+                                    const data::Place& position);
+  void check_written(Machine& machine, PartitionIndex index);
+  void check_streams(Machine& primary);
+  void check_stream(const data::Partition& led, PartitionIndex index, Machine& replica);
   void complain_of(PartitionIndex index, const std::string& text);
+  [[nodiscard]] static std::string position_text(const data::Place& position);
+
+  // --- replication_checker_replies.cc
+  void on_delivered(HostId from, HostId to, std::string_view bytes) override;
+  [[nodiscard]] uint64_t on_read(NodeNumber primary) override;
+  void on_reply(PartitionIndex index, const topology::Partition& entry,
+                const Reply& reply) override;
+  void on_logged(PartitionIndex index, NodeNumber node, const data::Place& position) override;
+  void on_agreement(PartitionIndex index, const topology::Partition& entry,
+                    const data::Place& position) override;
+  void on_move_complete(PartitionIndex index, const topology::Partition& entry) override;
+  [[nodiscard]] bool has_second_founder();
+  void note_lease(Machine& machine);
+  [[nodiscard]] bool has_lease(NodeNumber node);
 
   Losses& losses_;
-  std::vector<State> states_;      // by partition
-  std::map<size_t, size_t> next_;  // by machine: the partition to look at next
+  data::Watcher* watcher_before_;
+  std::vector<State> states_;            // by partition
+  std::map<size_t, Process> processes_;  // by machine
+  // Orders events. Simulated time cannot: a machine's clock runs ahead within a turn.
+  uint64_t step_ = 0;
+  std::map<NodeNumber, uint64_t> received_at_;  // the step at which bytes last reached it
 };
 
 }  // namespace quoris::sim

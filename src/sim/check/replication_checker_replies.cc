@@ -1,0 +1,103 @@
+// ReplicationChecker: what a node relies on when it releases a reply or ends a move.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/units.h"
+#include "sim/check/replication_checker.h"
+#include "sim/cluster_looks.h"
+#include "sim/world.h"
+
+namespace quoris::sim {
+
+namespace {
+
+// A primary reads its clock once for many replies, and each of them takes simulated time.
+constexpr uint64_t kReleaseUs = 10'000;
+
+}  // namespace
+
+// Its events carry the node numbers of the real cluster, and a Watcher cannot tell them apart.
+bool ReplicationChecker::has_second_founder() {
+  for (size_t i = 0; i < world().nodes(); ++i) {
+    if (world().machine(i).is_second_founder()) return true;
+  }
+  return false;
+}
+
+void ReplicationChecker::on_delivered(HostId /*from*/, HostId to, std::string_view /*bytes*/) {
+  for (size_t i = 0; i < world().nodes(); ++i) {
+    Machine& machine = world().machine(i);
+    if (machine.host() != to) continue;
+    if (machine.control() != nullptr) received_at_[machine.control()->number()] = ++step_;
+    return;
+  }
+}
+
+void ReplicationChecker::note_lease(Machine& machine) {
+  uint64_t& until_us = processes_[machine.index()].lease_until_us;
+  until_us = std::max(until_us, machine.member()->lease_until_us());
+}
+
+bool ReplicationChecker::has_lease(NodeNumber node) {
+  Machine& machine = *machine_of(world(), node);
+  note_lease(machine);
+  const uint64_t now_us = machine.observe(
+      [&machine](control::Control&) { return machine.clock().monotonic_ns() / kNsPerUs; });
+  const uint64_t until_us = processes_[machine.index()].lease_until_us;
+  return until_us != 0 && now_us < until_us + kReleaseUs;
+}
+
+uint64_t ReplicationChecker::on_read(NodeNumber primary) {
+  Machine* const machine = machine_of(world(), primary);
+  if (machine == nullptr || has_second_founder()) return 0;
+  note_lease(*machine);
+  return ++step_;
+}
+
+void ReplicationChecker::on_reply(PartitionIndex index, const topology::Partition& entry,
+                                  const Reply& reply) {
+  if (raw(index) >= states_.size() || has_second_founder()) return;
+  State& state = states_[raw(index)];
+  state.answered = std::max(state.answered, {.synced = entry.epoch, .count = reply.count});
+  if (reply.read == 0 || reply.level < Level::quorum) return;
+  // A node can vouch for the epoch only if it was asked after the read, and knew no later one then.
+  const auto can_vouch = [&](NodeNumber node) {
+    const Replica& replica = state.replicas[node];
+    const bool knew_later = replica.fence > entry.epoch && replica.fenced_at < reply.read;
+    return node == entry.primary.node || (received_at_[node] > reply.read && !knew_later);
+  };
+  const auto vouching = static_cast<size_t>(std::ranges::count_if(entry.replicas, can_vouch));
+  if (vouching > entry.replicas.size() / 2) return;
+  if (reply.level == Level::strong && has_lease(entry.primary.node)) return;
+  complain_of(index, fmt::format("node {} answers a command without effect, but neither a lease "
+                                 "nor a majority can vouch that epoch {} was the newest",
+                                 raw(entry.primary.node), raw(entry.epoch)));
+}
+
+void ReplicationChecker::on_logged(PartitionIndex index, NodeNumber node,
+                                   const data::Place& position) {
+  if (raw(index) >= states_.size()) return;
+  data::Place& reached = states_[raw(index)].replicas[node].reached;
+  reached = std::max(reached, position);
+}
+
+void ReplicationChecker::on_agreement(PartitionIndex index, const topology::Partition& entry,
+                                      const data::Place& position) {
+  if (raw(index) >= states_.size() || has_second_founder()) return;
+  const bool has_old = is_on_majority(index, entry.replicas, position);
+  if (has_old && (!entry.is_moving() || is_on_majority(index, entry.future, position))) return;
+  complain_of(index, fmt::format("an agreement read shows {}, but no majority of the {} has it",
+                                 position_text(position), has_old ? "new replicas" : "logs"));
+}
+
+void ReplicationChecker::on_move_complete(PartitionIndex index, const topology::Partition& entry) {
+  if (raw(index) >= states_.size() || has_second_founder()) return;
+  const data::Place answered = states_[raw(index)].answered;
+  if (answered.synced != entry.epoch || is_on_majority(index, entry.future, answered)) return;
+  complain_of(index, fmt::format("a move ends before a majority of the new replicas has logged {}, "
+                                 "which was answered",
+                                 position_text(answered)));
+}
+
+}  // namespace quoris::sim
