@@ -5,6 +5,7 @@
 #include <iterator>
 
 #include "base/assert.h"
+#include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/control/control.h"
 #include "cluster/topology/merge.h"
@@ -330,6 +331,10 @@ ProposeAnswer Control::take_proposal(NodeNumber from, const Propose& proposal) {
   if (!index) return reply;
   requests_.add(*index, {.from = from, .request = proposal.request, .term = raft_->term()});
   reply.index = *index;
+  // This also happens when an answer is lost and the proposer asks again.
+  if (QUORIS_FAULT_POINT("control: a proposal is logged twice")) {
+    static_cast<void>(raft_->propose(now_us(), proposal.change));
+  }
   return reply;
 }
 

@@ -15,6 +15,7 @@
 #include "sim/check/copies_checker.h"
 #include "sim/check/lease_checker.h"
 #include "sim/check/losses.h"
+#include "sim/check/map_change_checker.h"
 #include "sim/check/map_checker.h"
 #include "sim/check/order_checker.h"
 #include "sim/check/progress_checker.h"
@@ -135,6 +136,7 @@ class Run {
   ConvergenceChecker convergence_;
   RaftChecker raft_;
   MapChecker maps_;
+  MapChangeChecker map_changes_;
   LeaseChecker leases_;
   ClusterChecker cluster_;
   ReplicationChecker replication_;
@@ -172,6 +174,7 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
       convergence_(world_),
       raft_(world_),
       maps_(world_),
+      map_changes_(world_),
       leases_(world_, maps_),
       cluster_(world_, faults_.disturbances()),
       replication_(world_, losses_),
@@ -182,7 +185,7 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
       checkers_({&fault_points_, &losses_, &time_, &registers_, &order_, &convergence_}) {
   if (options.clients > 0) checkers_.push_back(&progress_);
   if (options.is_cluster()) {
-    checkers_.insert(checkers_.end(), {&raft_, &maps_, &leases_, &cluster_});
+    checkers_.insert(checkers_.end(), {&raft_, &maps_, &map_changes_, &leases_, &cluster_});
   }
   if (options.shared) {
     checkers_.insert(checkers_.end(), {&replication_, &copies_, &stamps_});

@@ -5,7 +5,7 @@
 //  - The balances of every read are what its journal adds up to, so their sum is constant.
 //  - Transfers and reads are linearizable; an aborted or refused transfer never shows.
 //  - No other transfer touches the watched accounts between a transfer's read and its EXEC.
-//  - An EXEC runs nothing if its WATCH has failed. The clients never look at WATCH's reply.
+//  - An EXEC runs nothing if its WATCH has failed. The clients send it anyway, at once or later.
 // A new bank opens every few seconds, which keeps journals short and excuses narrow.
 #include <fmt/format.h>
 
@@ -51,6 +51,7 @@ class BankScenario final : public ClientScenario {
   static constexpr size_t kAccounts = 4;
   static constexpr uint64_t kRoundUs = 3'000'000;
   static constexpr uint64_t kPauseMaxUs = 80'000;
+  static constexpr uint64_t kLateExecMaxUs = 600'000;
 
   static constexpr const char* kTransferScript =
       "local from = tonumber(redis.call('GET', KEYS[1]) or 0) "
@@ -177,17 +178,36 @@ class BankScenario final : public ClientScenario {
     }
     const uint64_t connection = client.connection();
     send(client, commands, [this, &client, attempt, transaction, connection](const Replies& first) {
-      if (client.connection() != connection) {
+      const bool is_late = first[0].outcome == Outcome::refused && client.rng().chance(300);
+      if (client.connection() != connection || is_late) {
         Reply unsent = first[0];
         unsent.outcome = Outcome::refused;
         end_attempt(attempt, first, unsent);
-        return next(client, {});
+        if (client.connection() != connection) return next(client, {});
+        return exec_later(client, transaction, first[0]);
       }
       send(client, transaction, [this, &client, attempt, first](const Replies& replies) {
         end_attempt(attempt, first, replies.back());
         next(client, replies);
       });
     });
+  }
+
+  // The cause of the failed WATCH may be gone by then, so that only the WATCH stops the EXEC.
+  void exec_later(ScriptedClient& client, const std::vector<Words>& transaction,
+                  const Reply& watch) {
+    const uint64_t connection = client.connection();
+    pause(client, kLateExecMaxUs, [this, &client, transaction, watch, connection] {
+      if (client.connection() != connection) return next(client, {});
+      send(client, transaction, [this, &client, watch](const Replies& replies) {
+        if (replies.back().is_ok() && !replies.back().is_null()) complain_of_exec_after(watch);
+        next(client, replies);
+      });
+    });
+  }
+
+  void complain_of_exec_after(const Reply& watch) {
+    complain(fmt::format("EXEC ran although its WATCH had failed ({})", describe(watch)));
   }
 
   // `first` begins with the replies to WATCH and to the read.
@@ -203,9 +223,7 @@ class BankScenario final : public ClientScenario {
       if (exec.is_null() || has_watch_failed) entry.outcome = Outcome::refused;
       return;
     }
-    if (has_watch_failed) {
-      complain(fmt::format("EXEC ran although its WATCH had failed ({})", describe(first[0])));
-    }
+    if (has_watch_failed) complain_of_exec_after(first[0]);
     if (exec.value.items.empty()) return complain("EXEC has no results: " + describe(exec));
     entry.appends[0].length = exec.value.items.back().integer;
   }

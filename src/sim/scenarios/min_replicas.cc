@@ -95,6 +95,9 @@ class MinReplicas final : public Scenario {
     outages_.try_emplace(machine.control()->number(),
                          Outage{.machine = machine.index(), .since_us = world().now_us()});
     if (!is_crash || world().now_us() + kKeptDownUs > context().options.quiet_at_us()) return;
+    // With several nodes down there is often no primary that could take a write.
+    if (world().now_us() < kept_down_until_us_) return;
+    kept_down_until_us_ = world().now_us() + kKeptDownUs;
     machine.keep_down();
     world().queue().schedule(kKeptDownUs, [&machine] { machine.let_start(); });
   }
@@ -137,6 +140,7 @@ class MinReplicas final : public Scenario {
 
   ScriptedClient client_;
   uint64_t writes_ = 0;
+  uint64_t kept_down_until_us_ = 0;
   std::vector<std::string> refused_;
   std::map<NodeNumber, Outage> outages_;
   std::map<std::pair<size_t, size_t>, Term> terms_;  // by machine and partition
@@ -149,6 +153,8 @@ void configure_min_replicas(SimRng& rng, SimOptions& options) {
   options.settings.emplace_back("min-replicas-max-lag", "1");
   found_as_shipped(options);
   add_fault(options, FaultKind::kill);
+  // The lag is checked only at a primary that no fault has disturbed for some seconds.
+  if (rng.chance(700)) options.fault_gap_us = std::max<uint64_t>(options.fault_gap_us, 2'500'000);
 }
 
 }  // namespace

@@ -5,6 +5,9 @@
 // down is taken over. Then either the cluster must catch up after the last fault, or the operator
 // sends REPLICAOF NO ONE while faults and the source go on, and overwrites the logs: those values
 // must stay.
+//
+// At a primary, each command of the source is one change together with the partition's marker, and
+// none takes effect once that node knows that the link has ended.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -16,10 +19,13 @@
 #include <vector>
 
 #include "cluster/control/control.h"
+#include "server/replica/replica.h"
 #include "server/replica/source_setting.h"
 #include "sim/clients/scripted_client.h"
 #include "sim/clients/sim_source.h"
+#include "sim/cluster_looks.h"
 #include "sim/scenarios/scenario.h"
+#include "store/link_marker_key.h"
 
 namespace quoris::sim {
 
@@ -72,6 +78,8 @@ class Replicaof final : public Scenario {
   static constexpr size_t kLogs = 8;
   static constexpr size_t kConstants = 24;
   static constexpr uint64_t kWritePauseMaxUs = 40'000;
+  static constexpr uint64_t kBurstPauseMaxUs = 2'000;
+  static constexpr uint64_t kBurstUs = 100'000;
   static constexpr uint64_t kReadPauseMaxUs = 100'000;
   static constexpr uint64_t kRetryUs = 200'000;
   static constexpr uint64_t kStepsPerLease = 40;
@@ -116,7 +124,10 @@ class Replicaof final : public Scenario {
       source_.propagate({"SET", lease_, "x", "PXAT", "2"});
     }
     if (!is_quiet_ && rng_.below(kStepsPerDrop) == 0) source_.drop_replicas(rng_.below(3) == 0);
-    reader_.after(rng_.below(kWritePauseMaxUs), [this] { write_at_source(); });
+    // In a burst, commands are in flight when an earlier one fails or the link ends.
+    const bool is_burst = world().now_us() < burst_until_us_ || rng_.chance(300);
+    reader_.after(rng_.below(is_burst ? kBurstPauseMaxUs : kWritePauseMaxUs),
+                  [this] { write_at_source(); });
   }
 
   void persist_lease() {
@@ -154,7 +165,8 @@ class Replicaof final : public Scenario {
   void end_link() {
     if (phase_ != Phase::following || may_follow_again_ || is_finished()) return;
     phase_ = Phase::switching;
-    send_no_one();
+    burst_until_us_ = world().now_us() + kWritePauseMaxUs + kBurstUs;
+    operator_.after(kWritePauseMaxUs, [this] { send_no_one(); });
   }
 
   void send_no_one() {
@@ -174,6 +186,31 @@ class Replicaof final : public Scenario {
       overwritten_us_.push_back(replies[0].ended_us);
       overwrite(log + 1);
     });
+  }
+
+  // --- the primaries
+  void on_batch(Machine& machine, std::span<const store::Mutation> batch) override {
+    const auto writes = [&](std::string_view prefix) {
+      return std::ranges::any_of(batch, [&](const store::Mutation& mutation) {
+        const bool is_write = mutation.kind == store::MutationKind::put_string ||
+                              mutation.kind == store::MutationKind::append;
+        return is_write && mutation.key.starts_with(prefix) && is_led_by(machine, mutation.db);
+      });
+    };
+    const server::Replica& replica = machine.node()->replica();
+    if (writes(store::kLinkMarkerKey)) {
+      if (replica.is_active() || server::source_in(machine.member()->map())) return;
+      complain(fmt::format("{} us: {} takes a command of the source after the link has ended",
+                           world().now_us(), machine.name()));
+    } else if (phase_ <= Phase::following && replica.generation() != 0 && writes("log:")) {
+      complain(fmt::format("{} us: {} applies a command of the source without its marker",
+                           world().now_us(), machine.name()));
+    }
+  }
+
+  [[nodiscard]] static bool is_led_by(Machine& machine, DbIndex db) {
+    return raw(db) < machine.member()->map().partitions.size() &&
+           replicator_of(machine)->partition(PartitionIndex{raw(db)}).is_led_here();
   }
 
   // --- the takeover
@@ -281,6 +318,7 @@ class Replicaof final : public Scenario {
   bool is_quiet_ = false;
   bool is_catching_up_ = false;
   uint64_t steps_ = 0;
+  uint64_t burst_until_us_ = 0;
   std::string lease_;  // the key that has an expiry time at the source
   std::set<std::string> seen_;
   std::map<size_t, Orphaned> orphaned_;   // by machine
@@ -297,7 +335,7 @@ void configure_replicaof(SimRng& /*rng*/, SimOptions& options) {
 extern constexpr ScenarioRow kReplicaofScenario = {
     .name = "replicaof",
     .help = "follows a simulated Redis exactly; nothing of it takes effect after REPLICAOF NO ONE",
-    .permille = 100,
+    .permille = 120,
     .is_exclusive = true,
     .configure = &configure_replicaof,
     .make = &make_scenario<Replicaof>};

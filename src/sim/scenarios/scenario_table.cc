@@ -22,6 +22,7 @@ extern const ScenarioRow kRenewedTtlsScenario;
 extern const ScenarioRow kReplicaofScenario;
 extern const ScenarioRow kSecondFounderScenario;
 extern const ScenarioRow kSlowReadersScenario;
+extern const ScenarioRow kSlowStopScenario;
 extern const ScenarioRow kSplitCommandsScenario;
 extern const ScenarioRow kStrangerScenario;
 extern const ScenarioRow kStreamsScenario;
@@ -46,6 +47,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kReplicaofScenario,      //
       &kSecondFounderScenario,  //
       &kSlowReadersScenario,    //
+      &kSlowStopScenario,       //
       &kSplitCommandsScenario,  //
       &kStrangerScenario,       //
       &kStreamsScenario,        //
