@@ -21,6 +21,9 @@ constexpr uint64_t kFloorUs = 1'000'000;
 // How long the count of removed keys is waited for.
 constexpr uint64_t kCountPatienceUs = 500'000;
 
+// How long a fault point holds an answer back, unless its hint is offered again before.
+constexpr uint64_t kAnswerDelayUs = 3'000'000;
+
 // Waiting writes that are looked at in a tick. More: a long list is given away sooner, and holds up
 // the node for longer.
 constexpr size_t kOffersAtOnce = 1'000;
@@ -142,6 +145,7 @@ void Offers::look_again() {
     return entry == nullptr ? Epoch{0} : entry->epoch;
   });
   offer_waiting();
+  take_delayed_answers();
 }
 
 void Offers::on_answer(const Answer& answer) {
@@ -152,11 +156,31 @@ void Offers::on_answer(const Answer& answer) {
     awaited_.erase(awaited);
     ended(answer.reply == "1");
   }
-  const Owed::Write* write = owed_.find(answer.id);
+  if (is_done && QUORIS_FAULT_POINT("data: the answer to a hint is handled late")) {
+    delayed_.push_back({.until_us = around_.now_us() + kAnswerDelayUs, .answer = answer});
+    return;
+  }
+  take_answer(answer);
+}
+
+void Offers::take_delayed_answers() {
+  std::erase_if(delayed_, [this](const Delayed& one) {
+    const Owed::Write* write = owed_.find(one.answer.id);
+    const bool is_latest = write != nullptr && write->attempt == one.answer.attempt;
+    if (is_latest && around_.now_us() < one.until_us) return false;
+    take_answer(one.answer);
+    return true;
+  });
+}
+
+void Offers::take_answer(const Answer& answer) {
+  Owed::Write* write = owed_.find(answer.id);
   const bool is_latest = write != nullptr && write->attempt == answer.attempt;
   if (!is_latest && !QUORIS_PLANTED("data: the answer to an earlier offer counts")) return;
-  if (write == nullptr) return;
-  if (is_done) {
+  if (write == nullptr || write->confirmed != 0) return;
+  if (answer.outcome == Outcome::done) {
+    write->confirmed = answer.attempt;
+    owed_.note_offered(answer.id);
     settled_.push_back(answer.id);
   } else {
     QUORIS_REACHED("data: a hint is refused and waits");
@@ -170,7 +194,9 @@ void Offers::forget_settled() {
   outbox_.begin();
   for (const uint64_t stamp : std::exchange(settled_, {})) {
     const Owed::Write* write = owed_.find(stamp);
-    if (write == nullptr) continue;
+    if (write == nullptr || write->confirmed == 0) continue;
+    // An offer that is still under way could outlive the tombstone that has to stop it.
+    QUORIS_PEER_INVARIANT(write->confirmed == write->attempt);
     const store::Mutation mutation{.kind = store::MutationKind::remove,
                                    .db = db_,
                                    .version = version,
@@ -327,6 +353,7 @@ void Offers::tell_floors() {
   told_us_ = around_.now_us();
   const topology::ClusterMap& map = around_.map();
   const uint64_t own = own_floor();
+  floor_ = own;
   uint64_t lowest = own;
   bool have_all_spoken = true;
   std::vector<NodeNumber> members;
@@ -383,6 +410,7 @@ void Offers::on_batch(std::span<const store::Mutation> batch) {
 
 void Offers::tick() {
   offers_left_ = kOffersAtOnce;
+  take_delayed_answers();
   forget_settled();
   offer_waiting();
   end_awaited();

@@ -105,6 +105,9 @@ class Offers {
 
   void on_floor(NodeNumber from, const Floor& floor);
 
+  // The latest floor of this process; 0: none yet.
+  [[nodiscard]] uint64_t floor() const { return floor_; }
+
   // --- the turn ----------------------------------------------------------------------------------
   // Each batch of the outbox.
   void on_batch(std::span<const store::Mutation> batch);
@@ -125,6 +128,14 @@ class Offers {
     Ended ended;
   };
 
+  // An answer that a fault point of the simulator holds back.
+  struct Delayed {
+    uint64_t until_us = 0;
+    Answer answer;
+  };
+
+  void take_answer(const Answer& answer);
+  void take_delayed_answers();
   void note_lost(const store::Mutation& write, ConflictSide kept);
   void note_given_up(const store::Entry& entry, const ConflictSide& kept);
   // False: not now.
@@ -151,10 +162,12 @@ class Offers {
   std::vector<uint64_t> settled_;  // stamps to be forgotten
   std::deque<Forgotten> forgotten_;
   std::map<uint64_t, Awaited> awaited_;  // by stamp
+  std::vector<Delayed> delayed_;
   std::vector<store::Mutation> mutations_;
 
   std::map<NodeNumber, uint64_t> floors_;
   std::set<NodeNumber> asking_;
+  uint64_t floor_ = 0;
   uint64_t told_us_ = 0;
   bool wants_sync_ = false;
 };

@@ -1,5 +1,6 @@
 #include "cluster/data/owed.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -39,6 +40,11 @@ Owed::Change Owed::note(std::string_view key) {
   return change;
 }
 
+uint64_t Owed::stamp_of(std::string_view key) const {
+  const auto found = stamps_.find(key);
+  return found == stamps_.end() ? 0 : found->second;
+}
+
 Owed::Write* Owed::find(uint64_t stamp) {
   const auto found = writes_.find(stamp);
   return found == writes_.end() ? nullptr : &found->second;
@@ -60,6 +66,18 @@ std::string Owed::batch_of(const Write& write) const {
     writes.add(entry, db, entry.version());
   }
   return batch;
+}
+
+void Owed::await(uint64_t stamp) {
+  const Write& write = writes_.at(stamp);
+  if (write.confirmed == 0) waiting_.emplace(write.partition, stamp);
+}
+
+bool Owed::are_offered(PartitionIndex partition, Epoch epoch) const {
+  return std::ranges::all_of(writes_, [&](const auto& stamped) {
+    const Write& write = stamped.second;
+    return write.partition != partition || write.epoch == epoch || write.confirmed != 0;
+  });
 }
 
 void Owed::await_others(const std::function<Epoch(PartitionIndex)>& epoch_of) {

@@ -33,6 +33,8 @@ class Owed {
     // Of the latest offer; 0: there was none.
     uint32_t attempt = 0;
     Epoch epoch{0};
+    // The attempt that a quorum has confirmed; 0: none. From then on it is not offered again.
+    uint32_t confirmed = 0;
   };
 
   using PartitionOf = std::function<PartitionIndex(std::string_view key)>;
@@ -54,6 +56,9 @@ class Owed {
 
   [[nodiscard]] bool has(std::string_view key) const { return stamps_.contains(key); }
 
+  // 0: nothing is owed at the key.
+  [[nodiscard]] uint64_t stamp_of(std::string_view key) const;
+
   [[nodiscard]] size_t size() const { return writes_.size(); }
 
   // 0: there is none.
@@ -70,12 +75,15 @@ class Owed {
   using Waiting = std::pair<PartitionIndex, uint64_t>;
 
   // REQUIRES: find(stamp).
-  void await(uint64_t stamp) { waiting_.emplace(writes_.at(stamp).partition, stamp); }
+  void await(uint64_t stamp);
 
   void note_offered(uint64_t stamp) { waiting_.erase({writes_.at(stamp).partition, stamp}); }
 
   // All whose last offer was made in another epoch than `epoch_of` says, too.
   void await_others(const std::function<Epoch(PartitionIndex)>& epoch_of);
+
+  // True if each unconfirmed write to the partition was offered in that epoch. Takes linear time.
+  [[nodiscard]] bool are_offered(PartitionIndex partition, Epoch epoch) const;
 
   // The next one behind `last`, from the beginning again behind the last; stamp 0: there is none.
   [[nodiscard]] Waiting next_waiting(const Waiting& last) const;

@@ -128,6 +128,7 @@ void Replicator::note_boot(NodeNumber node, BootNumber boot) {
   peer.pipe.restart();
   peer.held.clear();
   peer.round = 0;
+  peer.told_newest = 0;
   peer.knows_owed.reset();  // it may be another program
   peer.knows_upkeep = false;
   peer.knows_tracking.reset();
@@ -527,8 +528,9 @@ void Replicator::answer(NodeNumber to, Answer answer) {
   if (to == parts_.self) {
     answers_.push_back(std::move(answer));
   } else {
+    // In front: a frame may end behind the answer, and its client may write again at once.
+    tell_newest(peer_of(to));
     send(to, Item(std::move(answer)));
-    peer_of(to).awaits_newest = true;
   }
 }
 
@@ -750,7 +752,7 @@ void Replicator::on_turn_end() {
 }
 
 void Replicator::tell_newest(Peer& peer) {
-  if (!std::exchange(peer.awaits_newest, false) || !peer.knows_owed.value_or(false)) return;
+  if (!peer.knows_owed.value_or(false)) return;
   const uint64_t newest = raw(parts_.store.versions().last());
   if (std::exchange(peer.told_newest, newest) == newest) return;
   peer.pipe.add(encoded(Newest{.version = newest}));
@@ -762,7 +764,6 @@ void Replicator::flush() {
   const uint64_t now_us = parts_.now_us();
   for (auto& [node, peer] : peers_) {
     peer.handled = 0;
-    tell_newest(peer);
     peer.pipe.note_time(now_us);
     Turn turn{.from = parts_.boot, .to = peer.boot, .map = map_.version, .parts = {}};
     for (size_t bytes = 0; peer.is_up && peer.pipe.next(turn); bytes += turn.parts.size()) {

@@ -308,7 +308,6 @@ class Replicator final : public store::BatchListener,
     std::optional<bool> knows_tracking;
     bool knows_parts = false;
     bool is_after_first_release = false;
-    bool awaits_newest = false;  // it gets answers in this turn
     uint64_t told_newest = 0;
     uint64_t well_us = 0;       // when it last said something, or had nothing to say
     std::deque<Turn> held;      // until the map here is as new, and their turn comes

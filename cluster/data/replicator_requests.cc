@@ -6,6 +6,7 @@
 
 #include "base/fault_point.h"
 #include "base/field_codec.h"
+#include "base/invariant.h"
 #include "base/planted.h"
 #include "cluster/data/replicator.h"
 
@@ -14,6 +15,9 @@ namespace quoris::data {
 using member::Activity;
 
 uint64_t Replicator::send(NodeNumber to, Request request) {
+  // No request overtakes a hint. A node of an earlier release is offered none.
+  QUORIS_PEER_INVARIANT(!is_up_to_date(to) ||
+                        offers_.owed().are_offered(request.where.partition, request.where.epoch));
   tell(LogTopic::replication, "partition {}: request {} goes to node {}, epoch {}",
        raw(request.where.partition), request.id, raw(to), raw(request.where.epoch));
   if (to == parts_.self) {

@@ -138,6 +138,36 @@ TEST_CASE("offers: a write is owed until its latest offer is answered", "[data]"
   CHECK(bench.heard<Floor>(kThird).back().version > stamp);
 }
 
+TEST_CASE("offers: a confirmed hint is not offered in the next epoch", "[data]") {
+  Bench bench;
+  follow(bench);
+  let_all_speak(bench);
+  const uint64_t stamp = owe(bench, "a");
+  const auto offers = bench.heard<Offer>(kSecond);
+  REQUIRE(offers.size() == 1);
+  bench.say(kSecond, Answer{.id = stamp, .attempt = offers[0].attempt, .reply = "0"});
+  REQUIRE(bench.replicator->offers().owed().size() == 1);
+  bench.begin_epoch(kThird, kAll);
+  bench.pass(50);
+  CHECK(bench.heard<Offer>(kThird).empty());
+  CHECK(bench.replicator->offers().owed().size() == 0);
+}
+
+TEST_CASE("offers: a primary sends its newest version in front of an answer", "[data]") {
+  Bench bench;
+  lead(bench);
+  bench.ask(kThird, 1, "SET a x");
+  const uint64_t written = raw(bench.store.versions().last());
+  bench.acknowledge(kSecond, 1);
+  uint64_t told = 0;
+  std::optional<uint64_t> told_at_answer;
+  for (const Item& item : bench.heard_all(kThird)) {
+    if (const auto* newest = std::get_if<Newest>(&item)) told = newest->version;
+    if (std::holds_alternative<Answer>(item)) told_at_answer = told;
+  }
+  CHECK(told_at_answer.value_or(0) >= written);
+}
+
 TEST_CASE("offers: who took a write at ANY counts in no quorum", "[data]") {
   Bench bench;
   lead(bench);
