@@ -13,6 +13,7 @@
 #include "sim/check/cluster_checker.h"
 #include "sim/check/convergence_checker.h"
 #include "sim/check/copies_checker.h"
+#include "sim/check/hints_checker.h"
 #include "sim/check/lease_checker.h"
 #include "sim/check/losses.h"
 #include "sim/check/map_change_checker.h"
@@ -23,6 +24,7 @@
 #include "sim/check/register_checker.h"
 #include "sim/check/replication_checker.h"
 #include "sim/check/stamps_checker.h"
+#include "sim/check/tombstones_checker.h"
 #include "sim/clients/cluster_operator.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/scenario.h"
@@ -143,6 +145,8 @@ class Run {
   CopiesChecker copies_;
   AvailabilityChecker availability_;
   StampsChecker stamps_;
+  HintsChecker hints_;
+  TombstonesChecker tombstones_;
   ClusterOperator operator_;
   std::vector<Checker*> checkers_;
   std::vector<std::unique_ptr<SimClient>> clients_;
@@ -181,6 +185,8 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
       copies_(world_),
       availability_(world_, faults_.disturbances()),
       stamps_(world_, losses_, options.appendfsync),
+      hints_(world_),
+      tombstones_(world_),
       operator_(world_),
       checkers_({&fault_points_, &losses_, &time_, &registers_, &order_, &convergence_}) {
   if (options.clients > 0) checkers_.push_back(&progress_);
@@ -189,6 +195,7 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
   }
   if (options.shared) {
     checkers_.insert(checkers_.end(), {&replication_, &copies_, &stamps_});
+    checkers_.insert(checkers_.end(), {&hints_, &tombstones_});
     // Fault points refuse requests at any time.
     if (!options.has_fault_points) checkers_.push_back(&availability_);
     workload_.set_tagged();

@@ -114,15 +114,30 @@ void StampsChecker::on_operation(const Operation& operation) {
   if (operation.outcome != Outcome::ok) return;
   for (const Action& action : operation.actions) {
     if (!is_stamped(action.target)) continue;
-    if (Write* const write = find(operation, action)) write->is_answered = true;
+    Writes::value_type* const stamped = find(operation, action);
+    if (stamped == nullptr) continue;
+    stamped->second.is_answered = true;
+    if (!stamped->second.is_removal) check_clock(operation, stamped->first);
   }
 }
 
-StampsChecker::Write* StampsChecker::find(const Operation& operation, const Action& action) {
+void StampsChecker::check_clock(const Operation& operation, uint64_t stamp) {
+  Machine& machine = world().machine(operation.node);
+  // The process that answered may have ended since.
+  if (replicator_of(machine) == nullptr || machine.ready_at_us() >= operation.invoked_us) return;
+  const uint64_t clock = raw(machine.node()->store().versions().last());
+  if (clock >= stamp) return;
+  complain(fmt::format("{} us: {} has answered a write stamped {}, but its clock is at {}",
+                       world().now_us(), machine.name(), stamp, clock));
+}
+
+StampsChecker::Writes::value_type* StampsChecker::find(const Operation& operation,
+                                                       const Action& action) {
   const auto writes = writes_.find(action.target);
   if (action.kind == ActionKind::read || writes == writes_.end()) return nullptr;
-  Write* found = nullptr;
-  for (auto& [stamp, write] : writes->second) {
+  Writes::value_type* found = nullptr;
+  for (Writes::value_type& stamped : writes->second) {
+    const Write& write = stamped.second;
     const bool removes = action.kind == ActionKind::remove;
     const bool is_meant = removes ? write.is_removal && write.at_us >= operation.invoked_us &&
                                         write.at_us <= operation.returned_us
@@ -130,7 +145,7 @@ StampsChecker::Write* StampsChecker::find(const Operation& operation, const Acti
     if (!is_meant) continue;
     // Removals look alike.
     if (found != nullptr) return nullptr;
-    found = &write;
+    found = &stamped;
   }
   return found;
 }

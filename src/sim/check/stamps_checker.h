@@ -5,6 +5,7 @@
 //    newer one. So what was removed stays gone.
 //  - What was answered at ANY has come to its primary: it was there, or stands in the conflict log.
 //    (Or its taker had a newer write to the same key.)
+//  - A node that answers a write has a clock past its stamp, so its next hint is newer.
 //  - In the end nobody owes anything, and nobody remembers removals.
 //
 // Excused are writes that were on one node when its power or its disk was lost, and the losses that
@@ -74,7 +75,8 @@ class StampsChecker final : public Checker {
   void note_forgotten(Machine& machine, std::string_view key);
   void note_conflicts(Machine& machine, Heard& heard);
   // The write that the action has made. Null: it can't be told from others.
-  [[nodiscard]] Write* find(const Operation& operation, const Action& action);
+  [[nodiscard]] Writes::value_type* find(const Operation& operation, const Action& action);
+  void check_clock(const Operation& operation, uint64_t stamp);
   void excuse_owed(const Machine& machine, uint64_t since_us);
   [[nodiscard]] bool is_excused(const Write& write);
   // `unseen`: conflicts that no missing write has been taken for yet.

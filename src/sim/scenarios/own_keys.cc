@@ -38,6 +38,7 @@ class OwnKeysScenario final : public ClientScenario {
   static constexpr size_t kOwners = 3;
   static constexpr uint64_t kPauseMaxUs = 200'000;
   static constexpr uint64_t kDepthMax = 12;
+  static constexpr uint64_t kHintFirstPermille = 350;
   static constexpr size_t kOpenSendsMax = 16;
 
   enum class Kind : uint8_t { levels, get, mget, set, set_nx, incr, del };
@@ -83,10 +84,21 @@ class OwnKeysScenario final : public ClientScenario {
     std::vector<Words> requests;
     bool are_reads_weak = false;
     bool are_writes_weak = false;
+    const auto add = [&](Kind kind, size_t key) {
+      last_value_ += 1'000;  // leaves room for INCR
+      commands.push_back({.kind = kind,
+                          .key = key,
+                          .value = last_value_,
+                          .is_weak = kind <= Kind::mget ? are_reads_weak : are_writes_weak});
+      requests.push_back(words_of(commands.back(), *owner.model));
+    };
+    // A hint with a command for its key right behind it: the likeliest place for overtaking.
+    const bool begins_with_hint = rng.chance(kHintFirstPermille);
     for (uint64_t left = rng.between(1, rng.chance(250) ? kDepthMax : 3); left > 0; --left) {
+      const bool is_hint = begins_with_hint && commands.empty();
       if (commands.empty() || rng.chance(200)) {
-        are_reads_weak = rng.chance(200);
-        are_writes_weak = rng.chance(300);
+        are_reads_weak = !is_hint && rng.chance(200);
+        are_writes_weak = is_hint || rng.chance(300);
         const char* const weak_read = rng.chance(500) ? "ONE" : "ANY";
         commands.push_back({.kind = Kind::levels});
         requests.push_back({"CONSISTENCY", "READ",
@@ -94,12 +106,9 @@ class OwnKeysScenario final : public ClientScenario {
                             are_writes_weak ? "ANY" : linearizable_level(rng)});
       }
       const auto kind = static_cast<Kind>(rng.between(raw(Kind::get), raw(Kind::del)));
-      last_value_ += 1'000;  // leaves room for INCR
-      commands.push_back({.kind = kind,
-                          .key = rng.below(2),
-                          .value = last_value_,
-                          .is_weak = kind <= Kind::mget ? are_reads_weak : are_writes_weak});
-      requests.push_back(words_of(commands.back(), *owner.model));
+      const size_t key = rng.below(2);
+      if (is_hint) add(Kind::set, key);
+      add(kind, key);
     }
     ++owner.open_sends;
     send(owner.client, requests,

@@ -7,6 +7,7 @@
 namespace quoris::sim {
 
 // NOLINTBEGIN(readability-identifier-naming): these constants are defined constexpr
+extern const ScenarioRow kAccessClocksScenario;
 extern const ScenarioRow kBankScenario;
 extern const ScenarioRow kBootstrapScenario;
 extern const ScenarioRow kEvictionScenario;
@@ -32,6 +33,7 @@ extern const ScenarioRow kUniqueKeysScenario;
 
 std::span<const ScenarioRow* const> scenario_rows() {
   static constexpr std::array kScenarios = {
+      &kAccessClocksScenario,   //
       &kBankScenario,           //
       &kBootstrapScenario,      //
       &kEvictionScenario,       //

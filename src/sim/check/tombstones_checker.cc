@@ -1,0 +1,87 @@
+#include "sim/check/tombstones_checker.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "server/cluster/shared_data.h"
+#include "sim/check/losses.h"
+#include "sim/cluster_looks.h"
+#include "sim/world.h"
+
+namespace quoris::sim {
+
+void TombstonesChecker::on_batch(Machine& machine, std::span<const store::Mutation> batch) {
+  const uint16_t partitions = machine.node()->shared_data()->partitions();
+  if (std::ranges::find(batch, data::marks_of(partitions), &store::Mutation::db) != batch.end()) {
+    changed_.insert(machine.index());
+    return;
+  }
+  for (const store::Mutation& mutation : batch) {
+    if (mutation.kind != store::MutationKind::remove || raw(mutation.db) >= partitions) continue;
+    const PartitionIndex index{raw(mutation.db)};
+    const data::Partition& partition = replicator_of(machine)->partition(index);
+    if (!partition.is_led_here() || mutation.version <= dropped_until_) continue;
+    const data::Place& before = partition.copy().mark().place;
+    removals_[index].push_back(
+        {.key = std::string(mutation.key),
+         .hash = machine.node()->store().db(mutation.db).hashed(mutation.key).hash,
+         .version = mutation.version,
+         .position = {.synced = before.synced, .count = before.count + 1}});
+  }
+}
+
+void TombstonesChecker::on_turn(Machine& machine) {
+  if (replicator_of(machine) == nullptr) return;
+  note_bounds(machine);
+  if (changed_.erase(machine.index()) == 0) return;
+  check_floors(machine);
+  for (const auto& [index, removals] : removals_) check_replica(machine, index, removals);
+}
+
+// A process may end in the middle of a turn.
+void TombstonesChecker::on_process(Machine& machine, ProcessEvent /*event*/) {
+  if (replicator_of(machine) != nullptr) note_bounds(machine);
+}
+
+void TombstonesChecker::on_node_log(Machine& /*machine*/, LogLevel /*level*/,
+                                    std::string_view line) {
+  if (const auto partition = partition_taken_in_doubt(line)) in_doubt_.insert(*partition);
+}
+
+void TombstonesChecker::note_bounds(Machine& machine) {
+  const data::Offers& offers = *offers_of(machine);
+  uint64_t& floor = floors_[machine.control()->number()];
+  floor = std::max(floor, offers.floor());
+  if (offers.removals().forgotten_until() <= dropped_until_) return;
+  dropped_until_ = offers.removals().forgotten_until();
+  for (auto& [index, removals] : removals_) {
+    std::erase_if(removals, [this](const Removal& one) { return one.version <= dropped_until_; });
+  }
+}
+
+void TombstonesChecker::check_floors(Machine& machine) {
+  const data::Removals& tombstones = offers_of(machine)->removals();
+  for (const NodeNumber member : tombstones.speakers()) {
+    if (floors_[member] >= raw(tombstones.forgotten_until())) continue;
+    return complain(fmt::format("{} us: {} drops tombstones up to {}, but member {} is at floor {}",
+                                world().now_us(), machine.name(), raw(tombstones.forgotten_until()),
+                                raw(member), floors_[member]));
+  }
+}
+
+void TombstonesChecker::check_replica(Machine& machine, PartitionIndex index,
+                                      const std::vector<Removal>& removals) {
+  const data::Copy& copy = replicator_of(machine)->partition(index).copy();
+  if (!copy.is_in_line() || in_doubt_.contains(index)) return;
+  const data::Removals& tombstones = offers_of(machine)->removals();
+  const auto missing = std::ranges::find_if(removals, [&](const Removal& one) {
+    return tombstones.of(index, one.hash) < one.version && copy.mark().passed(one.position);
+  });
+  if (missing == removals.end()) return;
+  complain(fmt::format("{} us: partition {}: {} is in sync, but lacks the tombstone {} of {}",
+                       world().now_us(), raw(index), machine.name(), raw(missing->version),
+                       missing->key));
+}
+
+}  // namespace quoris::sim
