@@ -452,8 +452,11 @@ void Machine::write(LogLevel level, std::string_view line) {
 }
 
 void Machine::on_batch(std::span<const store::Mutation> batch) {
-  if (replicator_of(*this) == nullptr) return;
-  for (Observer* observer : world_.observers()) observer->on_batch(*this, batch);
+  if (replicator_of(*this) != nullptr) {
+    for (Observer* observer : world_.observers()) observer->on_batch(*this, batch);
+  } else if (member() != nullptr && member()->map().shares_data()) {
+    for (Observer* observer : world_.observers()) observer->on_early_batch(*this, batch);
+  }
 }
 
 void Machine::on_disk_step(SimDisk::Operation operation, const std::string& path,

@@ -70,6 +70,9 @@ class Observer {
   // A batch that a node has written while it takes part in replication.
   virtual void on_batch(Machine& /*machine*/, std::span<const store::Mutation> /*batch*/) {}
 
+  // The same before it takes part: the marks that its start writes, among others.
+  virtual void on_early_batch(Machine& /*machine*/, std::span<const store::Mutation> /*batch*/) {}
+
   virtual void on_node_log(Machine& /*machine*/, LogLevel /*level*/, std::string_view /*line*/) {}
 
   virtual void on_operation(const Operation& /*operation*/) {}

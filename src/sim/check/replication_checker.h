@@ -74,6 +74,10 @@ class ReplicationChecker final : public Checker, private data::Watcher {
   void on_process(Machine& machine, ProcessEvent event) override;
   void on_batch(Machine& machine, std::span<const store::Mutation> batch) override;
 
+  void on_early_batch(Machine& machine, std::span<const store::Mutation> batch) override {
+    on_batch(machine, batch);
+  }
+
   void look_at_replica(Machine& machine, PartitionIndex index);
   void look_at_primary(Machine& machine, PartitionIndex index);
   void note_epoch(Machine& machine, PartitionIndex index);
