@@ -5,6 +5,7 @@
 #include "base/fault_point.h"
 #include "base/invariant.h"
 #include "base/planted.h"
+#include "cluster/data/slow_moves.h"
 #include "cluster/data/watcher.h"
 
 namespace quoris::data {
@@ -42,8 +43,14 @@ void Coordinator::submit(Command command, Ended ended) {
   lane_of_.emplace(request.id, key);
   Lane& lane = lanes_[key];
   lane.requests.push_back(std::move(request));
+  const topology::Partition* entry =
+      FaultPoints::installed != nullptr ? way_.entry(key.first) : nullptr;
+  const bool is_early =
+      QUORIS_FAULT_POINT(kEarlyAgreementPoint) || (entry != nullptr && is_slow_move(*entry));
+  // The replicas get a head start, or the primary would nearly always answer first.
+  if (is_early && may_agree(lane)) lane.requests.back().not_before_us = way_.now_us() + kPauseUs;
   pump(lane);
-  if (QUORIS_FAULT_POINT(kEarlyAgreementPoint)) ask_copies(key.first, lane);
+  if (is_early) ask_copies(key.first, lane);
 }
 
 template <class Is>
@@ -188,8 +195,9 @@ void Coordinator::ask_copies(PartitionIndex partition, Lane& lane) {
   if (!may_agree(lane)) return;
   Open& request = lane.requests.front();
   const topology::Partition* entry = way_.entry(partition);
+  if (entry == nullptr) return;
   const uint64_t patience_us = QUORIS_LIMIT(kEarlyAgreementPoint, kReadPatienceUs, 0);
-  if (entry == nullptr || way_.now_us() < request.copies_asked_us + patience_us) return;
+  if (way_.now_us() < request.copies_asked_us + patience_us && !is_slow_move(*entry)) return;
   request.copies_asked_us = way_.now_us();
   request.agreement.clear();
   way_.ask_copies({.where = {.partition = partition, .epoch = entry->epoch},

@@ -13,6 +13,7 @@
 #include "base/planted.h"
 #include "cluster/data/coordinator.h"
 #include "cluster/data/offers.h"
+#include "cluster/data/slow_moves.h"
 #include "cluster/data/watcher.h"
 #include "cluster/topology/departures.h"
 
@@ -734,6 +735,7 @@ void Leadership::follow_handover() {
 
 void Leadership::follow_move() {
   if (!entry_.is_moving() || is_reported_) return;
+  if (first_ > 0 && is_slow_move(entry_) && around_.now_us() < began_us_ + kSlowMoveUs) return;
   const auto is_in = [this](uint64_t count) {
     return [this, count](NodeNumber node) { return acknowledged_by(node) > count; };
   };

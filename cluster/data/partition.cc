@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/planted.h"
+#include "cluster/data/slow_moves.h"
 #include "cluster/data/watcher.h"
 
 namespace quoris::data {
@@ -167,7 +168,12 @@ void Partition::on_own_change(const Bytes& batch) {
 
 template <>
 void Partition::on(NodeNumber from, const Change& message) {
-  if (leadership_ == nullptr && from == entry_.primary.node) copy_.on_change(message, from);
+  if (leadership_ != nullptr || from != entry_.primary.node) return;
+  // It resyncs with the next tick, and acknowledges that before it falls behind again.
+  const bool falls_behind = is_slow_move(entry_) && acknowledged_ && copy_.is_in_line() &&
+                            topology::contains(entry_.future, around_.self());
+  if (falls_behind) return copy_.leave_stream(entry_.epoch);
+  copy_.on_change(message, from);
 }
 
 template <>

@@ -10,6 +10,7 @@
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "cluster/data/shown_keys.h"
+#include "cluster/data/slow_moves.h"
 #include "cluster/data/whole_writes.h"
 #include "persistence/mutation_codec.h"
 
@@ -586,9 +587,9 @@ bool Replicator::is_current(const topology::Primary& primary) const {
 
 void Replicator::ask_copies(CopyQuestion question) {
   // One that is busy answers by itself, and a large value takes its time.
-  const bool is_early = QUORIS_LIMIT(kEarlyAgreementPoint, false, true);
-  if (!is_early && !is_silent(question.where.partition, kReadSilentUs)) return;
   const topology::Partition& asked = map_.partitions[raw(question.where.partition)];
+  const bool is_early = QUORIS_LIMIT(kEarlyAgreementPoint, false, true) || is_slow_move(asked);
+  if (!is_early && !is_silent(question.where.partition, kReadSilentUs)) return;
   for (const topology::Member& member : map_.members) {
     const NodeNumber node = member.number;
     if (!topology::contains(asked.replicas, node) && !topology::contains(asked.future, node)) {

@@ -5,6 +5,7 @@
 #include <array>
 #include <utility>
 
+#include "cluster/data/slow_moves.h"
 #include "sim/world.h"
 
 namespace quoris::sim {
@@ -12,6 +13,7 @@ namespace quoris::sim {
 namespace {
 
 constexpr uint64_t kEnabledPermille = 333;
+constexpr uint64_t kAlwaysPermille = 1'000;
 constexpr std::array<uint64_t, 4> kFiringPermille = {5, 20, 80, 300};
 
 }  // namespace
@@ -27,6 +29,8 @@ SeededFaultPoints::Point& SeededFaultPoints::point(std::string_view name) {
   Point& made = points_.emplace(name, Point{.rng = world().rng_for(name)}).first->second;
   if (made.rng.chance(kEnabledPermille)) {
     made.permille = kFiringPermille[made.rng.below(kFiringPermille.size())];
+    // Its parts have to act together.
+    if (name == data::kSlowMovePoint) made.permille = kAlwaysPermille;
   }
   return made;
 }
