@@ -162,7 +162,7 @@ void configure_min_replicas(SimRng& rng, SimOptions& options) {
 extern constexpr ScenarioRow kMinReplicasScenario = {
     .name = "min-replicas",
     .help = "min-replicas-to-write: no write is taken while too few replicas follow",
-    .permille = 70,
+    .permille = 80,
     .is_exclusive = true,
     .configure = &configure_min_replicas,
     .make = &make_scenario<MinReplicas>};

@@ -50,7 +50,7 @@ class Replicaof final : public Scenario {
 
   void start() override {
     const uint64_t quiet_us = context().options.quiet_at_us();
-    if (rng_.below(2) == 0) {
+    if (rng_.chance(600)) {
       switch_from_us_ = quiet_us / 4 + rng_.below(quiet_us / 2);
       operator_.after(quiet_us, [this] { end_link(); });
     }
@@ -78,7 +78,7 @@ class Replicaof final : public Scenario {
   static constexpr size_t kLogs = 8;
   static constexpr size_t kConstants = 24;
   static constexpr uint64_t kWritePauseMaxUs = 40'000;
-  static constexpr uint64_t kBurstPauseMaxUs = 2'000;
+  static constexpr uint64_t kBurstPauseMaxUs = 1'500;
   static constexpr uint64_t kBurstUs = 100'000;
   static constexpr uint64_t kReadPauseMaxUs = 100'000;
   static constexpr uint64_t kRetryUs = 200'000;
@@ -86,6 +86,7 @@ class Replicaof final : public Scenario {
   static constexpr uint64_t kStepsPerDrop = 300;
   static constexpr uint64_t kLookUs = 50'000;
   static constexpr uint64_t kTakeoverUs = 2'000'000;
+  static constexpr int kBurstsMax = 4;
   static constexpr int kCatchUpTries = 75;
   static constexpr std::string_view kClientValue = "written after the switch";
 
@@ -165,14 +166,20 @@ class Replicaof final : public Scenario {
   void end_link() {
     if (phase_ != Phase::following || may_follow_again_ || is_finished()) return;
     phase_ = Phase::switching;
-    burst_until_us_ = world().now_us() + kWritePauseMaxUs + kBurstUs;
-    operator_.after(kWritePauseMaxUs, [this] { send_no_one(); });
+    begin_burst_and_switch(kBurstsMax);
   }
 
-  void send_no_one() {
+  void begin_burst_and_switch(int bursts_left) {
+    if (bursts_left > 0) burst_until_us_ = world().now_us() + kWritePauseMaxUs + kBurstUs;
+    operator_.after(kWritePauseMaxUs, [this, bursts_left] { send_no_one(bursts_left - 1); });
+  }
+
+  void send_no_one(int bursts_left) {
     if (is_finished()) return;
-    operator_.send({{"REPLICAOF", "NO", "ONE"}}, [this](const Replies& replies) {
-      if (!replies[0].is_ok()) return retry([this] { send_no_one(); });
+    operator_.send({{"REPLICAOF", "NO", "ONE"}}, [this, bursts_left](const Replies& replies) {
+      if (!replies[0].is_ok()) {
+        return retry([this, bursts_left] { begin_burst_and_switch(bursts_left); });
+      }
       phase_ = Phase::switched;
       overwrite(0);
     });
@@ -325,9 +332,13 @@ class Replicaof final : public Scenario {
   std::vector<uint64_t> overwritten_us_;  // by log
 };
 
-// Eviction would make the copy incomplete.
-void configure_replicaof(SimRng& /*rng*/, SimOptions& options) {
+void configure_replicaof(SimRng& rng, SimOptions& options) {
+  // Eviction would make the copy incomplete.
   options.settings.emplace_back("maxmemory", "0");
+  // With several primaries, some learn of a change of the link before its holder does.
+  if (options.is_search && !options.is_given("partitions") && rng.chance(700)) {
+    options.partitions = std::max<uint16_t>(options.partitions, 4);
+  }
 }
 
 }  // namespace

@@ -131,6 +131,8 @@ void Swarm::draw_faults() {
   for (uint64_t left = draws.between(1, 4); left > 0; --left) {
     add_fault(options_, urn[draws.below(urn.size())]);
   }
+  // No other fault reliably produces a member that is both leaving and down.
+  if (draws.chance(60)) add_fault(options_, leave_and_fail);
 }
 
 void Swarm::draw_clients() {
