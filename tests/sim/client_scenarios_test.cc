@@ -28,11 +28,13 @@ TEST_CASE("client scenarios: each reports a planted bug", "[sim]") {
   using Text = std::string;
   const auto [scenario, faults, partitions, bug] = GENERATE(table<Text, Text, Text, Text>({
       {"bank", "kill,power_cut", "1", "server: a failed WATCH does not spoil EXEC"},
+      {"min-replicas", "kill", "1", "data: a lost replica counts for min-replicas-to-write"},
       {"mixed-levels", "lead_alone", "1",
        "data: a write without effect is answered at the read level"},
       {"own-keys", "crash_at_write", "1", "data: a write is sent twice"},
       {"pipelines", "crash_at_write", "1", "data: a write is sent twice"},
       {"queues", "kill", "2", "server: a blocked client relies on notifications"},
+      {"replicaof", "kill", "4", "store: a transaction is many batches"},
       {"split-commands", "long_cut", "4", "server: a split write reports its first error"},
       {"streams", "crash_at_write", "1", "data: a write is sent twice"},
   }));
@@ -42,6 +44,18 @@ TEST_CASE("client scenarios: each reports a planted bug", "[sim]") {
   bool is_found = false;
   for (uint64_t seed = 1; seed <= 60 && !is_found; ++seed) {
     is_found = is_complaint_of(run_simulation(options, seed), scenario);
+  }
+  CHECK(is_found);
+}
+
+TEST_CASE("client scenarios: a leaver that is dropped while it is down is reported", "[sim]") {
+  if (!kHasPlantedBugs) return;
+  const SimOptions options =
+      small_cluster_with("ready-nodes", {"--faults", "leave_and_fail", "--partitions", "4",
+                                         "--plant", "control: a leaver that is down is dropped"});
+  bool is_found = false;
+  for (uint64_t seed = 1; seed <= 60 && !is_found; ++seed) {
+    is_found = is_complaint_of(run_simulation(options, seed), "map changes", "without a REMOVE");
   }
   CHECK(is_found);
 }
