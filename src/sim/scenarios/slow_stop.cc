@@ -2,12 +2,12 @@
 //
 // The node then outlives the deadlines of its stop. It has no checks of its own: the run complains
 // if a node spins, or does not serve again.
+#include <algorithm>
 #include <map>
 #include <string>
 #include <utility>
 
 #include "base/units.h"
-#include "sim/cluster_looks.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/search/swarm.h"
 
@@ -26,23 +26,24 @@ class SlowStop final : public Scenario {
   [[nodiscard]] bool is_idle() const override { return true; }
 
  private:
-  static constexpr uint64_t kJobUs = 1'600 * kUsPerMs;  // longer than a stop waits for others
-  static constexpr uint64_t kSlowForUs = 5 * kUsPerMs;  // jobs that begin in this time are slow
+  static constexpr uint64_t kJobUs = 2 * kUsPerSecond;  // longer than a stop waits for others
+  static constexpr uint64_t kSlowForUs = 1'000;         // jobs that begin in this time are slow
   static constexpr uint64_t kStopMaxUs = 4 * kUsPerSecond;
 
-  // The node stops, and the cluster no longer depends on it.
-  [[nodiscard]] static bool is_released(Machine& machine) {
-    if (!machine.is_serving() || !machine.node()->is_stopping()) return false;
-    if (machine.control() == nullptr || machine.control()->raft() == nullptr) return false;
-    const topology::Member* const self = member_of(machine, machine.control()->map());
-    return self != nullptr && self->state == topology::MemberState::down;
+  [[nodiscard]] static bool has_handed_over(Machine& machine) {
+    if (!machine.is_serving() || machine.control() == nullptr) return false;
+    const auto is_primary = [&](const topology::Partition& partition) {
+      return partition.primary.node == machine.control()->number();
+    };
+    return machine.node()->is_stopping() &&
+           std::ranges::none_of(machine.control()->map().partitions, is_primary);
   }
 
-  // The last fsync of the data follows the last write of Raft's state at once.
-  void on_disk_step(Machine& machine, SimDisk::Operation /*operation*/, const std::string& path,
+  // Only the fsync behind a write of the data log is slow. If Raft's were, the stop would time out.
+  void on_disk_step(Machine& machine, SimDisk::Operation operation, const std::string& path,
                     std::string_view /*bytes*/) override {
-    if (!is_released(machine) || path.find("raft") == std::string::npos) return;
-    if (machine.control()->raft()->has_commit_to_note()) return;
+    if (operation != SimDisk::Operation::write || !has_handed_over(machine)) return;
+    if (path.find("/log-") == std::string::npos) return;
     if (world().now_us() + kStopMaxUs > context().options.quiet_at_us()) return;
     if (std::exchange(slowed_life_[machine.index()], machine.lives()) == machine.lives()) return;
     machine.slow_disk_down(kJobUs);
@@ -53,8 +54,7 @@ class SlowStop final : public Scenario {
 };
 
 void configure_slow_stop(SimRng& /*rng*/, SimOptions& options) {
-  // Under `always` the log is mostly durable already.
-  if (options.appendfsync != server::AppendFsync::always) add_fault(options, FaultKind::restart);
+  add_fault(options, FaultKind::restart);
 }
 
 }  // namespace
@@ -62,7 +62,7 @@ void configure_slow_stop(SimRng& /*rng*/, SimOptions& options) {
 extern constexpr ScenarioRow kSlowStopScenario = {
     .name = "slow-stop",
     .help = "a node that stops on a slow disk waits without spinning",
-    .permille = 200,
+    .permille = 120,
     .configure = &configure_slow_stop,
     .make = &make_scenario<SlowStop>};
 
