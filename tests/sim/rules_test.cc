@@ -83,23 +83,27 @@ TEST_CASE("rules: one for replies that is taken out of whole nodes shows", "[sim
 }
 
 TEST_CASE("rules: one for owed writes that is taken out of whole nodes shows", "[sim]") {
-  check_shows(GENERATE(Rule{"data: removals are not remembered",
-                            "stamps",
-                            "lead_alone",
-                            4,
-                            {"--workload", "any"},
-                            "10s"},
-                       Rule{"data: a walk brings no memory of removals", "stamps", "network", 4},
-                       Rule{"data: an offer is answered at once",
-                            "stamps",
-                            "lead_alone,long_cut",
-                            2,
-                            {"--workload", "any"}},
-                       Rule{"data: an owed removal of nothing is no change",
-                            "stamps",
-                            "lead_alone",
-                            1,
-                            {"--clients", "3"}}));
+  const auto with_hints = [](const char* bug, const char* checker, const char* faults) {
+    return Rule{bug, checker, faults, 1, {"--workload", "any"}, "10s"};
+  };
+  check_shows(with_hints("data: removals are not remembered", "stamps", "none"));
+  check_shows(with_hints("data: a walk brings no memory of removals", "tombstones", "lead_alone"));
+  check_shows(with_hints("data: removals are forgotten before all members have spoken",
+                         "tombstones", "none"));
+  check_shows(with_hints("data: what is forgotten needn't be safe", "hints", "none"));
+  check_shows(
+      {"data: an offer is answered at once", "hints", "long_cut", 1, {"--workload", "any"}});
+  check_shows({"data: an owed removal of nothing is no change",
+               "stamps",
+               "lead_alone",
+               1,
+               {"--clients", "3"}});
+  check_shows({"data: a clock doesn't pass what it hears",
+               "stamps",
+               "none",
+               1,
+               {"--workload", "any", "--replication-factor", "1"},
+               "10s"});
 }
 
 // Without them the faults that are aimed at these rules do no harm.
