@@ -89,6 +89,10 @@ TEST_CASE("search: the replication invariants find bugs before clients see them"
       {"data: a reply does not wait for a quorum", "none", "no majority"},
       {"data: one copy decides a takeover", "crash_ahead", "goes on without it"},
       {"data: a lost end is not noticed", "power_cut", "now only knows of"},
+      {"data: a lost end is not written down", "power_cut", "but its log says"},
+      {"data: a read asks nobody for a newer epoch", "none", "can vouch"},
+      {"data: a write without effect is answered as a write", "none", "can vouch"},
+      {"data: a lease never ends", "kill", "can vouch"},
   }));
   const SimOptions options = options_of(
       {"--shared", "--time", "10s", "--partitions", "4", "--faults", faults, "--plant", bug});
@@ -97,6 +101,19 @@ TEST_CASE("search: the replication invariants find bugs before clients see them"
     is_found = is_complaint_of(run_simulation(options, seed), "replication", words);
   }
   CHECK(is_found);
+}
+
+TEST_CASE("search: slow moves let agreement reads meet new replicas that are behind", "[sim]") {
+  if (!kHasPlantedBugs) return;
+  const SimOptions options =
+      options_of({"--search", "--nodes", "3", "--replication-factor", "2", "--partitions", "2",
+                  "--appendfsync", "always", "--faults", "cancel_wish", "--scenario", "pipelines",
+                  "--time", "10s", "--plant", "data: newcomers are not asked for a read"});
+  // These enable the fault point; that depends only on the seed and on the point's name.
+  const std::vector<uint64_t> seeds = {9, 24, 28, 43, 69, 18, 74, 75, 79, 94};
+  CHECK(std::ranges::any_of(seeds, [&](uint64_t seed) {
+    return is_complaint_of(run_simulation(options, seed), "replication", "of the new replicas");
+  }));
 }
 
 }  // namespace
