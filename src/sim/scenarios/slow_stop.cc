@@ -26,8 +26,8 @@ class SlowStop final : public Scenario {
   [[nodiscard]] bool is_idle() const override { return true; }
 
  private:
-  static constexpr uint64_t kJobUs = 2 * kUsPerSecond;  // longer than a stop waits for others
-  static constexpr uint64_t kSlowForUs = 1'000;         // jobs that begin in this time are slow
+  static constexpr uint64_t kJobUs = 2 * kUsPerSecond;   // longer than a stop waits for others
+  static constexpr uint64_t kSlowForUs = 10 * kUsPerMs;  // jobs that begin in this time are slow
   static constexpr uint64_t kStopMaxUs = 4 * kUsPerSecond;
 
   [[nodiscard]] static bool has_handed_over(Machine& machine) {
