@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "base/assert.h"
+#include "base/fault_point.h"
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/topology/map_codec.h"
@@ -22,6 +23,7 @@ constexpr uint64_t kLateUs = 10'000;
 
 // A clean stop waits no longer for others to take over.
 constexpr uint64_t kStopUs = 1'500'000;
+constexpr uint64_t kShortStopUs = 600'000;  // in the simulator; see Node::seal()
 
 // Between attempts to write what a failing disk has refused. Shorter: this node has its vote back
 // sooner. Longer: a disk that is full or broken is left alone.
@@ -277,7 +279,8 @@ void Control::stop(std::function<void()> done) {
     return deliver_posts();
   }
   phase_ = Phase::stopping;
-  stop_by_us_ = now_us() + kStopUs;
+  stop_by_us_ =
+      now_us() + QUORIS_LIMIT("server: a stop outlasts its deadline", kStopUs, kShortStopUs);
   stopped_ = std::move(done);
   publish_notes();
   pump();

@@ -1,6 +1,7 @@
 // Node: the end: SHUTDOWN and signals.
 #include <utility>
 
+#include "base/fault_point.h"
 #include "cluster/member/member.h"
 #include "server/cluster/shared_data.h"
 #include "server/node.h"
@@ -99,7 +100,11 @@ void Node::seal() {
     refresh_time();
     sealed_ = true;
     outbox_.end_turn();
-    durability_.finish([this] { edge_.stop(0); });
+    const auto finish = [this] { durability_.finish([this] { edge_.stop(0); }); };
+    // The simulator delays the last fsync past the shortened deadline of Control::stop().
+    constexpr uint64_t kSlowSyncUs = 700'000;
+    if (!QUORIS_LIMIT("server: a stop outlasts its deadline", false, true)) return finish();
+    static_cast<void>(env_.timers.schedule(kSlowSyncUs, finish));
   }));
 }
 

@@ -23,7 +23,6 @@ extern const ScenarioRow kRenewedTtlsScenario;
 extern const ScenarioRow kReplicaofScenario;
 extern const ScenarioRow kSecondFounderScenario;
 extern const ScenarioRow kSlowReadersScenario;
-extern const ScenarioRow kSlowStopScenario;
 extern const ScenarioRow kSplitCommandsScenario;
 extern const ScenarioRow kStrangerScenario;
 extern const ScenarioRow kStreamsScenario;
@@ -49,7 +48,6 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kReplicaofScenario,      //
       &kSecondFounderScenario,  //
       &kSlowReadersScenario,    //
-      &kSlowStopScenario,       //
       &kSplitCommandsScenario,  //
       &kStrangerScenario,       //
       &kStreamsScenario,        //

@@ -133,6 +133,8 @@ void Swarm::draw_faults() {
   }
   // No other fault reliably produces a member that is both leaving and down.
   if (draws.chance(60)) add_fault(options_, leave_and_fail);
+  // The same holds for a clean stop.
+  if (draws.chance(100)) add_fault(options_, restart);
 }
 
 void Swarm::draw_clients() {
