@@ -184,6 +184,9 @@ void Offers::take_answer(const Answer& answer) {
     settled_.push_back(answer.id);
   } else {
     QUORIS_REACHED("data: a hint is refused and waits");
+    // Requests that were sent behind it would overtake it, unless their epoch is over as well.
+    QUORIS_PEER_INVARIANT(answer.outcome == Outcome::uncertain ||
+                          way_.entry(write->partition)->epoch > write->epoch);
     owed_.await(answer.id);
   }
 }
