@@ -11,6 +11,7 @@
 #include "cluster/raft/raft_files.h"
 #include "cluster/topology/map_check.h"
 #include "cluster/topology/map_codec.h"
+#include "cluster/topology/node_name.h"
 #include "persistence/identity.h"
 
 namespace quoris::control {
@@ -231,7 +232,7 @@ void Control::take_config(const StartConfig& config) {
   take_secret(config);
   take(file_.name, config.name);
   // As long as a name may be, and nobody else's.
-  if (file_.name.empty()) file_.name = "node-" + parts_.identity.substr(0, 8);
+  if (file_.name.empty()) file_.name = topology::default_node_name(parts_.identity);
   take(file_.announce_host, config.announce_host);
   if (!file_.is_member()) {
     take(file_.rack, config.rack);

@@ -7,6 +7,7 @@
 #include "cluster/member/data_time.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
+#include "cluster/topology/node_name.h"
 #include "server/cluster/map_watch.h"
 #include "server/cluster/shared_data.h"
 #include "server/commands/rows.h"
@@ -110,7 +111,8 @@ Node::Node(const Parts& parts)
   }
   if (node_id_.empty()) {
     node_id_ =
-        parts.directory != nullptr ? parts.directory->identity().node_id : random_hex(env_.rng, 20);
+        topology::default_node_name(parts.directory != nullptr ? parts.directory->identity().node_id
+                                                               : random_hex(env_.rng, 20));
   }
   for (const auto& [name, other] : values().renamed_commands) {
     const command::Command* const renamed = commands_.find_original(name);

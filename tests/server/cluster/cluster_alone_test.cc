@@ -42,8 +42,8 @@ TEST_CASE("NODES alone: the one node, at the address at which the caller has rea
   TestNode node;
   TestClient client = node.connect();
   const std::string id = node.node().node_id();
-  REQUIRE(id.size() == 40);
-  const std::string space(33, ' ');
+  REQUIRE_THAT(id, Catch::Matches("node-[0-9a-f]{8}"));
+  const std::string space(6, ' ');
   const std::string table = "*2\r\n+NODE ID" + space + "  ADDRESS         ROLE    STATE\r\n+" + id +
                             "  127.0.0.1:6379  LEADER  ALIVE\r\n";
   CHECK(client.ask({"NODES"}) == table);
@@ -51,7 +51,7 @@ TEST_CASE("NODES alone: the one node, at the address at which the caller has rea
   CHECK(client.ask({"nodes"}) == table);
   const std::string full = client.ask({"NODES", "full"});
   CHECK(full.substr(0, 9) == "*1\r\n%26\r\n");
-  CHECK(full.find("$4\r\nname\r\n$40\r\n" + id) != std::string::npos);
+  CHECK(full.find("$4\r\nname\r\n$13\r\n" + id) != std::string::npos);
   CHECK(full.find("$13\r\nlease-left-ms\r\n_\r\n") != std::string::npos);
   CHECK(client.ask({"NODES", "ALL"}) == "-ERR syntax error\r\n");
   CHECK(client.ask({"NODES", "FULL", "x"}) == "-ERR syntax error\r\n");
