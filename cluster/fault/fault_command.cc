@@ -77,6 +77,13 @@ class Parser {
     return word;
   }
 
+  // The next word without its optional unit: "10%" gives "10".
+  std::string_view next_without(std::string_view unit) {
+    std::string_view word = next();
+    if (word.ends_with(unit)) word.remove_suffix(unit.size());
+    return word;
+  }
+
   Status values() {
     if (command_.kind == Kind::delay) {
       if (auto taken = milliseconds(command_.delay.ms); !taken) return taken;
@@ -88,7 +95,7 @@ class Parser {
   }
 
   Status milliseconds(uint64_t& out) {
-    const auto value = words_.empty() ? std::nullopt : parse_uint64(next());
+    const auto value = words_.empty() ? std::nullopt : parse_uint64(next_without("ms"));
     if (!value || *value > kDelayMaxMs) {
       return wrong(fmt::format("a delay is given in milliseconds, 0 to {}", kDelayMaxMs));
     }
@@ -97,7 +104,7 @@ class Parser {
   }
 
   Status percent() {
-    const auto value = words_.empty() ? std::nullopt : parse_double(next());
+    const auto value = words_.empty() ? std::nullopt : parse_double(next_without("%"));
     if (!value || !(*value >= 0 && *value <= 100))
       return wrong("a share is given as 0 to 100 percent");
     command_.share = Share{static_cast<uint32_t>(std::lround(*value * kWhole / 100))};

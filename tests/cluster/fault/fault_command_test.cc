@@ -46,6 +46,9 @@ TEST_CASE("fault command: every form, and the form it is written back in", "[fau
       {"DROP 0", "DROP 0"},
       {"DROP 100 WITH 1023", "DROP 100 WITH 1023"},
       {"DROP 0.5", "DROP 0.5"},
+      {"DROP 10%", "DROP 10"},
+      {"DUPLICATE 2.5% TO 1", "DUPLICATE 2.5 TO 1"},
+      {"DELAY 200ms 50ms", "DELAY 200 50"},
       {"DUPLICATE 12.3456 FROM ALL", "DUPLICATE 12.3456 FROM ALL"},
       {"PARTITION 2 node3", "PARTITION WITH 2 3"},
       {"PARTITION TO 2", "PARTITION TO 2"},
@@ -74,7 +77,7 @@ TEST_CASE("fault command: what is wrong is said", "[fault]") {
   CHECK(problem("DELAY -1") == "a delay is given in milliseconds, 0 to 60000");
   CHECK(problem("DELAY 1 x") == "a delay is given in milliseconds, 0 to 60000");
   CHECK(problem("DELAY 1 1 1") == "nodes follow WITH, TO or FROM");
-  for (const std::string share : {"", "-1", "101", "nan", "inf", "x"}) {
+  for (const std::string share : {"", "-1", "101", "nan", "inf", "x", "%", "10%%", "101%", "5ms"}) {
     CHECK(problem("DROP '" + share + "'") == "a share is given as 0 to 100 percent");
   }
   CHECK(problem("DROP 5 3") == "nodes follow WITH, TO or FROM");
