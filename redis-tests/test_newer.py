@@ -53,13 +53,17 @@ class Replies(ServerTest):
 
     def test_every_file_has_a_test(self):
         names = {os.path.basename(path)[:-4] for path in glob.glob(os.path.join(FOLDER, "*.txt"))}
-        self.assertEqual(names, {"redis_8_fields", "redis_8_strings", "valkey_9"})
+        self.assertEqual(names, {"redis_8_fields", "redis_8_stream_lag", "redis_8_strings",
+                                 "valkey_9"})
 
     def test_fields_that_expire(self):
         self.check("redis_8_fields.txt")
 
     def test_strings_on_a_condition(self):
         self.check("redis_8_strings.txt")
+
+    def test_lag_of_a_stream_group_after_trimming_and_deleting(self):
+        self.check("redis_8_stream_lag.txt")
 
     def test_what_valkey_has(self):
         self.check("valkey_9.txt")

@@ -163,7 +163,7 @@ void reply_new(DataContext& context, const StreamValue& stream, const ReadReques
   int64_t entries_read = group.entries_read;
   StreamId last = group.last_id;
   reply_behind(context, stream, last, request.count, [&](StreamId id) {
-    entries_read = count_read(stream, id, entries_read);
+    entries_read = count_read(stream, last, entries_read, id);
     last = id;
     if (!request.no_ack) delivered.push_back(id);
   });

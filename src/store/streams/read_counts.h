@@ -2,7 +2,8 @@
 //
 // A group counts what it reads. The count is lost where XDEL has made gaps or an id was chosen
 // freely, and found again where the stream's own count of additions says it.
-// Source: the rules of redis-server 7.0.15, whose counts these are.
+// Source: the replies of redis-server 8.8. Version 7.0 keeps counting across trimmed entries, so
+// its lag stays too high.
 #pragma once
 
 #include <cstdint>
@@ -31,10 +32,18 @@ namespace quoris::store {
   return stream.size() > 0 && erased != kNoStreamId && stream.first_id() <= erased && id <= erased;
 }
 
-// A group's count when it has read the entry `id` as well.
-[[nodiscard]] inline int64_t count_read(const StreamValue& stream, StreamId id, int64_t before) {
+// Whether a group at `position` can trust its count: no entry after it was trimmed or deleted.
+[[nodiscard]] inline bool is_count_valid(const StreamValue& stream, StreamId position,
+                                         int64_t count) {
+  return count != StreamGroup::kUnknown && position >= stream.first_id() &&
+         !has_gaps_from(stream, position);
+}
+
+// The count of a group at `position` after it has read the next entry, `id`.
+[[nodiscard]] inline int64_t count_read(const StreamValue& stream, StreamId position,
+                                        int64_t before, StreamId id) {
   constexpr int64_t kMost = std::numeric_limits<int64_t>::max();
-  if (before != StreamGroup::kUnknown && !has_gaps_from(stream, id)) {
+  if (is_count_valid(stream, position, before)) {
     return before == kMost ? StreamGroup::kUnknown : before + 1;
   }
   if (stream.state().added == 0) return before;
@@ -46,7 +55,11 @@ namespace quoris::store {
 [[nodiscard]] inline std::optional<int64_t> lag_of(const StreamValue& stream,
                                                    const StreamGroup& group) {
   const uint64_t added = stream.state().added;
-  if (added == 0) return 0;
+  if (added == 0 || stream.size() == 0) return 0;
+  const StreamId first = stream.first_id();
+  if (group.last_id < first && stream.state().erased_id < first) {
+    return static_cast<int64_t>(stream.size());
+  }
   if (group.entries_read != StreamGroup::kUnknown && !has_gaps_from(stream, group.last_id)) {
     return static_cast<int64_t>(added - static_cast<uint64_t>(group.entries_read));
   }
