@@ -1,4 +1,5 @@
 // Metrics of any node: itself, clients, users, commands, keys, memory, log.
+#include <algorithm>
 #include <array>
 
 #include "base/units.h"
@@ -34,6 +35,21 @@ void write_instance(const Scrape& scrape, MetricWriter& out) {
 
 void write_node(const Scrape& scrape, MetricWriter& out) {
   out.add({{"node", shown_name(scrape.node)}, {"version", kQuorisVersion}}, 1);
+}
+
+// Only the node that holds the link reports it: the others do not know its state.
+void write_source_link(const Scrape& scrape, MetricWriter& out) {
+  const Replica& replica = scrape.node.replica();
+  if (!replica.keeps_link()) return;
+  const HostPort& source = replica.source_address();
+  out.add({{"master_host", source.host}, {"master_port", std::to_string(source.port)}},
+          as_number(replica.is_up()));
+}
+
+double connected_replica_nodes(const Scrape& scrape) {
+  return as_number(std::ranges::count_if(scrape.followers, [](const member::Followers& node) {
+    return node.is_linked && node.copies > 0;
+  }));
 }
 
 // --- by command ---------------------------------------------------------------------------------
@@ -295,6 +311,12 @@ constexpr auto kNodeMetrics = std::to_array<Metric>({
     {.name = "redis_memory_max_bytes",
      .help = "The limit of it (maxmemory); 0: none.",
      .value = [](const Scrape& scrape) { return as_number(scrape.node.values().maxmemory); }},
+    {.name = "redis_total_system_memory_bytes",
+     .help = "Physical memory of the machine.",
+     .value =
+         [](const Scrape& scrape) {
+           return as_number(scrape.node.host().facts().total_memory_bytes);
+         }},
     {.name = "redis_memory_used_peak_bytes",
      .help = "The most memory that was in use.",
      .value = [](const Scrape& scrape) { return as_number(scrape.memory.peak); }},
@@ -316,6 +338,12 @@ constexpr auto kNodeMetrics = std::to_array<Metric>({
     {.name = "redis_mem_clients_normal",
      .help = "Memory of clients' connections, in bytes.",
      .value = [](const Scrape& scrape) { return as_number(scrape.memory.clients); }},
+    {.name = "redis_connected_slaves",
+     .help = "Connected nodes that hold replicas of this node's partitions.",
+     .value = &connected_replica_nodes},
+    {.name = "redis_master_link_up",
+     .help = "Whether the REPLICAOF link that this node holds is up.",
+     .write = &write_source_link},
     {.name = "redis_aof_enabled",
      .help = "Whether the log is on (appendonly).",
      .value = [](const Scrape& scrape) { return as_number(scrape.node.values().appendonly); }},

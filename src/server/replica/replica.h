@@ -95,6 +95,14 @@ class Replica final : private SourceLink::Taker {
   // Some times a second.
   void tick();
 
+  // This node holds the link to the source.
+  [[nodiscard]] bool keeps_link() const;
+  // The link is connected and streams changes.
+  [[nodiscard]] bool is_up() const;
+
+  // REQUIRES: is_active().
+  [[nodiscard]] const HostPort& source_address() const { return source_->address; }
+
   // The fields that Redis has between `role` and `connected_slaves`.
   void write_info(InfoWriter& out) const;
   // Ours, behind Redis's.
@@ -122,8 +130,6 @@ class Replica final : private SourceLink::Taker {
 
   [[nodiscard]] std::optional<SourceSetting> wanted() const;
   [[nodiscard]] bool is_partition_incomplete(const Caller& caller) const;
-  [[nodiscard]] bool keeps_link() const;
-  [[nodiscard]] bool is_up() const;
   void claim_if_due();
   void begin(bool may_resume);
   void resume();
