@@ -98,6 +98,7 @@ void Control::map_changed(const topology::ClusterMap& before) {
   log_changes(before);
   if (!is_pair(before)) warn_of_two();
   if (before.find(number_) != nullptr && map_.find(number_) == nullptr) {
+    has_departed_ = true;
     return fatal(has_left_ ? std::string(kHasLeft)
                            : "this node was removed from the cluster; its data is of no use to it "
                              "any more");

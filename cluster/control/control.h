@@ -121,6 +121,9 @@ class Control final : private raft::StorageOwner {
   // The cluster has let it go as it was asked to (CLUSTER LEAVE), and not because it was down.
   [[nodiscard]] bool has_left() const { return has_left_; }
 
+  // The node is no longer a member, whether it has left or was removed.
+  [[nodiscard]] bool has_departed() const { return has_departed_; }
+
   // Not founded: nothing was heard of it yet.
   [[nodiscard]] const topology::ClusterMap& map() const { return map_; }
 
@@ -392,6 +395,7 @@ class Control final : private raft::StorageOwner {
   Options options_;
   Phase phase_ = Phase::newcomer;
   bool has_left_ = false;
+  bool has_departed_ = false;
   NodeFile file_;
   bool is_secret_kept_ = true;  // else the one of the file is another one
   NodeNumber number_{0};

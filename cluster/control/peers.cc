@@ -168,6 +168,7 @@ void Control::on_refused(const bus::RefusalReport& report) {
       // A member of the cluster says so when it is called.
       if (!report.began_here) break;
       has_left_ = has_left_ || is_leaving();
+      has_departed_ = true;
       return fatal(has_left_ ? std::string(kHasLeft) : "the cluster says: " + report.notice.text);
     case Refusal::other_identity:
     case Refusal::other_data:

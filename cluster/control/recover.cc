@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/control/departure_marker.h"
 #include "cluster/control/kept_map.h"
 #include "cluster/control/node_file.h"
 #include "cluster/raft/configuration.h"
@@ -244,6 +245,7 @@ Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory
   file.cluster_id = map->id;
   file.contacts.clear();
   tell_losses(before, *kept, holdings, print);
+  if (Status cleared = clear_departure_markers(disk, directory); !cleared) return cleared;
   if (Status written = write_all(disk, directory, file, snapshot); !written) return written;
   print(fmt::format("Done: the cluster {} has a new id, {}. Nodes of the old one are refused.",
                     map->name, map->id));

@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "base/units.h"
+#include "cluster/control/control.h"
+#include "cluster/control/departure_marker.h"
 #include "cluster/control/node_file.h"
 #include "cluster/control/options.h"
 #include "net/files.h"
@@ -229,6 +231,17 @@ member::StartConfig ClusterEdge::start_config() const {
           .seeds = values.seeds};
 }
 
+void ClusterEdge::mark_departure() {
+  using control::DepartureMarker;
+  if (!member_->control().has_departed()) return;
+  const Status written = control::write_departure_marker(
+      *disk_, context_.directory.path(),
+      member_->control().has_left() ? DepartureMarker::left : DepartureMarker::removed);
+  if (written) return;
+  log_.write(LogLevel::warning, "cannot mark the data directory as departed: {}",
+             written.error().message);
+}
+
 Status ClusterEdge::open_member() {
   const member::Member::Parts parts = {
       .env = {.clock = context_.clock, .rng = context_.rng, .timers = *timers_, .disk = *disk_},
@@ -237,7 +250,10 @@ Status ClusterEdge::open_member() {
       .directory = context_.directory.path(),
       .identity = context_.directory.identity().node_id,
       .program = std::string(server::kQuorisVersion),
-      .on_fatal = on_fatal_};
+      .on_fatal = [this](const std::string& why) {
+        mark_departure();
+        on_fatal_(why);
+      }};
   auto member = member::Member::open(parts, control::Options(), start_config());
   if (!member) return member.error();
   member_ = std::move(member).value();

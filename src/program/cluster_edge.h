@@ -78,6 +78,7 @@ class ClusterEdge final {
 
   [[nodiscard]] Status make_parts();
   [[nodiscard]] Status open_member();
+  void mark_departure();
   // The libraries of a node that ran alone, for the cluster that it founds.
   [[nodiscard]] std::vector<topology::Setting> own_functions() const;
   [[nodiscard]] std::string functions_path() const;
