@@ -60,6 +60,16 @@ class Backup(ServerTest):
         self.assertIn("not a data directory", done.stderr)
         self.assertFalse(os.path.exists(os.path.join(self.server.folder, "new")))
 
+    def test_a_write_error_is_reported_and_leaves_no_partial_copy(self):
+        self.client.call("SET", "large", os.urandom(100_000))
+        target = os.path.join(self.server.folder, "limited")
+        limited = 'trap "" XFSZ; ulimit -f 4; LC_ALL=C exec "$@"'
+        done = subprocess.run(["bash", "-c", limited, "bash", BACKUP, self.server.folder, target],
+                              capture_output=True, text=True)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("File too large", done.stderr)
+        self.assertFalse(os.path.exists(target))
+
     def test_nothing_is_overwritten(self):
         done = subprocess.run([BACKUP, self.server.folder, self.server.folder],
                               capture_output=True, text=True)
