@@ -9,8 +9,9 @@ import shutil
 import subprocess
 import unittest
 
-from cluster import ClusterTest
-from harness import PEERS, ROOT, ServerTest, quoris_is_oracle
+from cluster import DOWN_S, ClusterTest
+from harness import ORACLE, PEERS, ROOT, Server, ServerTest, need_oracle, quoris_is_oracle
+from harness import wait_until
 
 SAMPLE = re.compile(r'^([a-z_:][a-z0-9_:]*)(?:\{((?:[a-z_]+="(?:[^"\\\n]|\\[\\"n])*",?)+)\})? '
                     r'([-+.e0-9]+|[-+]?inf|nan)$')
@@ -98,6 +99,26 @@ class Alone(ServerTest, MetricsTest):
         self.assertAlmostEqual(metrics["redis_memory_used_bytes"][None],
                                status["figures"]["memory"], delta=1 << 20)
 
+    def test_system_memory_is_that_of_the_machine(self):
+        metrics = read_metrics(self.client.call("METRICS"))
+        self.assertEqual(metrics["redis_total_system_memory_bytes"][None],
+                         os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE"))
+
+    def test_the_link_to_a_source_is_reported_while_there_is_one(self):
+        def link():
+            return read_metrics(self.client.call("METRICS")).get("redis_master_link_up")
+
+        need_oracle()
+        source = Server(ORACLE, "--repl-diskless-sync-delay", "0")
+        self.addCleanup(source.stop)
+        self.assertIsNone(link())
+        self.client.call("REPLICAOF", "127.0.0.1", source.port)
+        self.addCleanup(self.client.call, "REPLICAOF", "NO", "ONE")
+        labels = f'master_host="127.0.0.1",master_port="{source.port}"'
+        wait_until(lambda: link() == {labels: 1}, "the link is up")
+        source.kill()
+        wait_until(lambda: link() == {labels: 0}, "the link is down")
+
     def test_a_scrape_costs_little_more_than_info(self):
         """That takes some tenths of a millisecond; other builds are slower at both alike."""
         for command in (("SET", "a", "1"), ("GET", "a"), ("INCR", "a"), ("HSET", "h", "f", "v"),
@@ -132,6 +153,22 @@ class InACluster(ClusterTest, MetricsTest):
         self.assertEqual({len(partition) for partition in status["partitions"]}, {3})
         self.assertIn(status["cluster"]["leader"], [node["id"] for node in status["nodes"]])
         self.check_dashboard(metrics)
+        self.check_alert_rules(metrics)
+        self.assertEqual(metrics["redis_connected_slaves"][None], 2)
+        self.assertEqual(self.slots(nodes[0]), [16384, 16384, 0, 0])
+        nodes[1].kill()
+        nodes[2].kill()
+        cluster.wait(lambda: sum(self.slots(nodes[0])[2:]) > 0, "slots are failing", DOWN_S)
+
+    def slots(self, node):
+        metrics = read_metrics(node.call("METRICS"))
+        return [metrics[f"redis_cluster_slots_{state}"][None]
+                for state in ("assigned", "ok", "pfail", "fail")]
+
+    def check_alert_rules(self, metrics):
+        with open(os.path.join(ROOT, "docs", "alerts.yaml"), encoding="utf-8") as file:
+            asked = set(re.findall(r"\b(?:redis|quoris)_[a-z_]+", file.read()))
+        self.assertEqual(asked - set(metrics), {"redis_master_link_up"})  # only with REPLICAOF
 
     def complete_status(self, node):
         status = json.loads(node.call("STATUS"))
