@@ -50,12 +50,35 @@ data:
         answer=$(cat <&3) && [[ $answer == HTTP/* && $answer != *"has not joined"* ]]' "$1" 2>/dev/null
     }
     founds() {
-      [ "$QUORIS_NODE_ID" = quoris-0 ] && [ ! -e "$QUORIS_DATA_DIR/quoris.cluster" ] || return 1
+      [ "$QUORIS_NODE_ID" = quoris-0 ] && [ ! -e quoris.cluster ] && [ ! -e former ] || return 1
       for _ in 1 2 3 4 5; do
         if is_member quoris-1.quoris-nodes || is_member quoris-2.quoris-nodes; then return 1; fi
         sleep 1
       done
     }
+    # Moves the files of a former member below former/, so that the pod joins as a new node.
+    # The marker goes last: an interrupted move continues at the next start.
+    set_aside() {
+      local target="former/$(date -u -r "$1" +%Y%m%dT%H%M%SZ)"
+      echo "This volume belonged to a former member. Moving its files to $target."
+      mkdir -p "$target"
+      find . -maxdepth 1 -type f ! -name "$1" -exec mv -t "$target" {} +
+      sync . "$target"
+      mv "$1" "$target"
+    }
+    set -e
+    cd "$QUORIS_DATA_DIR"
+    if [ -e quoris.left ]; then
+      # The pod that has left must not join again while it waits to be scaled away.
+      if [ "$(cat last-pod 2>/dev/null)" = "$POD_UID" ]; then
+        echo "This node has left the cluster. Scale down, or delete the pod to let it join again."
+        exit 0
+      fi
+      set_aside quoris.left
+    elif [ -e quoris.removed ]; then
+      set_aside quoris.removed
+    fi
+    echo "$POD_UID" >last-pod || true  # a full volume must not prevent the start
     if founds; then unset QUORIS_SEED; fi
     exec quoris
 ---
@@ -99,7 +122,12 @@ spec:
           env:
             - name: QUORIS_NODE_ID
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - {name: QUORIS_ANNOUNCE_HOST, value: $(QUORIS_NODE_ID).quoris-nodes}
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - name: POD_UID
+              valueFrom: {fieldRef: {fieldPath: metadata.uid}}
+            # Cluster and Sentinel clients connect to this name, from any namespace.
+            - {name: QUORIS_ANNOUNCE_HOST, value: $(QUORIS_NODE_ID).quoris-nodes.$(POD_NAMESPACE).svc}
             - {name: QUORIS_CLUSTER_PORT, value: "16379"}
             - {name: QUORIS_SEED, value: "quoris-0.quoris-nodes:16379 quoris-1.quoris-nodes:16379 quoris-2.quoris-nodes:16379"}
             # A new cluster serves no data until three nodes hold their replicas.
