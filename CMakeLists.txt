@@ -64,6 +64,7 @@ add_executable(quoris src/main.cc src/program/client_edge.cc src/program/cluster
 target_link_libraries(quoris PRIVATE quoris_server quoris_http quoris_sim quoris_restore
                                      quoris_importing quoris_net quoris_tls
                                      quoris_options quoris_allocator)
+target_link_options(quoris PRIVATE LINKER:-z,relro,-z,now)
 
 include(QuorisInstall)
 

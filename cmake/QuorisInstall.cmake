@@ -1,5 +1,5 @@
 # What `cmake --install` puts below a prefix: the program with its man page, which it prints itself,
-# the shell's completion, and examples. `scripts/package` makes a package for Debian of the same.
+# the manual, the shell's completion, and examples. `scripts/package` makes a Debian package of it.
 
 include(GNUInstallDirs)
 
@@ -7,8 +7,14 @@ install(TARGETS quoris RUNTIME)
 install(PROGRAMS scripts/backup DESTINATION ${CMAKE_INSTALL_BINDIR} RENAME quoris-backup)
 install(CODE "execute_process(COMMAND \"$<TARGET_FILE:quoris>\" docs man
                               OUTPUT_FILE \"${CMAKE_BINARY_DIR}/quoris.1\"
-                              COMMAND_ERROR_IS_FATAL ANY)")
-install(FILES ${CMAKE_BINARY_DIR}/quoris.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
+                              COMMAND_ERROR_IS_FATAL ANY)
+              file(APPEND \"${CMAKE_BINARY_DIR}/quoris.1\"
+                   \".SH FILES\\nThe pages named docs/*.md are below\\n\"
+                   \".I \${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_DOCDIR}\\n\")")
+install(FILES ${CMAKE_BINARY_DIR}/quoris.1 scripts/package.d/quoris-backup.1
+        DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
+install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(FILES README.md CHANGELOG.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES scripts/package.d/quoris.bash RENAME quoris
         DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
 install(FILES scripts/package.d/quoris.conf scripts/package.d/quoris.service

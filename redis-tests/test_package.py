@@ -3,24 +3,21 @@
 import functools
 import json
 import os
+import pathlib
 import re
 import shutil
 import signal
 import subprocess
+import tempfile
 import unittest
 
 import bare_debian
+import kubernetes_example
 import namespaces
 from bare_debian import Machine, Server, Service, run
 from harness import QUORIS, ROOT, need_quoris, wait_until
 
-try:
-    import yaml
-except ImportError:
-    yaml = None
-
 CONFIG = "/etc/quoris/quoris.conf"
-KUBERNETES = os.path.join(ROOT, "docs/kubernetes.yaml")
 
 
 @functools.cache
@@ -58,6 +55,51 @@ def container_file():
     """Its text, each instruction in one line."""
     with open(os.path.join(ROOT, "scripts/package.d/Dockerfile"), encoding="utf-8") as file:
         return re.sub(r"\s*\\\n\s*", " ", file.read())
+
+
+class TestContents(unittest.TestCase):
+    """What the package holds; needs no machine to install it on."""
+
+    @classmethod
+    def setUpClass(cls):
+        if not shutil.which("dpkg-shlibdeps"):
+            raise unittest.SkipTest("dpkg-dev is not installed")
+        folder = tempfile.TemporaryDirectory(prefix="quoris-test-")
+        cls.addClassCleanup(folder.cleanup)
+        cls.tree = pathlib.Path(folder.name)
+        cls.documents = cls.tree / "usr/share/doc/quoris"
+        run("dpkg-deb", "-x", package(), folder.name)
+
+    def test_it_has_every_page_that_its_programs_name(self):
+        pages = {"docs/grafana.json", "docs/alerts.yaml"}
+        for program in (self.tree / "usr/bin").iterdir():
+            pages.update(map(bytes.decode, re.findall(rb"docs/[a-z]+\.md", program.read_bytes())))
+        self.assertIn("docs/operations.md", pages)
+        self.assertEqual([page for page in pages if not (self.documents / page).exists()], [])
+
+    def test_each_library_is_a_dependency_or_has_its_notice(self):
+        depends = run("dpkg-deb", "-f", package(), "Depends")
+        self.assertIn("procps", depends)  # the unit's ExecReload runs /bin/kill
+        notices = (self.documents / "copyright").read_text(encoding="utf-8")
+        embedded = set(re.findall(r"^==== .* \((\S+-dev)\) ====$", notices, re.MULTILINE))
+        built_with = run("bash", "-c", '. "$0"; echo "${build_packages[@]}"',
+                         os.path.join(ROOT, "scripts/lib.sh")).split()
+        libraries = {name for name in built_with if name.endswith("-dev")}
+        shared = {name for name in libraries if name.removesuffix("-dev") in depends}
+        self.assertEqual(libraries - shared - embedded, set())
+        self.assertEqual(embedded - libraries, set())
+
+    @unittest.skipUnless(shutil.which("lintian"), "lintian is not installed")
+    def test_lintian_finds_nothing(self):
+        run("lintian", "--fail-on", "error,warning", package())
+
+    def test_the_second_instance_of_the_manual_has_its_own_port_and_directory(self):
+        manual = (self.documents / "docs/install.md").read_text(encoding="utf-8")
+        steps = re.search(r"```text\n([^`]*)systemctl enable --now quoris@node2", manual)[1]
+        run("sh", "-ec", steps.replace("/etc/", f"{self.tree}/etc/"))
+        settings = (self.tree / "etc/quoris/node2.conf").read_text(encoding="utf-8")
+        self.assertEqual(re.findall(r"^(?:port|data-dir) (.*)", settings, re.MULTILINE),
+                         ["6380", "/var/lib/quoris/node2"])
 
 
 class PackageTest(unittest.TestCase):
@@ -175,27 +217,26 @@ class TestPackageCluster(PackageTest):
         self.assertTrue(os.path.exists(self.machine.path("/var/lib/quoris/node3/data")))
         self.serve(nodes, Service.start)
 
-    @unittest.skipIf(yaml is None, "there is no python3-yaml")
     def test_the_pods_of_the_example_for_kubernetes(self):
-        with open(KUBERNETES, encoding="utf-8") as file:
-            parts = {part["kind"]: part for part in yaml.safe_load_all(file)}
-        container = parts["StatefulSet"]["spec"]["template"]["spec"]["containers"][0]
+        example = kubernetes_example.Example()
         os.mkdir(self.machine.path("/etc/quoris-start"))
-        self.append("/etc/quoris-start/start", parts["ConfigMap"]["data"]["start"])
+        self.append("/etc/quoris-start/start", example.start_script)
         pods = []
         for number in range(3):
             place = self.network.plug_in()
-            self.append("/etc/hosts", f"{place.address} quoris-{number}.quoris-nodes\n")
-            pods.append(Server(self.machine, place, f"/tmp/pod{number}", "secret"))
+            host = f"quoris-{number}.quoris-nodes"
+            self.append("/etc/hosts",
+                        f"{place.address} {host} {host}.{kubernetes_example.NAMESPACE}.svc\n")
+            pods.append(Server(self.machine, place, f"/tmp/pod{number}", kubernetes_example.SECRET))
             self.addCleanup(pods[-1].stop)
 
         def start(pod):
             name = f"quoris-{pods.index(pod)}"
-            environment = {"QUORIS_DATA_DIR": f"/tmp/data-{name}", "QUORIS_UNIXSOCKET": pod.socket}
-            for each in container["env"]:  # what isn't a value is the pod's name or a secret
-                value = each.get("value", name if "fieldRef" in str(each) else "secret")
-                environment[each["name"]] = value.replace("$(QUORIS_NODE_ID)", name)
-            pod.launch(container["command"], environment)
+            volume = f"/tmp/data-{name}"
+            self.machine.run("install", "-d", "-o", "quoris", volume)
+            pod.launch(example.command, {**example.environment(name, uid=name),
+                                         "QUORIS_DATA_DIR": volume,
+                                         "QUORIS_UNIXSOCKET": pod.socket})
 
         for pod in pods:
             start(pod)
