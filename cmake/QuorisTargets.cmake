@@ -5,6 +5,7 @@ find_package(PkgConfig REQUIRED)
 find_package(fmt REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(cxxopts REQUIRED)
+find_package(Boost 1.81 CONFIG REQUIRED)  # headers only, for Beast's HTTP parser
 find_package(Threads REQUIRED)
 pkg_check_modules(libuv REQUIRED IMPORTED_TARGET libuv)
 pkg_check_modules(libcrypto REQUIRED IMPORTED_TARGET libcrypto)
@@ -20,10 +21,8 @@ add_library(quoris_lua INTERFACE)
 target_include_directories(quoris_lua SYSTEM INTERFACE ${lua_INCLUDE_DIRS})
 target_link_libraries(quoris_lua INTERFACE ${CJSON_ARCHIVE} ${LUA_ARCHIVE} m dl)
 
-# Header files without a target of their own, and an archive: neither is needed where it runs.
+# Header files without a target of their own.
 find_path(NLOHMANN_HEADERS nlohmann/json.hpp REQUIRED)
-find_path(HTTP_PARSER_HEADERS http_parser.h REQUIRED)
-find_library(HTTP_PARSER_ARCHIVE libhttp_parser.a REQUIRED)
 
 add_library(quoris_options INTERFACE)
 target_include_directories(quoris_options INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/src)

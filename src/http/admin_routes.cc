@@ -11,28 +11,19 @@ namespace quoris::http {
 
 namespace {
 
-using resp::Value;
-
 constexpr std::string_view kMetricsType = "text/plain; version=0.0.4; charset=utf-8";
 
-// Asks one command. A good reply becomes a response by `show`.
-Outcome ask_one(std::initializer_list<std::string_view> words,
-                std::function<Response(const Value&)> show) {
-  Ask ask;
-  ask.commands.add(words);
-  ask.then = [show = std::move(show)](Replies& replies) -> Outcome {
-    const Value& value = replies[0].value;
-    if (value.kind == Value::Kind::error) return error_response(value.text);
-    return show(value);
+// Runs one command whose reply is a string, which `show` makes a response of.
+Outcome ask_text(std::string_view command, Response (*show)(const std::string&)) {
+  Ask ask{.first_as_bytes = true};
+  ask.commands.add({command});
+  ask.then = [show](Replies& replies) -> Outcome {
+    if (!replies[0].is_bytes) return result_response(std::move(replies[0]));
+    std::string text;
+    replies[0].bytes.copy_to(text);
+    return show(text);
   };
   return ask;
-}
-
-Response show_result(const Value& value) {
-  std::string json;
-  JsonWriter writer(json);
-  write_result(writer, value);
-  return json_response(json);
 }
 
 // CLUSTER with a word that may be followed by an argument: a member of the body, if there is one.
@@ -45,14 +36,15 @@ Outcome change_cluster(Call& call, std::string_view what, std::string_view membe
     if (!json) return error_response(400, "ERR", json.error().message);
     const Json* const found = json->find(member);
     if (found != nullptr) argument = bytes_of(*found);
+    std::string error = check_fields(*json, {member}).value_or("");
     const bool is_empty = json->kind == Json::Kind::object && json->items.empty();
-    if (!argument && !is_empty) {
+    if (!error.empty() || (!argument && !is_empty)) {
+      if (!error.empty()) error += "; ";
       return error_response(400, "ERR",
-                            "the body may have one member, a text: " + std::string(member));
+                            error + "the body may have one member, a text: " + std::string(member));
     }
   }
-  return argument ? ask_one({"CLUSTER", what, *argument}, &show_result)
-                  : ask_one({"CLUSTER", what}, &show_result);
+  return argument ? ask_result({"CLUSTER", what, *argument}) : ask_result({"CLUSTER", what});
 }
 
 Response health(std::string_view unready) {
@@ -70,27 +62,27 @@ Response health(std::string_view unready) {
 }  // namespace
 
 Outcome show_status(Call& /*call*/) {
-  return ask_one({"STATUS"}, [](const Value& value) { return json_response(value.text); });
+  return ask_text("STATUS", [](const std::string& text) { return json_response(text); });
 }
 
 Outcome show_events(Call& /*call*/) {
-  return ask_one({"STATUS"}, [](const Value& value) {
+  return ask_text("STATUS", [](const std::string& text) {
     Response response{.type = "text/event-stream",
                       .headers = "X-Accel-Buffering: no\r\n",  // nginx would gather some first
                       .is_event = true};
     response.body.append("retry: 1000\ndata: ");
-    response.body.append(value.text.substr(0, value.text.find('\n')));  // one line is one event
+    response.body.append(text.substr(0, text.find('\n')));  // one line is one event
     response.body.append("\n\n");
     return response;
   });
 }
 
-Outcome show_nodes(Call& /*call*/) { return ask_one({"NODES", "FULL"}, &show_result); }
+Outcome show_nodes(Call& /*call*/) { return ask_result({"NODES", "FULL"}); }
 
 Outcome show_metrics(Call& /*call*/) {
-  return ask_one({"METRICS"}, [](const Value& value) {
+  return ask_text("METRICS", [](const std::string& text) {
     Response response{.type = kMetricsType};
-    response.body.append(value.text);
+    response.body.append(text);
     return response;
   });
 }

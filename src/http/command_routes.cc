@@ -7,7 +7,6 @@
 #include <span>
 #include <utility>
 
-#include "base/json_writer.h"
 #include "base/text.h"
 #include "http/routes.h"
 #include "http/values.h"
@@ -39,10 +38,15 @@ constexpr auto kRefused = std::to_array<std::string_view>({
 using Words = std::vector<std::string>;
 
 // CONSISTENCY runs the command behind its level, which may be another one.
-bool is_refused(std::span<const std::string> words) {
+std::span<const std::string> without_levels(std::span<const std::string> words) {
   while (words.size() > 2 && equals_ignoring_case(words[0], "CONSISTENCY")) {
     words = words.subspan(2);
   }
+  return words;
+}
+
+bool is_refused(std::span<const std::string> words) {
+  words = without_levels(words);
   const std::string name = to_upper(words[0]);
   if (name == "CLIENT" && words.size() > 1) {
     const std::string part = to_upper(words[1]);
@@ -67,22 +71,44 @@ std::optional<Response> take_words(const Json& json, Words& words) {
   return refuse(fmt::format("{} needs a connection of the Redis protocol", to_upper(words[0])));
 }
 
-Outcome answer_one(Replies& replies) {
+// True for a well-formed call of a script or function that is allowed to write.
+bool calls_writing_script(std::span<const std::string> words) {
+  words = without_levels(words);
+  const std::string name = to_upper(words[0]);
+  return (name == "EVAL" || name == "EVALSHA" || name == "FCALL") && words.size() > 2 &&
+         parse_int64(words[2]);
+}
+
+// True for the errors with which the node refuses to start a script.
+bool is_script_refusal(std::string_view error) {
+  constexpr auto kPrefixes = std::to_array<std::string_view>(
+      {"NOSCRIPT ", "NOAUTH ", "NOPERM ", "RATELIMITED ", "CROSSSLOT ", "ERR unknown command",
+       "ERR Error compiling", "ERR Number of keys", "ERR Function not found"});
+  const bool has_script_position = error.find(" script: ") != std::string_view::npos;
+  if (has_script_position) return false;
+  return status_of_code(parts_of_error(error).code) >= 500 ||
+         std::ranges::any_of(kPrefixes, [error](auto prefix) { return error.starts_with(prefix); });
+}
+
+Outcome answer_one(Replies& replies) { return result_response(std::move(replies[0])); }
+
+// A script that fails keeps what it has written, so its error must not be a 4xx or a 503.
+Outcome answer_script(Replies& replies) {
   const resp::Value& value = replies[0].value;
-  if (value.kind == resp::Value::Kind::error) return error_response(value.text);
-  std::string json;
-  JsonWriter writer(json);
-  write_result(writer, value);
-  return json_response(json);
+  if (value.kind != resp::Value::Kind::error || is_script_refusal(value.text)) {
+    return answer_one(replies);
+  }
+  return json_response(error_json(parts_of_error(value.text)), 500);
 }
 
 Outcome answer_all(Replies& replies) {
-  std::string json;
-  JsonWriter writer(json);
-  writer.begin_array();
-  for (const Reply& reply : replies) write_result(writer, reply.value);
-  writer.end_array();
-  return json_response(json);
+  JsonBody body;
+  for (Reply& reply : replies) {
+    body.add_json(&reply == replies.data() ? "[" : ",");
+    body.add_result(std::move(reply));
+  }
+  body.add_json("]");
+  return json_response(std::move(body));
 }
 
 }  // namespace
@@ -103,6 +129,7 @@ Outcome run_commands(Call& call) {
   for (const Json& command : commands) {
     Words words;
     if (std::optional<Response> refusal = take_words(command, words)) return std::move(*refusal);
+    if (!is_pipeline && calls_writing_script(words)) ask.then = &answer_script;
     ask.commands.begin(words.size());
     for (const std::string& word : words) ask.commands.word(word);
   }

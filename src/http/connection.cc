@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "http/guard.h"
+#include "http/media_type.h"
 #include "http/port.h"
 
 namespace quoris::http {
@@ -33,7 +34,7 @@ std::span<char> Connection::read_buffer() {
 
 void Connection::on_read(size_t count) {
   std::string_view bytes(port_.scratch().data(), count);
-  if (step_ == Step::request && (parser_.is_idle() || is_body_begun_)) since_ms_ = port_.now_ms();
+  if (step_ == Step::request && parser_.is_idle()) since_ms_ = port_.now_ms();
   if (line_ != nullptr) line_->note_unseen(count);
   if (held_.empty()) take(bytes);
   held_ += bytes;
@@ -57,21 +58,24 @@ void Connection::take(std::string_view& bytes) {
     const RequestParser::Event event = parser_.next(bytes);
     if (event == RequestParser::Event::failed) {
       const RequestParser::Failure& failure = parser_.failure();
-      return fail(error_response(failure.status, "ERR", failure.message));
+      const bool is_too_long = failure.status == 413 || failure.status == 431;
+      fail(error_response(failure.status, "ERR", failure.message), is_too_long);
+      break;
     }
     if (event == RequestParser::Event::head) {
       begin_request();
       continue;
     }
     set_body_bytes(parser_.request().body.size());
-    if (event == RequestParser::Event::starved || step_ != Step::request) return;
+    if (event == RequestParser::Event::starved || step_ != Step::request) break;
     run_request();
   }
+  if (step_ == Step::lingering) discard(bytes);
 }
 
 bool Connection::on_end() {
   is_input_over_ = true;
-  const bool has_more = is_waiting() || !held_.empty();
+  const bool has_more = is_waiting() || step_ == Step::sending || !held_.empty();
   if (!has_more || sends_events_) return false;
   if (is_waiting() && ask_.is_free) line_->end_input();
   return true;
@@ -79,11 +83,16 @@ bool Connection::on_end() {
 
 void Connection::on_drained() {
   if (step_ == Step::request) advance();
+  if (step_ == Step::sending) port_.note_news(id_);
 }
 
 void Connection::on_closed() { port_.remove(id_); }
 
 void Connection::set_body_bytes(uint64_t bytes) {
+  if (bytes >= body_mark_ + kBodyStepBytes) {
+    body_mark_ = bytes;
+    since_ms_ = port_.now_ms();
+  }
   const uint64_t before = std::exchange(body_bytes_, bytes);
   if (before == bytes || port_.count_body(before, bytes)) return;
   fail(error_response(503, "ERR", "too many bodies at once"));
@@ -104,8 +113,8 @@ void Connection::begin_request() {
           refusal_of(request, is_by_trust && !found_.route->is_open)) {
     return refuse(std::move(*refusal));
   }
-  const bool is_json = request.header("content-type").starts_with(kJsonType);
-  const uint64_t body_max = is_json ? std::min(kJsonMax, facts.body_max) : facts.body_max;
+  const uint64_t body_max =
+      has_json_body(request) ? std::min(kJsonMax, facts.body_max) : facts.body_max;
   if (request.length > body_max) {
     return refuse(error_response(413, "ERR", "the body is longer than this server takes"));
   }
@@ -118,6 +127,8 @@ void Connection::begin_request() {
 void Connection::begin_body() {
   step_ = Step::request;
   is_body_begun_ = true;
+  body_mark_ = 0;
+  since_ms_ = port_.now_ms();
   const Request& request = parser_.request();
   const std::string_view expected = request.header("expect");
   if (expected.empty() || request.is_old || !request.has_body()) return;
@@ -201,6 +212,7 @@ void Connection::pump() {
 }
 
 void Connection::hear() {
+  if (step_ == Step::sending) return send_slice();
   if (line_ == nullptr) return;
   if (is_waiting()) {
     take_replies();
@@ -209,7 +221,8 @@ void Connection::hear() {
   }
   if (line_ == nullptr) return;
   if (line_->has_unsent()) port_.note_pump(id_);
-  if (!line_->has_ended() || step_ == Step::closing) return;
+  if (is_waiting() && reader_.has_backlog()) return port_.note_news(id_);
+  if (!line_->has_ended() || step_ == Step::closing || step_ == Step::sending) return;
   if (step_ == Step::request && parser_.is_idle()) return close();
   if (step_ == Step::answer) {
     return fail(error_response(504, "UNCERTAIN",
@@ -220,14 +233,15 @@ void Connection::hear() {
 }
 
 void Connection::take_replies() {
-  reader_.feed(line_->take_replies());
+  ByteChain bytes = line_->take_replies();
+  line_->set_held_bytes(line_->held_bytes() + bytes.size());
+  reader_.feed(std::move(bytes));
   while (replies_.size() < ask_.commands.count()) {
-    Result<std::optional<Reply>> reply = reader_.next();
-    if (!reply) return fail(error_response(413, "ERR", reply.error().message));
-    if (!*reply) return;
-    // News of a subscription: nobody has asked for them.
-    if ((*reply)->value.kind != resp::Value::Kind::push) replies_.push_back(std::move(**reply));
+    std::optional<Reply> reply = reader_.next();
+    if (!reply) return;
+    replies_.push_back(std::move(*reply));
   }
+  line_->set_held_bytes(0);
   conclude();
   advance();
 }
@@ -244,7 +258,7 @@ void Connection::conclude() {
                       : error_response(answer.text));
   }
   const Ask asked = std::exchange(ask_, {});
-  if (asked.is_free) drop_session();
+  is_session_spent_ = asked.is_free;
   follow(asked.then(replies));
 }
 
@@ -260,41 +274,93 @@ void Connection::finish(Response&& response) {
   const Request& request = parser_.request();
   const bool is_event = response.is_event;
   if (sends_events_ && !is_event) return close();  // the client comes again, and hears why
-  const Framing framing{.keeps_alive = request.keeps_alive && !is_event,
-                        .is_old = request.is_old,
-                        .has_body = request.method != "HEAD"};
+  const bool ends_by_close = is_event || (response.rest != nullptr && request.is_old);
+  framing_ = {.keeps_alive = request.keeps_alive && !ends_by_close,
+              .is_old = request.is_old,
+              .has_body = request.method != "HEAD"};
   ByteChain out;
   if (!is_event || !std::exchange(sends_events_, true)) {
-    write_response(out, std::move(response), framing);
+    write_response(out, response, framing_);
   } else {
     out = std::move(response.body);
   }
   stream_->write(std::move(out));
+  parser_.request().body.clear();
   set_body_bytes(0);
   refusal_.reset();
   is_body_begun_ = false;
+  if (response.rest == nullptr || !framing_.has_body) return end_response();
+  unsent_body_ = std::move(response.rest);
+  step_ = Step::sending;
+  if (line_ != nullptr && line_->has_ended()) drop_session();
+  port_.note_news(id_);
+}
+
+// The session stays meanwhile, so that the limits for clients and their output buffers hold.
+void Connection::send_slice() {
+  if (line_ != nullptr) {
+    if (line_->has_ended() && !is_input_over_) return close();  // the node has killed this client
+    line_->take_replies().clear();
+    line_->set_held_bytes(unsent_body_->bytes_left());
+  }
+  if (stream_->pending() > kUnreadMax) return;  // until on_drained()
+  ByteChain slice;
+  slice.append(unsent_body_->next_slice());
+  ByteChain out;
+  write_body_part(out, std::move(slice), framing_, unsent_body_->is_done());
+  stream_->write(std::move(out));
+  unread_since_ms_ = port_.now_ms();
+  if (!unsent_body_->is_done()) return port_.note_news(id_);
+  unsent_body_.reset();
+  if (line_ != nullptr) line_->set_held_bytes(0);
+  end_response();
+  advance();
+}
+
+void Connection::end_response() {
+  if (std::exchange(is_session_spent_, false)) drop_session();
   since_ms_ = port_.now_ms();
-  step_ = is_event && framing.has_body ? Step::events : Step::request;
-  if (step_ == Step::request && !framing.keeps_alive) close();
+  step_ = sends_events_ && framing_.has_body ? Step::events : Step::request;
+  if (step_ == Step::request && !framing_.keeps_alive) close();
 }
 
 // The last answer: what else the client sends isn't looked at, and what it waits for is given up
 // before the next turn, in which an element of a list could be taken for it.
-void Connection::fail(Response&& response) {
-  if (step_ == Step::closing) return;
+void Connection::fail(Response&& response, bool lingers) {
+  if (step_ == Step::closing || step_ == Step::lingering) return;
   if (!sends_events_) {
     ByteChain out;
-    write_response(out, std::move(response),
+    write_response(out, response,
                    {.keeps_alive = false, .has_body = parser_.request().method != "HEAD"});
     stream_->write(std::move(out));
   }
-  close();
   drop_session();
+  reader_ = {};
+  replies_.clear();
+  parser_.request().body.clear();
+  set_body_bytes(0);
+  if (!lingers || is_input_over_) return close();
+  step_ = Step::lingering;
+  discard_left_ = parser_.bytes_to_end().value_or(UINT64_MAX);
+  linger_end_ms_ = port_.now_ms() + kLingerMs;
+  const std::string held = std::exchange(held_, {});
+  std::string_view bytes = held;
+  discard(bytes);
+  if (step_ == Step::lingering && std::exchange(is_reading_stopped_, false)) {
+    stream_->resume_reading();
+  }
+}
+
+void Connection::discard(std::string_view& bytes) {
+  discard_left_ -= std::min<uint64_t>(discard_left_, std::exchange(bytes, {}).size());
+  since_ms_ = port_.now_ms();
+  if (discard_left_ == 0) close();
 }
 
 void Connection::close() {
   step_ = Step::closing;
   held_.clear();
+  unsent_body_.reset();
   stream_->close_after_write();
 }
 
@@ -314,12 +380,12 @@ bool Connection::look(uint64_t now_ms) {
     case Step::request:
       if (parser_.is_idle()) return waited_ms <= kIdleMs || stream_->pending() > 0;
       if (waited_ms > (is_body_begun_ ? kBodyMs : kHeadMs)) {
-        fail(error_response(408, "ERR", "the request doesn't come to its end"));
+        fail(error_response(408, "ERR", "the request arrives too slowly"), false);
       }
       return true;
     case Step::login:
     case Step::answer:
-      if (waited_ms > kAnswerMs) {
+      if (waited_ms > kAnswerMs && !reader_.has_backlog()) {
         fail(error_response(504, "TIMEOUT",
                             "no answer within a minute: what was asked is given up"));
       }
@@ -327,6 +393,10 @@ bool Connection::look(uint64_t now_ms) {
     case Step::events:
       if (stream_->pending() == 0) run_request();
       return true;
+    case Step::lingering:
+      if (waited_ms > kLingerQuietMs || now_ms > linger_end_ms_) close();
+      return true;
+    case Step::sending:
     case Step::closing:
       return true;
   }

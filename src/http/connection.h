@@ -37,9 +37,15 @@ class Connection final : public StreamHandler {
 
   static constexpr uint64_t kIdleMs = 75'000;    // between two requests
   static constexpr uint64_t kHeadMs = 10'000;    // from its first byte to the end of its head
-  static constexpr uint64_t kBodyMs = 30'000;    // without a byte of its body
+  static constexpr uint64_t kBodyMs = 30'000;    // for the next kBodyStepBytes of its body
   static constexpr uint64_t kAnswerMs = 60'000;  // for the node; bounds BLPOP and its like
   static constexpr uint64_t kUnreadMs = 60'000;  // without a byte that the client takes
+  // With kBodyMs this is the lowest upload rate, about 550 bytes per second.
+  static constexpr uint64_t kBodyStepBytes = 16UL * 1024;
+  // Closing a socket with unread input resets it, and the client may lose the response. So the rest
+  // of a refused request is discarded first: while it keeps coming, and for kLingerMs at most.
+  static constexpr uint64_t kLingerQuietMs = 2'000;
+  static constexpr uint64_t kLingerMs = 60'000;
 
   Connection(Port& port, uint64_t id, std::unique_ptr<Stream> stream);
   ~Connection() override;
@@ -66,10 +72,12 @@ class Connection final : public StreamHandler {
 
  private:
   enum class Step : uint8_t {
-    request,  // head or body are read
-    login,    // the session is asked whether it may begin
-    answer,   // the session is asked something
-    events,   // until the next event is due
+    request,    // head or body are read
+    login,      // the session is asked whether it may begin
+    answer,     // the session is asked something
+    sending,    // a long body is converted and written, a slice per turn
+    lingering,  // the last response is written; the rest of its request is discarded
+    events,     // until the next event is due
     closing,
   };
 
@@ -86,7 +94,10 @@ class Connection final : public StreamHandler {
   void conclude();
   void refuse(Response&& response);
   void finish(Response&& response);
-  void fail(Response&& response);
+  void send_slice();
+  void end_response();
+  void fail(Response&& response, bool lingers = true);
+  void discard(std::string_view& bytes);
   void close();
   void set_body_bytes(uint64_t bytes);
 
@@ -106,14 +117,20 @@ class Connection final : public StreamHandler {
   Ask ask_;
   ReplyReader reader_;
   Replies replies_;
+  std::unique_ptr<JsonBody> unsent_body_;
+  Framing framing_;           // of the current response
   uint64_t since_ms_;         // of what look() bounds
   uint64_t unread_since_ms_;  // the client has taken nothing since
   size_t unsent_ = 0;         // at the last look
   uint64_t body_bytes_ = 0;   // as Port has counted them
+  uint64_t body_mark_ = 0;    // the size of the body at since_ms_
+  uint64_t discard_left_ = 0;
+  uint64_t linger_end_ms_ = 0;
   Step step_ = Step::request;
   bool is_body_begun_ = false;
   bool is_reading_stopped_ = false;
   bool is_input_over_ = false;
+  bool is_session_spent_ = false;  // it ran the client's own commands, and ends with the response
   bool sends_events_ = false;
 };
 

@@ -39,10 +39,16 @@ std::optional<std::string> decode_percent(std::string_view text) {
   return bytes;
 }
 
+std::string_view take_item(std::string_view& list, char separator) {
+  std::string_view item = list.substr(0, list.find(separator));
+  list.remove_prefix(std::min(list.size(), item.size() + 1));
+  item.remove_prefix(std::min(item.size(), item.find_first_not_of(" \t")));
+  return item.substr(0, item.find_last_not_of(" \t") + 1);
+}
+
 std::optional<std::string> query_parameter(std::string_view query, std::string_view name) {
   while (!query.empty()) {
-    const std::string_view pair = query.substr(0, query.find('&'));
-    query.remove_prefix(std::min(query.size(), pair.size() + 1));
+    const std::string_view pair = take_item(query, '&');
     const size_t equals = std::min(pair.find('='), pair.size());
     if (decode_percent(pair.substr(0, equals)) != name) continue;
     std::string value(pair.substr(std::min(pair.size(), equals + 1)));

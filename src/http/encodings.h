@@ -11,6 +11,9 @@ namespace quoris::http {
 // Nothing: a '%' isn't followed by two hexadecimal digits.
 [[nodiscard]] std::optional<std::string> decode_percent(std::string_view text);
 
+// Removes the first item of a list from its front, and returns it without surrounding blanks.
+[[nodiscard]] std::string_view take_item(std::string_view& list, char separator);
+
 // A parameter of a query ("a=1&b=2"), decoded; '+' is a space there. Nothing: there is none of that
 // name, or it is malformed.
 [[nodiscard]] std::optional<std::string> query_parameter(std::string_view query,

@@ -29,4 +29,11 @@ void Commands::word(ByteChain&& bytes) {
   bytes_.append("\r\n");
 }
 
+Ask ask_result(std::initializer_list<std::string_view> words) {
+  Ask ask;
+  ask.commands.add(words);
+  ask.then = [](Replies& replies) -> Outcome { return result_response(std::move(replies[0])); };
+  return ask;
+}
+
 }  // namespace quoris::http

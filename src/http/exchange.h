@@ -69,6 +69,9 @@ struct Outcome {
   std::variant<Response, Ask> next;
 };
 
+// Runs one command, and answers with its result or its error.
+[[nodiscard]] Ask ask_result(std::initializer_list<std::string_view> words);
+
 // A request that has found its way.
 struct Call {
   Request& request;

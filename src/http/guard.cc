@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "http/encodings.h"
+#include "http/media_type.h"
 
 namespace quoris::http {
 
@@ -49,7 +50,7 @@ std::optional<Response> refusal_of(const Request& request, bool is_by_trust) {
     return forbid(
         "in protected mode, without a password, call this server by its address or localhost");
   }
-  if (request.method == "POST" && !request.header("content-type").starts_with(kJsonType)) {
+  if (request.method == "POST" && !has_json_body(request)) {
     return error_response(415, "ERR", "send this with Content-Type: application/json");
   }
   return std::nullopt;

@@ -7,9 +7,9 @@
 #include <optional>
 #include <utility>
 
-#include "base/json_writer.h"
 #include "base/text.h"
 #include "http/encodings.h"
+#include "http/media_type.h"
 #include "http/routes.h"
 #include "http/values.h"
 
@@ -29,9 +29,7 @@ Response missing_key() { return error_response(404, "NOTFOUND", "there is no suc
 
 Response bad_request(std::string_view message) { return error_response(400, "ERR", message); }
 
-bool is_error(const Reply& reply) {
-  return reply.value.kind == Kind::error || reply.value.kind == Kind::blob_error;
-}
+bool is_error(const Reply& reply) { return reply.value.kind == Kind::error; }
 
 // What a request may say of a key beside its value. A member of the body counts before the query.
 struct KeyOptions {
@@ -55,10 +53,13 @@ KeyOptions options_of(std::string_view level, std::string_view ttl_s) {
   return options;
 }
 
-KeyOptions options_of(const Call& call) {
+std::string level_of(const Call& call) {
+  return query_parameter(call.query, "consistency").value_or("");
+}
+
+std::string ttl_of(const Call& call) {
   const std::string ttl = query_parameter(call.query, "ttl").value_or("");
-  return options_of(query_parameter(call.query, "consistency").value_or(""),
-                    ttl.empty() ? call.request.header("ttl") : ttl);
+  return ttl.empty() ? std::string(call.request.header("ttl")) : ttl;
 }
 
 // Seconds that are left, of PTTL's answer, rounded up. Nothing: the key stays, or nobody knows.
@@ -79,16 +80,12 @@ struct Reading {
   bool wants_json = false;
 };
 
-Response shown_value(std::string_view type, const Value& value, std::optional<int64_t> ttl) {
-  std::string json;
-  JsonWriter writer(json);
-  writer.begin_object();
-  writer.text("type", type);
-  writer.name("value");
-  write_value(writer, value);
-  if (ttl) writer.number("ttl", *ttl);
-  writer.end_object();
-  Response response = json_response(json);
+Response shown_value(std::string_view type, Reply&& reply, std::optional<int64_t> ttl) {
+  JsonBody body;
+  body.add_json(fmt::format(R"({{"type":"{}","value":)", type));
+  body.add_value(std::move(reply));
+  body.add_json(ttl ? fmt::format(R"(,"ttl":{}}})", *ttl) : "}");
+  Response response = json_response(std::move(body));
   response.headers = ttl_header(ttl);
   return response;
 }
@@ -123,7 +120,7 @@ Outcome read_by_type(const Reading& reading, std::string_view type) {
   ask.commands.add({"PTTL", reading.key});
   ask.then = [type = reader->type](Replies& replies) -> Outcome {
     if (is_error(replies[0])) return error_response(replies[0].value.text);
-    return shown_value(type, replies[0].value, seconds_left(replies[1]));
+    return shown_value(type, std::move(replies[0]), seconds_left(replies[1]));
   };
   return ask;
 }
@@ -145,23 +142,12 @@ Outcome string_read(const Reading& reading, Replies& replies) {
     return Response{.type = kBytesType, .headers = ttl_header(ttl), .body = std::move(reply.bytes)};
   }
   if (reply.value.kind == Kind::null) return missing_key();
-  if (!is_error(reply)) return shown_value("string", reply.value, ttl);
+  if (!is_error(reply)) return shown_value("string", std::move(reply), ttl);
   if (reply.value.text.starts_with("WRONGTYPE")) return ask_for_type(reading);
   return error_response(reply.value.text);
 }
 
-Outcome explain_key(const std::string& key) {
-  Ask ask;
-  ask.commands.add({"EXPLAIN", key});
-  ask.then = [](Replies& replies) -> Outcome {
-    if (is_error(replies[0])) return error_response(replies[0].value.text);
-    std::string json;
-    JsonWriter writer(json);
-    write_result(writer, replies[0].value);
-    return json_response(json);
-  };
-  return ask;
-}
+Outcome explain_key(const std::string& key) { return ask_result({"EXPLAIN", key}); }
 
 // --- writing ------------------------------------------------------------------------------------
 
@@ -170,51 +156,75 @@ struct Writing {
   KeyOptions options{};
 };
 
-Writing writing_of_json(const Call& call) {
-  Writing writing{.options = options_of(call)};
+Result<Json> json_of_body(const Request& request) {
   std::string text;
-  call.request.body.copy_to(text);
-  const Result<Json> json = parse_json(text);
+  request.body.copy_to(text);
+  return parse_json(text);
+}
+
+Writing writing_of_json(const Call& call) {
+  Writing writing;
+  const Result<Json> json = json_of_body(call.request);
   if (!json) {
     writing.options.error = json.error().message;
+    return writing;
+  }
+  constexpr std::string_view kAdvice =
+      ". To store JSON as it is, send it with another Content-Type, such as text/plain";
+  if (const auto error = check_fields(*json, {"value", "ttl", "consistency"})) {
+    writing.options.error = *error + std::string(kAdvice);
     return writing;
   }
   const Json* const value = json->find("value");
   const std::optional<std::string> bytes = value == nullptr ? std::nullopt : bytes_of(*value);
   if (!bytes) {
     writing.options.error =
-        "the body lacks a \"value\" that is text or a number. To store JSON as it is, send it with "
-        "another Content-Type, such as text/plain";
+        "the body lacks a \"value\" that is text or a number" + std::string(kAdvice);
     return writing;
   }
   writing.value.append(*bytes);
-  const auto member = [&](std::string_view name) {
+  // A field of another JSON type gets a text that options_of() refuses.
+  const auto field = [&](std::string_view name, const std::string& fallback) -> std::string {
     const Json* const found = json->find(name);
-    return found == nullptr ? query_parameter(call.query, name).value_or("") : found->text;
+    if (found == nullptr || found->kind == Json::Kind::null) return fallback;
+    const bool is_scalar = found->kind == Json::Kind::text || found->kind == Json::Kind::number;
+    return is_scalar ? found->text : "?";
   };
-  writing.options = options_of(member("consistency"), member("ttl"));
+  writing.options = options_of(field("consistency", level_of(call)), field("ttl", ttl_of(call)));
   return writing;
 }
 
-// If-None-Match: * writes a key that isn't there, If-Match: * one that is. There are no tags.
+// The option of SET for "If-None-Match: *" (NX) or "If-Match: *" (XX); empty without a condition.
+// Nothing: the condition is not supported, as keys have no entity tags.
 std::optional<std::string_view> condition_of(const Request& request) {
-  const std::string_view absent = request.header("if-none-match");
-  const std::string_view present = request.header("if-match");
-  if (absent.empty() && present.empty()) return "";
-  if (absent == "*" && present.empty()) return "NX";
-  if (present == "*" && absent.empty()) return "XX";
-  return std::nullopt;
+  std::string_view condition;
+  for (const Header& header : request.headers) {
+    if (header.name != "if-match" && header.name != "if-none-match") continue;
+    if (header.value != "*" || !condition.empty()) return std::nullopt;
+    condition = header.name == "if-match" ? "XX" : "NX";
+  }
+  return condition;
+}
+
+Response unsupported_condition() {
+  return bad_request("If-Match and If-None-Match take * only, and one of them");
+}
+
+Response failed_condition(std::string_view condition) {
+  return error_response(412, "PRECONDITION",
+                        condition == "NX" ? "the key exists" : "there is no such key");
 }
 
 }  // namespace
 
 Outcome read_key(Call& call) {
-  if (query_parameter(call.query, "explain").value_or("0") != "0") return explain_key(call.rest);
-  KeyOptions options = options_of(call);
+  const std::string explain = query_parameter(call.query, "explain").value_or("0");
+  if (explain != "0" && explain != "false") return explain_key(call.rest);
+  KeyOptions options = options_of(level_of(call), "");
   if (!options.error.empty()) return bad_request(options.error);
   Reading reading{.key = std::move(call.rest),
                   .level = std::move(options.level),
-                  .wants_json = call.request.header("accept").find(kJsonType) != std::string::npos};
+                  .wants_json = accepts_json(call.request)};
   Ask ask{.commands = Commands(reading.level), .first_as_bytes = !reading.wants_json};
   ask.commands.add({"GET", reading.key});
   ask.commands.add({"PTTL", reading.key});
@@ -223,15 +233,19 @@ Outcome read_key(Call& call) {
 }
 
 Outcome write_key(Call& call) {
+  if (!call.request.header("content-range").empty()) {
+    return bad_request("Content-Range is not supported: PUT replaces the whole value");
+  }
   Writing writing;
-  if (call.request.header("content-type").starts_with(kJsonType)) {
+  if (has_json_body(call.request)) {
     writing = writing_of_json(call);
   } else {
-    writing = {.value = std::move(call.request.body), .options = options_of(call)};
+    writing = {.value = std::move(call.request.body),
+               .options = options_of(level_of(call), ttl_of(call))};
   }
   if (!writing.options.error.empty()) return bad_request(writing.options.error);
   const std::optional<std::string_view> condition = condition_of(call.request);
-  if (!condition) return bad_request("If-Match and If-None-Match take * only, and one of them");
+  if (!condition) return unsupported_condition();
   const std::string& ttl_ms = writing.options.ttl_ms;
   Ask ask{.commands = Commands(writing.options.level)};
   ask.commands.begin(3 + (ttl_ms.empty() ? 0U : 2U) + (condition->empty() ? 0U : 1U));
@@ -246,20 +260,29 @@ Outcome write_key(Call& call) {
   ask.then = [condition = *condition](Replies& replies) -> Outcome {
     if (is_error(replies[0])) return error_response(replies[0].value.text);
     if (replies[0].value.kind != Kind::null) return Response{.status = 204};
-    return error_response(412, "PRECONDITION",
-                          condition == "NX" ? "the key exists" : "there is no such key");
+    return failed_condition(condition);
   };
   return ask;
 }
 
 Outcome remove_key(Call& call) {
-  const KeyOptions options = options_of(call);
+  const KeyOptions options = options_of(level_of(call), "");
   if (!options.error.empty()) return bad_request(options.error);
+  if (has_json_body(call.request)) {
+    const Result<Json> json = json_of_body(call.request);
+    const std::optional<std::string> error = json ? check_fields(*json, {}) : std::nullopt;
+    if (error) return bad_request(*error);
+  }
+  const std::optional<std::string_view> condition = condition_of(call.request);
+  if (!condition) return unsupported_condition();
   Ask ask{.commands = Commands(options.level)};
-  ask.commands.add({"DEL", call.rest});
-  ask.then = [](Replies& replies) -> Outcome {
+  // "If-None-Match: *" holds only if there is nothing to delete.
+  ask.commands.add({*condition == "NX" ? "EXISTS" : "DEL", call.rest});
+  ask.then = [condition = *condition](Replies& replies) -> Outcome {
     if (is_error(replies[0])) return error_response(replies[0].value.text);
-    return replies[0].value.integer == 0 ? missing_key() : Response{.status = 204};
+    const bool existed = replies[0].value.integer != 0;
+    if (condition == (existed ? "NX" : "XX")) return failed_condition(condition);
+    return existed ? Response{.status = 204} : missing_key();
   };
   return ask;
 }
@@ -283,18 +306,11 @@ Outcome list_keys(Call& call) {
     ask.commands.word(value);
   }
   ask.then = [](Replies& replies) -> Outcome {
-    const Value& found = replies[0].value;
-    if (is_error(replies[0])) return error_response(found.text);
-    if (found.items.size() != 2)
-      return error_response(500, "ERR", "an answer that SCAN can't give");
-    std::string json;
-    JsonWriter writer(json);
-    writer.begin_object();
-    writer.text("cursor", found.items[0].text);
-    writer.name("keys");
-    write_value(writer, found.items[1]);
-    writer.end_object();
-    return json_response(json);
+    static constexpr auto kNames = std::to_array<std::string_view>({"cursor", "keys"});
+    if (is_error(replies[0])) return error_response(replies[0].value.text);
+    JsonBody body;
+    body.add_value(std::move(replies[0]), kNames);
+    return json_response(std::move(body));
   };
   return ask;
 }

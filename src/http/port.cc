@@ -51,6 +51,9 @@ void Port::run_turn() {
     if (found != connections_.end()) found->second->pump();
   }
   parts_.node.run_turn();
+  // Once per connection, as each call may convert a slice of a long reply.
+  std::ranges::sort(news_);
+  news_.erase(std::unique(news_.begin(), news_.end()), news_.end());
   for (const uint64_t id : std::exchange(news_, {})) {
     const auto found = connections_.find(id);
     if (found != connections_.end()) found->second->hear();

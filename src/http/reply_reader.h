@@ -1,49 +1,68 @@
-// ReplyReader: the node's answers to one request of HTTP.
+// ReplyReader: collects the node's replies to one HTTP request.
 //
-// A large string that is wanted as it is stays in the memory that the node has put it into; all
-// else becomes a tree. Bounded by kTreeMax: turning replies into JSON holds up everybody.
+// Replies stay in RESP, whatever their size, and are scanned one slice per turn. The scan finds
+// their ends, and what JsonBody must know before it writes a value's first byte. A string that is
+// wanted as raw bytes is neither scanned nor copied.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/byte_chain.h"
-#include "base/result.h"
+#include "http/reply_tokenizer.h"
 #include "resp/reply_parser.h"
 
 namespace quoris::http {
 
+// Bytes of RESP that one connection scans or converts per turn. More delays other clients (a slice
+// takes a few milliseconds); less sends more responses without a Content-Length.
+inline constexpr size_t kReplySliceBytes = 256UL * 1024;
+
 struct Reply {
+  // Errors, integers, simple strings and nulls in full. All else has the kind `array` and no items.
   resp::Value value{};
-  ByteChain bytes{};  // of a string that was wanted as it is
+  std::vector<std::string> slices{};  // the reply in RESP
+  // One entry per string and map, in order: the string, or a key of the map, is not UTF-8 text.
+  std::vector<bool> is_binary{};
+  ByteChain bytes{};  // a string that was wanted as raw bytes; the members above are empty then
   bool is_bytes = false;
 };
 
 class ReplyReader {
  public:
-  // 16 MiB of replies take about 0.1 s to become JSON.
-  static constexpr size_t kTreeMax = 16UL * 1024 * 1024;
+  // The next replies belong to another request. `first_as_bytes`: the first reply is wanted as raw
+  // bytes if it is a string. REQUIRES: all earlier replies were taken.
+  void begin(bool first_as_bytes) { wants_bytes_ = first_as_bytes; }
 
-  // The next replies belong to another request. `first_as_bytes`: the first of them isn't to be
-  // parsed, if it is a string. REQUIRES: all before were taken.
-  void begin(bool first_as_bytes);
-
+  // Once per turn, with or without bytes: next() may scan another slice.
   void feed(ByteChain&& bytes);
 
-  // Nothing: more has to come. Errors: limit_exceeded; corrupt: no protocol at all.
-  [[nodiscard]] Result<std::optional<Reply>> next();
+  // Nothing: more input or another turn is needed.
+  [[nodiscard]] std::optional<Reply> next();
+
+  // Input waits for another turn.
+  [[nodiscard]] bool has_backlog() const { return !wants_bytes_ && !input_.empty(); }
 
  private:
-  enum class Found : uint8_t { nothing, string, other };
+  struct Aggregate {
+    std::optional<size_t> map_index{};  // in Reply::is_binary
+    size_t items = 0;
+  };
 
-  Found find_string();
-  void parse(const ByteChain& bytes);
+  std::optional<Reply> take_raw_string();
+  bool scan(std::string_view& bytes);
+  void note(const ReplyToken& token);
 
-  resp::ReplyParser parser_;
-  ByteChain unparsed_;  // the first reply, as long as it may be a string
+  ByteChain input_;
   std::vector<std::string_view> pieces_;
-  size_t parsed_bytes_ = 0;
+  ReplyTokenizer tokenizer_;
+  Reply reply_;
+  std::vector<Aggregate> open_;
+  size_t budget_ = 0;  // bytes that may still be scanned in this turn
   bool wants_bytes_ = false;
 };
 

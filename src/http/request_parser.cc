@@ -1,9 +1,9 @@
 #include "http/request_parser.h"
 
 #include <fmt/format.h>
-#include <http_parser.h>
 
 #include <algorithm>
+#include <boost/beast/http/basic_parser.hpp>
 #include <utility>
 
 #include "base/text.h"
@@ -12,133 +12,107 @@ namespace quoris::http {
 
 namespace {
 
-bool is_token_character(char c) {
-  constexpr std::string_view kMarks = "!#$%&'*+-.^_`|~";
-  return (c >= '0' && c <= '9') || (lower(c) >= 'a' && lower(c) <= 'z') ||
-         kMarks.find(c) != std::string_view::npos;
-}
+namespace beast = boost::beast;
 
-bool is_token(std::string_view text) {
-  return !text.empty() && std::ranges::all_of(text, is_token_character);
-}
+constexpr std::string_view kEmptyLine = "\r\n";
 
-int status_of(http_errno error) {
-  switch (error) {
-    case HPE_HEADER_OVERFLOW:
-      return 431;
-    case HPE_INVALID_VERSION:
-      return 505;
-    case HPE_INVALID_METHOD:
-      return 501;
-    default:
-      return 400;
+// True if a line holds a control character. A CR may only stand before the final LF, or at the end
+// of an incomplete line. The bytes before `from` were checked already.
+bool has_control_character(std::string_view line, size_t from) {
+  if (line.ends_with(kEmptyLine)) {
+    line.remove_suffix(2);
+  } else if (line.ends_with('\r')) {
+    line.remove_suffix(1);
   }
+  line.remove_prefix(std::min(line.size(), from > 0 ? from - 1 : 0));
+  return std::ranges::any_of(line, [](char c) {
+    return (static_cast<unsigned char>(c) < 0x20 && c != '\t') || c == 0x7f;
+  });
+}
+
+bool is_valid_target(std::string_view target) {
+  return std::ranges::all_of(target, [](char c) { return c > ' ' && c < 0x7f; }) &&
+         (target.starts_with('/') || target == "*" || target.find("://") != std::string_view::npos);
+}
+
+// True if the headers leave no doubt about the host and about where the body ends.
+bool has_unambiguous_headers(const Request& request) {
+  const auto count_of = [&](std::string_view name) {
+    return std::ranges::count(request.headers, name, &Header::name);
+  };
+  const auto hosts = count_of("host");
+  if (hosts > 1 || (hosts == 0 && !request.is_old)) return false;
+  const auto lengths = count_of("content-length");
+  const auto encodings = count_of("transfer-encoding");
+  if (lengths + encodings > 1) return false;
+  if (encodings == 0) return request.header("content-length").find(',') == std::string_view::npos;
+  return !request.is_old && equals_ignoring_case(request.header("transfer-encoding"), "chunked");
 }
 
 }  // namespace
 
-struct RequestParser::Machine {
-  http_parser parser{};
+// Beast's parser for one request. It writes into the RequestParser that owns it.
+class RequestParser::Machine final : public beast::http::basic_parser<true> {
+ public:
+  explicit Machine(RequestParser& owner) : owner_(owner) {
+    header_limit(2 * kHeadMax);  // the owner enforces both limits
+    body_limit(boost::none);
+  }
+
+  // Consumes from the front what the library accepts.
+  beast::error_code consume(std::string_view& bytes) {
+    beast::error_code error;
+    bytes.remove_prefix(put(boost::asio::const_buffer(bytes.data(), bytes.size()), error));
+    return error;
+  }
+
+  [[nodiscard]] bool is_method_known() const { return is_method_known_; }
+
+ private:
+  using Text = beast::string_view;
+  using Code = beast::error_code;
+
+  void on_request_impl(beast::http::verb verb, Text method, Text target, int version,
+                       Code& /*error*/) override {
+    is_method_known_ = verb != beast::http::verb::unknown;
+    owner_.request_.method = method;
+    owner_.request_.target = target;
+    owner_.request_.is_old = version == 10;
+  }
+
+  void on_field_impl(beast::http::field /*field*/, Text name, Text value,
+                     Code& /*error*/) override {
+    if (is_header_done()) return;  // a trailer
+    owner_.request_.headers.push_back({.name = to_lower(name), .value = std::string(value)});
+  }
+
+  void on_chunk_header_impl(uint64_t size, Text /*extensions*/, Code& /*error*/) override {
+    owner_.data_left_ = size;
+  }
+
+  size_t on_body_impl(Text body, Code& /*error*/) override {
+    owner_.request_.body.append(body);
+    return body.size();
+  }
+
+  size_t on_chunk_body_impl(uint64_t /*left*/, Text body, Code& error) override {
+    return on_body_impl(body, error);
+  }
+
+  void on_response_impl(int /*status*/, Text /*reason*/, int /*version*/,
+                        Code& /*error*/) override {}
+
+  void on_header_impl(Code& /*error*/) override {}
+
+  void on_body_init_impl(const boost::optional<uint64_t>& /*length*/, Code& /*error*/) override {}
+
+  void on_finish_impl(Code& /*error*/) override {}
+
+  RequestParser& owner_;
+  bool is_method_known_ = true;
 };
 
-// What the library calls. It is paused where framing changes, so that next() knows what each byte
-// belongs to.
-struct RequestParser::Callbacks {
-  static RequestParser& self(http_parser* parser) {
-    return *static_cast<RequestParser*>(parser->data);
-  }
-
-  static int begin(http_parser* parser) {
-    RequestParser& parsed = self(parser);
-    parsed.request_ = {};
-    parsed.is_head_over_ = false;
-    parsed.had_value_ = true;
-    return 0;
-  }
-
-  static int target(http_parser* parser, const char* at, size_t length) {
-    self(parser).request_.target.append(at, length);
-    return 0;
-  }
-
-  static int header_name(http_parser* parser, const char* at, size_t length) {
-    RequestParser& parsed = self(parser);
-    if (parsed.is_head_over_) return 0;
-    if (std::exchange(parsed.had_value_, false)) parsed.request_.headers.emplace_back();
-    parsed.request_.headers.back().name += to_lower({at, length});
-    return 0;
-  }
-
-  static int header_value(http_parser* parser, const char* at, size_t length) {
-    RequestParser& parsed = self(parser);
-    if (parsed.is_head_over_) return 0;
-    parsed.had_value_ = true;
-    parsed.request_.headers.back().value.append(at, length);
-    return 0;
-  }
-
-  static int head(http_parser* parser) {
-    RequestParser& parsed = self(parser);
-    Request& request = parsed.request_;
-    request.method = http_method_str(static_cast<http_method>(parser->method));
-    request.is_chunked = (parser->flags & F_CHUNKED) != 0;
-    if ((parser->flags & F_CONTENTLENGTH) != 0) request.length = parser->content_length;
-    request.is_old = parser->http_minor == 0;
-    request.keeps_alive = http_should_keep_alive(parser) != 0;
-    parser->upgrade = 0;  // offers of another protocol are passed over
-    parsed.is_head_over_ = true;
-    parsed.event_ = Event::head;
-    http_parser_pause(parser, 1);
-    return 0;
-  }
-
-  static int chunk(http_parser* parser) {
-    RequestParser& parsed = self(parser);
-    parsed.data_left_ = parser->content_length;
-    parsed.line_bytes_ = 0;
-    http_parser_pause(parser, 1);
-    return 0;
-  }
-
-  static int body(http_parser* parser, const char* at, size_t length) {
-    RequestParser& parsed = self(parser);
-    if (length >
-        parsed.body_max_ - std::min<uint64_t>(parsed.body_max_, parsed.request_.body.size())) {
-      parsed.is_over_limit_ = true;
-    } else {
-      parsed.request_.body.append({at, length});
-    }
-    return 0;
-  }
-
-  static int end(http_parser* parser) {
-    self(parser).event_ = Event::end;
-    http_parser_pause(parser, 1);
-    return 0;
-  }
-
-  static const http_parser_settings& all() {
-    static const http_parser_settings callbacks = [] {
-      http_parser_settings settings;
-      http_parser_settings_init(&settings);
-      settings.on_message_begin = &begin;
-      settings.on_url = &target;
-      settings.on_header_field = &header_name;
-      settings.on_header_value = &header_value;
-      settings.on_headers_complete = &head;
-      settings.on_body = &body;
-      settings.on_message_complete = &end;
-      settings.on_chunk_header = &chunk;
-      return settings;
-    }();
-    return callbacks;
-  }
-};
-
-RequestParser::RequestParser() : machine_(std::make_unique<Machine>()) {
-  http_parser_init(&machine_->parser, HTTP_REQUEST);
-  machine_->parser.data = this;
-}
+RequestParser::RequestParser() = default;
 
 RequestParser::~RequestParser() = default;
 
@@ -147,96 +121,94 @@ RequestParser::Event RequestParser::fail(int status, std::string message) {
   return Event::failed;
 }
 
-// Lines end with CR LF and nothing else, none continues the one before, and behind a chunk there is
-// an empty one.
-bool RequestParser::check_lines(std::string_view text) {
-  for (const char c : text) {
-    if (is_behind_cr_) {
-      if (c != '\n') return false;
-      is_behind_cr_ = false;
-      is_line_begun_ = false;
-      is_empty_line_due_ = false;
-      continue;
-    }
-    if (c == '\r') {
-      is_behind_cr_ = true;
-      continue;
-    }
-    const bool is_blank = c == ' ' || c == '\t';
-    const bool is_control = (static_cast<unsigned char>(c) < 0x20 && c != '\t') || c == 0x7f;
-    if (is_control || is_empty_line_due_ || (!is_line_begun_ && is_blank)) return false;
-    is_line_begun_ = true;
-  }
-  return true;
-}
-
-bool RequestParser::check_head() {
-  const auto& headers = request_.headers;
-  const auto is_printable = [](char c) { return c > ' ' && c < 0x7f; };
-  const auto count_of = [&](std::string_view name) {
-    return std::ranges::count(headers, name, &Header::name);
-  };
-  const auto hosts = count_of("host");
-  // HTTP/1.0 knows no chunks, and what else was done to the body can't be undone here.
-  const bool is_chunked_only =
-      !request_.is_old && count_of("transfer-encoding") == 1 &&
-      equals_ignoring_case(request_.header("transfer-encoding"), "chunked");
-  if (request_.is_chunked && !is_chunked_only) return false;
-  return std::ranges::all_of(request_.target, is_printable) &&
-         std::ranges::all_of(headers, &is_token, &Header::name) && hosts <= 1 &&
-         (hosts == 1 || request_.is_old);
-}
-
-// `rest` begins with the line feed that ends the head.
-RequestParser::Event RequestParser::finish_head(std::string_view rest) {
-  const http_parser& parser = machine_->parser;
-  if (parser.http_major != 1 || parser.http_minor > 1) {
-    return fail(505, "this server speaks HTTP/1.1");
-  }
-  if (request_.headers.size() > kHeadersMax) return fail(431, "too many headers");
-  if (rest.empty() || rest[0] != '\n' || !check_head()) return fail(400, "malformed head");
-  is_line_end_due_ = true;
-  return Event::head;
+std::optional<uint64_t> RequestParser::bytes_to_end() const {
+  if (is_idle()) return 0;
+  if (!machine_->is_header_done() || request_.is_chunked) return std::nullopt;
+  return std::max(data_left_, data_left_ + (is_line_feed_due_ ? 1U : 0U));  // saturates
 }
 
 RequestParser::Event RequestParser::next(std::string_view& bytes) {
-  http_parser& parser = machine_->parser;
-  while (failure_.status == 0 && !bytes.empty()) {
-    const bool is_data = data_left_ > 0;
-    size_t offered = bytes.size();
-    if (is_data) offered = std::min<uint64_t>(offered, data_left_);
-    if (is_line_end_due_) offered = 1;
-    event_ = Event::starved;
-    is_idle_ = false;
-    http_parser_pause(&parser, 0);
-    const size_t taken = http_parser_execute(&parser, &Callbacks::all(), bytes.data(), offered);
-    const http_errno error = HTTP_PARSER_ERRNO(&parser);
-    if (error != HPE_OK && error != HPE_PAUSED) {
-      return fail(status_of(error), http_errno_description(error));
+  if (failure_.status != 0) return Event::failed;
+  while (!bytes.empty()) {
+    if (is_idle()) {
+      request_ = {};
+      machine_ = std::make_unique<Machine>(*this);
     }
-    if (is_data) {
-      data_left_ -= taken;
-      is_empty_line_due_ = data_left_ == 0 && request_.is_chunked;
+    Event event = Event::starved;
+    if (std::exchange(is_line_feed_due_, false)) {
+      bytes.remove_prefix(1);
     } else {
-      line_bytes_ += taken;
-      if (!check_lines(bytes.substr(0, taken))) return fail(400, "malformed line");
-      if (line_bytes_ > kHeadMax) return fail(431, "the head has more than 16 KiB");
+      event = data_left_ > 0 ? read_data(bytes) : read_line(bytes);
     }
-    bytes.remove_prefix(taken);
-    if (is_over_limit_) {
-      return fail(413, fmt::format("the body has more than {} bytes", body_max_));
-    }
-    if (event_ == Event::head) return finish_head(bytes);
-    if (std::exchange(is_line_end_due_, false) && event_ != Event::end && !request_.is_chunked) {
-      data_left_ = request_.length;
-    }
-    if (event_ == Event::end) {
-      line_bytes_ = 0;
-      is_idle_ = true;
+    if (event != Event::starved) return event;
+    if (machine_->is_done()) {
+      machine_.reset();
       return Event::end;
     }
   }
-  return failure_.status == 0 ? Event::starved : Event::failed;
+  return Event::starved;
+}
+
+RequestParser::Event RequestParser::read_data(std::string_view& bytes) {
+  const size_t count = std::min<uint64_t>(bytes.size(), data_left_);
+  if (request_.body.size() + count > body_max_) {
+    return fail(413, fmt::format("the body has more than {} bytes", body_max_));
+  }
+  std::string_view data = bytes.substr(0, count);
+  if (machine_->consume(data) || !data.empty()) return fail(400, "malformed body");
+  bytes.remove_prefix(count);
+  data_left_ -= count;
+  return Event::starved;
+}
+
+RequestParser::Event RequestParser::read_line(std::string_view& bytes) {
+  const size_t count = std::min(bytes.find('\n'), bytes.size() - 1) + 1;
+  line_bytes_ += count;
+  if (line_bytes_ > kHeadMax) return fail(431, "the headers have more than 16 KiB");
+  lines_ += bytes.substr(0, count);
+  const std::string_view line = std::string_view(lines_).substr(line_offset_);
+  const bool is_folded = line[0] == ' ' || line[0] == '\t';
+  if (is_folded || has_control_character(line, line.size() - count)) {
+    return fail(400, "malformed line");
+  }
+  const Event event = line.ends_with('\n') ? parse_lines(line == kEmptyLine) : Event::starved;
+  is_line_feed_due_ = event == Event::head;
+  bytes.remove_prefix(is_line_feed_due_ ? count - 1 : count);
+  return event;
+}
+
+// A line is complete. The library sees the request line and each chunk size at once, and headers
+// and trailers when their empty line has come: so it scans no byte more than twice.
+RequestParser::Event RequestParser::parse_lines(bool is_empty_line) {
+  const bool is_head = !machine_->is_header_done();
+  if (is_empty_line && !machine_->got_some()) lines_.clear();  // allowed before a request
+  line_offset_ = lines_.size();
+  const bool ends_chunk_data = !is_head && lines_ == kEmptyLine;
+  if (lines_.empty() || ends_chunk_data || (is_in_fields_ && !is_empty_line)) return Event::starved;
+  std::string_view rest = lines_;
+  const beast::error_code error = machine_->consume(rest);
+  is_in_fields_ = error == beast::http::error::need_more && !is_empty_line;
+  if (error == beast::http::error::bad_version) return fail(505, "this server speaks HTTP/1.1");
+  if (error && !is_in_fields_) return fail(400, "malformed request: " + error.message());
+  if (!machine_->is_method_known()) return fail(501, "unknown method");
+  lines_.erase(0, lines_.size() - rest.size());
+  line_offset_ = lines_.size();
+  if (is_in_fields_) return Event::starved;
+  line_bytes_ = 0;
+  return is_head ? finish_head() : Event::starved;
+}
+
+RequestParser::Event RequestParser::finish_head() {
+  if (request_.headers.size() > kHeadersMax) return fail(431, "too many headers");
+  if (!is_valid_target(request_.target)) return fail(400, "malformed request target");
+  if (!has_unambiguous_headers(request_)) {
+    return fail(400, "Host, Content-Length or Transfer-Encoding is missing, repeated or invalid");
+  }
+  request_.is_chunked = machine_->chunked();
+  request_.length = machine_->content_length().value_or(0);
+  request_.keeps_alive = machine_->keep_alive();
+  data_left_ = request_.length;
+  return Event::head;
 }
 
 }  // namespace quoris::http

@@ -1,9 +1,8 @@
 // RequestParser: requests of HTTP/1.1 from bytes that come in any pieces.
 //
-// The one file that knows http-parser. The library takes more than the standard allows (lines that
-// end with a line feed alone, folded headers, spaces in names, anything behind a chunk), and what a
-// proxy before us reads differently is a way to smuggle requests past it. So the framing is checked
-// here once more, and what isn't beyond doubt is refused.
+// request_parser.cc is the only file that includes Boost.Beast. The library accepts more than is
+// safe behind a proxy (folded headers, a repeated Content-Length, unknown transfer codings): what a
+// proxy reads differently lets requests be smuggled past it. Such requests are refused here.
 // Limits: kHeadMax, kHeadersMax, and limit_body(). After a failure nothing more is parsed.
 // Source: RFC 9112.
 #pragma once
@@ -11,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -53,33 +53,31 @@ class RequestParser {
   void limit_body(uint64_t bytes) { body_max_ = bytes; }
 
   // Nothing of a request has come since the last one's end.
-  [[nodiscard]] bool is_idle() const { return is_idle_; }
+  [[nodiscard]] bool is_idle() const { return machine_ == nullptr; }
+
+  // How many bytes of the current request next() has not consumed. Nothing: that is unknown.
+  [[nodiscard]] std::optional<uint64_t> bytes_to_end() const;
 
  private:
-  struct Machine;
-  struct Callbacks;
+  class Machine;
 
   Event fail(int status, std::string message);
-  [[nodiscard]] bool check_lines(std::string_view text);
-  [[nodiscard]] bool check_head();
-  Event finish_head(std::string_view rest);
+  Event read_data(std::string_view& bytes);
+  Event read_line(std::string_view& bytes);
+  Event parse_lines(bool is_empty_line);
+  Event finish_head();
 
-  std::unique_ptr<Machine> machine_;
+  std::unique_ptr<Machine> machine_;  // null between requests
   Request request_;
   Failure failure_;
-  Event event_ = Event::starved;
   uint64_t body_max_ = 0;
-  uint64_t data_left_ = 0;  // bytes of the body, or of a chunk, that come next
-  size_t line_bytes_ = 0;   // of the head, or of what else stands in lines
-  bool is_idle_ = true;
-  bool is_head_over_ = false;     // what comes as headers are trailers
-  bool had_value_ = true;         // the last header is whole
-  bool is_line_end_due_ = false;  // the head's last line feed is the next byte
-  bool is_over_limit_ = false;
-  // Of check_lines().
-  bool is_behind_cr_ = false;
-  bool is_line_begun_ = false;
-  bool is_empty_line_due_ = false;  // behind a chunk
+  uint64_t data_left_ = 0;     // bytes of the body, or of a chunk, that come next
+  std::string lines_;          // not consumed by the library yet
+  size_t line_offset_ = 0;     // of the current line in lines_
+  size_t line_bytes_ = 0;      // counted against kHeadMax
+  bool is_in_fields_ = false;  // headers or trailers are being collected
+  // The last line feed of the headers stays in the input, so that every event consumes a byte.
+  bool is_line_feed_due_ = false;
 };
 
 }  // namespace quoris::http

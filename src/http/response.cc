@@ -27,6 +27,7 @@ constexpr auto kCodeStatuses = std::to_array<CodeStatus>({
     {"RATELIMITED", 429}, {"BUSY", 503},        {"CLUSTERDOWN", 503}, {"LOADING", 503},
     {"MASTERDOWN", 503},  {"MISCONF", 503},     {"NOPRIMARY", 503},   {"NOREPLICAS", 503},
     {"TRYAGAIN", 503},    {"UNAVAILABLE", 503}, {"UNCERTAIN", 504},   {"OOM", 507},
+    {"IOERR", 504},
 });
 
 struct Reason {
@@ -83,11 +84,13 @@ std::string_view connection_header(const Framing& framing) {
 
 }  // namespace
 
-void write_response(ByteChain& out, Response&& response, const Framing& framing) {
+void write_response(ByteChain& out, Response& response, const Framing& framing) {
   std::string head = fmt::format("HTTP/1.1 {} {}\r\n", response.status, reason_of(response.status));
   const bool has_content = response.status != 204;
   if (has_content) head += fmt::format("Content-Type: {}\r\n", response.type);
-  if (has_content && !response.is_event) {
+  const bool is_streamed = response.rest != nullptr;
+  if (is_streamed && !framing.is_old) head += "Transfer-Encoding: chunked\r\n";
+  if (has_content && !response.is_event && !is_streamed) {
     head += fmt::format("Content-Length: {}\r\n", response.body.size());
   }
   head += fmt::format(
@@ -95,7 +98,19 @@ void write_response(ByteChain& out, Response&& response, const Framing& framing)
       "Cross-Origin-Resource-Policy: same-origin\r\nContent-Security-Policy: {}\r\n{}{}\r\n",
       response.policy, response.headers, connection_header(framing));
   out.append(head);
-  if (framing.has_body && has_content) out.splice(std::move(response.body));
+  if (!framing.has_body || !has_content) return;
+  if (is_streamed) return write_body_part(out, std::move(response.body), framing, false);
+  out.splice(std::move(response.body));
+}
+
+void write_body_part(ByteChain& out, ByteChain&& part, const Framing& framing, bool is_last) {
+  if (framing.is_old) return out.splice(std::move(part));
+  if (!part.empty()) {
+    out.append(fmt::format("{:x}\r\n", part.size()));
+    out.splice(std::move(part));
+    out.append("\r\n");
+  }
+  if (is_last) out.append("0\r\n\r\n");
 }
 
 Response json_response(std::string_view json, int status) {
@@ -105,17 +120,36 @@ Response json_response(std::string_view json, int status) {
   return response;
 }
 
-Response error_response(int status, std::string_view code, std::string_view message) {
+Response json_response(JsonBody&& body) {
+  body.add_json("\n");
+  Response response;
+  response.body.append(body.next_slice());
+  if (!body.is_done()) response.rest = std::make_unique<JsonBody>(std::move(body));
+  return response;
+}
+
+Response result_response(Reply&& reply) {
+  if (reply.value.kind == resp::Value::Kind::error) return error_response(reply.value.text);
+  JsonBody body;
+  body.add_result(std::move(reply));
+  return json_response(std::move(body));
+}
+
+std::string error_json(const ErrorParts& error) {
   std::string json;
   JsonWriter writer(json);
   writer.begin_object();
   writer.name("error");
   writer.begin_object();
-  writer.text("code", code);
-  writer.text("message", message);
+  writer.text("code", error.code);
+  writer.text("message", error.message);
   writer.end_object();
   writer.end_object();
-  Response response = json_response(json, status);
+  return json;
+}
+
+Response error_response(int status, std::string_view code, std::string_view message) {
+  Response response = json_response(error_json({.code = code, .message = message}), status);
   if (status == 401) {
     response.headers = "WWW-Authenticate: Basic realm=\"quoris\", charset=\"UTF-8\"\r\n";
   } else if (status == 429 || status == 503) {

@@ -16,6 +16,8 @@ struct Route {
   std::string_view method;  // GET stands for HEAD as well
   std::string_view path;    // ends with '/': and all below it
   Outcome (*begin)(Call& call) = nullptr;
+  // The query parameters that it takes, separated by blanks; "*": the query is ignored.
+  std::string_view parameters{};
   bool is_open = false;  // nobody has to log in
 };
 

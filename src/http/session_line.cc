@@ -38,11 +38,13 @@ class SessionLine::End final : public Stream {
 
   // What waits for the client outside counts, too, so that the limits for slow readers hold.
   [[nodiscard]] size_t pending() const override {
-    return line_ == nullptr ? 0 : line_->replies_.memory() + line_->outside_.pending();
+    if (line_ == nullptr) return 0;
+    return line_->replies_.memory() + line_->held_bytes_ + line_->outside_.pending();
   }
 
   [[nodiscard]] size_t unsent() const override {
-    return line_ == nullptr ? 0 : line_->replies_.size() + line_->outside_.unsent();
+    if (line_ == nullptr) return 0;
+    return line_->replies_.size() + line_->held_bytes_ + line_->outside_.unsent();
   }
 
   // A session stops reading by giving no room, and says here when it goes on.

@@ -40,6 +40,11 @@ class SessionLine {
   // The client has sent so many bytes, of which the session hears later: it isn't idle.
   void note_unseen(uint64_t bytes) { unseen_ += bytes; }
 
+  // Bytes of replies that were taken and are not written yet count as the session's output.
+  void set_held_bytes(size_t bytes) { held_bytes_ = bytes; }
+
+  [[nodiscard]] size_t held_bytes() const { return held_bytes_; }
+
   // Gives the session what it takes now.
   void pump();
 
@@ -66,6 +71,7 @@ class SessionLine {
   ByteChain unsent_;
   ByteChain replies_;
   uint64_t unseen_ = 0;
+  size_t held_bytes_ = 0;
   bool says_own_names_ = false;
   bool is_closing_ = false;
   bool is_input_over_ = false;

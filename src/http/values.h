@@ -1,25 +1,20 @@
-// Values of the Redis protocol as JSON, and back. Pure.
-//
-// Text is text. A string that isn't UTF-8 becomes {"base64": "..."}, so that nothing is lost, and
-// may be sent so, too. Integers that a double can't hold become text, and so do infinities.
+// The values that a client sends in a JSON body. Pure.
 #pragma once
 
+#include <initializer_list>
 #include <optional>
 #include <string>
+#include <string_view>
 
-#include "base/json_writer.h"
 #include "http/json.h"
-#include "resp/reply_parser.h"
 
 namespace quoris::http {
 
-void write_text(JsonWriter& writer, std::string_view bytes);
-void write_value(JsonWriter& writer, const resp::Value& value);
-
-// {"result": ...} or {"error": {"code": ..., "message": ...}}
-void write_result(JsonWriter& writer, const resp::Value& value);
-
 // Text, a number as it was written, or {"base64": "..."}. Nothing: it is none of them.
 [[nodiscard]] std::optional<std::string> bytes_of(const Json& json);
+
+// An error message that names the first unknown or repeated field of an object, if there is one.
+[[nodiscard]] std::optional<std::string> check_fields(
+    const Json& json, std::initializer_list<std::string_view> known);
 
 }  // namespace quoris::http

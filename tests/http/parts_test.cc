@@ -1,4 +1,6 @@
 // Encodings, JSON, values, errors, and what the guard lets pass.
+#include <fmt/format.h>
+
 #include <catch2/catch.hpp>
 #include <string>
 #include <utility>
@@ -7,11 +9,12 @@
 #include "http/encodings.h"
 #include "http/guard.h"
 #include "http/json.h"
+#include "http/json_body.h"
+#include "http/media_type.h"
 #include "http/page.h"
 #include "http/request.h"
 #include "http/response.h"
 #include "http/routes.h"
-#include "http/values.h"
 
 namespace quoris::http::parts_test {
 namespace {
@@ -71,16 +74,28 @@ TEST_CASE("http json: a tree of what was written", "[http]") {
   CHECK(!parse_json(many + ",0]"));
 }
 
-std::string json_of(std::string_view reply) {
-  resp::ReplyParser parser;
-  parser.feed(reply);
-  auto value = parser.next();
-  REQUIRE(value);
-  REQUIRE(*value);
+// The reply arrives in pieces of `step` bytes.
+std::string json_of(std::string_view bytes, size_t step = SIZE_MAX) {
+  ReplyReader reader;
+  std::optional<Reply> reply;
+  while (!reply && (!bytes.empty() || reader.has_backlog())) {
+    ByteChain piece;
+    piece.append(bytes.substr(0, step));
+    bytes.remove_prefix(piece.size());
+    reader.feed(std::move(piece));
+    reply = reader.next();
+  }
+  REQUIRE(reply);
+  REQUIRE(bytes.empty());
+  JsonBody body;
+  body.add_value(std::move(*reply));
   std::string json;
-  JsonWriter writer(json);
-  write_value(writer, **value);
+  while (!body.is_done()) json += body.next_slice();
   return json;
+}
+
+std::string bulk_of(std::string_view text) {
+  return fmt::format("${}\r\n{}\r\n", text.size(), text);
 }
 
 TEST_CASE("http values: each kind of reply has its JSON", "[http]") {
@@ -99,8 +114,57 @@ TEST_CASE("http values: each kind of reply has its JSON", "[http]") {
       {"%1\r\n+a\r\n:1\r\n", R"({"a":1})"},
       {"%1\r\n$1\r\n\xff\r\n:1\r\n", R"([{"base64":"/w=="},1])"},
       {"*1\r\n-WRONGTYPE no\r\n", R"([{"error":{"code":"WRONGTYPE","message":"no"}}])"},
+      {"$0\r\n\r\n", R"("")"},
+      {"=6\r\ntxt:ab\r\n", R"("ab")"},
+      {"!5\r\nERR a\r\n", R"({"error":{"code":"ERR","message":"a"}})"},
+      {"*2\r\n$-1\r\n,nan\r\n", R"([null,"nan"])"},
+      {"%2\r\n+a\r\n%0\r\n+b\r\n%1\r\n:1\r\n*1\r\n_\r\n", R"({"a":{},"b":[1,[null]]})"},
+      {"%2\r\n+a\r\n:1\r\n*0\r\n:2\r\n", R"(["a",1,[],2])"},
+      {"%1\r\n+a\r\n$1\r\n\xff\r\n", R"({"a":{"base64":"/w=="}})"},
+      {">1\r\n+news\r\n|1\r\n+a\r\n+b\r\n*1\r\n|0\r\n:1\r\n", "[1]"},
   };
-  for (const auto& [reply, json] : cases) CHECK(json_of(reply) == json);
+  for (const auto& [reply, json] : cases) {
+    CHECK(json_of(reply) == json);
+    CHECK(json_of(reply, 1) == json);
+  }
+}
+
+TEST_CASE("http values: a long string is text or base64 as a whole, wherever it is cut", "[http]") {
+  std::string text;
+  while (text.size() < kReplySliceBytes + 1000) text += "a\xc3\xa4\xe2\x82\xac\xf0\x9f\x98\x80.";
+  const std::string binary = text + '\xff';
+  const std::string base64 = R"({"base64":")" + encode_base64(binary) + "\"}";
+  for (const size_t step : {size_t{1000}, size_t{32'771}, SIZE_MAX}) {
+    CHECK((json_of(bulk_of(text), step) == '"' + text + '"'));
+    CHECK((json_of("%1\r\n" + bulk_of(binary) + ":1\r\n", step) == '[' + base64 + ",1]"));
+  }
+}
+
+TEST_CASE("http values: no reply is too deep, and no status too long", "[http]") {
+  std::string nested;
+  for (int i = 0; i < 500; ++i) nested += "*1\r\n";
+  CHECK(json_of(nested + ":1\r\n") == std::string(500, '[') + '1' + std::string(500, ']'));
+  const std::string status(100'000, 's');
+  CHECK((json_of('+' + status + "\r\n") == '"' + status + '"'));
+}
+
+TEST_CASE("http media types: the whole type counts, in any letter case", "[http]") {
+  const auto with = [](const char* name, const char* value) {
+    return Request{.method = "PUT", .target = "/", .headers = {{name, value}}};
+  };
+  for (const char* type : {"application/json", "Application/JSON", "application/json ; a=b"}) {
+    CAPTURE(type);
+    CHECK(has_json_body(with("content-type", type)));
+    CHECK(accepts_json(with("accept", type)));
+  }
+  for (const char* type : {"", "application/jsonl", "application/json-patch+json", "*/*",
+                           "text/plain; a=application/json"}) {
+    CAPTURE(type);
+    CHECK(!has_json_body(with("content-type", type)));
+    CHECK(!accepts_json(with("accept", type)));
+  }
+  CHECK(accepts_json(with("accept", "text/html, application/json;q=0.5")));
+  CHECK(!accepts_json(with("accept", "application/json; Q=0.0, */*")));
 }
 
 TEST_CASE("http errors: each code has its status", "[http]") {

@@ -78,6 +78,13 @@ class Client {
     return ask("POST /commands", "Content-Type: application/json\r\n", json);
   }
 
+  // A slow reader takes all that waits, and reads at full speed from now on.
+  void drain() {
+    record_->takes_nothing = false;
+    record_->stuck = 0;
+    handler_->on_drained();
+  }
+
   void hang_up() { handler_->on_closed(); }
 
   [[nodiscard]] bool end_input() { return handler_->on_end(); }
@@ -162,6 +169,102 @@ TEST_CASE("http: a key is written only if it is there, or isn't", "[http]") {
   CHECK(status_of(client.ask("PUT /keys/a", "If-None-Match: *\r\n", "2")) == 412);
   CHECK(status_of(client.ask("PUT /keys/a", "If-Match: \"tag\"\r\n", "3")) == 400);
   CHECK(body_of(client.ask("GET /keys/a")) == "1");
+}
+
+TEST_CASE("http: DELETE honours If-Match and If-None-Match", "[http]") {
+  Place place;
+  Client client(place);
+  CHECK(status_of(client.ask("DELETE /keys/a", "If-Match: *\r\n")) == 412);
+  CHECK(status_of(client.ask("DELETE /keys/a", "If-None-Match: *\r\n")) == 404);
+  client.ask("PUT /keys/a", "", "v");
+  CHECK(status_of(client.ask("DELETE /keys/a", "If-None-Match: *\r\n")) == 412);
+  for (const char* header :
+       {"If-Match: \"tag\"\r\n", "If-Match:\r\n", "If-Match: *\r\nIf-None-Match: *\r\n"}) {
+    CHECK(status_of(client.ask("DELETE /keys/a", header)) == 400);
+  }
+  CHECK(status_of(client.ask("DELETE /keys/a", "If-Match: *\r\n")) == 204);
+}
+
+TEST_CASE("http: unknown parameters and fields get a 400 that names them", "[http]") {
+  struct Case {
+    std::string_view line;
+    std::string_view json;
+    std::string_view named;
+  };
+
+  Place place;
+  for (const Case& bad : std::initializer_list<Case>{
+           {"PUT /keys/a?ex=60", R"({"value":1})", "'ex'"},
+           {"PUT /keys/a?_=1", R"({"value":1})", "'_'"},
+           {"PUT /keys/a?ttl=1&ttl=2", R"({"value":1})", "'ttl' is given twice"},
+           {"PUT /keys/a", R"({"value":1,"TTL":60})", "'TTL'"},
+           {"PUT /keys/a", R"({"value":1,"value":2})", "'value' is given twice"},
+           {"PUT /keys/a", R"({"value":1,"ttl":true})", "ttl is a number"},
+           {"PUT /keys/a", R"({"value":1,"consistency":["all"]})", "consistency is one of"},
+           {"GET /keys/a?consistancy=all", "", "'consistancy'"},
+           {"GET /keys?pattern=a*", "", "'pattern'"},
+           {"DELETE /keys/a?ttl=5", "", "'ttl'"},
+           {"DELETE /keys/a", R"({"consistency":"all"})", "'consistency'"},
+           {"POST /commands?db=1", R"(["SET","a",1])", "'db'"},
+           {"POST /admin/leave", R"({"node":"n","force":true})", "'force'"}}) {
+    CAPTURE(bad.line, bad.json);
+    const std::string answer =
+        Client(place).ask(bad.line, "Content-Type: application/json\r\n", bad.json);
+    CHECK(status_of(answer) == 400);
+    CHECK(has(answer, bad.named));
+  }
+  Client client(place);
+  for (const char* query : {"", "_=17", "nocache", "t=17&consistency=one&", "0.5731"}) {
+    CHECK(status_of(client.ask(fmt::format("GET /keys/a?{}", query))) == 404);
+  }
+  CHECK(status_of(client.ask("GET /health/live?probe=a")) == 200);
+  client.ask("PUT /keys/a", "Content-Type: application/JSON\r\nTTL: 9\r\n", R"({"value":"v"})");
+  CHECK(body_of(client.ask("GET /keys/a", "Accept: Application/Json\r\n")) ==
+        "{\"type\":\"string\",\"value\":\"v\",\"ttl\":9}\n");
+}
+
+TEST_CASE("http: a script that fails after its start gets no 4xx", "[http]") {
+  Place place;
+  Client client(place);
+  for (const char* end : {"error('no')", "redis.call('LPOP', 'a')", "return {err = 'ERR no'}"}) {
+    CAPTURE(end);
+    const std::string json = fmt::format(R"(["EVAL","redis.call('INCR', 'a') {}",0])", end);
+    CHECK(status_of(client.command(json)) == 500);
+  }
+  CHECK(body_of(client.ask("GET /keys/a")) == "3");
+  for (const char* json : {R"(["EVAL","not Lua",0])", R"(["EVAL","return 1",5])", R"(["EVAL"])",
+                           R"(["FCALL","none",0])", R"(["EVAL_RO","error 'no'",0])"}) {
+    CAPTURE(json);
+    CHECK(status_of(client.command(json)) == 400);
+  }
+  CHECK(status_of(client.command(R"(["EVALSHA","0000000000000000000000000000000000000000",0])")) ==
+        404);
+}
+
+TEST_CASE("http: a long reply is streamed as fast as the client reads it", "[http]") {
+  Place place;
+  Client client(place);
+  client.command(R"(["SETRANGE","a",999999,"x"])");
+  client.stream().takes_nothing = true;
+  client.command(R"(["GET","a"])");  // 6 MB of JSON
+  CHECK(client.stream().stuck > Connection::kUnreadMax);
+  CHECK(client.stream().stuck < 3 * Connection::kUnreadMax);
+  CHECK(place.node.node().clients().count() == 1);
+  client.drain();
+  CHECK(client.received().ends_with("x\"}\n\r\n0\r\n\r\n"));
+  CHECK(place.node.node().clients().count() == 0);
+
+  const std::string head = client.ask("HEAD /keys/a", "Accept: application/json\r\n");
+  CHECK(has(head, "Transfer-Encoding: chunked\r\n"));
+  CHECK(body_of(head).empty());
+
+  client.send("GET /keys/a HTTP/1.0\r\nAccept: application/json\r\nConnection: keep-alive\r\n\r\n");
+  CHECK(client.end_input());
+  const std::string old = body_of(client.received());
+  CHECK(old.starts_with(R"({"type":"string","value":"\u0000)"));
+  CHECK(old.size() ==
+        6 * 999'999 + std::string_view(R"({"type":"string","value":"x"})").size() + 1);
+  CHECK(client.stream().closed_after_write);
 }
 
 TEST_CASE("http: values of other types are JSON", "[http]") {
@@ -375,13 +478,60 @@ TEST_CASE("http: a body is taken only from who may send it, and up to the limit"
   Client large(place);
   large.send("PUT /keys/a HTTP/1.1\r\nHost: a\r\nContent-Length: 1001\r\n\r\n");
   CHECK(status_of(large.received()) == 413);
-  CHECK(large.stream().closed_after_write);
   place.node.set("requirepass", "pw");
   Client stranger(place);
   stranger.send(
       "PUT /keys/a HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\nExpect: 100-continue\r\n\r\n");
   CHECK(status_of(stranger.received()) == 401);
+  place.advance_ms(Connection::kLingerQuietMs + 2000);
+  CHECK(large.stream().closed_after_write);
   CHECK(stranger.stream().closed_after_write);
+}
+
+TEST_CASE("http: the body of a refused request is discarded before the connection closes",
+          "[http]") {
+  Place place;
+  place.facts.body_max = 1'000'000;
+  place.node.set("requirepass", "pw");
+  Client client(place);
+  client.send("PUT /keys/a HTTP/1.1\r\nHost: a\r\nContent-Length: 300000\r\n\r\nx");
+  CHECK(status_of(client.received()) == 401);
+  client.send(std::string(299'998, 'x'));
+  CHECK(!client.stream().closed_after_write);
+  client.send("x");
+  CHECK(client.stream().closed_after_write);
+  CHECK(client.received().empty());
+
+  Client endless(place);
+  endless.send("PUT /nothing HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n");
+  CHECK(status_of(endless.received()) == 404);
+  uint64_t waited_ms = 0;
+  for (; !endless.stream().closed_after_write && waited_ms < 100'000; waited_ms += 1000) {
+    endless.send("1\r\nx\r\n");
+    place.advance_ms(1000);
+  }
+  CHECK(waited_ms >= Connection::kLingerMs);
+  CHECK(waited_ms <= Connection::kLingerMs + 2000);
+}
+
+TEST_CASE("http: a body that trickles in gets 408, and a slow but steady one is taken", "[http]") {
+  Place place;
+  place.facts.body_max = 1'000'000;
+  Client trickling(place);
+  Client steady(place);
+  for (Client* const client : {&trickling, &steady}) {
+    client->send("PUT /keys/a HTTP/1.1\r\nHost: a\r\nContent-Length: 100000\r\n\r\n");
+    CHECK(client->received().empty());
+  }
+  trickling.send(std::string(90'000, 'x'));  // a fast start earns no credit
+  for (int i = 0; i < 10; ++i) {
+    place.advance_ms(5000);
+    trickling.send("x");
+    steady.send(std::string(10'000, 'x'));
+  }
+  CHECK(status_of(trickling.received()) == 408);
+  CHECK(trickling.stream().closed_after_write);
+  CHECK(status_of(steady.received()) == 204);
 }
 
 TEST_CASE("http: clients that don't get on are left", "[http]") {

@@ -105,6 +105,15 @@ TEST_CASE("http requests: shapes that smuggle others are refused", "[http]") {
       chunked + "\r\n3 \rabc\r\n0\r\n\r\n",
       chunked + "\r\n-3\r\nabc\r\n0\r\n\r\n",
       chunked + "\r\n0\r\n\n",
+      chunked + "\r\n\r\n0\r\n\r\n",
+      chunked + "\r\n3\r\nabc\r\n\r\n0\r\n\r\n",
+      chunked + "\r\n3;a=\"x\r\nabc\r\n0\r\n\r\n",
+      chunked + "\r\n10000000000000003\r\nabc\r\n0\r\n\r\n",
+      chunked + "\r\n0\r\nX: a\r\n b\r\n\r\n",
+      "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 18446744073709551617\r\n\r\nx",
+      "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: x\r\nContent-Length: 1\r\n\r\nx",
+      "GET keys HTTP/1.1\r\nHost: a\r\n\r\n",
+      "*1\r\n$4\r\nPING\r\n",
   };
   for (const std::string& request : requests) {
     CAPTURE(request);
