@@ -13,13 +13,12 @@ pkg_check_modules(libssl REQUIRED IMPORTED_TARGET libssl)
 pkg_check_modules(xxhash REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(lua REQUIRED lua5.1-c++)
 
-# Lua whose errors are C++ exceptions, and its cjson. Both become part of the program, so that it
-# needs no files of Lua where it runs.
+# Lua whose errors are C++ exceptions. It is linked statically, so that the program needs no files
+# of Lua where it runs.
 find_library(LUA_ARCHIVE liblua5.1-c++.a PATHS ${lua_LIBDIR} REQUIRED)
-find_library(CJSON_ARCHIVE liblua5.1-cjson.a PATHS ${lua_LIBDIR} REQUIRED)
 add_library(quoris_lua INTERFACE)
 target_include_directories(quoris_lua SYSTEM INTERFACE ${lua_INCLUDE_DIRS})
-target_link_libraries(quoris_lua INTERFACE ${CJSON_ARCHIVE} ${LUA_ARCHIVE} m dl)
+target_link_libraries(quoris_lua INTERFACE ${LUA_ARCHIVE} m dl)
 
 # Header files without a target of their own.
 find_path(NLOHMANN_HEADERS nlohmann/json.hpp REQUIRED)

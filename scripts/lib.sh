@@ -7,7 +7,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 jobs=$(nproc 2>/dev/null || echo 2)
 
 build_packages=(g++ cmake ninja-build pkg-config libuv1-dev libxxhash-dev libspdlog-dev libfmt-dev
-  libcxxopts-dev libjemalloc-dev libssl-dev liblua5.1-0-dev lua-cjson-dev libboost1.81-dev
+  libcxxopts-dev libjemalloc-dev libssl-dev liblua5.1-0-dev libboost1.81-dev
   nlohmann-json3-dev)
 # python3-celery brings 20 small packages along, 10 MB; python3-rq little beside it.
 # iproute2: ip and tc, for networks of our own. debootstrap: a bare Debian for the package.

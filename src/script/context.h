@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <string>
 #include <string_view>
 #include <vector>
 
@@ -42,12 +41,14 @@ struct Context {
   size_t limit = SIZE_MAX;  // counts while a script runs
   bool is_limited = false;
 
-  lua_State* lua = nullptr;
+  lua_State* lua = nullptr;  // the main thread, or the coroutine that runs
 
   // --- the script that runs ---------------------------------------------------------------------
   Host* host = nullptr;                             // null: none runs
   resp::Protocol protocol = resp::Protocol::resp2;  // of what commands answer it: redis.setresp
   bool is_killed = false;
+  size_t work = 0;  // of native code since the host was last polled; see WorkMeter
+  size_t registered_bytes = 0;  // that the loading library has copied out of the interpreter
   Debugger* debugger = nullptr;  // null: nobody debugs it
   Library* loading = nullptr;    // that registers its functions now
 
@@ -55,13 +56,15 @@ struct Context {
   ByteChain reply;
   std::vector<std::string_view> arguments;
   std::vector<std::string_view> pieces;
-  std::string joined;
 
   ScriptRandom random;
 };
 
 // The interpreter's allocator. `context` is a Context.
 [[nodiscard]] void* allocate(void* context, void* block, size_t old_size, size_t new_size);
+
+// Lets the host serve others, and raises an error if the script has been killed.
+void poll_host(lua_State* lua);
 
 [[nodiscard]] inline Context& context_of(lua_State* lua) {
   void* context = nullptr;

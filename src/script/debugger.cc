@@ -10,6 +10,7 @@
 
 #include "base/text.h"
 #include "script/debug_text.h"
+#include "script/source.h"
 #include "script/lua.h"
 #include "script/values.h"
 
@@ -75,14 +76,8 @@ std::string take_error(lua_State* lua) {
   return error;
 }
 
-// Leaves a function on the stack, or the error. Compiled code could do anything to the interpreter.
-bool load(lua_State* lua, const std::string& code) {
-  if (code.starts_with(LUA_SIGNATURE[0])) {
-    lua_pushliteral(lua, "compiled code is not loaded");
-    return false;
-  }
-  return luaL_loadbuffer(lua, code.data(), code.size(), "@ldb_eval") == 0;
-}
+// Leaves a function on the stack, or the error.
+bool load(lua_State* lua, const std::string& code) { return compile(lua, code, "@ldb_eval"); }
 
 std::vector<std::string_view> lines_of(std::string_view source) {
   std::vector<std::string_view> lines;

@@ -7,6 +7,7 @@
 #include "script/lua.h"
 #include "script/sha1.h"
 #include "script/shebang.h"
+#include "script/source.h"
 #include "script/values.h"
 
 namespace quoris::script {
@@ -56,11 +57,9 @@ Result<const Script*, std::string> Engine::load(std::string_view body, bool stay
   if (!shebang) return shebang.error();
   constexpr const char* kName = "@user_script";
   constexpr std::string_view kFailed = "ERR Error compiling script (new function): ";
-  if (body.starts_with(LUA_SIGNATURE[0])) return std::string(kFailed) + "it is compiled code";
   // Without its first line, whose end stays, so that lines keep their numbers.
   const std::string_view code = body.substr(shebang->size);
-  lua_pushstring(lua, kName);  // the parser doesn't hold on to it
-  if (luaL_loadbuffer(lua, code.data(), code.size(), kName) != 0) {
+  if (!compile(lua, code, kName)) {
     std::string error(kFailed);
     error += lua_tostring(lua, -1);
     lua_settop(lua, 0);

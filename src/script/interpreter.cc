@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdlib>
 
 #include "base/assert.h"
@@ -18,6 +19,9 @@ namespace {
 constexpr size_t kLarge = 64UL << 10;
 // A whole collection costs a millisecond per ten megabytes or so.
 constexpr size_t kLittleGarbage = 16UL << 20;
+// One instruction may pass over the whole heap, as in comparing two strings. The instructions
+// between two polls may together pass over this many bytes: Host::kStepsMax holds up to 8 MiB.
+constexpr size_t kScannedPerPollMax = 16UL << 30;
 
 void look_around(lua_State* lua, lua_Debug* where);
 
@@ -28,26 +32,42 @@ void watch(lua_State* lua, const Context& context, int steps) {
 }
 
 void look_around(lua_State* lua, lua_Debug* where) {
+  const Context& context = context_of(lua);
+  Debugger* const debugger = context.is_killed ? nullptr : context.debugger;
+  if (debugger != nullptr && where->event == LUA_HOOKLINE) return debugger->on_line(lua, *where);
+  poll_host(lua);
+  if (debugger != nullptr) debugger->on_steps(lua, *where);
+}
+
+// Arguments: a ReplyWriter and the value to write to it.
+int convert_reply(lua_State* lua) {
+  auto& reply = *static_cast<resp::ReplyWriter*>(lua_touserdata(lua, 1));
+  write_value(lua, context_of(lua).protocol, reply);
+  return 0;
+}
+
+}  // namespace
+
+void poll_host(lua_State* lua) {
   Context& context = context_of(lua);
+  context.work = 0;
+  if (context.host == nullptr) return;
   if (!context.is_killed) {
-    Debugger* const debugger = context.debugger;
-    if (debugger != nullptr && where->event == LUA_HOOKLINE) return debugger->on_line(lua, *where);
-    const int steps = context.host->interrupt();
-    if (steps > 0) {
+    const auto wanted = static_cast<size_t>(context.host->interrupt());
+    if (wanted > 0) {
+      const auto steps = static_cast<int>(std::min(wanted, 1 + kScannedPerPollMax / context.used));
       if (steps != lua_gethookcount(lua)) watch(lua, context, steps);
-      if (debugger != nullptr) debugger->on_steps(lua, *where);
       return;
     }
     context.is_killed = true;
   }
   // Whoever catches the error gets the next one on the next line.
   lua_sethook(lua, look_around, LUA_MASKLINE, 0);
+  luaL_checkstack(lua, 3, "the script was killed");
   push_error(lua, context.loading == nullptr ? "ERR Script killed by user with SCRIPT KILL..."
                                              : "ERR FUNCTION LOAD timeout");
   lua_error(lua);
 }
-
-}  // namespace
 
 void* allocate(void* context, void* block, size_t old_size, size_t new_size) {
   Context& all = *static_cast<Context*>(context);
@@ -97,6 +117,8 @@ void Interpreter::begin(Host& host, size_t memory_max) {
   context_->host = &host;
   context_->protocol = resp::Protocol::resp2;
   context_->limit = memory_max;
+  context_->work = 0;
+  context_->registered_bytes = 0;
   lua_pushcfunction(lua_, on_script_error);
 }
 
@@ -107,14 +129,30 @@ void Interpreter::finish(int arguments, std::string_view name, resp::ReplyWriter
   context_->is_limited = true;
   const bool has_failed = lua_pcall(lua_, arguments, 1, 1) != 0;
   context_->is_limited = false;
-  if (has_failed) {
-    write_failure(name, reply);
-  } else {
-    write_value(lua_, context_->protocol, reply);
-  }
+  if (has_failed || !write_result(reply)) write_failure(name, reply);
   lua_settop(lua_, 0);
   end();
   collect_garbage();
+}
+
+// Shared or cyclic tables can make a reply of any size, so the conversion can fail like the script
+// itself. It writes to a draft, and the client gets either all of the reply or an error.
+bool Interpreter::write_result(resp::ReplyWriter& reply) {
+  if (is_small_scalar(lua_, -1)) {
+    write_scalar(lua_, context_->protocol, reply);
+    return true;
+  }
+  ByteChain bytes;
+  resp::ReplyWriter draft = reply;
+  draft.redirect(bytes);
+  lua_pushcfunction(lua_, convert_reply);
+  lua_pushlightuserdata(lua_, &draft);
+  lua_pushvalue(lua_, -3);
+  if (lua_pcall(lua_, 2, 0, 1) != 0) return false;
+  draft.redirect(reply.out());
+  reply = draft;  // with its count of errors
+  reply.out().splice(std::move(bytes));
+  return true;
 }
 
 bool Interpreter::finish_silently() {
@@ -129,6 +167,7 @@ void Interpreter::end() {
   context_->host = nullptr;
   context_->is_killed = false;
   context_->debugger = nullptr;
+  context_->reply.clear();
   lua_sethook(lua_, look_around, LUA_MASKCOUNT, Host::kStepsFirst);
 }
 

@@ -54,6 +54,8 @@ class Interpreter {
   void open();
   void end();
   void collect_garbage();
+  // Answers with the value on top of the stack. False: an error is on top, and nothing is written.
+  [[nodiscard]] bool write_result(resp::ReplyWriter& reply);
   void write_failure(std::string_view name, resp::ReplyWriter& reply);
 
   std::string redis_version_;

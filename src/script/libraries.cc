@@ -3,11 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <unordered_set>
 
 #include "base/text.h"
 #include "script/context.h"
 #include "script/sandbox.h"
 #include "script/shebang.h"
+#include "script/source.h"
 #include "script/values.h"
 
 namespace quoris::script {
@@ -45,20 +47,14 @@ Result<LibraryHead, std::string> parse_head(std::string_view code) {
   return LibraryHead{.name = *name, .size = size};
 }
 
-// A function of the set that has this name in any case. Null: there is none.
-const Function* find_in(const LibrarySet& set, std::string_view name) {
-  for (const auto& [library_name, library] : set) {
-    const auto found = std::ranges::find_if(library->functions, [name](const auto& each) {
-      return equals_ignoring_case(each.first, name);
-    });
-    if (found != library->functions.end()) return &found->second;
-  }
-  return nullptr;
-}
-
+// Names are compared without regard to case.
 std::string collision(const LibrarySet& set, const Library& library) {
+  std::unordered_set<std::string> taken;
+  for (const auto& [other_name, other] : set) {
+    for (const auto& [name, function] : other->functions) taken.insert(to_lower(name));
+  }
   for (const auto& [name, function] : library.functions) {
-    if (find_in(set, name) != nullptr) return fmt::format("ERR Function {} already exists", name);
+    if (taken.contains(to_lower(name))) return fmt::format("ERR Function {} already exists", name);
   }
   return {};
 }
@@ -100,9 +96,7 @@ std::string Libraries::fill(Library& library, std::string_view text, Host& host,
                             size_t memory_max) {
   constexpr const char* kName = "@user_function";
   lua_State* const lua = interpreter_.lua();
-  if (text.starts_with(LUA_SIGNATURE[0])) return "ERR Error compiling function: compiled code";
-  lua_pushstring(lua, kName);  // the parser doesn't hold on to it
-  if (luaL_loadbuffer(lua, text.data(), text.size(), kName) != 0) {
+  if (!compile(lua, text, kName)) {
     std::string error = fmt::format("ERR Error compiling function: {}", lua_tostring(lua, -1));
     lua_settop(lua, 0);
     return error;
@@ -131,9 +125,9 @@ Result<std::shared_ptr<const Library>, std::string> Libraries::add(LibrarySet& s
   }
   const auto library = std::make_shared<Library>(interpreter_.lua());
   library->name = head->name;
-  library->code = std::string(code);
   std::string error = fill(*library, code.substr(head->size), host, memory_max);
   if (!error.empty()) return error;
+  library->code = std::string(code);
   LibrarySet others = set;
   others.erase(head->name);
   error = collision(others, *library);

@@ -6,6 +6,7 @@
 #include <cstdio>
 
 #include "base/text.h"
+#include "script/budget.h"
 #include "script/context.h"
 #include "script/debugger.h"
 #include "script/libraries.h"
@@ -82,19 +83,22 @@ bool take_arguments(lua_State* lua, Context& context) {
   return true;
 }
 
-// All that the command has written, as one piece.
-std::string_view whole_reply(Context& context) {
+// All that the command has written, as one piece. A reply in several pieces moves to `joined`.
+std::string_view whole_reply(lua_State* lua, Context& context, std::string& joined) {
   constexpr size_t kLimit = 2;
   context.reply.pieces(context.pieces, kLimit);
   if (context.pieces.size() == 1) return context.pieces.front();
-  context.joined.clear();
-  context.reply.copy_to(context.joined);
-  return context.joined;
+  require_memory(lua, context.reply.size());
+  joined.reserve(context.reply.size());
+  context.reply.copy_to(joined);
+  context.reply.clear();
+  return joined;
 }
 
 // Leaves the reply on top. Returns true if it is an error.
 bool run_command(lua_State* lua) {
   Context& context = context_of(lua);
+  if (context.is_killed) poll_host(lua);  // a script that caught its kill must not write
   if (!take_arguments(lua, context)) return true;
   Debugger* const debugger = context.debugger;
   if (debugger != nullptr) [[unlikely]]
@@ -107,14 +111,13 @@ bool run_command(lua_State* lua) {
     push_own_error(lua, refusal, true);
     return true;
   }
-  const std::string_view reply = whole_reply(context);
+  std::string joined;
+  const std::string_view reply = whole_reply(lua, context, joined);
   push_reply(lua, reply);
   if (debugger != nullptr) [[unlikely]]
     debugger->note_reply(reply);
   const bool is_error = reply.starts_with('-');
   context.reply.clear();
-  constexpr size_t kKeptMax = 1UL << 20;
-  if (context.joined.capacity() > kKeptMax) context.joined = {};
   return is_error;
 }
 
@@ -134,13 +137,13 @@ int redis_log(lua_State* lua) {
   }
   const auto level = static_cast<int>(lua_tointeger(lua, 1));
   if (level < 0 || level > kHighest) return raise(lua, "ERR Invalid debug level.");
-  std::string line;
+  ScriptBuffer line(lua);
   for (int i = 2; i <= count; ++i) {
     if (lua_isstring(lua, i) == 0) continue;
-    if (i != 2) line += ' ';
-    line += text_of(lua, i);
+    if (i != 2) line.append(' ');
+    line.append(text_of(lua, i));
   }
-  context_of(lua).host->log(static_cast<LogLevel>(level), line);
+  context_of(lua).host->log(static_cast<LogLevel>(level), line.view());
   return 0;
 }
 
@@ -366,6 +369,9 @@ int redis_register_function(lua_State* lua) {
     return raise(lua, error);
   }
   library->functions.emplace(function.name, function);
+  const size_t copied = sizeof function + 2 * function.name.size() + function.description.value_or("").size();
+  WorkMeter(lua).spend(copied);
+  require_memory(lua, context_of(lua).registered_bytes += copied);
   return 0;
 }
 

@@ -4,9 +4,9 @@
 #include <climits>
 #include <cmath>
 
+#include "script/budget.h"
 #include "script/context.h"
-
-extern "C" int luaopen_cjson(lua_State* lua);
+#include "script/source.h"
 
 namespace quoris::script {
 
@@ -18,8 +18,6 @@ constexpr const char* kReadonly = "Attempt to modify a readonly table";
 constexpr char kReal = 0;            // the table with the content
 constexpr char kShownMetatable = 0;  // what getmetatable() says; nil if there is nothing
 
-// A pattern takes the matcher one call into itself per item at most.
-constexpr size_t kPatternMax = 20'000;
 // As many values as Lua's stack holds.
 constexpr int64_t kUnpackedMax = 8'000;
 
@@ -65,8 +63,6 @@ void protect(lua_State* lua, int shown = 0) {
 
 // --- functions in front of Lua's own ones, which are their first upvalue
 
-int run_original(lua_State* lua) { return lua_tocfunction(lua, lua_upvalueindex(1))(lua); }
-
 int write_first(lua_State* lua) {
   if (push_real(lua, 1)) {
     lua_pushstring(lua, kReadonly);  // without a line, as it comes from within a function
@@ -80,9 +76,9 @@ int read_first(lua_State* lua) {
   return run_original(lua);
 }
 
-int match_second(lua_State* lua) {
-  if (lua_objlen(lua, 2) > kPatternMax) return luaL_error(lua, "pattern too complex");
-  return run_original(lua);
+int for_each_entry(lua_State* lua) {
+  meter_callback(lua, 2);
+  return read_first(lua);
 }
 
 int collect_garbage(lua_State* lua) {
@@ -137,9 +133,6 @@ int get_metatable(lua_State* lua) {
 
 // --- code from strings
 
-// Compiled code could do anything to the interpreter.
-bool is_compiled(std::string_view code) { return code.starts_with(LUA_SIGNATURE[0]); }
-
 int load_failed(lua_State* lua) {
   lua_pushnil(lua);
   lua_insert(lua, -2);
@@ -147,48 +140,13 @@ int load_failed(lua_State* lua) {
 }
 
 int load_string(lua_State* lua) {
-  size_t size = 0;
-  const char* code = luaL_checklstring(lua, 1, &size);
-  const char* name = luaL_optstring(lua, 2, code);
-  if (is_compiled({code, size})) {
-    lua_pushliteral(lua, "compiled code is not loaded");
-    return load_failed(lua);
-  }
-  lua_pushstring(lua, name);  // the parser doesn't hold on to it
-  if (luaL_loadbuffer(lua, code, size, name) == 0) return 1;
-  return load_failed(lua);
-}
-
-// Where load() keeps the piece that is being read.
-constexpr int kPiece = 3;
-
-const char* read_piece(lua_State* lua, void* is_first, size_t* size) {
-  luaL_checkstack(lua, 2, "too many nested functions");
-  lua_pushvalue(lua, 1);
-  lua_call(lua, 0, 1);
-  *size = 0;
-  if (lua_isnil(lua, -1)) {
-    lua_pop(lua, 1);
-    return nullptr;
-  }
-  if (lua_isstring(lua, -1) == 0) luaL_error(lua, "reader function must return a string");
-  lua_replace(lua, kPiece);
-  const char* piece = lua_tolstring(lua, kPiece, size);
-  if (*static_cast<bool*>(is_first) && is_compiled({piece, *size})) {
-    luaL_error(lua, "compiled code is not loaded");
-  }
-  *static_cast<bool*>(is_first) = false;
-  return piece;
+  const std::string_view code = check_string(lua, 1);
+  return compile(lua, code, luaL_optstring(lua, 2, code.data())) ? 1 : load_failed(lua);
 }
 
 int load_function(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TFUNCTION);
-  const char* name = luaL_optstring(lua, 2, "=(load)");
-  lua_settop(lua, kPiece);
-  lua_pushstring(lua, name);  // the parser doesn't hold on to it
-  bool is_first = true;
-  if (lua_load(lua, read_piece, &is_first, name) == 0) return 1;
-  return load_failed(lua);
+  return compile_pieces(lua, 1, luaL_optstring(lua, 2, "=(load)")) ? 1 : load_failed(lua);
 }
 
 // --- errors
@@ -213,6 +171,24 @@ int protected_call(lua_State* lua) {
   lua_pushboolean(lua, 0);
   lua_insert(lua, -2);
   return 2;
+}
+
+// Upvalue: the script's error handler. It is skipped after a kill: Lua disables the hook while the
+// hook raises an error, so nothing could stop the handler.
+int handle_unless_killed(lua_State* lua) {
+  if (context_of(lua).is_killed) return 1;
+  lua_pushvalue(lua, lua_upvalueindex(1));
+  lua_insert(lua, 1);
+  lua_call(lua, 1, 1);
+  return 1;
+}
+
+int call_with_handler(lua_State* lua) {
+  if (lua_isfunction(lua, 2)) {
+    lua_settop(lua, 2);
+    lua_pushcclosure(lua, handle_unless_killed, 1);
+  }
+  return run_original(lua);
 }
 
 // --- chance
@@ -253,13 +229,9 @@ constexpr auto kWrapped = std::to_array<Wrapped>({
     {nullptr, "next", read_first},
     {nullptr, "unpack", unpack_table},
     {nullptr, "collectgarbage", collect_garbage},
+    {nullptr, "xpcall", call_with_handler},
     {"table", "insert", write_first},
-    {"table", "foreach", read_first},
-    {"string", "find", match_second},
-    {"string", "match", match_second},
-    {"string", "gmatch", match_second},
-    {"string", "gfind", match_second},
-    {"string", "gsub", match_second},
+    {"table", "foreach", for_each_entry},
 });
 
 constexpr auto kRemoved = std::to_array<const char*>(
@@ -276,17 +248,12 @@ void set_function(lua_State* lua, const char* name, lua_CFunction function) {
   lua_setglobal(lua, name);
 }
 
-void wrap(lua_State* lua, const Wrapped& wrapped) {
-  lua_getfield(lua, LUA_GLOBALSINDEX, wrapped.library == nullptr ? "_G" : wrapped.library);
-  lua_getfield(lua, -1, wrapped.name);
-  lua_pushcclosure(lua, wrapped.wrapper, 1);
-  lua_setfield(lua, -2, wrapped.name);
-  lua_pop(lua, 1);
-}
-
 void replace_functions(lua_State* lua) {
+  replace_string_functions(lua);
+  replace_table_functions(lua);
+  replace_coroutine_functions(lua);
   lua_getglobal(lua, "next");  // Lua's own, before it is wrapped
-  for (const Wrapped& wrapped : kWrapped) wrap(lua, wrapped);
+  for (const auto& [library, name, wrapper] : kWrapped) wrap_function(lua, library, name, wrapper);
   lua_getglobal(lua, "next");
   lua_pushcclosure(lua, each_pair, 2);
   lua_setglobal(lua, "pairs");
@@ -348,12 +315,22 @@ int protect_globals(lua_State* lua) {
 
 }  // namespace
 
+void wrap_function(lua_State* lua, const char* library, const char* name, lua_CFunction wrapper) {
+  lua_getglobal(lua, library == nullptr ? "_G" : library);
+  lua_getfield(lua, -1, name);
+  lua_pushcclosure(lua, wrapper, 1);
+  lua_setfield(lua, -2, name);
+  lua_pop(lua, 1);
+}
+
+int run_original(lua_State* lua) { return lua_tocfunction(lua, lua_upvalueindex(1))(lua); }
+
 int open_sandbox(lua_State* lua, std::string_view redis_version) {
   open_library(lua, luaopen_base, "");
   open_library(lua, luaopen_table, LUA_TABLIBNAME);
   open_library(lua, luaopen_string, LUA_STRLIBNAME);
   open_library(lua, luaopen_math, LUA_MATHLIBNAME);
-  luaopen_cjson(lua);
+  open_cjson(lua);
   lua_setglobal(lua, "cjson");
   open_bit(lua);
   lua_setglobal(lua, "bit");

@@ -31,8 +31,21 @@ int on_script_error(lua_State* lua);
 // Each leaves its library's table on the stack.
 int open_redis_api(lua_State* lua, std::string_view redis_version);
 int open_registration_api(lua_State* lua, std::string_view redis_version);
+int open_cjson(lua_State* lua);
 int open_bit(lua_State* lua);
 int open_struct(lua_State* lua);
 int open_cmsgpack(lua_State* lua);
+
+// Each replaces functions of one of Lua's libraries by ones that can be interrupted.
+void replace_string_functions(lua_State* lua);
+void replace_table_functions(lua_State* lua);
+void replace_coroutine_functions(lua_State* lua);
+
+// Replaces a native function of a library (null: a global) by `wrapper`, whose upvalue it becomes.
+void wrap_function(lua_State* lua, const char* library, const char* name, lua_CFunction wrapper);
+
+// For a wrapper: runs the replaced function in the wrapper's stack frame. REQUIRES: the replaced
+// function uses no upvalues.
+int run_original(lua_State* lua);
 
 }  // namespace quoris::script

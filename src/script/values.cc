@@ -6,6 +6,7 @@
 #include <cstdlib>
 
 #include "base/text.h"
+#include "script/budget.h"
 #include "script/reply_cursor.h"
 
 namespace quoris::script {
@@ -14,12 +15,15 @@ namespace {
 
 constexpr const char* kCounted = "ignore_error_stats_update";
 constexpr std::string_view kLineEnds = "\r\n";
+// A reply up to this size is sent even if the script has used up its memory.
+constexpr size_t kSmallReplyMax = 64UL << 10;
 
 class ReplyReader {
  public:
-  ReplyReader(lua_State* lua, std::string_view bytes) : lua_(lua), cursor_(bytes) {}
+  ReplyReader(lua_State* lua, std::string_view bytes) : lua_(lua), meter_(lua), cursor_(bytes) {}
 
   void push() {
+    meter_.spend_on_value();
     luaL_checkstack(lua_, 6, "reply");
     const char kind = cursor_.kind();
     const std::string_view line = cursor_.take_line();
@@ -65,6 +69,7 @@ class ReplyReader {
     const int64_t size = ReplyCursor::count_in(line);
     if (size < 0) return lua_pushboolean(lua_, 0);
     const std::string_view text = cursor_.take(static_cast<size_t>(size));
+    meter_.spend(text.size());
     lua_pushlstring(lua_, text.data(), text.size());
   }
 
@@ -127,6 +132,7 @@ class ReplyReader {
   }
 
   lua_State* lua_;
+  WorkMeter meter_;
   ReplyCursor cursor_;
 };
 
@@ -134,6 +140,15 @@ std::string_view text_at(lua_State* lua, int index) {
   size_t size = 0;
   const char* text = lua_tolstring(lua, index, &size);
   return {text, size};
+}
+
+// Accounts for `bytes` that are about to be added to the reply.
+void charge_reply(lua_State* lua, resp::ReplyWriter& reply, size_t bytes) {
+  WorkMeter meter(lua);
+  meter.spend_on_value();
+  meter.spend(bytes);
+  const size_t size = reply.out().size() + bytes;
+  if (size > kSmallReplyMax) require_memory(lua, size);
 }
 
 // Puts the field of the table on top above it; false, and nothing is there, if it has another type.
@@ -159,8 +174,13 @@ std::string one_line(std::string_view text) {
 }
 
 size_t count_pairs(lua_State* lua) {
+  WorkMeter meter(lua);
+  meter.spend_on_scan();
   size_t count = 0;
-  for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) ++count;
+  for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
+    meter.spend_on_value();
+    ++count;
+  }
   return count;
 }
 
@@ -177,9 +197,16 @@ class TableWriter {
   }
 
  private:
+  // The string on top of the stack, which is about to be written.
+  std::string_view charged_text() {
+    const std::string_view text = text_at(lua_, -1);
+    charge_reply(lua_, reply_, text.size());
+    return text;
+  }
+
   bool write_line() {
     if (push_field_of(lua_, "err", LUA_TSTRING)) {
-      const std::string text(text_at(lua_, -1));
+      const std::string text(charged_text());
       lua_pop(lua_, 1);
       const bool is_counted = push_field_of(lua_, kCounted, LUA_TBOOLEAN);
       if (is_counted) lua_pop(lua_, 1);
@@ -187,7 +214,7 @@ class TableWriter {
       return true;
     }
     if (!push_field_of(lua_, "ok", LUA_TSTRING)) return false;
-    reply_.simple(one_line(text_at(lua_, -1)));
+    reply_.simple(one_line(charged_text()));
     lua_pop(lua_, 1);
     return true;
   }
@@ -196,7 +223,7 @@ class TableWriter {
     if (push_field_of(lua_, "double", LUA_TNUMBER)) {
       reply_.number(lua_tonumber(lua_, -1));
     } else if (push_field_of(lua_, "big_number", LUA_TSTRING)) {
-      reply_.big_number(one_line(text_at(lua_, -1)));
+      reply_.big_number(one_line(charged_text()));
     } else {
       return false;
     }
@@ -208,11 +235,11 @@ class TableWriter {
     if (!push_field_of(lua_, "verbatim_string", LUA_TTABLE)) return false;
     bool is_written = false;
     if (push_field_of(lua_, "format", LUA_TSTRING)) {
-      std::string format(text_at(lua_, -1));
+      std::string format(charged_text());
       lua_pop(lua_, 1);
       format.resize(3, ' ');
       if (push_field_of(lua_, "string", LUA_TSTRING)) {
-        reply_.verbatim(format, text_at(lua_, -1));
+        reply_.verbatim(format, charged_text());
         lua_pop(lua_, 1);
         is_written = true;
       }
@@ -247,8 +274,10 @@ class TableWriter {
 
   // Up to the first nil.
   void write_array() {
+    WorkMeter meter(lua_);
     int count = 0;
     for (bool is_there = true; is_there;) {
+      meter.spend_on_value();
       lua_rawgeti(lua_, -1, count + 1);
       is_there = !lua_isnil(lua_, -1);
       lua_pop(lua_, 1);
@@ -306,11 +335,23 @@ void push_strings(lua_State* lua, std::span<const std::string_view> strings) {
 constexpr int kNestedMax = 1'000;
 
 void write_value(lua_State* lua, resp::Protocol protocol, resp::ReplyWriter& reply) {
+  charge_reply(lua, reply, lua_type(lua, -1) == LUA_TSTRING ? lua_objlen(lua, -1) : 0);
   if (lua_gettop(lua) > kNestedMax || lua_checkstack(lua, 6) == 0) {
     reply.error("ERR reached lua stack limit");
-    lua_pop(lua, 1);
-    return;
+  } else if (lua_istable(lua, -1)) {
+    TableWriter(lua, protocol, reply).write();
+  } else {
+    write_scalar(lua, protocol, reply);
   }
+  lua_pop(lua, 1);
+}
+
+bool is_small_scalar(lua_State* lua, int index) {
+  const int type = lua_type(lua, index);
+  return type == LUA_TSTRING ? lua_objlen(lua, index) <= kSmallReplyMax : type != LUA_TTABLE;
+}
+
+void write_scalar(lua_State* lua, resp::Protocol protocol, resp::ReplyWriter& reply) {
   switch (lua_type(lua, -1)) {
     case LUA_TSTRING:
       reply.bulk(text_at(lua, -1));
@@ -327,13 +368,9 @@ void write_value(lua_State* lua, resp::Protocol protocol, resp::ReplyWriter& rep
         reply.null();
       }
       break;
-    case LUA_TTABLE:
-      TableWriter(lua, protocol, reply).write();
-      break;
     default:
       reply.null();
   }
-  lua_pop(lua, 1);
 }
 
 void write_error(std::string_view text, bool is_counted, resp::ReplyWriter& reply) {

@@ -27,8 +27,15 @@ void push_reply(lua_State* lua, std::string_view bytes);
 void push_strings(lua_State* lua, std::span<const std::string_view> strings);
 
 // Answers with the value on top of the stack and takes it away. `protocol`: the script's own, by
-// which it says what its booleans mean.
+// which it says what its booleans mean. Raises an error if the script is killed, or if the content
+// of `reply` exceeds the script's memory limit.
 void write_value(lua_State* lua, resp::Protocol protocol, resp::ReplyWriter& reply);
+
+// Whether the value is no table, and too short for the memory limit to matter.
+[[nodiscard]] bool is_small_scalar(lua_State* lua, int index);
+
+// Answers with the value on top of the stack, and raises no error. REQUIRES: it is no table.
+void write_scalar(lua_State* lua, resp::Protocol protocol, resp::ReplyWriter& reply);
 
 // Answers with an error that INFO errorstats has or hasn't counted.
 void write_error(std::string_view text, bool is_counted, resp::ReplyWriter& reply);

@@ -23,6 +23,10 @@ PARTS, STREAM = b"\x20", b"\x21"  # server_replica_fuzz.cc
 RULES, LINES = b"\x00", b"\x01"  # access_rules_fuzz.cc
 USERS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../redis-tests/cases/acl.txt")
 OWN_RULES = ([b"rate=100", b"consistency=one"], [b"consistency=read:strong,write:all", b"rate=0"])
+JSON = rb'{"a":[1,-2.5e3,true,false,null,{}],"b":"\n\u00e9\ud83d\ude00","c":[0x1f,nan]}'
+# The first byte selects a script of script_libraries_fuzz.cc.
+SCRIPT_INPUTS = (b"\0" + JSON, b"\1" + JSON, b"\3\x82\xa1a\x92\1\xc3\2\xc0",
+                 b"\5f(a) = aa\n%f[%w](%a+)%b().-([^ ]?)%2()$", b"\7\2abcdef\nBc0>i2")
 MORE = """SET soon x PX 100000
 INCR n
 EXPIRE n 1000
@@ -117,6 +121,8 @@ def write_users(client, seeds):
 
 def main(folder):
     seeds = Seeds(folder)
+    for content in SCRIPT_INPUTS:
+        seeds.add("script_libraries_fuzz", content)
     requests = [*commands(), *(words for _, *words in stream_commands()), *removals()]
     small = [words for words in requests if sum(len(str(word)) for word in words) < SIZE_MAX // 4]
     small += [line.split(" ") for line in MORE.splitlines()]

@@ -5,33 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "tests/script/echo_host.h"
+#include "tests/script/script_world.h"
 
 namespace quoris::script {
-namespace {
-
-class ScriptWorld {
- public:
-  std::string run(std::string_view body, std::vector<std::string_view> keys = {},
-                  std::vector<std::string_view> arguments = {}) {
-    const auto script = engine.load(body, false);
-    if (!script) return '-' + script.error();
-    ByteChain bytes;
-    resp::ReplyWriter reply(bytes, protocol);
-    engine.run(**script, {.keys = keys, .arguments = arguments, .memory_max = memory_max}, host,
-               reply);
-    std::string text;
-    bytes.copy_to(text);
-    return text;
-  }
-
-  Engine engine{"7.0.15"};
-  EchoHost host;
-  resp::Protocol protocol = resp::Protocol::resp2;
-  size_t memory_max = SIZE_MAX;
-};
-
-}  // namespace
 
 TEST_CASE("script engine: KEYS and ARGV are what the call brings", "[script]") {
   ScriptWorld world;
@@ -108,7 +84,7 @@ TEST_CASE("script engine: what would overrun the interpreter is an error", "[scr
   world.host.ends_at = INT_MAX;
   CHECK(world.run("return unpack({}, -2, 2147483647)").find("too many results") !=
         std::string::npos);
-  CHECK(world.run("return string.find(('a'):rep(99), ('a?'):rep(1e6))").find("too complex") !=
+  CHECK(world.run("return string.find(('a'):rep(1e5), ('a?'):rep(1e6))").find("too complex") !=
         std::string::npos);
   CHECK(world.run("local function f() return 1 + f() end return f()").find("stack overflow") !=
         std::string::npos);
@@ -190,6 +166,7 @@ TEST_CASE("script engine: a script is found by its SHA-1 in any case", "[script]
 
 TEST_CASE("script engine: libraries refuse torn and hostile bytes", "[script]") {
   ScriptWorld world;
+  world.host.ends_at = INT_MAX;
   const auto fails_with = [&](const char* body, const char* text) {
     INFO(body);
     CHECK(world.run(body).find(text) != std::string::npos);

@@ -425,8 +425,9 @@ constexpr SettingRow kRows[] = {
      .kind = MemorySize{.field = &V::script_memory_limit,
                         .low = kMiB,
                         .high = static_cast<uint64_t>(kInt64Max)},
-     .help = "Memory that the interpreter may take while a script runs. A script that needs more "
-             "fails with `not enough memory`; what it has written stays."},
+     .help = "Memory that the interpreter may take while a script runs, including library buffers "
+             "and the reply. A script that needs more fails with `not enough memory`; what it has "
+             "written stays."},
     {.name = "lazyfree-lazy-user-del",
      .group = SettingGroup::commands,
      .kind = YesNo{&V::lazyfree_lazy_user_del},

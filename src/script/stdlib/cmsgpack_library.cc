@@ -7,9 +7,9 @@
 #include <climits>
 #include <cmath>
 #include <cstdint>
-#include <string>
 #include <string_view>
 
+#include "script/budget.h"
 #include "script/sandbox.h"
 
 namespace quoris::script {
@@ -42,12 +42,13 @@ enum Mark : uint8_t {
 
 class Packer {
  public:
-  explicit Packer(lua_State* lua) : lua_(lua) {}
+  explicit Packer(lua_State* lua) : lua_(lua), meter_(lua), bytes_(lua) {}
 
-  [[nodiscard]] const std::string& bytes() const { return bytes_; }
+  void push() { bytes_.push(); }
 
   // Writes the value on top of the stack and takes it away.
   void write(int depth) {
+    meter_.spend_on_value();
     luaL_checkstack(lua_, 4, "in function mp_encode_lua_type");
     switch (lua_type(lua_, -1)) {
       case LUA_TSTRING:
@@ -72,11 +73,11 @@ class Packer {
   }
 
  private:
-  void mark(unsigned byte) { bytes_ += static_cast<char>(byte); }
+  void mark(unsigned byte) { bytes_.append(static_cast<char>(byte)); }
 
   // The highest byte first.
   void put(uint64_t value, unsigned size) {
-    for (unsigned i = size; i-- > 0;) bytes_ += static_cast<char>(value >> (8 * i) & 0xFF);
+    for (unsigned i = size; i-- > 0;) bytes_.append(static_cast<char>(value >> (8 * i) & 0xFF));
   }
 
   void write_text() {
@@ -90,7 +91,7 @@ class Packer {
     } else {
       write_size(size, text8 + 1);
     }
-    bytes_.append(text, size);
+    bytes_.append({text, size});
   }
 
   // In two bytes or four, behind a mark for each.
@@ -134,6 +135,7 @@ class Packer {
     lua_Number highest = 0;
     bool is_one = true;
     for (lua_pushnil(lua_); lua_next(lua_, -2) != 0; lua_pop(lua_, 1)) {
+      meter_.spend_on_value();
       ++count;
       const lua_Number key = lua_type(lua_, -2) == LUA_TNUMBER ? lua_tonumber(lua_, -2) : 0;
       is_one = is_one && key > 0 && key <= INT_MAX && std::trunc(key) == key;
@@ -143,6 +145,7 @@ class Packer {
   }
 
   void write_table(int depth) {
+    meter_.spend_on_scan();
     size_t count = 0;
     const bool is_list = is_array(count);
     if (count < 16) {
@@ -165,7 +168,8 @@ class Packer {
   }
 
   lua_State* lua_;
-  std::string bytes_;
+  WorkMeter meter_;
+  ScriptBuffer bytes_;
 };
 
 int msgpack_pack(lua_State* lua) {
@@ -176,7 +180,7 @@ int msgpack_pack(lua_State* lua) {
     lua_pushvalue(lua, i);
     packer.write(0);
   }
-  lua_pushlstring(lua, packer.bytes().data(), packer.bytes().size());
+  packer.push();
   return 1;
 }
 
@@ -184,12 +188,13 @@ int msgpack_pack(lua_State* lua) {
 
 class Unpacker {
  public:
-  Unpacker(lua_State* lua, std::string_view bytes) : lua_(lua), rest_(bytes) {}
+  Unpacker(lua_State* lua, std::string_view bytes) : lua_(lua), meter_(lua), rest_(bytes) {}
 
   [[nodiscard]] size_t left() const { return rest_.size(); }
 
   // Pushes the next value.
   void read() {
+    meter_.spend_on_value();
     luaL_checkstack(lua_, 1,
                     "too many return values at once; use unpack_one or unpack_limit instead.");
     const auto first = static_cast<uint8_t>(take(1).front());
@@ -206,6 +211,7 @@ class Unpacker {
     if (size > rest_.size()) luaL_error(lua_, "Missing bytes in input.");
     const std::string_view taken = rest_.substr(0, size);
     rest_.remove_prefix(size);
+    meter_.spend(size);
     return taken;
   }
 
@@ -275,6 +281,7 @@ class Unpacker {
   }
 
   lua_State* lua_;
+  WorkMeter meter_;
   std::string_view rest_;
 };
 

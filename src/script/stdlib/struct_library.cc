@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "script/budget.h"
 #include "script/sandbox.h"
 
 namespace quoris::script {
@@ -31,7 +32,7 @@ struct Option {
 
 class Format {
  public:
-  Format(lua_State* lua, int index) : lua_(lua) {
+  Format(lua_State* lua, int index) : lua_(lua), meter_(lua) {
     size_t size = 0;
     const char* const text = luaL_checklstring(lua, index, &size);
     rest_ = text;  // as a C string
@@ -40,6 +41,7 @@ class Format {
   // The next option that stands for bytes; false: there is none. `at`: where it would begin.
   bool next(size_t at, Option& option) {
     while (!rest_.empty()) {
+      meter_.spend_on_value();
       option = {.letter = rest_.front()};
       rest_.remove_prefix(1);
       if (is_setting(option.letter)) continue;
@@ -120,6 +122,7 @@ class Format {
   }
 
   lua_State* lua_;
+  WorkMeter meter_;
   std::string_view rest_;
   bool is_big_endian_ = false;
   size_t alignment_ = 1;
@@ -131,15 +134,11 @@ bool is_integer(char letter) {
 
 bool is_signed(char letter) { return letter >= 'a'; }
 
-void append_ordered(std::string& out, std::string_view little_endian, bool is_big_endian) {
-  if (is_big_endian) {
-    out.append(little_endian.rbegin(), little_endian.rend());
-  } else {
-    out.append(little_endian);
-  }
+std::string in_order(std::string_view bytes, bool is_big_endian) {
+  return is_big_endian ? std::string(bytes.rbegin(), bytes.rend()) : std::string(bytes);
 }
 
-void append_integer(std::string& out, lua_Number number, const Option& option, bool is_big_endian) {
+void append_integer(ScriptBuffer& out, lua_Number number, const Option& option, bool is_big_endian) {
   constexpr lua_Number kSignedEnd = 9223372036854775808.0;
   uint64_t value = 0;
   if (number >= kSignedEnd) {
@@ -151,26 +150,26 @@ void append_integer(std::string& out, lua_Number number, const Option& option, b
   }
   std::array<char, kIntegerMax> bytes = {};
   for (size_t i = 0; i < option.size; ++i, value >>= 8) bytes[i] = static_cast<char>(value & 0xFF);
-  append_ordered(out, {bytes.data(), option.size}, is_big_endian);
+  out.append(in_order({bytes.data(), option.size}, is_big_endian));
 }
 
 template <class Float>
-void append_float(std::string& out, Float value, bool is_big_endian) {
+void append_float(ScriptBuffer& out, Float value, bool is_big_endian) {
   std::array<char, sizeof value> bytes = {};
   std::memcpy(bytes.data(), &value, sizeof value);
-  append_ordered(out, {bytes.data(), bytes.size()}, is_big_endian);
+  out.append(in_order({bytes.data(), bytes.size()}, is_big_endian));
 }
 
 int struct_pack(lua_State* lua) {
   Format format(lua, 1);
   int argument = 2;
   lua_pushnil(lua);  // what is missing is nil
-  std::string out;
+  ScriptBuffer out(lua);
   Option option;
   while (format.next(out.size(), option)) {
-    out.append(option.padding, '\0');
+    for (size_t i = 0; i < option.padding; ++i) out.append('\0');
     if (option.letter == 'x') {
-      out += '\0';
+      out.append('\0');
     } else if (is_integer(option.letter)) {
       append_integer(out, luaL_checknumber(lua, argument++), option, format.is_big_endian());
     } else if (option.letter == 'f') {
@@ -182,18 +181,12 @@ int struct_pack(lua_State* lua) {
       size_t size = 0;
       const char* const text = luaL_checklstring(lua, argument++, &size);
       luaL_argcheck(lua, size >= option.size, argument, "string too short");
-      out.append(text, option.size == 0 ? size : option.size);
-      if (option.letter == 's') out += '\0';
+      out.append({text, option.size == 0 ? size : option.size});
+      if (option.letter == 's') out.append('\0');
     }
   }
-  lua_pushlstring(lua, out.data(), out.size());
+  out.push();
   return 1;
-}
-
-std::string in_order(std::string_view bytes, bool is_big_endian) {
-  std::string little_endian;
-  append_ordered(little_endian, bytes, is_big_endian);
-  return little_endian;
 }
 
 lua_Number read_integer(std::string_view bytes, char letter, bool is_big_endian) {

@@ -1,0 +1,89 @@
+#include "script/budget.h"
+
+#include <algorithm>
+#include <cstring>
+
+namespace quoris::script {
+
+namespace {
+
+size_t memory_left(const Context& context) {
+  return context.limit - std::min(context.limit, context.used);
+}
+
+void raise_out_of_memory(lua_State* lua) {
+  lua_checkstack(lua, 1);
+  lua_pushliteral(lua, "not enough memory");
+  lua_error(lua);
+}
+
+// Upvalue: the function to call.
+int metered_callback(lua_State* lua) {
+  WorkMeter(lua).spend_on_scan();
+  lua_pushvalue(lua, lua_upvalueindex(1));
+  lua_insert(lua, 1);
+  lua_call(lua, lua_gettop(lua) - 1, 1);
+  return 1;
+}
+
+}  // namespace
+
+void meter_callback(lua_State* lua, int index) {
+  if (lua_iscfunction(lua, index) == 0) return;
+  lua_pushvalue(lua, index);
+  lua_pushcclosure(lua, metered_callback, 1);
+  lua_replace(lua, index);
+}
+
+void require_memory(lua_State* lua, size_t bytes) {
+  const Context& context = context_of(lua);
+  if (bytes <= memory_left(context)) return;
+  if (bytes <= context.limit) {
+    lua_gc(lua, LUA_GCCOLLECT, 0);
+    poll_host(lua);
+  }
+  if (bytes > memory_left(context)) raise_out_of_memory(lua);
+}
+
+ScriptBuffer::~ScriptBuffer() {
+  if (!is_inline()) static_cast<void>(allocate(&context_of(lua_), data_, capacity_, 0));
+}
+
+void ScriptBuffer::append(std::string_view bytes) {
+  reserve(bytes.size());
+  while (!bytes.empty()) {
+    const size_t copied = bytes.copy(data_ + size_, WorkMeter::kUnitsPerPoll);
+    size_ += copied;
+    bytes.remove_prefix(copied);
+    meter_.spend(copied);
+  }
+}
+
+void ScriptBuffer::push() {
+  if (!is_inline()) {
+    // The string is a second copy, which may need the spare capacity.
+    if (size_ > 0 && size_ > memory_left(context_of(lua_))) reallocate(size_);
+    require_memory(lua_, size_);
+  }
+  lua_pushlstring(lua_, data_, size_);
+}
+
+// Doubles the capacity, but leaves half of the remaining memory to the interpreter.
+void ScriptBuffer::grow(size_t count) {
+  const size_t missing = is_inline() ? size_ + count : count - (capacity_ - size_);
+  require_memory(lua_, missing);
+  const size_t spare = std::min(capacity_, (memory_left(context_of(lua_)) - missing) / 2);
+  reallocate(size_ + count + spare);
+}
+
+void ScriptBuffer::reallocate(size_t capacity) {
+  const bool was_inline = is_inline();
+  void* const block = allocate(&context_of(lua_), was_inline ? nullptr : data_,
+                               was_inline ? 0 : capacity_, capacity);
+  if (block == nullptr) return raise_out_of_memory(lua_);
+  if (was_inline) std::memcpy(block, data_, size_);
+  data_ = static_cast<char*>(block);
+  capacity_ = capacity;
+}
+
+}  // namespace quoris::script
