@@ -47,8 +47,8 @@ struct Context {
   Host* host = nullptr;                             // null: none runs
   resp::Protocol protocol = resp::Protocol::resp2;  // of what commands answer it: redis.setresp
   bool is_killed = false;
-  size_t work = 0;  // of native code since the host was last polled; see WorkMeter
-  size_t registered_bytes = 0;  // that the loading library has copied out of the interpreter
+  size_t work = 0;               // of native code since the host was last polled; see WorkMeter
+  size_t registered_bytes = 0;   // that the loading library has copied out of the interpreter
   Debugger* debugger = nullptr;  // null: nobody debugs it
   Library* loading = nullptr;    // that registers its functions now
 

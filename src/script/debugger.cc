@@ -10,8 +10,8 @@
 
 #include "base/text.h"
 #include "script/debug_text.h"
-#include "script/source.h"
 #include "script/lua.h"
+#include "script/source.h"
 #include "script/values.h"
 
 namespace quoris::script {

@@ -369,7 +369,8 @@ int redis_register_function(lua_State* lua) {
     return raise(lua, error);
   }
   library->functions.emplace(function.name, function);
-  const size_t copied = sizeof function + 2 * function.name.size() + function.description.value_or("").size();
+  const size_t copied =
+      sizeof function + 2 * function.name.size() + function.description.value_or("").size();
   WorkMeter(lua).spend(copied);
   require_memory(lua, context_of(lua).registered_bytes += copied);
   return 0;

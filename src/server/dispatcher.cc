@@ -262,6 +262,7 @@ Routed Dispatcher::route(Session& session, const command::Command& command,
 
 void Dispatcher::execute_while_busy(const Planned& planned) {
   Session& session = *planned.session;
+  read_clock();  // the script's time is not this command's
   ByteChain dropped;
   resp::ReplyWriter reply(session.muted() ? dropped : session.out(), session.protocol);
   const command::Command* const command = planned.command;

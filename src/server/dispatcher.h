@@ -51,6 +51,9 @@ class Dispatcher {
     read_clock();
   }
 
+  // Starts the next command's time now, after work that belongs to no command. Returns the time.
+  uint64_t read_clock();
+
   // When the last command had ended, or the batch began.
   [[nodiscard]] uint64_t clock_ns() const { return clock_ns_; }
 
@@ -164,8 +167,6 @@ class Dispatcher {
   // Runs `work` as one batch of effects, for which the caller's reply waits.
   template <class Work>
   void run_batch(Caller& caller, const Work& work);
-
-  uint64_t read_clock();
 
   Node& node_;
   uint64_t clock_ns_ = 0;  // as last read

@@ -14,7 +14,20 @@ namespace quoris::script {
 namespace {
 
 struct JsonToken {
-  enum Kind : uint8_t { end, object_begin, object_end, array_begin, array_end, colon, comma, string, number, boolean, null, error };
+  enum Kind : uint8_t {
+    end,
+    object_begin,
+    object_end,
+    array_begin,
+    array_end,
+    colon,
+    comma,
+    string,
+    number,
+    boolean,
+    null,
+    error
+  };
 
   Kind kind = end;
   const char* name = "";  // in error messages; for an error token, what is wrong

@@ -70,8 +70,8 @@ class JsonEncoder {
 
   void write_escape(uint8_t byte) {
     constexpr std::string_view kHexDigits = "0123456789abcdef";
-    const std::array<char, 6> escape = {
-        '\\', kJsonEscapes[byte], '0', '0', kHexDigits[byte >> 4], kHexDigits[byte & 15]};
+    const std::array<char, 6> escape = {'\\', kJsonEscapes[byte],    '0',
+                                        '0',  kHexDigits[byte >> 4], kHexDigits[byte & 15]};
     out_.append({escape.data(), escape[1] == 'u' ? escape.size() : 2});
   }
 

@@ -73,7 +73,9 @@ class PatternMatcher {
   // Consumes a single-character item: a literal, '.', a class or a bracketed set.
   [[nodiscard]] std::string_view take_set();
   [[nodiscard]] bool accepts(std::string_view set, size_t offset);
+
   [[nodiscard]] bool is_unclosed(size_t index) const { return (state_.unclosed >> index & 1) != 0; }
+
   void add_choice(size_t offset_min, std::string_view lazy_set);
   // Resumes at the latest choice that has an alternative left.
   [[nodiscard]] bool backtrack();

@@ -138,7 +138,8 @@ std::string in_order(std::string_view bytes, bool is_big_endian) {
   return is_big_endian ? std::string(bytes.rbegin(), bytes.rend()) : std::string(bytes);
 }
 
-void append_integer(ScriptBuffer& out, lua_Number number, const Option& option, bool is_big_endian) {
+void append_integer(ScriptBuffer& out, lua_Number number, const Option& option,
+                    bool is_big_endian) {
   constexpr lua_Number kSignedEnd = 9223372036854775808.0;
   uint64_t value = 0;
   if (number >= kSignedEnd) {

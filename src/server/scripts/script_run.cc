@@ -66,6 +66,7 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
   has_written_ = has_written_ || command->has(command::write);
   session_.protocol = reply.protocol();
   const DbIndex db = session_.db;
+  node_.dispatcher().read_clock();  // the script's own time is not the command's
   node_.dispatcher().call(session_, *command, arguments, {}, reply);
   // There SELECT 0 means the only database, of which this is a part.
   if (node_.cluster() != nullptr) session_.db = db;
