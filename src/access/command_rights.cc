@@ -1,7 +1,6 @@
 #include "access/command_rights.h"
 
 #include <algorithm>
-#include <array>
 
 #include "base/text.h"
 #include "command/introspection.h"
@@ -30,10 +29,21 @@ uint32_t category_named(std::string_view name) {
 }
 
 bool is_only_in_redis(std::string_view command) {
-  constexpr auto kNames = std::to_array<std::string_view>({"failover", "module", "psync"});
-  const std::string_view name = command.substr(0, command.find('|'));
-  return std::ranges::any_of(
-      kNames, [name](std::string_view each) { return equals_ignoring_case(each, name); });
+  // Commands, subcommands and categories of Redis up to 8.8 and of Valkey up to 9.1.
+  constexpr std::string_view kNames =
+      " @array arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen"
+      " armget armset arnext arop arring arscan arseek arset client|capa client|import-source"
+      " cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations"
+      " cluster|migrateslots cluster|migration cluster|myshardid cluster|syncslots clusterscan"
+      " commandlog failover hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop"
+      " increx module msetex psync script|show trimslots vadd vcard vdim vemb vgetattr vinfo"
+      " vismember vlinks vrandmember vrange vrem vsetattr vsim waitaof xackdel xcfgset xdelex"
+      " xidmprecord xnack ";
+  const auto is_listed = [kNames](std::string_view name) {
+    return !has_space_or_zero(name) &&
+           kNames.find(" " + to_lower(name) + " ") != std::string_view::npos;
+  };
+  return is_listed(command) || is_listed(command.substr(0, command.find('|')));
 }
 
 CommandRights::CommandRights(const command::CommandTable& table)

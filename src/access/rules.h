@@ -29,6 +29,7 @@ enum class RuleProblem : uint8_t {
   argument_of_subcommand,
   not_a_rate,
   not_a_level,
+  limits_databases,
 };
 
 // In Redis's words, where Redis has such a rule.

@@ -57,6 +57,11 @@ RuleOutcome Selector::apply(std::string_view rule, const RuleContext& context) {
     channels_.clear();
     return std::nullopt;
   }
+  // Valkey's database rules. Ignoring a limit would grant more than the rule does.
+  if (is("alldbs")) return std::nullopt;
+  if (is("resetdbs") || equals_ignoring_case(rule.substr(0, 3), "db=")) {
+    return RuleProblem::limits_databases;
+  }
   if (CommandRights::is_rule(rule)) return commands_.apply(rule, context);
   if (rule.starts_with('~') || rule.starts_with('%')) return add_keys(rule);
   if (rule.starts_with('&')) return add_channels(rule.substr(1));

@@ -3,26 +3,83 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
+
+#include "base/text.h"
+#include "base/text_file.h"
 
 namespace quoris::access {
 
 namespace {
 
-std::vector<std::string_view> split_at(std::string_view text, char separator) {
-  std::vector<std::string_view> parts;
-  while (true) {
-    const size_t end = text.find(separator);
-    parts.push_back(text.substr(0, end));
-    if (end == std::string_view::npos) return parts;
-    text.remove_prefix(end + 1);
-  }
-}
+// Takes a line apart at white space.
+class UserLine {
+ public:
+  explicit UserLine(std::string_view line) : rest_(line) {}
 
-std::string_view trim(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  const size_t begin = text.find_first_not_of(kSpace);
-  if (begin == std::string_view::npos) return {};
-  return text.substr(begin, text.find_last_not_of(kSpace) - begin + 1);
+  // Quotes are ordinary characters here, because line_of() writes them as they are. Empty at the
+  // end of the line.
+  std::string_view word() {
+    skip_space();
+    const std::string_view found = rest_.substr(0, rest_.find_first_of(text_file::kSpace));
+    rest_.remove_prefix(found.size());
+    return found;
+  }
+
+  std::optional<std::string_view> name() {
+    // This is how line_of() and Redis write the user whose name is empty.
+    if (rest_.starts_with("  on ") || rest_.starts_with("  off ")) return "";
+    const std::string_view found = word();
+    return found.empty() ? std::nullopt : std::optional(found);
+  }
+
+  // No rule begins with a quote, so such a word is quoted as in a config file. Returns nothing if
+  // its quote is not closed.
+  std::optional<std::vector<std::string>> rules() {
+    std::vector<std::string> found;
+    for (skip_space(); !rest_.empty(); skip_space()) {
+      if (rest_.front() != '"' && rest_.front() != '\'') {
+        found.emplace_back(word());
+        continue;
+      }
+      std::string quoted = take_quoted();
+      std::string_view decoded;
+      LineWords decoder(quoted.data(), quoted.data() + quoted.size());
+      if (decoder.next(decoded) != LineWords::Step::word) return std::nullopt;
+      found.emplace_back(decoded);
+    }
+    return found;
+  }
+
+ private:
+  void skip_space() {
+    rest_.remove_prefix(std::min(rest_.find_first_not_of(text_file::kSpace), rest_.size()));
+  }
+
+  // Includes the character behind the closing quote, which the decoder requires to be white space.
+  std::string take_quoted() {
+    const char quote = rest_.front();
+    size_t end = 1;
+    while (end < rest_.size() && rest_[end] != quote) {
+      const bool escapes = quote == '"' || rest_.substr(end + 1).starts_with(quote);
+      end += rest_[end] == '\\' && escapes ? size_t{2} : size_t{1};
+    }
+    std::string quoted(rest_.substr(0, end + 2));
+    rest_.remove_prefix(quoted.size());
+    return quoted;
+  }
+
+  std::string_view rest_;
+};
+
+// A word for an error message. Passwords and their hashes are masked.
+std::string masked_word(std::string_view word) {
+  constexpr size_t kLengthMax = 100;
+  if (word.size() > 1 && std::string_view("><#!").find(word.front()) != std::string_view::npos) {
+    return fmt::format("'{}...'", word.front());
+  }
+  const std::string escaped = quote_for_display(word.substr(0, kLengthMax));
+  return fmt::format("'{}'", escaped.substr(1, escaped.size() - 2));
 }
 
 // A file while it is read: what is wrong so far, and the users.
@@ -31,21 +88,24 @@ class UserFile {
   UserFile(std::string_view name, const RuleContext& context) : name_(name), context_(context) {}
 
   void read_line(std::string_view line, int number) {
-    const std::vector<std::string_view> words = split_at(line, ' ');
-    if (words[0] != "user" || words.size() < 2) {
-      problems_ += fmt::format("{}:{} should start with user keyword followed by the username. ",
-                               name_, number);
+    UserLine words(line);
+    const std::string_view keyword = words.word();
+    const std::optional<std::string_view> name = words.name();
+    if (!equals_ignoring_case(keyword, "user") || !name) {
+      problems_ +=
+          fmt::format("{}:{} should start with user keyword followed by the username, found {}. ",
+                      name_, number, masked_word(keyword));
       return;
     }
-    const std::string_view user = words[1];
+    const std::string_view user = *name;
     if (has_space_or_zero(user)) {
       problems_ +=
-          fmt::format("'{}:{}: username '{}' contains invalid characters. ", name_, number, user);
+          fmt::format("{}:{}: username {} contains invalid characters. ", name_, number, masked_word(user));
     } else if (std::ranges::find(users_, user, &User::name) != users_.end()) {
       problems_ += fmt::format("WARNING: Duplicate user '{}' found on line {}. ", user, number);
     } else {
       users_.emplace_back(std::string(user), context_);
-      read_rules(std::span(words).subspan(2), number);
+      read_rules(words, number);
     }
   }
 
@@ -58,23 +118,25 @@ class UserFile {
 
  private:
   // Each unknown command is told; of the other errors the first, for more may follow from it.
-  void read_rules(std::span<const std::string_view> words, int number) {
-    const auto rules = join_selectors(words);
+  void read_rules(UserLine& line, int number) {
+    const std::optional<std::vector<std::string>> words = line.rules();
+    if (!words) {
+      problems_ += fmt::format("{}:{}: A quote is not closed. ", name_, number);
+      return;
+    }
+    const auto rules = join_selectors(std::vector<std::string_view>(words->begin(), words->end()));
     if (!rules) {
-      problems_ +=
-          fmt::format("{}:{}: Unmatched parenthesis in selector definition.", name_, number);
+      problems_ += fmt::format("{}:{}: {} ", name_, number, rules.error());
       return;
     }
     bool has_told = false;
     for (const std::string& rule : *rules) {
-      const RuleOutcome problem = users_.back().apply(trim(rule), context_);
-      if (problem == RuleProblem::unknown_command) {
-        problems_ += fmt::format("{}:{}: Error in applying operation '{}': {}. ", name_, number,
-                                 trim(rule), to_string(*problem));
-      } else if (problem && !has_told) {
-        problems_ += fmt::format("{}:{}: {}. ", name_, number, to_string(*problem));
-        has_told = true;
-      }
+      const RuleOutcome problem = users_.back().apply(rule, context_);
+      const bool is_unknown = problem == RuleProblem::unknown_command;
+      if (!problem || (has_told && !is_unknown)) continue;
+      has_told = has_told || !is_unknown;
+      problems_ += fmt::format("{}:{}: Error in applying operation {}: {}. ", name_, number,
+                               masked_word(rule), to_string(*problem));
     }
   }
 
@@ -90,6 +152,16 @@ std::string line_of(const User& user) {
   return fmt::format("user {} {}", user.name(), user.describe());
 }
 
+std::vector<std::string> words_of(const User& user) {
+  std::vector<std::string> words{user.name()};
+  const std::string rules = user.describe();
+  UserLine line(rules);
+  for (std::string_view word = line.word(); !word.empty(); word = line.word()) {
+    words.emplace_back(word);
+  }
+  return words;
+}
+
 Result<User, std::string> user_of_line(std::string_view line, const RuleContext& context) {
   auto users = read_users(line, "line", context);
   if (!users) return users.error();
@@ -99,11 +171,12 @@ Result<User, std::string> user_of_line(std::string_view line, const RuleContext&
 
 Result<std::vector<User>, std::string> read_users(std::string_view text, std::string_view name,
                                                   const RuleContext& context) {
+  if (text_file::is_utf16(text)) return fmt::format("{}: {}", name, text_file::kUtf16Problem);
   UserFile file(name, context);
   int number = 0;
-  for (const std::string_view line : split_at(text, '\n')) {
+  for (const std::string_view line : text_file::lines(text)) {
     ++number;
-    if (!trim(line).empty()) file.read_line(trim(line), number);
+    if (!text_file::is_blank_or_comment(line)) file.read_line(line, number);
   }
   return file.take();
 }

@@ -40,17 +40,52 @@ TEST_CASE("user lines: everything that is wrong with a file is told at once", "[
   CHECK(error_of("\n  \nuser a on\r\nuser b (+get ~x) off\n") == "OK");
   constexpr std::string_view kEnd =
       "WARNING: ACL errors detected, no change to the previously active ACL rules was performed";
-  CHECK(error_of("# comment") ==
-        "users.acl:1 should start with user keyword followed by the "
-        "username. " +
-            std::string(kEnd));
   CHECK(error_of("user a +nosuch ~b ~* ~c %x\nuser a on\nusers b") ==
         "users.acl:1: Error in applying operation '+nosuch': Unknown command or category name in "
-        "ACL. users.acl:1: Adding a pattern after the * pattern (or the 'allkeys' flag) is not "
-        "valid and does not have any effect. Try 'resetkeys' to start with an empty list of "
-        "patterns. WARNING: Duplicate user 'a' found on line 2. users.acl:3 should start with user "
-        "keyword followed by the username. " +
+        "ACL. users.acl:1: Error in applying operation '~c': Adding a pattern after the * pattern "
+        "(or the 'allkeys' flag) is not valid and does not have any effect. Try 'resetkeys' to "
+        "start with an empty list of patterns. WARNING: Duplicate user 'a' found on line 2. "
+        "users.acl:3 should start with user keyword followed by the username, found 'users'. " +
             std::string(kEnd));
+}
+
+TEST_CASE("user lines: a file is read in the forms of a config file and of Valkey", "[access]") {
+  const std::string expected = line_of(user_with({"on", ">a b", "~k*", "+get", "(+set ~x)"}));
+  const std::string_view text = GENERATE(
+      "\xef\xbb\xbfuser alice on '>a b' ~k* +get (+set ~x)",
+      "# the shop\r\n\r\n  # indented\r\nuser alice on \">a\\x20b\" ~k* +get (+set ~x)\r\n",
+      "# old Mac\ruser alice on '>a b' ~k* +get (+set ~x)\r",
+      "USER\talice\tON\t'>a b'\t~k*\t+GET\t(+set\t~x)",
+      "  user  alice    on   '>a b'   ~k*   +get   \"(+set ~x)\"  ",
+      "user alice on '>a b' ~k* alldbs +get -commandlog -@array (~x alldbs +set)");
+  CAPTURE(text);
+  const auto user = user_of_line(text, kContext);
+  REQUIRE(user);
+  CHECK(line_of(*user) == expected);
+}
+
+TEST_CASE("user lines: quotes in names and patterns are literal, and a name may be empty",
+          "[access]") {
+  const std::string name = GENERATE("o'neil", "\"quoted\"", "", "on", "#");
+  User user(name, kContext);
+  REQUIRE(user.apply_all(Words{"on", "~\"a\"", "&it's"}, kContext));
+  const auto again = user_of_line(line_of(user), kContext);
+  REQUIRE(again);
+  CHECK(again->name() == name);
+  CHECK(again->describe() == user.describe());
+}
+
+TEST_CASE("user lines: an error names the line and the word, but no password", "[access]") {
+  using Catch::StartsWith;
+  CHECK_THAT(error_of("#\nuser a onn"),
+             StartsWith("users.acl:2: Error in applying operation 'onn': Syntax error."));
+  CHECK_THAT(error_of("user a db=0,1"),
+             StartsWith("users.acl:1: Error in applying operation 'db=0,1': Limiting a user"));
+  CHECK_THAT(error_of("user a resetdbs"), Catch::Contains("'resetdbs': Limiting a user"));
+  CHECK_THAT(error_of("user a <secret"), Catch::Contains("'<...'") && !Catch::Contains("secret"));
+  CHECK_THAT(error_of("user a (+get ~x"), Catch::Contains("starting at '(+get'"));
+  CHECK_THAT(error_of("user a \">open\\"), StartsWith("users.acl:1: A quote is not closed."));
+  CHECK_THAT(error_of("\xff\xfeu"), StartsWith("users.acl: this file is UTF-16"));
 }
 
 TEST_CASE("user lines: what another release knows is passed over where that is wanted",

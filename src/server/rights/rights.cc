@@ -313,16 +313,8 @@ std::vector<std::vector<std::string>> Rights::config_lines() const {
   const std::string plain = plain_default().describe();
   std::vector<std::vector<std::string>> lines;
   for (const auto& [name, user] : users_) {
-    const std::string rules = user->describe();
-    if (user.get() == default_ && rules == plain) continue;
-    std::vector<std::string>& line = lines.emplace_back();
-    line.push_back(name);
-    std::string_view rest = rules;
-    while (!rest.empty()) {
-      const size_t end = std::min(rest.find(' '), rest.size());
-      line.emplace_back(rest.substr(0, end));
-      rest.remove_prefix(std::min(end + 1, rest.size()));
-    }
+    if (user.get() == default_ && user->describe() == plain) continue;
+    lines.push_back(access::words_of(*user));
   }
   return lines;
 }

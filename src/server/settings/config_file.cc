@@ -7,58 +7,22 @@
 #include <utility>
 
 #include "base/text.h"
+#include "base/text_file.h"
 
 namespace quoris::server {
 namespace {
-
-constexpr std::string_view kSpace = " \t\r\n\v\f";
-
-std::string_view trimmed(std::string_view line) {
-  const size_t first = line.find_first_not_of(kSpace);
-  if (first == std::string_view::npos) return {};
-  return line.substr(first, line.find_last_not_of(kSpace) - first + 1);
-}
-
-// Without line ends; nothing behind the last one. Text of old Macs has a '\r' alone there.
-std::vector<std::string_view> lines_of(std::string_view text) {
-  const char line_end = text.find('\n') == std::string_view::npos ? '\r' : '\n';
-  std::vector<std::string_view> lines;
-  while (!text.empty()) {
-    const size_t end = text.find(line_end);
-    lines.push_back(text.substr(0, end));
-    if (end == std::string_view::npos) break;
-    text.remove_prefix(end + 1);
-  }
-  return lines;
-}
-
-// What editors put at the head of a file to say that it is UTF-8.
-std::string_view without_mark(std::string_view text) {
-  constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
-  if (text.starts_with(kUtf8Mark)) text.remove_prefix(kUtf8Mark.size());
-  return text;
-}
-
-// With its mark, or known by the zero byte beside the first letter.
-bool is_utf16(std::string_view text) {
-  return text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff") ||
-         text.substr(0, 2).find('\0') != std::string_view::npos;
-}
-
-bool is_comment(std::string_view line) { return line.empty() || line.front() == '#'; }
 
 class Parser {
  public:
   explicit Parser(const ConfigFiles& files) : files_(files) {}
 
   void parse(std::string_view text, const std::string& name, int depth) {
-    if (is_utf16(text)) return complain(name, "this file is UTF-16 text; save it as UTF-8");
+    if (text_file::is_utf16(text)) return complain(name, std::string(text_file::kUtf16Problem));
     int number = 0;
-    for (const std::string_view raw_line : lines_of(without_mark(text))) {
+    for (const std::string_view line : text_file::lines(text)) {
       if (is_endless_) return;
       ++number;
-      const std::string_view line = trimmed(raw_line);
-      if (is_comment(line)) continue;
+      if (text_file::is_blank_or_comment(line)) continue;
       const std::string place = fmt::format("{}:{}", name, number);
       std::optional<std::vector<std::string>> words = split_arguments(line);
       if (!words || words->empty()) {
@@ -121,8 +85,7 @@ class Parser {
 class Rewriter {
  public:
   explicit Rewriter(std::string_view text) {
-    for (const std::string_view raw_line : lines_of(without_mark(text))) {
-      const std::string_view line = trimmed(raw_line);
+    for (const std::string_view line : text_file::lines(text)) {
       if (line == kRewriteMarker) has_marker_ = true;
       note_setting(line);
       lines_.emplace_back(line);
@@ -170,7 +133,7 @@ class Rewriter {
   };
 
   void note_setting(std::string_view line) {
-    if (is_comment(line)) return;
+    if (text_file::is_blank_or_comment(line)) return;
     const std::optional<std::vector<std::string>> words = split_arguments(line);
     if (!words || words->empty()) return;
     const SettingRow* row = find_setting(words->front());

@@ -21,7 +21,7 @@ Outcome parse_replicaof(SettingValues& values, const Custom::Input& input) {
   const std::string& host = input.words[0];
   // It goes to the log, and into lines of a file.
   for (const char c : host) {
-    if (c <= ' ' || c > '~') return std::string("Invalid master host");
+    if (c <= ' ' || c > '~' || c == '"' || c == '\'') return std::string("Invalid master host");
   }
   if (host.empty()) return std::string("Invalid master host");
   values.replicaof = {.host = host, .port = static_cast<uint16_t>(*port)};

@@ -86,7 +86,7 @@ Error config_set_failed(std::string_view name, std::string_view reason) {
 
 std::string shown_word(std::string_view word) {
   const bool plain = !word.empty() && std::ranges::all_of(word, [](char c) {
-    return c > ' ' && c <= '~' && c != '"' && c != '\\';
+    return c > ' ' && c <= '~' && c != '"' && c != '\'' && c != '\\';
   });
   return plain ? std::string(word) : quote_for_display(word);
 }

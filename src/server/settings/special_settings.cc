@@ -64,7 +64,9 @@ Outcome parse_bind(SettingValues& values, const Custom::Input& input) {
   }
   for (const std::string& word : input.words) {
     // The system would take an empty address for every interface, cut one at a zero byte.
-    if (word.empty() || word == "-" || word.find('\0') != std::string::npos) {
+    // No address has white space or quotes, and CONFIG REWRITE writes addresses unquoted.
+    const auto is_illegal = [](unsigned char c) { return c <= ' ' || c == '"' || c == '\''; };
+    if (word.empty() || word == "-" || std::ranges::any_of(word, is_illegal)) {
       return std::string("Failed to bind to specified addresses.");
     }
   }
