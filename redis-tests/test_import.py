@@ -1,5 +1,7 @@
 """`quoris import`: the keys of redis-server's files, in a running Quoris."""
 
+import gzip
+import lzma
 import os
 import shutil
 import subprocess
@@ -10,6 +12,13 @@ from harness import QUORIS, need_quoris, start_oracle, start_quoris, wait_until
 from test_dump import commands, removals, stream_commands, value_of
 
 SOME_LEFT_OUT = 3
+
+
+def log_of(*requests):
+    """An append-only file with these commands."""
+    return b"".join(
+        b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
+        for words in requests)
 
 
 class ImportTest(unittest.TestCase):
@@ -34,6 +43,16 @@ class ImportTest(unittest.TestCase):
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False, text=True)
         self.assertEqual(done.returncode, status, done.stdout)
         return done.stdout
+
+    def file(self, name, content):
+        path = os.path.join(self.directory, name)
+        with open(path, "wb") as file:
+            file.write(content)
+        return path
+
+    def keys(self):
+        with self.target.client() as client:
+            return sorted(client.call("KEYS", "*"))
 
     def fill(self, client):
         """Keys of all types, in two databases, some with an end."""
@@ -100,18 +119,16 @@ class ImportTest(unittest.TestCase):
         whole = os.path.getsize(log)
         with open(log, "ab") as file:  # a torn end
             file.write(b"*3\r\n$3\r\nSET\r\n$4\r\ntorn\r\n$10\r\nab")
-        said = self.imported(self.directory)
-        self.assertIn("are not whole", said)
+        said = self.imported(self.directory, status=SOME_LEFT_OUT)
+        self.assertIn(f"NOT TAKEN: the last 30 bytes of a file, from byte {whole} on", said)
         with open(log, "r+b") as file:
             file.truncate(whole)
         self.check(self.redis("--appendonly", "yes"))
 
     def test_what_is_not_taken_is_named(self):
-        with open(os.path.join(self.directory, "appendonly.aof"), "wb") as file:
-            for words in ((b"SET", b"string", b"x"), (b"MODULE.ADD", b"tree", b"leaf"),
-                          (b"SET", b"string:2", b"x")):
-                file.write(b"*%d\r\n" % len(words))
-                file.writelines(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
+        self.file("appendonly.aof", log_of(
+            (b"SET", b"string", b"x"), (b"MODULE.ADD", b"tree", b"leaf"),
+            (b"SET", b"string:2", b"x")))
         said = self.imported(self.directory, status=SOME_LEFT_OUT)
         self.assertIn("MODULE.ADD, which is unknown here, 1 time: \"tree\"", said)
         with self.target.client() as client:
@@ -131,3 +148,59 @@ class ImportTest(unittest.TestCase):
             file.write(b"REDIS0099")
         self.assertIn("newer version", self.imported(path, status=1, options=["--replace"]))
         self.assertIn("cannot open", self.imported(path + ".missing", status=1))
+
+    def test_files_of_other_kinds_are_refused(self):
+        log = log_of((b"SET", b"a", b"x"))
+        packed = gzip.compress(log)
+        for content, said in (
+                (bytes(5000), "neither an RDB file nor an append-only file"),
+                (b"# only a comment\n", "neither an RDB file"),
+                (b"", "the file is empty"),
+                (lzma.compress(log), "xz file; unpack it first"),
+                (packed[:-3], "the gzip data is truncated"),
+                (packed[:-8] + bytes(4) + packed[-4:], "incorrect data check"),
+                (packed + b"junk", "the gzip data is damaged")):
+            self.assertIn(said, self.imported(self.file("backup", content), status=1))
+        self.file("dump.rdb", log)
+        os.mkdir(os.path.join(self.directory, "appendonlydir"))
+        self.assertIn("no appendonly.aof.manifest", self.imported(self.directory, status=1))
+        for content, said in ((b"", "names no file"), (b"file a seq 1 type x\n", "line 1")):
+            self.assertIn(said, self.imported(self.file("my.manifest", content), status=1))
+        self.assertEqual(self.keys(), [])
+
+    def test_a_wrong_length_is_no_success(self):
+        log = log_of(*((b"SET", b"key%d" % number, b"value") for number in range(3)))
+        for length in (b"9999", b"%d" % (2**64 - 1)):
+            path = self.file("log", log.replace(b"key1\r\n$5", b"key1\r\n$" + length))
+            said = self.imported(path, status=SOME_LEFT_OUT, options=["--replace"])
+            self.assertIn(f"from byte {len(log) // 3} on", said)
+            self.assertEqual(self.keys(), [b"key0"])
+
+    def test_gzipped_files_are_read(self):
+        dump = b"REDIS0009\xfe\x00\x00\x01a\x01v\xff" + bytes(8)
+        self.file("dump.rdb.gz", gzip.compress(dump))
+        self.imported(self.directory)
+        self.assertEqual(self.keys(), [b"a"])
+        value = os.urandom(300_000) + bytes(700_000)
+        log = log_of((b"SET", b"b", value))
+        self.file("my.1.incr.aof.gz", gzip.compress(log[:9]) + gzip.compress(log[9:]) + bytes(9))
+        manifest = self.file("my.manifest.gz", gzip.compress(b"file my.1.incr.aof seq 1 type i\n"))
+        self.imported(manifest, options=["--replace"])
+        with self.target.client() as client:
+            self.assertEqual(client.call("GET", "b"), value)
+
+    def test_keys_that_the_target_refuses_are_counted_and_the_rest_goes_on(self):
+        large = bytes(1_100_000)
+        path = self.file("log", log_of(
+            (b"SET", b"ok:1", b"x"), (b"SET", b"secret", b"x"), (b"RPUSH", b"secrets", b"x"),
+            (b"SET", b"ok:large", large), (b"RPUSH", b"ok:list", b"x", large),
+            (b"SADD", b"ok:2", b"x"), (b"SELECT", b"20"), (b"SET", b"ok:3", b"x"),
+            (b"SET", b"ok:4", b"x")))
+        with self.target.client() as client:
+            client.call("ACL", "SETUSER", "mover", "on", ">pw", "~ok:*", "+@all")
+            client.call("CONFIG", "SET", "proto-max-bulk-len", "1mb")
+        said = self.imported(path, SOME_LEFT_OUT, ["--user", "mover", "--password", "pw"])
+        self.assertIn("imported 2 keys", said)
+        for reason in ("NOPERM", "invalid bulk length", "database 20"):
+            self.assertRegex(said, f"NOT TAKEN: .*{reason}.*, 2 times")
+        self.assertEqual(self.keys(), [b"ok:1", b"ok:2"])

@@ -9,6 +9,8 @@ import signal
 import socket
 import ssl
 import subprocess
+import threading
+import time
 import unittest
 
 import redis
@@ -18,6 +20,7 @@ from harness import (ORACLE, PEERS, QUORIS, need_oracle, need_quoris, quoris_is_
                      wait_until)
 from resp import Client
 from test_cluster_ends import Ends
+from test_metrics import read_metrics
 from tls_server import Certificates, TlsServer
 
 CLI = os.path.join(PEERS, "redis-cli")
@@ -48,6 +51,12 @@ class TlsTest(unittest.TestCase):
         done = subprocess.run([CLI, "-p", str(port), *flags, *words], capture_output=True,
                               text=True, timeout=60)
         return (done.stdout + done.stderr).strip()
+
+    def run_quoris(self, status, *words):
+        """Checks the exit status and returns the output."""
+        done = subprocess.run([QUORIS, *words], capture_output=True, text=True, timeout=30)
+        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
+        return done.stdout + done.stderr
 
     def redis(self, server, name="client"):
         client = redis.Redis(
@@ -165,6 +174,49 @@ class Clients(TlsTest):
                  os.path.join(folder, "data"), *flags], capture_output=True, text=True, timeout=60)
             self.assertEqual(done.returncode, 1)
             self.assertIn(said, done.stderr)
+            self.assertIn(said, self.run_quoris(1, "check-config", "--tls-port", "6380", *flags))
+
+    def test_check_config_accepts_good_files_and_refuses_a_blocked_data_dir(self):
+        flags = ["check-config", "--tls-port", "6380", *self.certificates.settings("server")]
+        self.run_quoris(0, *flags)
+        said = self.run_quoris(1, *flags, "--data-dir", self.certificates.path("ca.crt/data"))
+        self.assertIn("ca.crt is not a directory", said)
+
+    def test_a_key_of_another_type_is_refused_and_the_old_pair_stays(self):
+        server = self.server()
+        key = self.certificates.path("other.key")
+        subprocess.run(["openssl", "genpkey", "-algorithm", "ed25519", "-out", key], check=True)
+        with server.client() as control:
+            refused = control.raw("CONFIG", "SET", "tls-key-file", key)
+        self.assertIn(b"the key is of another type than the certificate", refused)
+        self.assertEqual(self.cli(server.tls_port, "PING"), "PONG")
+
+    def test_a_certificate_without_client_auth_is_named_on_both_sides(self):
+        made = self.certificates
+        made.make("web", "ca", extensions=["extendedKeyUsage=serverAuth"])
+        server = self.server()
+        said = self.run_quoris(1, "export", "--rdb", made.path("dump.rdb"), "--from",
+                               f"127.0.0.1:{server.tls_port}", *made.cli_flags("web"))
+        wait_until(lambda: "the peer's certificate needs clientAuth" in server.output(),
+                   "the server logs the reason")
+        # A reset may overtake the server's alert.
+        self.assertRegex(said, "our certificate has clientAuth|closed before the end")
+        said = self.run_quoris(0, "check-config", "--tls-cluster", "yes", *made.settings("web"))
+        self.assertIn("tls-cert-file lacks clientAuth", said)
+
+    def test_a_metric_follows_the_expiry_of_the_certificates(self):
+        server = self.server()
+        with server.client() as control:
+            def days_left():
+                metrics = read_metrics(control.call("METRICS"))
+                samples = metrics["quoris_tls_certificate_expiry_timestamp_seconds"]
+                return {labels.split('"')[1]: round((at - time.time()) / 86400)
+                        for labels, at in samples.items()}
+
+            self.assertEqual(days_left(), {"tls-cert-file": 30, "tls-ca-cert-file": 30})
+            self.certificates.make("server", "ca", days=7)
+            control.call("CONFIG", "SET", "tls-cert-file", self.certificates.path("server.crt"))
+            self.assertEqual(days_left(), {"tls-cert-file": 7, "tls-ca-cert-file": 30})
 
 
 class Outward(TlsTest):
@@ -190,10 +242,45 @@ class Outward(TlsTest):
             self.program("import", file, "--to", at)
             self.assertEqual(here.ask("GET", "later").value, b"too")
 
-    def program(self, *words):
-        done = subprocess.run([QUORIS, *words, *self.certificates.cli_flags()],
-                              capture_output=True, text=True, timeout=60)
-        self.assertEqual(done.returncode, 0, done.stderr)
+    def program(self, *words, status=0):
+        return self.run_quoris(status, *words, *self.certificates.cli_flags())
+
+    def test_the_programs_verify_the_servers_name(self):
+        self.certificates.make("server", "ca", extensions=["subjectAltName=DNS:localhost"])
+        port = self.server().tls_port
+        file = self.certificates.path("dump.rdb")
+        export = ("export", "--rdb", file, "--from")
+        self.program(*export, f"localhost:{port}")
+        at = f"127.0.0.1:{port}"
+        self.assertIn("IP address mismatch", self.program(*export, at, status=1))
+        self.assertIn("hostname mismatch", self.program(*export, at, "--sni", "other", status=1))
+        self.assertIn("--no-verify-name", self.program("import", file, "--to", at, status=1))
+        for flags in (["--sni", "localhost"], ["--no-verify-name"], ["--insecure"]):
+            self.program("import", file, "--to", at, *flags)
+        self.certificates.make("ca")  # the server's CA is no longer trusted
+        said = self.program(*export, at, "--no-verify-name", status=1)
+        self.assertIn("certificate verify failed", said)
+
+    def test_the_programs_send_names_but_no_addresses_as_sni(self):
+        names = []
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(self.certificates.path("server.crt"),
+                                self.certificates.path("server.key"))
+        context.sni_callback = lambda _connection, name, _context: names.append(name)
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            listener.settimeout(30)
+
+            def shake_hands():
+                with contextlib.suppress(OSError):
+                    context.wrap_socket(listener.accept()[0], server_side=True).close()
+
+            for host, *flags in (["localhost"], ["127.0.0.1"], ["127.0.0.1", "--sni", "other"]):
+                thread = threading.Thread(target=shake_hands)
+                thread.start()
+                self.program("export", "--rdb", self.certificates.path("dump.rdb"), "--from",
+                             f"{host}:{listener.getsockname()[1]}", *flags, status=1)
+                thread.join()
+        self.assertEqual(names, ["localhost", None, "other"])
 
 
 class Nodes(Ends):

@@ -23,14 +23,15 @@ class Certificates:
     def path(self, file):
         return os.path.join(self.folder, file)
 
-    def make(self, name, by=None, days=30):
+    def make(self, name, by=None, days=30, extensions=("subjectAltName=IP:127.0.0.1",)):
         """NAME.crt and NAME.key; signed by itself unless `by` names an authority."""
+        added = [word for extension in extensions for word in ("-addext", extension)]
         signer = ["-CA", self.path(by + ".crt"), "-CAkey", self.path(by + ".key")] if by else []
         subprocess.run(
             ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
              "-nodes", "-days", str(days), "-subj", f"/CN={name}", "-keyout",
              self.path(name + ".key"), "-out", self.path(name + ".crt"), "-addext",
-             f"basicConstraints=critical,CA:{'FALSE' if by else 'TRUE'}", *signer],
+             f"basicConstraints=critical,CA:{'FALSE' if by else 'TRUE'}", *signer, *added],
             check=True, capture_output=True)
 
     def settings(self, name):

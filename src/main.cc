@@ -126,7 +126,18 @@ Status check_places(const server::SettingValues& values) {
     return Error{place.error().code,
                  fmt::format("{} {}: {}", name, server::shown_word(path), place.error().message)};
   }
-  return ok();
+  if (program::keeps_nothing(values)) return ok();
+  const Status place = net::check_place_of_directory(values.data_dir);
+  if (place) return ok();
+  return Error{place.error().code, fmt::format("data-dir {}: {}", server::shown_word(values.data_dir),
+                                               place.error().message)};
+}
+
+// Loads the certificates and keys as a start does.
+Status check_encryption(const server::Settings& settings) {
+  program::StderrSink warnings;
+  net::UvClock clock;
+  return program::Encryption(warnings, clock, settings).load();
 }
 
 int run_check_config(const CommandLine& line) {
@@ -137,6 +148,7 @@ int run_check_config(const CommandLine& line) {
   }
   if (!status) return fail(status.error());
   if (const Status places = check_places(settings.values()); !places) return fail(places.error());
+  if (const Status keys = check_encryption(settings); !keys) return fail(keys.error());
   if (const Status users = server::load_users(settings, &net::read_file); !users) {
     return fail(users.error());
   }
@@ -232,6 +244,11 @@ int run_import(const CommandLine& line) {
       .exists = net::exists,
       .read = [&mapped](const std::string& path) -> Result<std::string_view> {
         Result<net::MappedFile> file = net::MappedFile::open(path);
+        if (!file) return file.error();
+        return mapped.emplace_back(std::move(file).value()).bytes();
+      },
+      .spool = [&mapped](const importing::Producer& produce) -> Result<std::string_view> {
+        Result<net::MappedFile> file = net::MappedFile::spool(produce);
         if (!file) return file.error();
         return mapped.emplace_back(std::move(file).value()).bytes();
       }};

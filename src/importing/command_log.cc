@@ -42,7 +42,7 @@ Found read_command(rdb::ByteReader& reader, std::vector<std::string_view>& words
     if (reader.rest().find('\n') == std::string_view::npos) return Found::unfinished;
     const auto size = read_count(reader, '$');
     if (!size) return Found::damage;
-    if (*size + 2 > reader.rest().size()) return Found::unfinished;
+    if (*size > reader.rest().size() || *size + 2 > reader.rest().size()) return Found::unfinished;
     words.push_back(reader.take(*size));
     if (reader.take(2) != "\r\n") return Found::damage;
   }

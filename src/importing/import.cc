@@ -10,7 +10,6 @@
 #include "base/units.h"
 #include "importing/command_log.h"
 #include "importing/libraries.h"
-#include "importing/manifest.h"
 #include "rdb/file_reader.h"
 #include "rdb/store_value.h"
 #include "resp/refusals.h"
@@ -32,22 +31,21 @@ class Importer {
         clock_(edge.clock),
         print_(print),
         filler_(edge, options.filler, [this] { report(); }) {
+    filler_.skip_refused_keys(left_out_);
     renew_store();
   }
 
   Result<bool> run(const std::string& path) {
-    const Result<std::vector<std::string>> names = find_files(path);
-    if (!names) return names.error();
-    for (const std::string& name : *names) {
-      const Result<std::string_view> bytes = files_.read(name);
-      if (!bytes) return bytes.error();
-      total_ += bytes->size();
-      logs_follow_ |= !rdb::is_file(*bytes);
+    const Result<std::vector<Input>> inputs = open_inputs(files_, path);
+    if (!inputs) return inputs.error();
+    for (const Input& input : *inputs) {
+      total_ += input.bytes.size();
+      logs_follow_ |= !rdb::is_file(input.bytes);
     }
     if (const Status ready = filler_.begin(DbIndex{0}); !ready) return ready.error();
-    for (const std::string& name : *names) {
-      print_(fmt::format("reading {}", name));
-      if (const Status done = read(name); !done) return filler_.after_some(done.error());
+    for (const Input& input : *inputs) {
+      print_(fmt::format("reading {}", input.name));
+      if (const Status done = read(input); !done) return filler_.after_some(done.error());
     }
     if (const Status done = write_all(); !done) return filler_.after_some(done.error());
     const Result<uint64_t> loaded = load_libraries();
@@ -59,50 +57,29 @@ class Importer {
   }
 
  private:
-  // --- which files ------------------------------------------------------------------------------
-
-  Result<std::vector<std::string>> find_files(const std::string& path) {
-    constexpr std::string_view kManifest = "appendonly.aof.manifest";
-    constexpr std::string_view kLogs = "appendonlydir";
-    for (const std::string& directory : {path, fmt::format("{}/{}", path, kLogs)}) {
-      const std::string manifest = fmt::format("{}/{}", directory, kManifest);
-      if (!files_.exists(manifest)) continue;
-      const Result<std::string_view> text = files_.read(manifest);
-      if (!text) return text.error();
-      Result<std::vector<std::string>> names = files_of_manifest(*text);
-      if (!names) return Error{names.error().code, manifest + ": " + names.error().message};
-      for (std::string& name : *names) name = fmt::format("{}/{}", directory, name);
-      return names;
-    }
-    for (const std::string_view name : {"appendonly.aof", "dump.rdb"}) {
-      std::string file = fmt::format("{}/{}", path, name);
-      if (files_.exists(file)) return std::vector<std::string>{std::move(file)};
-    }
-    return std::vector<std::string>{path};
-  }
-
   // --- reading ----------------------------------------------------------------------------------
 
-  Status read(const std::string& name) {
-    const Result<std::string_view> bytes = files_.read(name);
-    if (!bytes) return bytes.error();
+  Status read(const Input& input) {
+    const std::string& name = input.name;
     const auto with_name = [&name](const Error& error) {
       return Error{error.code, fmt::format("{}: {}", name, error.message)};
     };
-    std::string_view log = *bytes;
+    std::string_view log = input.bytes;
     if (rdb::is_file(log)) {
       const Result<size_t> end = read_keys(log);
       if (!end) return with_name(end.error());
       log.remove_prefix(*end);
     }
-    read_before_ += bytes->size() - log.size();
+    read_before_ += input.bytes.size() - log.size();
     if (log.empty()) return ok();
     CommandLog commands(*store_, libraries_, rng_, left_out_);
     const auto outcome = commands.run(log, [this] { report(); });
     if (!outcome) return with_name(outcome.error());
     if (outcome->unfinished > 0) {
-      print_(fmt::format("{}: the last {} are not whole, and were left out", name,
-                         counted(outcome->unfinished, "byte")));
+      left_out_.add(
+          fmt::format("the last {} of a file, from byte {} on (a torn write or a damaged length)",
+                      counted(outcome->unfinished, "byte"), input.bytes.size() - outcome->unfinished),
+          name.substr(name.rfind('/') + 1));
     }
     read_before_ += log.size();
     return ok();
@@ -152,12 +129,25 @@ class Importer {
     for (uint16_t i = 0; i < kDatabases; ++i) {
       store::Keyspace& keys = store_->db(DbIndex{i});
       if (keys.size() == 0) continue;
-      if (Status ready = filler_.begin(DbIndex{i}); !ready) return ready;
+      if (Status ready = filler_.begin(DbIndex{i}); !ready) {
+        if (ready.error().code != Errc::unsupported) return ready;
+        leave_out(keys, ready.error().message);
+        continue;
+      }
       if (Status written = filler_.write(keys); !written) return written;
       if (Status settled = filler_.settle(); !settled) return settled;
     }
     renew_store();
     return ok();
+  }
+
+  void leave_out(store::Keyspace& keys, const std::string& reason) {
+    const int64_t now_ms = clock_.wall_us() / kUsPerMs;
+    const std::string kind = fmt::format("a key ({})", reason);
+    keys.for_each([&](const store::Entry& entry) {
+      if (!entry.is_expired(now_ms)) left_out_.add(kind, entry.key());
+      return true;
+    });
   }
 
   // Returns how many the target has taken.
@@ -198,8 +188,8 @@ class Importer {
   Rng& rng_;
   Clock& clock_;
   const LineSink& print_;
-  restore::Filler filler_;
   LeftOut left_out_;
+  restore::Filler filler_;
   Libraries libraries_;
   std::unique_ptr<store::Store> store_;
   store::KeyspaceStats stats_;

@@ -4,7 +4,8 @@
 //                 [--password WORD]
 //
 // FILE: dump.rdb, or an appendonly.aof of Redis before 7. DIR: an appendonlydir, or the directory
-// in which it stands; a dump.rdb beside it is not read then, for Redis doesn't either.
+// in which it stands; a dump.rdb beside it is not read then, for Redis doesn't either. Any
+// file may be gzipped.
 //
 // Memory: of a dump.rdb parts of about kPartBytes are held at a time; the keys of a log of commands
 // all at once, for later ones change earlier ones.
@@ -18,6 +19,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "importing/inputs.h"
 #include "restore/filler.h"
 
 namespace quoris::importing {
@@ -34,13 +36,6 @@ struct Options {
 [[nodiscard]] Result<Options> parse_options(std::span<const std::string> arguments);
 
 [[nodiscard]] std::string help_text();
-
-// Files as the system has them.
-struct Files {
-  std::function<bool(const std::string& path)> exists;
-  // The file's bytes, which stay while the process lives.
-  std::function<Result<std::string_view>(const std::string& path)> read;
-};
 
 using LineSink = std::function<void(std::string_view)>;
 

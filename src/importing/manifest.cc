@@ -24,7 +24,8 @@ Result<Line> parse_line(std::string_view text, size_t number) {
     if ((*words)[i] == "file") line.name = (*words)[i + 1];
     if ((*words)[i] == "type") line.type = (*words)[i + 1];
   }
-  if (line.name.empty() || line.name.find('/') != std::string::npos || line.type.empty()) {
+  const bool is_known_type = line.type == "b" || line.type == "i" || line.type == "h";
+  if (line.name.empty() || line.name.find('/') != std::string::npos || !is_known_type) {
     return wrong;
   }
   return line;

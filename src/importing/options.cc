@@ -18,13 +18,13 @@ constexpr restore::LineForm kForm = {
 constexpr std::string_view kAbout =
     "Writes the keys of Redis's or Valkey's files into a running server or cluster, by way of\n"
     "the node that is named. FILE is a dump.rdb or an appendonly.aof, DIR an appendonlydir or\n"
-    "the data directory of redis-server.\n";
+    "the data directory of redis-server. Files may be gzipped.\n";
 
 }  // namespace
 
 std::string help_text() {
   return restore::help_for(kForm, kAbout) +
-         "\nExit status: 0 if every key was taken, 3 if some could not be, 1 if it failed.\n";
+         "\nExit status: 0 if everything was taken, 3 if something was left out, 1 if it failed.\n";
 }
 
 Result<Options> parse_options(std::span<const std::string> arguments) {

@@ -34,16 +34,6 @@ Result<std::string> read_to_end(int descriptor, const std::string& name) {
   }
 }
 
-Status write_all(int descriptor, std::string_view content, const std::string& path) {
-  while (!content.empty()) {
-    const ssize_t written =
-        retried([&] { return write(descriptor, content.data(), content.size()); });
-    if (written < 0) return os_error("cannot write " + path, errno);
-    content.remove_prefix(static_cast<size_t>(written));
-  }
-  return ok();
-}
-
 Status write_new_file(const std::string& path, std::string_view content, mode_t mode) {
   const FileDescriptor file(::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode));
   if (!file) return os_error("cannot create " + path, errno);
@@ -93,6 +83,27 @@ Status check_place_of_file(const std::string& path) {
   }
   if (!std::filesystem::is_directory(path, ignored)) return ok();
   return Error{Errc::already_exists, "it is a directory"};
+}
+
+Status check_place_of_directory(const std::string& path) {
+  std::error_code ignored;
+  for (std::filesystem::path at = path; at.has_relative_path(); at = at.parent_path()) {
+    if (std::filesystem::is_directory(at, ignored)) break;
+    if (std::filesystem::exists(at, ignored)) {
+      return Error{Errc::already_exists, at.string() + " is not a directory"};
+    }
+  }
+  return ok();
+}
+
+Status write_all(int descriptor, std::string_view content, const std::string& path) {
+  while (!content.empty()) {
+    const ssize_t written =
+        retried([&] { return write(descriptor, content.data(), content.size()); });
+    if (written < 0) return os_error("cannot write " + path, errno);
+    content.remove_prefix(static_cast<size_t>(written));
+  }
+  return ok();
 }
 
 bool is_writable_directory(const std::string& path) {

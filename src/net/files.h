@@ -31,6 +31,12 @@ inline constexpr size_t kFileSizeMax = 16UL * 1024 * 1024;
 // Errors: without `path`, as a clause.
 [[nodiscard]] Status check_place_of_file(const std::string& path);
 
+// Checks that `path` is a directory, or that no file is in the way of creating it.
+[[nodiscard]] Status check_place_of_directory(const std::string& path);
+
+// Writes all of `content`. `path` names the file in errors.
+[[nodiscard]] Status write_all(int descriptor, std::string_view content, const std::string& path);
+
 // This process may make files in it.
 [[nodiscard]] bool is_writable_directory(const std::string& path);
 

@@ -5,9 +5,11 @@
 #include <sys/stat.h>
 
 #include <cerrno>
+#include <cstdlib>
 #include <utility>
 
 #include "net/file_descriptor.h"
+#include "net/files.h"
 #include "net/os_error.h"
 
 namespace quoris::net {
@@ -15,14 +17,31 @@ namespace quoris::net {
 Result<MappedFile> MappedFile::open(const std::string& path) {
   const FileDescriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (!file) return os_error("cannot open " + path, errno);
+  return map(file.get(), path);
+}
 
+Result<MappedFile> MappedFile::spool(const std::function<Status(const Sink&)>& produce) {
+  const char* const chosen = std::getenv("TMPDIR");
+  const std::string directory = chosen != nullptr && *chosen != '\0' ? chosen : "/var/tmp";
+  const std::string name = "a temporary file in " + directory + " (TMPDIR)";
+  std::string path = directory + "/quoris-XXXXXX";
+  const FileDescriptor file(mkostemp(path.data(), O_CLOEXEC));
+  if (!file) return os_error("cannot create " + name, errno);
+  unlink(path.c_str());
+  const Status written =
+      produce([&](std::string_view bytes) { return write_all(file.get(), bytes, name); });
+  if (!written) return written.error();
+  return map(file.get(), name);
+}
+
+Result<MappedFile> MappedFile::map(int descriptor, const std::string& path) {
   struct stat status {};
 
-  if (fstat(file.get(), &status) != 0) return os_error("cannot read " + path, errno);
+  if (fstat(descriptor, &status) != 0) return os_error("cannot read " + path, errno);
   if (!S_ISREG(status.st_mode)) return Error{Errc::invalid_argument, path + " is not a file"};
   const auto size = static_cast<size_t>(status.st_size);
   if (size == 0) return MappedFile({});
-  void* const memory = mmap(nullptr, size, PROT_READ, MAP_PRIVATE, file.get(), 0);
+  void* const memory = mmap(nullptr, size, PROT_READ, MAP_PRIVATE, descriptor, 0);
   if (memory == MAP_FAILED) return os_error("cannot read " + path, errno);
   madvise(memory, size, MADV_SEQUENTIAL);
   return MappedFile({static_cast<const char*>(memory), size});

@@ -2,6 +2,7 @@
 // once; a file that is cut while it is mapped ends the process.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -13,6 +14,10 @@ class MappedFile {
  public:
   [[nodiscard]] static Result<MappedFile> open(const std::string& path);
 
+  // Maps what `produce` writes, by way of an unlinked file in $TMPDIR, by default /var/tmp.
+  using Sink = std::function<Status(std::string_view)>;
+  [[nodiscard]] static Result<MappedFile> spool(const std::function<Status(const Sink&)>& produce);
+
   MappedFile(MappedFile&& other) noexcept;
   MappedFile& operator=(MappedFile&& other) noexcept;
   MappedFile(const MappedFile&) = delete;
@@ -23,6 +28,8 @@ class MappedFile {
 
  private:
   explicit MappedFile(std::string_view bytes) : bytes_(bytes) {}
+
+  [[nodiscard]] static Result<MappedFile> map(int descriptor, const std::string& path);
 
   std::string_view bytes_;
 };

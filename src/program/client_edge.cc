@@ -12,6 +12,7 @@ namespace {
 std::string* place_of(std::string_view flag, tls::TlsOptions& options) {
   if (flag == "--cacert") return &options.ca_cert_file;
   if (flag == "--cacertdir") return &options.ca_cert_dir;
+  if (flag == "--sni") return &options.server_name;
   if (flag == "--cert") return &options.client.cert_file;
   return flag == "--key" ? &options.client.key_file : nullptr;
 }
@@ -21,6 +22,7 @@ std::string* place_of(std::string_view flag, tls::TlsOptions& options) {
 Result<TlsFlags> take_tls_flags(std::span<const std::string> words) {
   TlsFlags flags;
   flags.options.trusts_system = true;
+  flags.options.verifies_name = true;
   std::string_view last;
   for (size_t i = 0; i < words.size(); ++i) {
     const std::string& word = words[i];
@@ -29,13 +31,14 @@ Result<TlsFlags> take_tls_flags(std::span<const std::string> words) {
       flags.is_on = true;
       continue;
     }
-    if (place == nullptr && word != "--insecure") {
+    if (place == nullptr && word != "--insecure" && word != "--no-verify-name") {
       flags.rest.push_back(word);
       continue;
     }
     last = word;
     if (place == nullptr) {
-      flags.options.trusts_everybody = true;
+      flags.options.verifies_name = false;
+      if (word == "--insecure") flags.options.trusts_everybody = true;
     } else if (i + 1 == words.size()) {
       return Error{Errc::invalid_argument, word + " wants a value"};
     } else {
@@ -65,7 +68,7 @@ restore::Target::Edge ClientEdge::edge() {
           .wake = [this] { loop_.stop(); }};
 }
 
-void ClientEdge::Complaints::write(LogLevel /*level*/, std::string_view line) {
+void StderrSink::write(LogLevel /*level*/, std::string_view line) {
   fmt::print(stderr, "quoris: {}\n", line);
 }
 

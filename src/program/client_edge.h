@@ -34,7 +34,15 @@ inline constexpr std::string_view kTlsFlagsHelp =
     "  --cacert FILE     authorities whose certificates are good; by default the system's\n"
     "  --cacertdir DIR   the same as a directory\n"
     "  --cert FILE       a certificate to show, with --key FILE\n"
+    "  --sni NAME        the name to send and to verify; by default the host that is dialled\n"
+    "  --no-verify-name  accepts a certificate of a trusted CA for any name\n"
     "  --insecure        takes any certificate\n";
+
+// The log of a subcommand.
+class StderrSink final : public LogSink {
+ public:
+  void write(LogLevel level, std::string_view line) override;
+};
 
 class ClientEdge {
  public:
@@ -50,17 +58,11 @@ class ClientEdge {
   [[nodiscard]] restore::Target::Edge edge();
 
  private:
-  // Tells why a server hangs up after the greeting.
-  class Complaints final : public LogSink {
-   public:
-    void write(LogLevel level, std::string_view line) override;
-  };
-
   net::EventLoop& loop_;
   net::UvClock clock_;
   net::UvTimers timers_;
   net::UvTransport transport_;
-  Complaints complaints_;
+  StderrSink complaints_;  // tells why a server hangs up after the handshake
   Log log_{complaints_};
   tls::Reports reports_{log_, clock_};
   tls::TlsContext context_;

@@ -78,6 +78,12 @@ Status Encryption::load() {
   if (!status) return status;
   const std::string warning = context_.warning();
   if (!warning.empty()) log_.write(LogLevel::warning, "{}", warning);
+  if ((values.tls_cluster || values.tls_replication) && !context_.allows_client_auth()) {
+    log_.write(LogLevel::warning,
+               "the certificate in {} lacks clientAuth in its extendedKeyUsage: servers that ask "
+               "for a client certificate, such as other nodes, will refuse it",
+               values.tls_client_cert_file.empty() ? "tls-cert-file" : "tls-client-cert-file");
+  }
   return ok();
 }
 

@@ -183,7 +183,7 @@ Status Server::make_parts() {
 
 Status Server::find_paths() {
   auto made = net::make_directories(values().data_dir);
-  if (!made && !keeps_nothing()) return made.error();
+  if (!made && !keeps_nothing(values())) return made.error();
   Result<std::string> data_dir =
       made ? net::real_path(values().data_dir) : net::absolute_path(values().data_dir);
   if (made) made_directories_ = std::move(made).value();
@@ -201,16 +201,15 @@ Status Server::find_paths() {
   return ok();
 }
 
-// No log, no snapshots, no place in a cluster: then the node needs no directory.
-bool Server::keeps_nothing() const {
-  return !values().appendonly && values().save.empty() && values().cluster_port == 0 &&
-         values().seeds.empty();
+bool keeps_nothing(const SettingValues& values) {
+  return !values.appendonly && values.save.empty() && values.cluster_port == 0 &&
+         values.seeds.empty();
 }
 
 // And finds out whether the node is a cluster's.
 Status Server::open_directory() {
   // One that holds data of ours is opened, which says why that fails.
-  if (keeps_nothing() && !net::is_writable_directory(values().data_dir) &&
+  if (keeps_nothing(values()) && !net::is_writable_directory(values().data_dir) &&
       !net::exists(fmt::format("{}/{}", values().data_dir, persistence::kManifestName))) {
     return ok();
   }

@@ -34,6 +34,9 @@
 
 namespace quoris::program {
 
+// Without a log, snapshots or a cluster the node needs no data directory.
+[[nodiscard]] bool keeps_nothing(const server::SettingValues& values);
+
 class Server final : public server::NodeEdge {
  public:
   // `settings` outlive it.
@@ -57,6 +60,10 @@ class Server final : public server::NodeEdge {
 
   [[nodiscard]] Transport* transport() override { return outward_.get(); }
 
+  [[nodiscard]] std::vector<CertificateExpiry> certificate_expiries() const override {
+    return encryption_->context().expiries();
+  }
+
   void accept_now() override;
   void end_at_once() override;
   [[nodiscard]] Result<bool> begin_copy(const Stream& stream) override;
@@ -78,7 +85,6 @@ class Server final : public server::NodeEdge {
   [[nodiscard]] Status start();
   [[nodiscard]] Status make_parts();
   [[nodiscard]] Status find_paths();
-  [[nodiscard]] bool keeps_nothing() const;
   [[nodiscard]] Status open_directory();
   [[nodiscard]] Status fit_maxclients();
   void make_node();

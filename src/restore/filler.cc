@@ -15,17 +15,17 @@ Filler::Filler(const Target::Edge& edge, const Options& options, std::function<v
       target_(edge, options.target, std::move(on_wait)) {}
 
 Status Filler::begin(DbIndex db) {
-  const auto refused = [db](std::string_view why) {
-    return Error{Errc::invalid_argument,
+  const auto refused = [db](Errc code, std::string_view why) {
+    return Error{code,
                  fmt::format("the target takes no keys in database {}: {}", raw(db), why)};
   };
   if (const Status selected = target_.select(db); !selected) {
-    return refused(selected.error().message);
+    return refused(selected.error().code, selected.error().message);
   }
   if (!begun_.insert(raw(db)).second) return ok();
   const Result<resp::Value> size = target_.call({"DBSIZE"});
   if (!size) return size.error();
-  if (size->kind != resp::Value::Kind::integer) return refused(size->text);
+  if (size->kind != resp::Value::Kind::integer) return refused(Errc::invalid_argument, size->text);
   if (size->integer == 0 || replaces_) return ok();
   return Error{Errc::already_exists,
                fmt::format("the target has {} in database {} already. With --replace those that "

@@ -23,7 +23,11 @@ class Filler {
   // `on_wait`: as Target has it.
   Filler(const Target::Edge& edge, const Options& options, std::function<void()> on_wait);
 
-  // Makes it the database that write() fills. Errors: the target takes no keys there.
+  // As Target::skip_refused_keys().
+  void skip_refused_keys(LeftOut& left_out) { target_.skip_refused_keys(left_out); }
+
+  // Makes it the database that write() fills. Errors: the target takes no keys there;
+  // Errc::unsupported if it has no such database, or does not let this user select it.
   [[nodiscard]] Status begin(DbIndex db);
 
   // The entries stay as they are until settle().

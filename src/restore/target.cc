@@ -31,6 +31,16 @@ constexpr size_t kSendBytes = size_t{32} << 10;
 // Of a key that a message shows.
 constexpr size_t kKeyShown = 100;
 
+// Of a server's error that names a kind of skipped keys.
+constexpr size_t kErrorShown = 120;
+
+// Tells errors about one request from those that any request would get, like READONLY or MOVED.
+bool refuses_request_only(std::string_view error) {
+  constexpr auto kCodes =
+      std::to_array<std::string_view>({"ERR", "OOM", "NOPERM", "WRONGTYPE", "EXECABORT"});
+  return std::ranges::find(kCodes, error.substr(0, error.find(' '))) != kCodes.end();
+}
+
 void write_command(std::initializer_list<std::string_view> words, ByteChain& out) {
   resp::ReplyWriter writer(out, resp::Protocol::resp2);
   writer.array(words.size());
@@ -46,11 +56,15 @@ Target::Target(Edge edge, Options options, std::function<void()> on_wait)
 
 void Target::on_connected() {
   is_connected_ = true;
+  rejected_certificates_ = 0;
   heard_us_ = now_us();
   edge_.wake();
 }
 
-void Target::on_failed(const Error& error) { hang_up(error.message); }
+void Target::on_failed(const Error& error) {
+  rejected_certificates_ = error.code == Errc::corrupt ? rejected_certificates_ + 1 : 0;
+  hang_up(error.message);
+}
 
 void Target::on_closed() { hang_up("the connection was closed"); }
 
@@ -64,7 +78,13 @@ void Target::hang_up(const std::string& why) {
   out_.clear();
   parser_ = resp::ReplyParser();
   for (const Sent& sent : std::exchange(under_way_, {})) {
-    if (sent.entry != nullptr) again_.push_back(sent.entry);
+    if (sent.entry == nullptr) continue;
+    // A server hangs up on a value above its size limit, and would do so again.
+    if (sent.error.starts_with("ERR Protocol error")) {
+      conclude(sent);
+    } else {
+      again_.push_back(sent.entry);
+    }
   }
   bytes_under_way_ = 0;
   edge_.wake();
@@ -82,6 +102,7 @@ Status Target::connect() {
       if (Status greeted = greet(); !greeted) return greeted;
     }
     if (is_connected_) break;
+    if (rejected_certificates_ >= options_.addresses.size()) return Error{Errc::io, problem_};
     if (now_us() > succeeded_us_ + kPatienceUs) return give_up();
     sleep_for(pause_us);
     pause_us = std::min(pause_us * 2, kPauseMaxUs);
@@ -182,7 +203,8 @@ Status Target::select(DbIndex db) {
   const Result<Value> reply = call({"SELECT", std::to_string(raw(db))});
   if (!reply) return reply.error();
   if (const std::string_view error = error_in(*reply); !error.empty()) {
-    return Error{Errc::invalid_argument, std::string(error)};
+    return Error{refuses_request_only(error) ? Errc::unsupported : Errc::invalid_argument,
+                 std::string(error)};
   }
   db_ = db;
   return ok();
@@ -221,12 +243,20 @@ Status Target::settle() {
       if (Status waited = wait(); !waited) return waited;
     }
     if (!refusal_.empty()) return Error{Errc::invalid_argument, refusal_};
-    if (again_.empty()) return ok();
+    if (again_.empty()) return delete_partial_keys();
     if (now_us() > succeeded_us_ + kPatienceUs) return give_up();
     sleep_for(pause_us);
     if (Status connected = connect(); !connected) return connected;
     for (const store::Entry* entry : std::exchange(again_, {})) send(*entry);
   }
+}
+
+Status Target::delete_partial_keys() {
+  for (const std::string& key : std::exchange(partial_keys_, {})) {
+    const Result<Value> reply = call({"DEL", key});
+    if (!reply) return reply.error();
+  }
+  return ok();
 }
 
 // --- replies ------------------------------------------------------------------------------------
@@ -250,6 +280,8 @@ void Target::on_read(size_t count) {
 void Target::take(Value&& reply) {
   Sent& sent = under_way_.front();
   if (sent.error.empty()) sent.error = error_in(reply);
+  // DEL answers with an integer if it runs outside a transaction, EXEC with an array.
+  sent.has_changed_key |= reply.kind == Value::Kind::integer || reply.kind == Value::Kind::array;
   if (--sent.replies > 0) return;
   if (sent.entry == nullptr) {
     answer_ = std::move(reply);
@@ -270,6 +302,13 @@ void Target::conclude(const Sent& sent) {
   if (passes(sent.error)) {
     problem_ = sent.error;
     again_.push_back(sent.entry);
+    return;
+  }
+  if (left_out_ != nullptr && refuses_request_only(sent.error)) {
+    left_out_->add(fmt::format("a key that the target refuses ({})", sent.error.substr(0, kErrorShown)),
+                   sent.entry->key());
+    if (sent.has_changed_key) partial_keys_.emplace_back(sent.entry->key());
+    succeeded_us_ = now_us();
     return;
   }
   if (!refusal_.empty()) return;

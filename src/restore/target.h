@@ -3,7 +3,7 @@
 // Keys go through one connection, many at a time, and are answered in order. What is refused for a
 // while (a primary that is away, a node that loads) or lost with a connection is written again, at
 // the next address if there are several, until nothing has succeeded for kPatienceUs. Anything else
-// that is refused ends it with an error that names the key.
+// that is refused ends it with an error that names the key, but see skip_refused_keys().
 //
 // Blocks: each call runs the event loop as long as it waits (Edge::sleep).
 // Limits: kKeysMax, kBytesMax.
@@ -21,6 +21,7 @@
 #include "base/byte_chain.h"
 #include "base/env.h"
 #include "base/host_port.h"
+#include "base/left_out.h"
 #include "base/transport.h"
 #include "resp/reply_parser.h"
 #include "store/entry.h"
@@ -66,6 +67,10 @@ class Target final : private ConnectHandler {
   // The database of all that follows. Errors: what the server says. REQUIRES: as call().
   [[nodiscard]] Status select(DbIndex db);
 
+  // From now on a key that the server refuses (too large, no memory, no permission) is added to
+  // `left_out`, which outlives this, and no part of its value stays on the server.
+  void skip_refused_keys(LeftOut& left_out) { left_out_ = &left_out; }
+
   // Writes the key. `entry` stays as it is until settle().
   [[nodiscard]] Status put(const store::Entry& entry);
 
@@ -84,6 +89,7 @@ class Target final : private ConnectHandler {
     size_t replies = 1;                   // that are still to come
     size_t bytes = 0;
     std::string error = {};  // the first one
+    bool has_changed_key = false;  // one of its commands has run
   };
 
   // --- ConnectHandler
@@ -108,6 +114,7 @@ class Target final : private ConnectHandler {
   void begin_patience();
   void take(resp::Value&& reply);
   void conclude(const Sent& sent);
+  [[nodiscard]] Status delete_partial_keys();
   [[nodiscard]] Status give_up() const;
 
   [[nodiscard]] uint64_t now_us() { return edge_.clock.monotonic_ns() / 1'000; }
@@ -124,6 +131,9 @@ class Target final : private ConnectHandler {
   std::deque<Sent> under_way_;
   size_t bytes_under_way_ = 0;
   std::vector<const store::Entry*> again_;
+  LeftOut* left_out_ = nullptr;  // null: a refused key ends the run
+  std::vector<std::string> partial_keys_;  // refused after a part was written
+  size_t rejected_certificates_ = 0;  // in a row
   resp::Value answer_;   // to a command of our own
   std::string problem_;  // the last one, until a key is taken
   std::string refusal_;  // for good

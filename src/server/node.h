@@ -18,6 +18,7 @@
 #include <string>
 #include <vector>
 
+#include "base/certificate_expiry.h"
 #include "base/env.h"
 #include "base/host.h"
 #include "base/log.h"
@@ -87,6 +88,9 @@ class NodeEdge : public Breather {
 
   // Connections to servers that are no members of the cluster. Null: there can be none.
   [[nodiscard]] virtual Transport* transport() { return nullptr; }
+
+  // Empty without TLS.
+  [[nodiscard]] virtual std::vector<CertificateExpiry> certificate_expiries() const { return {}; }
 
   // The data is loaded, and the node serves.
   virtual void on_serving() {}

@@ -5,10 +5,13 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <ctime>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -57,6 +60,12 @@ Status use_keys(SSL_CTX* context, const KeyPair& keys, const KeyPairNames& names
     status = cannot_use(names.cert, keys.cert_file);
   } else if (SSL_CTX_use_PrivateKey_file(context, keys.key_file.c_str(), SSL_FILETYPE_PEM) != 1) {
     status = cannot_use(names.key, keys.key_file);
+  } else if (SSL_CTX_check_private_key(context) != 1) {
+    // While loading, OpenSSL compares a key only with a certificate of the same type.
+    ERR_clear_error();
+    status = Error{Errc::invalid_argument,
+                   fmt::format("{}: cannot use {}: the key is of another type than the certificate "
+                               "in {}", names.key, keys.key_file, keys.cert_file)};
   }
   SSL_CTX_set_default_passwd_cb_userdata(context, nullptr);
   return status;
@@ -175,6 +184,52 @@ Result<SslContextPtr> new_client_context(const TlsOptions& options) {
   return context;
 }
 
+// Returns the earliest expiry among the certificates of a PEM file, or nothing if it has none.
+std::optional<int64_t> earliest_expiry_s(const std::string& file) {
+  const std::unique_ptr<BIO, decltype(&BIO_free)> bytes(BIO_new_file(file.c_str(), "r"), &BIO_free);
+  std::optional<int64_t> earliest;
+  std::string no_password;
+  while (bytes) {
+    const std::unique_ptr<X509, decltype(&X509_free)> certificate(
+        PEM_read_bio_X509_AUX(bytes.get(), nullptr, &tell_password, &no_password), &X509_free);
+    if (!certificate) break;
+    std::tm not_after{};
+    if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate.get()), &not_after) != 1) continue;
+    const int64_t seconds = timegm(&not_after);
+    earliest = std::min(earliest.value_or(seconds), seconds);
+  }
+  ERR_clear_error();
+  return earliest;
+}
+
+std::vector<CertificateExpiry> read_expiries(const TlsOptions& options) {
+  std::vector<CertificateExpiry> expiries;
+  const auto add = [&expiries](std::string_view setting, const std::string& file) {
+    const std::optional<int64_t> expiry = file.empty() ? std::nullopt : earliest_expiry_s(file);
+    if (expiry) expiries.push_back({.setting = setting, .not_after_s = *expiry});
+  };
+  add(kServerNames.cert, options.server.cert_file);
+  add(kClientNames.cert, options.client.cert_file);
+  add("tls-ca-cert-file", options.ca_cert_file);
+  return expiries;
+}
+
+// Sets the SNI and the name to verify. Returns false if the check could not be set up.
+bool name_server(SSL* ssl, std::string name, bool verifies) {
+  if (name.size() > 1 && name.ends_with('.')) name.pop_back();  // certificates have no root dot
+  const std::string address = name.substr(0, name.find('%'));   // nor an IPv6 zone
+  ASN1_OCTET_STRING* const parsed = a2i_IPADDRESS(address.c_str());
+  const bool is_address = parsed != nullptr;
+  ASN1_OCTET_STRING_free(parsed);
+  // RFC 6066 allows no IP address in SNI.
+  if (!is_address) SSL_set_tlsext_host_name(ssl, name.data());
+  if (!verifies) return true;
+  X509_VERIFY_PARAM* const checks = SSL_get0_param(ssl);
+  if (is_address) return X509_VERIFY_PARAM_set1_ip_asc(checks, address.c_str()) == 1;
+  X509_VERIFY_PARAM_set_hostflags(checks, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+  return !name.empty() && X509_VERIFY_PARAM_set1_host(checks, name.data(), name.size()) == 1;
+}
+
 }  // namespace
 
 void SslFree::operator()(ssl_st* ssl) const noexcept { SSL_free(ssl); }
@@ -202,7 +257,15 @@ Status TlsContext::load(const TlsOptions& options) {
   if (!client) return client.error();
   server_ = std::move(server);
   client_ = std::move(client).value();
+  expiries_ = read_expiries(options);
+  server_name_ = options.server_name;
+  verifies_name_ = options.verifies_name;
   return ok();
+}
+
+bool TlsContext::allows_client_auth() const {
+  X509* const certificate = client_ ? SSL_CTX_get0_certificate(client_.get()) : nullptr;
+  return certificate == nullptr || X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, 0) == 1;
 }
 
 std::string TlsContext::warning() const {
@@ -231,10 +294,14 @@ SslPtr TlsContext::new_server(PeerCertificate wanted) const {
   return ssl;
 }
 
-SslPtr TlsContext::new_client() const {
+SslPtr TlsContext::new_client(const std::string& host) const {
   QUORIS_ASSERT(can_connect());
   SslPtr ssl(SSL_new(client_.get()));
-  if (ssl) SSL_set_connect_state(ssl.get());
+  if (!ssl) return ssl;
+  SSL_set_connect_state(ssl.get());
+  if (!name_server(ssl.get(), server_name_.empty() ? host : server_name_, verifies_name_)) {
+    return nullptr;
+  }
   return ssl;
 }
 

@@ -10,7 +10,9 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
+#include "base/certificate_expiry.h"
 #include "base/result.h"
 
 struct ssl_st;
@@ -52,6 +54,10 @@ struct TlsOptions {
   bool trusts_system = false;
   // Whoever answers will do.
   bool trusts_everybody = false;
+  // A server's certificate must be valid for the host that is dialled, or for `server_name`.
+  bool verifies_name = false;
+  // Replaces the host in SNI and in that check. Empty: the host is used.
+  std::string server_name;
 };
 
 class TlsContext {
@@ -62,21 +68,33 @@ class TlsContext {
   [[nodiscard]] bool can_serve() const { return server_ != nullptr; }
 
   // From now on nobody is served; connections that are open stay.
-  void stop_serving() { server_.reset(); }
+  void stop_serving() {
+    server_.reset();
+    expiries_.clear();
+  }
 
   [[nodiscard]] bool can_connect() const { return client_ != nullptr; }
 
   // What people should know of what is in force, like a certificate that has expired; else empty.
   [[nodiscard]] std::string warning() const;
 
+  // Whether servers would accept the purpose of the certificate that this side shows as a client.
+  [[nodiscard]] bool allows_client_auth() const;
+
+  // One entry for each certificate file in force.
+  [[nodiscard]] const std::vector<CertificateExpiry>& expiries() const { return expiries_; }
+
   // For one connection. REQUIRES: can_serve(). Null: no memory.
   [[nodiscard]] SslPtr new_server(PeerCertificate wanted) const;
-  // REQUIRES: can_connect().
-  [[nodiscard]] SslPtr new_client() const;
+  // `host` is the name or IP address that is dialled. REQUIRES: can_connect().
+  [[nodiscard]] SslPtr new_client(const std::string& host) const;
 
  private:
   SslContextPtr server_;
   SslContextPtr client_;
+  std::vector<CertificateExpiry> expiries_;
+  std::string server_name_;
+  bool verifies_name_ = false;
 };
 
 // The oldest error that OpenSSL noted in this thread, and forgets them all: "certificate expired".

@@ -36,6 +36,18 @@ std::string_view next_record(const ByteChain& plain, size_t limit) {
   return {gathered.data(), size};
 }
 
+// Says why the peer's certificate was rejected, with the remedy where OpenSSL's text gives none.
+std::string describe_verdict(long verdict, bool is_server) {
+  std::string text = X509_verify_cert_error_string(verdict);
+  if (verdict == X509_V_ERR_INVALID_PURPOSE) {
+    text += is_server ? " (the peer's certificate needs clientAuth in its extendedKeyUsage)"
+                      : " (the peer's certificate needs serverAuth in its extendedKeyUsage)";
+  } else if (verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH) {
+    text += " (give a name from the server's certificate with --sni, or use --no-verify-name)";
+  }
+  return text;
+}
+
 }  // namespace
 
 bool Engine::begin(SslPtr ssl) {
@@ -152,12 +164,22 @@ Engine::Outcome Engine::judge(int result) {
   }
 }
 
+bool Engine::has_rejected_certificate() const {
+  return ssl_ != nullptr && SSL_get_verify_result(ssl_.get()) != X509_V_OK &&
+         SSL_get_verify_mode(ssl_.get()) != SSL_VERIFY_NONE;
+}
+
 void Engine::note_error() {
+  // OpenSSL peers send this alert for a certificate with the wrong purpose.
+  const bool is_ours_unsupported =
+      ERR_GET_REASON(ERR_peek_error()) == SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE;
+  const bool is_server = SSL_is_server(ssl_.get()) == 1;
   error_ = take_openssl_error();
-  const long verdict = SSL_get_verify_result(ssl_.get());
-  if (verdict != X509_V_OK && SSL_get_verify_mode(ssl_.get()) != SSL_VERIFY_NONE) {
-    error_ += ": ";
-    error_ += X509_verify_cert_error_string(verdict);
+  if (has_rejected_certificate()) {
+    error_ += ": " + describe_verdict(SSL_get_verify_result(ssl_.get()), is_server);
+  } else if (is_ours_unsupported) {
+    error_ += is_server ? ": check that our certificate has serverAuth in its extendedKeyUsage"
+                        : ": check that our certificate has clientAuth in its extendedKeyUsage";
   }
 }
 

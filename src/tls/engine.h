@@ -76,6 +76,9 @@ class Engine {
 
   [[nodiscard]] const std::string& error() const { return error_; }
 
+  // The handshake failed because this side did not accept the peer's certificate.
+  [[nodiscard]] bool has_rejected_certificate() const;
+
  private:
   [[nodiscard]] Outcome judge(int result);
   void note_error();

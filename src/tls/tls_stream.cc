@@ -77,6 +77,7 @@ TlsStream::~TlsStream() {
 
 void TlsStream::connect(Transport& transport, const HostPort& to) {
   QUORIS_ASSERT(inner_ == nullptr);
+  host_ = to.host;
   inner_ = transport.connect(to, *this);
 }
 
@@ -84,7 +85,7 @@ void TlsStream::connect(Transport& transport, const HostPort& to) {
 
 void TlsStream::on_connected() {
   timer_ = around_.timers.schedule(kGreetingUs, [this] { note_silence(); });
-  if (!engine_.begin(context_.new_client())) {
+  if (!engine_.begin(context_.new_client(host_))) {
     return give_up(Errc::limit_exceeded, "there is no memory");
   }
   static_cast<void>(go_on_greeting());
@@ -138,7 +139,8 @@ bool TlsStream::go_on_greeting() {
   if (outcome == Engine::Outcome::failed) {
     // So OpenSSL puts it that an answer is no record of TLS.
     const bool is_plain = terms_ == nullptr && engine_.error() == "wrong version number";
-    give_up(Errc::io, is_plain ? "the server does not speak TLS on this port" : engine_.error());
+    const Errc code = engine_.has_rejected_certificate() ? Errc::corrupt : Errc::io;
+    give_up(code, is_plain ? "the server does not speak TLS on this port" : engine_.error());
     return false;
   }
   const Watch watch(*this);

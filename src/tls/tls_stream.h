@@ -136,6 +136,7 @@ class TlsStream final : public Stream, public ConnectHandler {
   const TlsContext& context_;
   const ServerTerms* terms_ = nullptr;  // null: a client
   std::unique_ptr<Stream> inner_;
+  std::string host_;  // the name or address that a client dials
   OnGreeted on_greeted_;
   StreamHandler* handler_ = nullptr;
   Engine engine_;

@@ -1,7 +1,8 @@
 // TlsTransport: connections that speak TLS, over another transport's.
 //
-// A server's certificate has to be of a known authority. Names in it are not looked at, as Redis
-// does it: nodes know each other by addresses, which change.
+// A server's certificate has to be of a known authority. Its name is checked only with
+// TlsOptions::verifies_name: nodes know each other by addresses, which change.
+// A rejected server certificate is reported as Errc::corrupt, so that callers need not retry.
 // Errors: on_failed() with the reason, the greeting's included. In TLS 1.3 a server looks at the
 // client's certificate after the greeting: that it refuses it comes as on_closed(), and stands in
 // the log.

@@ -159,7 +159,7 @@ TEST_CASE("TLS: a client that wants to greet again is refused", "[tls]") {
   TlsOptions options = world.certificates.options("client");
   options.protocols = "TLSv1.2";  // TLS 1.3 has no such thing
   REQUIRE(world.client_context.load(options));
-  const SslPtr client = world.client_context.new_client();
+  const SslPtr client = world.client_context.new_client("server");
   SSL_set_bio(client.get(), BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
   SSL_clear_options(client.get(), SSL_OP_NO_RENEGOTIATION);
   Engine server;
@@ -203,7 +203,7 @@ TEST_CASE("TLS: a session that began without a certificate isn't good where one 
   std::unique_ptr<SSL_SESSION, SessionFree> session;
   bool is_resumed = false;
   const auto greet = [&](PeerCertificate wanted) {
-    const SslPtr client = world.client_context.new_client();
+    const SslPtr client = world.client_context.new_client("server");
     SSL_set_bio(client.get(), BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
     if (session) SSL_set_session(client.get(), session.get());
     Engine server;

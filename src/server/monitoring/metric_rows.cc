@@ -52,6 +52,12 @@ double connected_replica_nodes(const Scrape& scrape) {
   }));
 }
 
+void write_certificate_expiries(const Scrape& scrape, MetricWriter& out) {
+  for (const CertificateExpiry& expiry : scrape.node.edge().certificate_expiries()) {
+    out.add({{"setting", expiry.setting}}, as_number(expiry.not_after_s));
+  }
+}
+
 // --- by command ---------------------------------------------------------------------------------
 
 template <class Write>
@@ -148,6 +154,9 @@ constexpr auto kNodeMetrics = std::to_array<Metric>({
     {.name = "redis_start_time_seconds",
      .help = "When the node was started, in Unix time.",
      .value = [](const Scrape& scrape) { return as_number(scrape.node.started_at_s()); }},
+    {.name = "quoris_tls_certificate_expiry_timestamp_seconds",
+     .help = "When the first certificate loaded from the setting's file expires, in Unix time.",
+     .write = &write_certificate_expiries},
     {.name = "redis_loading_dump_file",
      .help = "Whether the node is loading its data.",
      .value = [](const Scrape& scrape) { return as_number(scrape.node.is_loading()); }},
