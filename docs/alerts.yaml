@@ -45,6 +45,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The last snapshot of {{ $labels.instance }} failed. Check the disk."
+      - alert: QuorisCertificateExpiring
+        expr: quoris_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate in {{ $labels.setting }} on {{ $labels.instance }} has less than 14 days left."
       - alert: QuorisSourceLinkDown
         expr: redis_master_link_up == 0 and on (job, instance) quoris_node_info
         for: 10m

@@ -26,6 +26,7 @@ HEALTHY = {
     "quoris_cluster_settled": 1, "quoris_replica_lag_seconds": 0, "quoris_clock_offset_seconds": 0,
     'quoris_requests_total{end="answered"}': GROWING, "quoris_copies_differed_total": 1,
     "quoris_conflicts_total": 1, "quoris_possible_losses_total": 1,
+    "quoris_tls_certificate_expiry_timestamp_seconds": 15 * 86400,
 }
 FAULTS = {
     "QuorisDown": {"up": 0},
@@ -34,6 +35,7 @@ FAULTS = {
     "QuorisConnectionsHigh": {"redis_connected_clients": 95},
     "QuorisLogWriteFailing": {"redis_aof_last_write_status": 0},
     "QuorisSnapshotFailing": {"redis_rdb_last_bgsave_status": 0},
+    "QuorisCertificateExpiring": {"quoris_tls_certificate_expiry_timestamp_seconds": 13 * 86400},
     "QuorisSourceLinkDown": {"redis_master_link_up": 0},
     "QuorisSlotsUnavailable": {"redis_cluster_slots_fail": 32},
     "QuorisNodeIsolated": {"quoris_cluster_in_touch": 0},

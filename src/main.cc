@@ -129,8 +129,9 @@ Status check_places(const server::SettingValues& values) {
   if (program::keeps_nothing(values)) return ok();
   const Status place = net::check_place_of_directory(values.data_dir);
   if (place) return ok();
-  return Error{place.error().code, fmt::format("data-dir {}: {}", server::shown_word(values.data_dir),
-                                               place.error().message)};
+  return Error{
+      place.error().code,
+      fmt::format("data-dir {}: {}", server::shown_word(values.data_dir), place.error().message)};
 }
 
 // Loads the certificates and keys as a start does.

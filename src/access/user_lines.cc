@@ -99,8 +99,8 @@ class UserFile {
     }
     const std::string_view user = *name;
     if (has_space_or_zero(user)) {
-      problems_ +=
-          fmt::format("{}:{}: username {} contains invalid characters. ", name_, number, masked_word(user));
+      problems_ += fmt::format("{}:{}: username {} contains invalid characters. ", name_, number,
+                               masked_word(user));
     } else if (std::ranges::find(users_, user, &User::name) != users_.end()) {
       problems_ += fmt::format("WARNING: Duplicate user '{}' found on line {}. ", user, number);
     } else {

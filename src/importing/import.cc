@@ -78,7 +78,8 @@ class Importer {
     if (outcome->unfinished > 0) {
       left_out_.add(
           fmt::format("the last {} of a file, from byte {} on (a torn write or a damaged length)",
-                      counted(outcome->unfinished, "byte"), input.bytes.size() - outcome->unfinished),
+                      counted(outcome->unfinished, "byte"),
+                      input.bytes.size() - outcome->unfinished),
           name.substr(name.rfind('/') + 1));
     }
     read_before_ += log.size();

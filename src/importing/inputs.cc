@@ -100,8 +100,8 @@ Result<std::string> choose_input(const Files& files, const std::string& path) {
   }
   if (files.exists(logs)) {
     // A dump.rdb beside the logs is probably older than they are.
-    return input_error(logs,
-                       "there is no appendonly.aof.manifest; name the manifest or the dump to read");
+    return input_error(
+        logs, "there is no appendonly.aof.manifest; name the manifest or the dump to read");
   }
   for (const char* file : {"/appendonly.aof", "/dump.rdb"}) {
     if (auto name = existing_name(files, path + file)) return *name;

@@ -16,8 +16,7 @@ Filler::Filler(const Target::Edge& edge, const Options& options, std::function<v
 
 Status Filler::begin(DbIndex db) {
   const auto refused = [db](Errc code, std::string_view why) {
-    return Error{code,
-                 fmt::format("the target takes no keys in database {}: {}", raw(db), why)};
+    return Error{code, fmt::format("the target takes no keys in database {}: {}", raw(db), why)};
   };
   if (const Status selected = target_.select(db); !selected) {
     return refused(selected.error().code, selected.error().message);

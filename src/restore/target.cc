@@ -305,8 +305,9 @@ void Target::conclude(const Sent& sent) {
     return;
   }
   if (left_out_ != nullptr && refuses_request_only(sent.error)) {
-    left_out_->add(fmt::format("a key that the target refuses ({})", sent.error.substr(0, kErrorShown)),
-                   sent.entry->key());
+    left_out_->add(
+        fmt::format("a key that the target refuses ({})", sent.error.substr(0, kErrorShown)),
+        sent.entry->key());
     if (sent.has_changed_key) partial_keys_.emplace_back(sent.entry->key());
     succeeded_us_ = now_us();
     return;

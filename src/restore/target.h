@@ -88,7 +88,7 @@ class Target final : private ConnectHandler {
     const store::Entry* entry = nullptr;  // null: a command of our own
     size_t replies = 1;                   // that are still to come
     size_t bytes = 0;
-    std::string error = {};  // the first one
+    std::string error = {};        // the first one
     bool has_changed_key = false;  // one of its commands has run
   };
 
@@ -131,13 +131,13 @@ class Target final : private ConnectHandler {
   std::deque<Sent> under_way_;
   size_t bytes_under_way_ = 0;
   std::vector<const store::Entry*> again_;
-  LeftOut* left_out_ = nullptr;  // null: a refused key ends the run
+  LeftOut* left_out_ = nullptr;            // null: a refused key ends the run
   std::vector<std::string> partial_keys_;  // refused after a part was written
-  size_t rejected_certificates_ = 0;  // in a row
-  resp::Value answer_;   // to a command of our own
-  std::string problem_;  // the last one, until a key is taken
-  std::string refusal_;  // for good
-  std::string breach_;   // of the protocol: the connection is to be given up
+  size_t rejected_certificates_ = 0;       // in a row
+  resp::Value answer_;                     // to a command of our own
+  std::string problem_;                    // the last one, until a key is taken
+  std::string refusal_;                    // for good
+  std::string breach_;                     // of the protocol: the connection is to be given up
   uint64_t written_ = 0;
   uint64_t succeeded_us_ = 0;  // when a key was last confirmed, or work begun
   uint64_t heard_us_ = 0;      // when anything was

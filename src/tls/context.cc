@@ -65,7 +65,8 @@ Status use_keys(SSL_CTX* context, const KeyPair& keys, const KeyPairNames& names
     ERR_clear_error();
     status = Error{Errc::invalid_argument,
                    fmt::format("{}: cannot use {}: the key is of another type than the certificate "
-                               "in {}", names.key, keys.key_file, keys.cert_file)};
+                               "in {}",
+                               names.key, keys.key_file, keys.cert_file)};
   }
   SSL_CTX_set_default_passwd_cb_userdata(context, nullptr);
   return status;

@@ -19,8 +19,8 @@ constexpr uint64_t kSeeds = 60;
 
 // Characters that mean something to a config file or to a rule.
 constexpr auto kTextPieces = std::to_array<std::string_view>(
-    {"a", "B", "7", "'", "'", "\"", "\\", "#", "(", ")", "*", "-", " ", "\t", "\n", "\r", "\\x41",
-     "\xc3\xa9", "\xff", std::string_view("\0", 1)});
+    {"a", "B", "7", "'",  "'",  "\"", "\\",    "#",        "(",    ")",
+     "*", "-", " ", "\t", "\n", "\r", "\\x41", "\xc3\xa9", "\xff", std::string_view("\0", 1)});
 
 // Values that settings of the other kinds accept.
 constexpr auto kTypedValues = std::to_array<std::string_view>(
