@@ -27,8 +27,8 @@ struct Category {
 // Whatever the case. 0: there is none.
 [[nodiscard]] uint32_t category_named(std::string_view name);
 
-// Redis or Valkey has a command of this name and this program doesn't ("psync", "module|load"): what a
-// redis.conf says of it changes nothing.
+// Redis or Valkey has this command or category and Quoris does not ("psync", "module|load"), so
+// a rule about it changes nothing.
 [[nodiscard]] bool is_only_in_redis(std::string_view command);
 
 class CommandRights {

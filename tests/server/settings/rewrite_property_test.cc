@@ -1,4 +1,4 @@
-// Property: a start reads from a rewritten config file the same settings and users that were written.
+// Property: a start reads back the settings and users that CONFIG REWRITE wrote.
 #include <array>
 #include <catch2/catch.hpp>
 #include <string>
