@@ -11,6 +11,8 @@ option(QUORIS_TESTS "Build the unit tests" ON)
 option(QUORIS_PLANTED_BUGS "Compile the planted bugs in, also without the unit tests" OFF)
 option(QUORIS_FUZZERS "Build the libFuzzer targets (clang only)" OFF)
 set(QUORIS_SANITIZE "" CACHE STRING "Sanitizers: address,undefined or thread")
+# With sanitizers -Og compiles in about half the time of -O1, and the code runs more slowly.
+set(QUORIS_OG_MODULES "" CACHE STRING "Modules that take longer to compile than to test: built -Og")
 
 include(QuorisTargets)
 
@@ -100,6 +102,6 @@ if(QUORIS_TESTS)
   add_subdirectory(tests)
   add_subdirectory(redis-tests)
 endif()
-if(QUORIS_FUZZERS)
+if(QUORIS_FUZZERS OR QUORIS_TESTS)
   add_subdirectory(tests/fuzz)
 endif()

@@ -3,6 +3,17 @@
 find_package(Catch2 2 REQUIRED)
 include(Catch)
 
+# Builds everything that ctest and the replay of the fuzzers' corpus run.
+add_custom_target(test_programs)
+
+add_library(quoris_test_options INTERFACE)
+target_compile_options(quoris_test_options INTERFACE -O0)
+if(QUORIS_SANITIZE MATCHES address AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  # The same checks as calls instead of inline code, which leaves much less to compile.
+  target_compile_options(quoris_test_options INTERFACE
+                         --param=asan-instrumentation-with-call-threshold=0)
+endif()
+
 # quoris_test(<room> [DIR <folder>] LIBS <targets>...): the folder is named as the room by default.
 # Tests are not optimised: compiling them is most of the time that they take. Two dozen sources are
 # compiled at once: helpers of one name stand in namespaces that are named after their files.
@@ -16,8 +27,9 @@ function(quoris_test room)
     return()
   endif()
   add_executable(${room}_tests ${sources})
-  target_link_libraries(${room}_tests PRIVATE ${ARG_LIBS} quoris_options Catch2::Catch2WithMain)
-  target_compile_options(${room}_tests PRIVATE -O0)
+  target_link_libraries(${room}_tests PRIVATE ${ARG_LIBS} quoris_options quoris_test_options
+                                              Catch2::Catch2WithMain)
+  add_dependencies(test_programs ${room}_tests)
   catch_discover_tests(${room}_tests TEST_PREFIX "${room}: " PROPERTIES TIMEOUT 900)
 endfunction()
 

@@ -1,13 +1,22 @@
-# libFuzzer targets: <room>_<what>_fuzz.cc links the room it is named after. Clang only; built by
-# the preset `fuzz`, run for a while by scripts/test.
+# Fuzz targets: <room>_<what>_fuzz.cc links the room it is named after. The preset `fuzz` links them
+# with libFuzzer (clang only). A build with unit tests links them with replay_main.cc instead.
 
 add_custom_target(fuzzers)
+if(NOT QUORIS_FUZZERS)
+  add_library(fuzz_replay_main OBJECT replay_main.cc)
+  target_link_libraries(fuzz_replay_main PRIVATE quoris_options quoris_test_options)
+  add_dependencies(test_programs fuzzers)
+endif()
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_fuzz.cc)
 foreach(source ${sources})
   get_filename_component(name ${source} NAME_WE)
   string(REGEX MATCH "^[a-z]+" room ${name})
   add_executable(${name} ${source})
   target_link_libraries(${name} PRIVATE quoris_${room} quoris_sim_env quoris_options)
-  target_link_options(${name} PRIVATE -fsanitize=fuzzer)
+  if(QUORIS_FUZZERS)
+    target_link_options(${name} PRIVATE -fsanitize=fuzzer)
+  else()
+    target_link_libraries(${name} PRIVATE fuzz_replay_main quoris_test_options)
+  endif()
   add_dependencies(fuzzers ${name})
 endforeach()
