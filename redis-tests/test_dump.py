@@ -73,10 +73,18 @@ def removals():
     yield "XDEL", "stream:1", "5-0"
 
 
+def stream_without_lag(client, key):
+    """The oracle, Redis 7.0, miscalculates a group's lag; newer/redis_8_stream_lag.txt tests it."""
+    info = dict(stream_contents(client, key))
+    for group in info[b"groups"]:
+        group[group.index(b"lag") + 1] = None
+    return list(info.items())
+
+
 def value_of(client, key):
     kind = client.call("TYPE", key)
     if kind == b"stream":
-        return without_seen_times(stream_contents(client, key))
+        return without_seen_times(stream_without_lag(client, key))
     name, *rest = READ[kind]
     value = client.ask(name, key, *rest).plain()
     if kind == b"set":
@@ -128,7 +136,8 @@ class DumpTest(PairTest):
                         payload = source.call("DUMP", key)
                         self.assertEqual(
                             target.ask("RESTORE", key, 0, payload, "REPLACE").value, b"OK")
-                        self.assertEqual(stream_contents(source, key), stream_contents(target, key))
+                        self.assertEqual(stream_without_lag(source, key),
+                                         stream_without_lag(target, key))
                 for words in removals():
                     source.ask(*words)
 
