@@ -69,6 +69,23 @@ class OneNode(ServerTest):
         self.assertEqual(answers[:2], [{"result": "OK"}, {"result": 2}])
         self.assertEqual(answers[2]["error"]["code"], "WRONGTYPE")
 
+    def test_a_long_reply_arrives_whole_and_the_connection_goes_on(self):
+        elements = [letter * (1 << 20) for letter in "abcdefghijklmnopq"]
+        self.client.call("RPUSH", "jobs", *elements)
+        web = self.http()
+        status, answers = web.command(["LPOP", "jobs", len(elements)], ["LLEN", "jobs"])
+        self.assertEqual(status, 200)
+        self.assertTrue(answers == [{"result": elements}, {"result": 0}])
+        self.assertEqual(web.response.headers["Transfer-Encoding"], "chunked")
+        self.assertEqual(web.command("PING"), (200, {"result": "PONG"}))
+
+    def test_a_client_that_sends_its_whole_body_first_gets_the_refusal(self):
+        body = bytes(17 << 20)
+        self.assertEqual(self.http("nobody:wrong").ask("PUT", "/keys/a", body)[0], 401)
+        self.assertEqual(self.http().ask("PUT", "/keys/a?ex=1", body)[0], 400)
+        self.assertEqual(self.http().ask("PUT", "/keys/a", body, JSON)[0], 413)
+        self.assertEqual(self.http().ask("PUT", "/keys/a", iter([body, body]), JSON)[0], 413)
+
     def test_a_user_has_the_same_rights_by_every_way(self):
         self.client.call("ACL", "SETUSER", "web", "on", ">pw", "~mine*", "&news", "+get", "+pttl",
                          "+publish", "+eval")

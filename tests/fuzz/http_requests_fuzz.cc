@@ -1,8 +1,10 @@
 // Requests of HTTP on arbitrary bytes, in one piece and cut as the input says: the same requests,
-// the same refusal. What is whole finds its way through the routes.
+// the same refusal. What is whole finds its way through the routes. The parser's count of the bytes
+// up to the end of a request must be exact.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -46,7 +48,12 @@ void serve(Request& request) {
 // False: the input is beyond repair.
 bool take(RequestParser& parser, std::string_view bytes, Parsed& parsed) {
   while (!bytes.empty()) {
+    const uint64_t announced = parser.bytes_to_end().value_or(0);
+    const size_t offered = bytes.size();
     const RequestParser::Event event = parser.next(bytes);
+    if (announced > 0 && event == RequestParser::Event::end) {
+      QUORIS_ASSERT(offered - bytes.size() == announced);
+    }
     if (event == RequestParser::Event::head) parser.limit_body(4096);
     if (event == RequestParser::Event::end) {
       parsed.requests.push_back(text_of(parser.request()));

@@ -3,6 +3,7 @@
 
 A redis-server writes them here: values of all types in each of their forms, dumps, the stream that
 its replicas get, and lines of users. Each lies in the folder of its fuzzer, and is small.
+The HTTP fuzzer gets a few written requests.
 """
 
 import hashlib
@@ -41,6 +42,13 @@ ZREMRANGEBYRANK zset:words:5 0 1
 LTRIM list:words:5 1 2
 EVAL return{redis.call('SET','a','1'),redis.call('INCR','a')} 0
 FLUSHDB"""
+HTTP_REQUESTS = (
+    b"GET /keys/a?consistency=one&_=1 HTTP/1.1\r\nHost: a\r\nAccept: application/json;q=1\r\n\r\n",
+    b"DELETE /keys/a%2F HTTP/1.0\r\nIf-Match: *\r\nAuthorization: Basic YTpi\r\n\r\n",
+    b"PUT /keys/a?ttl=1 HTTP/1.1\r\nHost: a\r\nContent-Type: application/json\r\n"
+    b'Content-Length: 19\r\n\r\n{"value":1,"ttl":2}',
+    b"POST /commands HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
+    b'8;a="b"\r\n["EVAL",\r\n5\r\n"",0]\r\n0\r\nTrailer: t\r\n\r\n')
 
 
 class Seeds:
@@ -123,6 +131,8 @@ def main(folder):
     seeds = Seeds(folder)
     for content in SCRIPT_INPUTS:
         seeds.add("script_libraries_fuzz", content)
+    for request in HTTP_REQUESTS:
+        seeds.add("http_requests_fuzz", b"\x07" + request)  # the first byte chooses the cuts
     requests = [*commands(), *(words for _, *words in stream_commands()), *removals()]
     small = [words for words in requests if sum(len(str(word)) for word in words) < SIZE_MAX // 4]
     small += [line.split(" ") for line in MORE.splitlines()]
