@@ -83,7 +83,9 @@ bool calls_writing_script(std::span<const std::string> words) {
 bool is_script_refusal(std::string_view error) {
   constexpr auto kPrefixes = std::to_array<std::string_view>(
       {"NOSCRIPT ", "NOAUTH ", "NOPERM ", "RATELIMITED ", "CROSSSLOT ", "ERR unknown command",
-       "ERR Error compiling", "ERR Number of keys", "ERR Function not found"});
+       "ERR Error compiling", "ERR Number of keys", "ERR Function not found",
+       "ERR Invalid script shebang", "ERR Unknown lua shebang", "ERR Unexpected engine in script",
+       "ERR Unexpected flag in script"});
   const bool has_script_position = error.find(" script: ") != std::string_view::npos;
   if (has_script_position) return false;
   return status_of_code(parts_of_error(error).code) >= 500 ||

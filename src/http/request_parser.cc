@@ -35,6 +35,12 @@ bool is_valid_target(std::string_view target) {
          (target.starts_with('/') || target == "*" || target.find("://") != std::string_view::npos);
 }
 
+// True if the third word of a request line is its last, and has the form "HTTP/x.y".
+bool is_version_well_formed(std::string_view line) {
+  const std::string_view version = line.substr(line.find(' ', line.find(' ') + 1) + 1);
+  return version.starts_with("HTTP/") && version.size() == std::string_view("HTTP/x.y\r\n").size();
+}
+
 // True if the headers leave no doubt about the host and about where the body ends.
 bool has_unambiguous_headers(const Request& request) {
   const auto count_of = [&](std::string_view name) {
@@ -188,7 +194,10 @@ RequestParser::Event RequestParser::parse_lines(bool is_empty_line) {
   std::string_view rest = lines_;
   const beast::error_code error = machine_->consume(rest);
   is_in_fields_ = error == beast::http::error::need_more && !is_empty_line;
-  if (error == beast::http::error::bad_version) return fail(505, "this server speaks HTTP/1.1");
+  if (error == beast::http::error::bad_version) {
+    if (is_version_well_formed(lines_)) return fail(505, "this server speaks HTTP/1.1");
+    return fail(400, "malformed request line; a space in the path must be sent as %20");
+  }
   if (error && !is_in_fields_) return fail(400, "malformed request: " + error.message());
   if (!machine_->is_method_known()) return fail(501, "unknown method");
   lines_.erase(0, lines_.size() - rest.size());

@@ -233,7 +233,8 @@ TEST_CASE("http: a script that fails after its start gets no 4xx", "[http]") {
   }
   CHECK(body_of(client.ask("GET /keys/a")) == "3");
   for (const char* json : {R"(["EVAL","not Lua",0])", R"(["EVAL","return 1",5])", R"(["EVAL"])",
-                           R"(["FCALL","none",0])", R"(["EVAL_RO","error 'no'",0])"}) {
+                           R"(["FCALL","none",0])", R"(["EVAL","#!lua flags=x\nreturn 1",0])",
+                           R"(["EVAL_RO","error 'no'",0])"}) {
     CAPTURE(json);
     CHECK(status_of(client.command(json)) == 400);
   }

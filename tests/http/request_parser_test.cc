@@ -112,6 +112,7 @@ TEST_CASE("http requests: shapes that smuggle others are refused", "[http]") {
       chunked + "\r\n0\r\nX: a\r\n b\r\n\r\n",
       "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 18446744073709551617\r\n\r\nx",
       "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: x\r\nContent-Length: 1\r\n\r\nx",
+      "GET /keys/a b HTTP/1.1\r\nHost: a\r\n\r\n",
       "GET keys HTTP/1.1\r\nHost: a\r\n\r\n",
       "*1\r\n$4\r\nPING\r\n",
   };
