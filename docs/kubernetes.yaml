@@ -59,7 +59,7 @@ data:
     # Moves the files of a former member below former/, so that the pod joins as a new node.
     # The marker goes last: an interrupted move continues at the next start.
     set_aside() {
-      local target="former/$(date -u -r "$1" +%Y%m%dT%H%M%SZ)"
+      target="former/$(date -u -r "$1" +%Y%m%dT%H%M%SZ)"
       echo "This volume belonged to a former member. Moving its files to $target."
       mkdir -p "$target"
       find . -maxdepth 1 -type f ! -name "$1" -exec mv -t "$target" {} +
