@@ -90,7 +90,7 @@ json.encode_invalid_numbers, 'null'
 json.decode_invalid_numbers
 string.find, ('a'):rep(3e4) .. 'b', ('a'):rep(25e3) .. 'b', 1, true
 string.find, ('a'):rep(32767) .. 'bc', 'bc'
-string.find, ('a'):rep(3e4), ('a'):rep(25e3) .. '$'
+string.find, ('a'):rep(25001), ('a'):rep(25e3) .. '$'
 string.find, 'a', ('()'):rep(33)
 string.find, 123, 2
 string.gsub, 'a', 'a'

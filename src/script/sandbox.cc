@@ -134,6 +134,7 @@ int get_metatable(lua_State* lua) {
 // --- code from strings
 
 int load_failed(lua_State* lua) {
+  if (context_of(lua).is_killed) poll_host(lua);  // a kill is not a syntax error
   lua_pushnil(lua);
   lua_insert(lua, -2);
   return 2;
