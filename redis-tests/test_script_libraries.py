@@ -96,6 +96,10 @@ string.find, 123, 2
 string.gsub, 'a', 'a'
 string.gsub, 'abc', '%w', string.upper
 string.gmatch, 'a'
+string.upper, '@AZ[`az{\\0\\233'
+string.lower, '@AZ[`az{\\0\\201'
+string.reverse, ('abc'):rep(100)
+string.reverse
 string.rep, 'abc', 1000
 string.rep, 'abc', -1
 string.rep, 'abc'

@@ -97,6 +97,7 @@ TEST_CASE("script limits: a script can be killed within one native call", "[scri
       {"", "long:gsub('x*y', '')"},
       {"local text = long:rep(10)", "text:find('y', 1, true)"},
       {"", "long:rep(100)"},
+      {"local text = long:rep(10)", "return #text:upper()"},
       {"", "table.concat(wide)"},
       {"", "table.sort(wide)"},
       {"local t = {} for i = 1, 1e4 do t[i] = i end", "table.sort(t, rawequal)"},

@@ -7,6 +7,7 @@
 #include <cstring>
 #include <string_view>
 
+#include "base/text.h"
 #include "script/budget.h"
 #include "script/sandbox.h"
 #include "script/stdlib/pattern.h"
@@ -187,6 +188,29 @@ int string_rep(lua_State* lua) {
   return 1;
 }
 
+// Returns a string as long as the argument, whose bytes are `byte_at(argument, offset)`.
+template <class ByteAt>
+int map_bytes(lua_State* lua, const ByteAt& byte_at) {
+  const std::string_view text = check_string(lua, 1);
+  ScriptBuffer out(lua);
+  out.reserve(text.size());
+  for (size_t i = 0; i < text.size(); ++i) out.append(byte_at(text, i));
+  out.push();
+  return 1;
+}
+
+int string_lower(lua_State* lua) {
+  return map_bytes(lua, [](std::string_view text, size_t i) { return lower(text[i]); });
+}
+
+int string_upper(lua_State* lua) {
+  return map_bytes(lua, [](std::string_view text, size_t i) { return upper(text[i]); });
+}
+
+int string_reverse(lua_State* lua) {
+  return map_bytes(lua, [](std::string_view text, size_t i) { return text[text.size() - 1 - i]; });
+}
+
 constexpr auto kStringFunctions = std::to_array<luaL_Reg>({
     {"find", string_find},
     {"match", string_match},
@@ -194,6 +218,9 @@ constexpr auto kStringFunctions = std::to_array<luaL_Reg>({
     {"gfind", string_gmatch},
     {"gsub", string_gsub},
     {"rep", string_rep},
+    {"lower", string_lower},
+    {"upper", string_upper},
+    {"reverse", string_reverse},
     {nullptr, nullptr},
 });
 
