@@ -75,11 +75,12 @@ class UserLine {
 // A word for an error message. Passwords and their hashes are masked.
 std::string masked_word(std::string_view word) {
   constexpr size_t kLengthMax = 100;
-  if (word.size() > 1 && std::string_view("><#!").find(word.front()) != std::string_view::npos) {
-    return fmt::format("'{}...'", word.front());
-  }
-  const std::string escaped = quote_for_display(word.substr(0, kLengthMax));
-  return fmt::format("'{}'", escaped.substr(1, escaped.size() - 2));
+  // A password may stand inside a word, if the separators are not ASCII white space.
+  const bool is_password_rule = word.find_first_of("><#!") == 0;
+  const size_t shown = is_password_rule ? 1 : std::min(word.find('>'), kLengthMax) + 1;
+  const std::string escaped = quote_for_display(word.substr(0, shown));
+  return fmt::format("'{}{}'", escaped.substr(1, escaped.size() - 2),
+                     shown < word.size() ? "..." : "");
 }
 
 // A file while it is read: what is wrong so far, and the users.

@@ -83,6 +83,7 @@ TEST_CASE("user lines: an error names the line and the word, but no password", "
              StartsWith("users.acl:1: Error in applying operation 'db=0,1': Limiting a user"));
   CHECK_THAT(error_of("user a resetdbs"), Catch::Contains("'resetdbs': Limiting a user"));
   CHECK_THAT(error_of("user a <secret"), Catch::Contains("'<...'") && !Catch::Contains("secret"));
+  CHECK_THAT(error_of("user a on,>secret"), Catch::Contains("'on,>...'"));
   CHECK_THAT(error_of("user a (+get ~x"), Catch::Contains("starting at '(+get'"));
   CHECK_THAT(error_of("user a \">open\\"), StartsWith("users.acl:1: A quote is not closed."));
   CHECK_THAT(error_of("\xff\xfeu"), StartsWith("users.acl: this file is UTF-16"));
