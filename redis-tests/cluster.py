@@ -7,16 +7,15 @@ promised within some time, and adds to it what the machine has taken away.
 """
 
 import os
-import random
 import shutil
 import signal
-import socket
 import subprocess
 import time
 import unittest
 
 import namespaces
 from harness import BETWEEN_LOOKS_S, QUORIS, STOP_DEADLINE_S, Server, need_quoris
+from ports import free_port as steady_port
 from resp import Client, Closed, Refused
 
 # What is promised, in seconds, with default settings.
@@ -35,32 +34,6 @@ KNOWN_S = 5.0  # from a start until each node knows what programs the others run
 VOTERS_MAX = 7
 HARD_LIMIT_S = 60.0  # whatever the machine has taken
 LOG_LINES = 25  # of each node, when something fails
-
-# "1/2": this is the second of two processes that run tests at once. Each has ports of its own, so
-# that none takes that of a node which is about to start again.
-PORT_SHARE, PORT_SHARES = map(int, os.environ.get("PORT_SHARE", "0/1").split("/"))
-
-_ports = set()
-
-
-def steady_port():
-    """A free port below those that the system gives to connections that go out: in between, a
-    node that calls a dead neighbour could get the neighbour's own port, and reach itself."""
-    with open("/proc/sys/net/ipv4/ip_local_port_range", encoding="ascii") as file:
-        end = min(int(file.read().split()[0]), 32768)
-    for _ in range(1000):
-        port = random.randrange(10_000 + PORT_SHARE, end, PORT_SHARES)
-        if port in _ports:
-            continue
-        with socket.socket() as probe:
-            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            try:
-                probe.bind(("0.0.0.0", port))
-            except OSError:
-                continue
-        _ports.add(port)
-        return port
-    raise AssertionError("no free port")
 
 
 def voters_for(members):

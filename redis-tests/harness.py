@@ -10,12 +10,12 @@ import atexit
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
 import time
 import unittest
 
+from ports import free_port
 from resp import Client, Closed
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
@@ -40,12 +40,6 @@ def stop_all():
 def clean_environment():
     """Ours without QUORIS_..., which a server takes for settings."""
     return {name: value for name, value in os.environ.items() if not name.startswith("QUORIS_")}
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 def wait_until(holds, what, deadline_s=10.0):

@@ -1,0 +1,49 @@
+"""Which tests get which pytest marker (see pytest.ini): patterns of `file.Class.method`."""
+
+import fnmatch
+
+MARKS = {
+    "serial": (
+        # Bounds on elapsed time or on CPU time.
+        "test_clients_cluster.Failover.*",
+        "test_cluster.Faults.*",
+        "test_cluster.Network.*",
+        "test_cluster_busy.*",
+        "test_cluster_ends.*",
+        "test_cluster_large.*",
+        "test_crash.Crash.*",
+        "test_disk_trouble.*",
+        "test_history.Faults.*",
+        "test_hostile.*",
+        "test_metrics.*",
+        "test_older_release.*",
+        "test_observability.*",
+        "test_script_libraries.ScriptTime.*",
+        "test_server.*",
+        # They keep every core busy and have fixed deadlines.
+        "test_dashboard.*",
+        "test_docs.*",
+        "test_peers.Replicaof.*",
+        "test_simulator.InTheBrowser.*",
+        # Its classes build the same package file.
+        "test_package.*",
+        # scripts/cluster derives further ports from the one it is given.
+        "test_scripts.*",
+    ),
+    "slow": (
+        "test_cluster_large.*",
+        "test_jobs.*.test_celery",
+        "test_jobs.*.test_sidekiq",
+        "test_package.*",
+        "test_peers.Replicaof.*",
+        "test_web.*",
+    ),
+}
+
+
+def matches(name, patterns):
+    return any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns)
+
+
+def marks_of(name):
+    return [mark for mark, patterns in MARKS.items() if matches(name, patterns)]
