@@ -2,13 +2,13 @@
 
 import json
 import os
-import subprocess
 import tempfile
 import unittest
 
 import rooms
 import rules
 import tools
+from scratch_tree import ScratchTreeTest
 
 
 def found(check, path, text, *more):
@@ -178,22 +178,7 @@ class Text(unittest.TestCase):
         self.assertEqual(found(check, "src/a.cc", "\n".join(["x"] * 800)), [])
 
 
-class Tools(unittest.TestCase):
-    def setUp(self):
-        self.folder = tempfile.TemporaryDirectory()
-        self.addCleanup(self.folder.cleanup)
-        self.root = self.folder.name
-
-    def write(self, path, text):
-        full = os.path.join(self.root, path)
-        os.makedirs(os.path.dirname(full), exist_ok=True)
-        with open(full, "w", encoding="utf-8") as file:
-            file.write(text)
-
-    def git(self, *arguments):
-        subprocess.run(["git", "-c", "user.name=t", "-c", "user.email=t@t", *arguments],
-                       cwd=self.root, check=True, capture_output=True)
-
+class Tools(ScratchTreeTest):
     def test_clang_format_finds_bad_spacing(self):
         self.write(".clang-format", "BasedOnStyle: Google\n")
         self.write("src/a.cc", "int a;\n\nint  b ;\n")
@@ -232,6 +217,14 @@ class Tools(unittest.TestCase):
         self.assertEqual(self.tidy(a=source % "good_name", b=source % "BadName"),
                          [("src/b.cc", 2)])
 
+    def test_clang_tidy_fails_when_its_time_is_over(self):
+        self.assertEqual(self.tidy(a="int good_name();\n"), [])
+        noted = []
+        found = tools.run_clang_tidy(["src/a.cc"], self.root, self.root,
+                                     lambda *result: noted.append(result), seconds=0)
+        self.assertIn("1 sources unread", found[0][2])
+        self.assertEqual(noted, [])
+
     def test_sources_are_grouped_by_their_flags(self):
         flags = {f"{i:02}": ("g++", "-DX") if i % 2 else ("g++",) for i in range(30)}
         groups = tools.group_sources(sorted(flags), flags)
@@ -239,54 +232,6 @@ class Tools(unittest.TestCase):
         self.assertEqual(sorted(path for group in groups for path in group), sorted(flags))
         for group in groups:
             self.assertEqual(len({flags[path] for path in group}), 1)
-
-    def test_changed_files_are_those_of_the_last_commit_and_the_uncommitted(self):
-        self.git("init", "-b", "main")
-        self.write("src/old.cc", "1")
-        self.write("src/kept.cc", "1")
-        self.git("add", ".")
-        self.git("commit", "-m", "1")
-        self.assertIsNone(tools.find_base(self.root))
-        self.write("src/old.cc", "2")
-        self.git("commit", "-am", "2")
-        self.write("src/new.h", "1")
-        base, what = tools.find_base(self.root)
-        self.assertEqual(what, "the last commit's parent")
-        self.assertEqual(tools.changed_files(self.root, base), ["src/new.h", "src/old.cc"])
-
-    def test_a_branch_is_compared_with_its_fork(self):
-        self.git("init", "-b", "main")
-        for name in ("one", "two", "three"):
-            self.write(f"src/{name}.cc", "1")
-            self.git("add", ".")
-            self.git("commit", "-m", name)
-        self.git("update-ref", "refs/remotes/origin/main", "HEAD~2")
-        base, what = tools.find_base(self.root)
-        self.assertEqual(what, "where the branch left origin/main")
-        self.assertEqual(tools.changed_files(self.root, base), ["src/three.cc", "src/two.cc"])
-
-    def test_a_changed_header_brings_its_source(self):
-        compiled = {"src/a.cc", "src/b.cc", "src/c.cc"}
-        changed = ["src/a.h", "src/c.cc", "README.md"]
-        self.assertEqual(tools.sources_to_check(compiled, changed), ["src/a.cc", "src/c.cc"])
-
-    def test_what_is_checked_against_what_is_said(self):
-        compiled = {"src/a.cc", "src/b.cc"}
-        self.git("init", "-b", "main")
-        self.write("src/a.cc", "1")
-        self.git("add", ".")
-        self.git("commit", "-m", "1")
-        everything = sorted(compiled)
-        self.assertEqual(tools.choose_sources(compiled, self.root, True),
-                         (everything, "2 of 2 sources: --all"))
-        self.assertEqual(tools.choose_sources(compiled, self.root, False),
-                         (everything, "2 of 2 sources: no commit to compare with, so all"))
-        self.write("README.md", "1")
-        self.git("add", ".")
-        self.git("commit", "-m", "2")
-        chosen, which = tools.choose_sources(compiled, self.root, False)
-        self.assertEqual(chosen, [])
-        self.assertRegex(which, "^0 of 2 sources: changed since [0-9a-f]{10}, the last commit's")
 
 
 if __name__ == "__main__":

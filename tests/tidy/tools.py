@@ -8,6 +8,7 @@ import shlex
 import shutil
 import subprocess
 import tempfile
+import time
 
 GROUP_SIZE = 12  # sources that clang-tidy reads at once; each takes memory until the last is done
 COMPLAINT = re.compile(r"^(\S+?):(\d+):\d+: (?:error|warning): (.*)$")
@@ -54,43 +55,6 @@ def git(root, *arguments):
     return done.stdout.splitlines() if done.returncode == 0 else None
 
 
-def find_base(root):
-    """(commit, what it is): what a change is compared with; None if there is nothing.
-
-    It is where the branch left origin/main, or the last commit's parent on main itself.
-    """
-    head = git(root, "rev-parse", "HEAD")
-    fork = git(root, "merge-base", "HEAD", "origin/main") if head else None
-    if fork and fork != head:
-        return fork[0], "where the branch left origin/main"
-    parent = git(root, "rev-parse", "--verify", "-q", "HEAD~1")
-    return (parent[0], "the last commit's parent") if parent else None
-
-
-def changed_files(root, base):
-    """Paths that differ from the commit `base`, uncommitted ones included."""
-    changed = git(root, "diff", "--name-only", base) or []
-    untracked = git(root, "ls-files", "--others", "--exclude-standard") or []
-    return sorted(set(changed) | set(untracked))
-
-
-def sources_to_check(compiled, changed):
-    """Of the compiled sources those that changed, or whose header of the same name did."""
-    stems = {os.path.splitext(path)[0] for path in changed if path.endswith((".cc", ".h"))}
-    return sorted(path for path in compiled if os.path.splitext(path)[0] in stems)
-
-
-def choose_sources(compiled, root, everything):
-    """(sources for clang-tidy, which ones they are and against what they were chosen)."""
-    base = None if everything else find_base(root)
-    if base is None:
-        why = "--all" if everything else "no commit to compare with, so all"
-        return sorted(compiled), f"{len(compiled)} of {len(compiled)} sources: {why}"
-    chosen = sources_to_check(compiled, changed_files(root, base[0]))
-    return chosen, (f"{len(chosen)} of {len(compiled)} sources: changed since {base[0][:10]}, "
-                    f"{base[1]}")
-
-
 def compiled_sources(build, root):
     """The sources in the build's compile_commands.json that belong to the repository."""
     with open(os.path.join(build, "compile_commands.json"), encoding="utf-8") as file:
@@ -127,11 +91,12 @@ def group_sources(files, flags):
     return groups
 
 
-def run_clang_tidy(files, build, root):
+def run_clang_tidy(files, build, root, note=None, seconds=None):
     """Findings in the sources `files` and in the headers that they include.
 
     Reading headers takes most of the time, so a group of sources is checked as one file that
     includes them all. "UnifiedSource" in its name makes clang's analyzer look into them.
+    `note` gets each finished group and its findings. No group starts after `seconds`.
     """
     tool = find_tool("clang-tidy")
     if tool is None:
@@ -155,10 +120,26 @@ def run_clang_tidy(files, build, root):
             # Two sources use one name, or one does not compile: each is checked by itself.
             return [finding for path in group for finding in check([path])]
         if done.returncode != 0 and not found:
-            return [(group[0], 1, (done.stdout + done.stderr).strip())]
+            return [(path, 1, (done.stdout + done.stderr).strip()) for path in group]
         # What remains in the unified file are complaints that it includes sources.
         return [finding for finding in found if finding[0] != os.path.relpath(unified, root)]
 
+    begin = time.monotonic()
+
+    def check_in_time(group):
+        return None if seconds is not None and time.monotonic() - begin >= seconds else check(group)
+
+    findings, unread = set(), 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count() or 1) as pool:
         groups = group_sources(files, flags)
-        return sorted({finding for found in pool.map(check, groups) for finding in found})
+        for group, found in zip(groups, pool.map(check_in_time, groups)):
+            if found is None:
+                unread += len(group)
+                continue
+            findings.update(found)
+            if note:
+                note(group, found)
+    if unread:
+        findings.add(("tests/tidy/run", 1, f"out of time with {unread} sources unread: "
+                      "run it again, then commit what --record writes"))
+    return sorted(findings)

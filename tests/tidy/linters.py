@@ -1,0 +1,81 @@
+"""flake8, shellcheck, eslint, mypy and tsc, with their complaints as (path, line, message)."""
+
+import os
+import re
+import subprocess
+
+EXEMPT = "tests/tidy/unlinted.txt"
+TEST_FOLDERS = ("tests/", "redis-tests/")
+ENDINGS = {".py": "python", ".sh": "shell", ".bash": "shell",
+           ".js": "javascript", ".cjs": "javascript", ".mjs": "javascript"}
+INTERPRETERS = {"python3": "python", "sh": "shell", "bash": "shell", "node": "javascript"}
+COMPLAINT = re.compile(r"^([^\s:(]+)[:(](\d+)[:,](?:\d+\)?:)? *(.*)$", re.MULTILINE)
+
+# Debian's programs, whatever else is on the PATH.
+FLAKE8 = ["/usr/bin/python3", "-m", "flake8", "--isolated", "--max-line-length=100"]
+SHELLCHECK = ["/usr/bin/shellcheck", "--format=gcc", "--external-sources",
+              "--source-path=SCRIPTDIR"]
+ESLINT = ["/usr/bin/eslint", "--format=unix", "--max-warnings=0"]
+MYPY = ["/usr/bin/python3", "-m", "mypy", "--strict", "--scripts-are-modules",
+        "--follow-imports=silent", "--cache-dir=build/mypy"]
+TSC = ["/usr/bin/tsc", "--noEmit", "--allowJs", "--checkJs", "--strict", "--target", "es2022",
+       "--pretty", "false"]
+
+
+def language_of(path, root):
+    """By its ending, or by the interpreter in its first line; None for any other file."""
+    ending = os.path.splitext(path)[1]
+    if ending in ENDINGS:
+        return ENDINGS[ending]
+    with open(os.path.join(root, path), "rb") as file:
+        found = re.match(rb"#!\S*/(?:env +)?(\w+)", file.readline(200))
+    return INTERPRETERS.get(found[1].decode()) if found else None
+
+
+def exempt_files(root):
+    with open(os.path.join(root, EXEMPT), encoding="utf-8") as file:
+        return {line.strip() for line in file if not line.startswith("#")}
+
+
+def run_linter(command, files, root, context=()):
+    """Findings in `files`; None without files. `context` is read too, but not complained about."""
+    if not files:
+        return None
+    # Debian's eslint and tsc find their modules there also when node is not Debian's.
+    environment = {**os.environ, "NODE_PATH": "/usr/share/nodejs:/usr/lib/nodejs"}
+    try:
+        done = subprocess.run([*command, *files, *context], cwd=root, env=environment, text=True,
+                              capture_output=True, check=False)
+    except FileNotFoundError:
+        return [(files[0], 1, f"{command[0]} is not installed")]
+    if done.returncode == 0:
+        return []
+    found = [(os.path.relpath(os.path.join(root, path), root), int(line), message)
+             for path, line, message in COMPLAINT.findall(done.stdout)]
+    if not found:
+        return [(files[0], 1, (done.stdout + done.stderr).strip())]
+    return [finding for finding in found if finding[0] not in context]
+
+
+def run_linters(files, root):
+    """Yields (rule, findings) for the files that are not exempt; None: there was no such file."""
+    exempt = exempt_files(root)
+    languages = {path: language_of(path, root) for path in files}
+
+    def linted(language):
+        return [path for path in files if languages[path] == language and path not in exempt]
+
+    def product(language):
+        return [path for path in linted(language) if not path.startswith(TEST_FOLDERS)]
+
+    yield "flake8", run_linter(FLAKE8, linted("python"), root)
+    yield "shellcheck", run_linter(SHELLCHECK, linted("shell"), root)
+    yield "eslint", run_linter(ESLINT, linted("javascript"), root)
+    yield "mypy", run_linter(MYPY, product("python"), root)
+    # The scripts of a page share one global scope, so tsc needs the exempt ones beside them.
+    folders = {os.path.dirname(path) for path in product("javascript")}
+    beside = [path for path in files if languages[path] == "javascript" and path in exempt
+              and os.path.dirname(path) in folders]
+    yield "tsc", run_linter(TSC, product("javascript"), root, beside)
+    yield "unlinted.txt is current", [(EXEMPT, 1, f"no file {path}")
+                                      for path in sorted(exempt - set(files))]
