@@ -55,6 +55,7 @@ Input mutate(Input input, std::mt19937_64& random) {
 }
 
 void run_target(const Input& input, const char* last_input) {
+  std::filesystem::remove(last_input);  // overwriting would make ext4 flush it every time
   std::ofstream(last_input, std::ios::binary) << std::string(input.begin(), input.end());
   // A buffer of exactly this size and never null, so that the sanitizer sees a read past its end.
   auto* exact = new uint8_t[input.size()];
