@@ -3,6 +3,7 @@
 // Source: Lua 5.1 Reference Manual, 5.4; results and error texts as in redis-server 7.0.15.
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <cstdint>
 #include <cstring>
 #include <string_view>
@@ -204,7 +205,9 @@ int string_lower(lua_State* lua) {
 }
 
 int string_upper(lua_State* lua) {
-  return map_bytes(lua, [](std::string_view text, size_t i) { return upper(text[i]); });
+  return map_bytes(lua, [](std::string_view text, size_t i) {
+    return static_cast<char>(std::toupper(static_cast<unsigned char>(text[i])));
+  });
 }
 
 int string_reverse(lua_State* lua) {
