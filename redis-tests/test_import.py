@@ -204,3 +204,12 @@ class ImportTest(unittest.TestCase):
         for reason in ("NOPERM", "invalid bulk length", "database 20"):
             self.assertRegex(said, f"NOT TAKEN: .*{reason}.*, 2 times")
         self.assertEqual(self.keys(), [b"ok:1", b"ok:2"])
+
+    def test_a_target_that_refuses_transactions_loses_no_key(self):
+        path = self.file("log", log_of((b"RPUSH", b"list", b"new")))
+        with self.target.client() as client:
+            client.call("RPUSH", "list", "old")
+            client.call("ACL", "SETUSER", "mover", "on", ">pw", "~*", "+@all", "-@transaction")
+        said = self.imported(path, 1, ["--replace", "--user", "mover", "--password", "pw"])
+        self.assertIn("'multi'", said)
+        self.assertEqual(self.keys(), [b"list"])

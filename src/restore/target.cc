@@ -255,6 +255,11 @@ Status Target::delete_partial_keys() {
   for (const std::string& key : std::exchange(partial_keys_, {})) {
     const Result<Value> reply = call({"DEL", key});
     if (!reply) return reply.error();
+    if (const std::string_view error = error_in(*reply); !error.empty()) {
+      return Error{Errc::invalid_argument,
+                   fmt::format("the partly written key {} cannot be deleted: {}",
+                               persistence::json_string(key.substr(0, kKeyShown)), error)};
+    }
   }
   return ok();
 }
@@ -280,6 +285,7 @@ void Target::on_read(size_t count) {
 void Target::take(Value&& reply) {
   Sent& sent = under_way_.front();
   if (sent.error.empty()) sent.error = error_in(reply);
+  if (!std::exchange(sent.has_reply, true)) sent.is_first_refused = !sent.error.empty();
   // DEL answers with an integer if it runs outside a transaction, EXEC with an array.
   sent.has_changed_key |= reply.kind == Value::Kind::integer || reply.kind == Value::Kind::array;
   if (--sent.replies > 0) return;
@@ -304,10 +310,13 @@ void Target::conclude(const Sent& sent) {
     again_.push_back(sent.entry);
     return;
   }
-  if (left_out_ != nullptr && refuses_request_only(sent.error)) {
-    left_out_->add(
-        fmt::format("a key that the target refuses ({})", sent.error.substr(0, kErrorShown)),
-        sent.entry->key());
+  // Every further collection would fail in the same way, after replacing the server's value.
+  const bool is_unguarded = sent.is_first_refused && sent.has_changed_key;
+  if (left_out_ != nullptr && refuses_request_only(sent.error) && !is_unguarded) {
+    left_out_->add(fmt::format("a key that the target refuses{} ({})",
+                               sent.has_changed_key ? " midway, and that is deleted there" : "",
+                               sent.error.substr(0, kErrorShown)),
+                   sent.entry->key());
     if (sent.has_changed_key) partial_keys_.emplace_back(sent.entry->key());
     succeeded_us_ = now_us();
     return;

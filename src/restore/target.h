@@ -68,7 +68,8 @@ class Target final : private ConnectHandler {
   [[nodiscard]] Status select(DbIndex db);
 
   // From now on a key that the server refuses (too large, no memory, no permission) is added to
-  // `left_out`, which outlives this, and no part of its value stays on the server.
+  // `left_out`, which outlives this, and no part of its value stays on the server. A server that
+  // refuses MULTI or DEL but runs the commands behind it still ends the run.
   void skip_refused_keys(LeftOut& left_out) { left_out_ = &left_out; }
 
   // Writes the key. `entry` stays as it is until settle().
@@ -90,6 +91,8 @@ class Target final : private ConnectHandler {
     size_t bytes = 0;
     std::string error = {};        // the first one
     bool has_changed_key = false;  // one of its commands has run
+    bool has_reply = false;
+    bool is_first_refused = false;  // of a collection: its MULTI, or its DEL
   };
 
   // --- ConnectHandler
