@@ -393,10 +393,12 @@ int on_script_error(lua_State* lua) {
   }
   // The line that raised it, or that called the function which did.
   lua_Debug where = {};
-  bool is_known = lua_getstack(lua, 1, &where) != 0 && lua_getinfo(lua, "Sl", &where) != 0;
-  if (is_known && std::string_view(where.what) == "C") {
-    is_known = lua_getstack(lua, 2, &where) != 0 && lua_getinfo(lua, "Sl", &where) != 0;
-  }
+  int level = 1;
+  const auto step_out = [&] {
+    return lua_getstack(lua, level++, &where) != 0 && lua_getinfo(lua, "Sl", &where) != 0;
+  };
+  bool is_known = step_out();
+  while (is_known && std::string_view(where.what) == "C") is_known = step_out();
   if (is_known) {
     lua_pushstring(lua, where.source);
     lua_setfield(lua, 2, "source");

@@ -70,6 +70,12 @@ TEST_CASE("script engine: what reaches the process isn't there", "[script]") {
   }
 }
 
+TEST_CASE("script engine: an error below several native calls names the script's line",
+          "[script]") {
+  ScriptWorld world;
+  CHECK_THAT(world.run("\ntable.sort({3, 'a', 1})"), Catch::Contains("on @user_script:2."));
+}
+
 TEST_CASE("script engine: compiled code is not loaded", "[script]") {
   ScriptWorld world;
   CHECK(world.run("return {loadstring(string.dump(function() return 5 end))}") == "*0\r\n");
