@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/chain_cap.h"
 #include "base/free_list.h"
 
 namespace quoris {
@@ -92,6 +93,12 @@ void ByteChain::link(Chunk* chunk) {
 
 void ByteChain::add_block(size_t room_wanted) {
   constexpr size_t kHeaders = sizeof(Block) + sizeof(Chunk);
+  if (ChainCap::refuses(*this, 0) && tail_ != nullptr && held(tail_) + room() >= room_wanted) {
+    // The tail is overwritten. It lies behind every gap.
+    size_ -= held(tail_);
+    write_ = tail_->begin;
+    return;
+  }
   Block* block = take_block(std::max(kChunkSize, kHeaders + room_wanted));
   char* base = reinterpret_cast<char*>(block);
   char* begin = base + kHeaders;
@@ -106,6 +113,7 @@ void ByteChain::add_reserved(size_t count) {
 }
 
 void ByteChain::append_slow(std::string_view bytes) {
+  if (ChainCap::refuses(*this, bytes.size())) return;
   const size_t first = std::min(room(), bytes.size());
   if (first > 0) copy_in(bytes.substr(0, first));
   bytes.remove_prefix(first);

@@ -11,12 +11,6 @@ size_t memory_left(const Context& context) {
   return context.limit - std::min(context.limit, context.used);
 }
 
-void raise_out_of_memory(lua_State* lua) {
-  lua_checkstack(lua, 1);
-  lua_pushliteral(lua, "not enough memory");
-  lua_error(lua);
-}
-
 // Upvalue: the function to call.
 int metered_callback(lua_State* lua) {
   WorkMeter(lua).spend_on_scan();
@@ -27,6 +21,12 @@ int metered_callback(lua_State* lua) {
 }
 
 }  // namespace
+
+void raise_out_of_memory(lua_State* lua) {
+  lua_checkstack(lua, 1);
+  lua_pushliteral(lua, "not enough memory");
+  lua_error(lua);
+}
 
 void meter_callback(lua_State* lua, int index) {
   if (lua_iscfunction(lua, index) == 0) return;

@@ -46,6 +46,8 @@ class WorkMeter {
 // callback in Lua needs none, because it triggers the instruction hook.
 void meter_callback(lua_State* lua, int index);
 
+void raise_out_of_memory(lua_State* lua);
+
 // Raises "not enough memory" unless `bytes` more fit into the script's limit. May collect garbage.
 void require_memory(lua_State* lua, size_t bytes);
 

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <cstdio>
 
+#include "base/chain_cap.h"
 #include "base/text.h"
 #include "script/budget.h"
 #include "script/context.h"
@@ -95,6 +96,22 @@ std::string_view whole_reply(lua_State* lua, Context& context, std::string& join
   return joined;
 }
 
+// Returns the host's refusal, if any. A command always runs to its end, but a reply that can never
+// fit into the script's memory is discarded while it is written.
+std::string call_host(lua_State* lua, Context& context) {
+  context.reply.clear();
+  resp::ReplyWriter writer(context.reply, context.protocol);
+  {
+    const ChainCap cap(context.reply, context.limit);
+    std::string refusal = context.host->call(context.arguments, writer);
+    lua_settop(lua, 0);  // the arguments may fill the stack
+    if (!cap.is_exceeded()) return refusal;
+  }
+  context.reply.clear();
+  raise_out_of_memory(lua);
+  return {};
+}
+
 // Leaves the reply on top. Returns true if it is an error.
 bool run_command(lua_State* lua) {
   Context& context = context_of(lua);
@@ -103,10 +120,7 @@ bool run_command(lua_State* lua) {
   Debugger* const debugger = context.debugger;
   if (debugger != nullptr) [[unlikely]]
     debugger->note_command(context.arguments);
-  context.reply.clear();
-  resp::ReplyWriter writer(context.reply, context.protocol);
-  const std::string refusal = context.host->call(context.arguments, writer);
-  lua_settop(lua, 0);  // the arguments may fill the stack
+  const std::string refusal = call_host(lua, context);
   if (!refusal.empty()) {
     push_own_error(lua, refusal, true);
     return true;

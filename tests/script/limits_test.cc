@@ -75,6 +75,51 @@ TEST_CASE("script limits: native output counts against the memory limit", "[scri
   CHECK(world.engine.interpreter_memory() < 200'000);
 }
 
+// Answers with 40 MB in nested arrays, and records the memory that the reply takes.
+class FloodingHost final : public Host {
+ public:
+  explicit FloodingHost(size_t element_size) : element_(element_size, 'x') {}
+
+  std::string call(Arguments /*arguments*/, resp::ReplyWriter& reply) override {
+    constexpr size_t kGroups = 20;
+    const size_t count = 2'000'000 / element_.size();
+    const auto outer = reply.open();
+    for (size_t group = 0; group < kGroups; ++group) {
+      const auto inner = reply.open();
+      for (size_t i = 0; i < count; ++i) reply.bulk(element_);
+      reply.close_array(inner, count);
+    }
+    reply.close_array(outer, kGroups);
+    memory = reply.out().memory();
+    return {};
+  }
+
+  std::optional<bool> may_call(Arguments /*arguments*/) override { return true; }
+
+  void log(LogLevel /*level*/, std::string_view /*text*/) override {}
+
+  int interrupt() override { return kStepsMax; }
+
+  size_t memory = 0;
+
+ private:
+  std::string element_;
+};
+
+TEST_CASE("script limits: a command's reply is capped while it is written", "[script]") {
+  FloodingHost host(GENERATE(as<size_t>(), 200, 600, 2'000'000));
+  Engine engine("7.0.15");
+  const auto script = engine.load("return #redis.call('mget')", false);
+  REQUIRE(script);
+  ByteChain bytes;
+  resp::ReplyWriter reply(bytes, resp::Protocol::resp2);
+  engine.run(**script, {.keys = {}, .arguments = {}, .memory_max = 1UL << 20}, host, reply);
+  std::string text;
+  bytes.copy_to(text);
+  CHECK_THAT(text, Catch::StartsWith("-ERR") && Catch::Contains("not enough memory"));
+  CHECK(host.memory < 1'200'000);
+}
+
 TEST_CASE("script limits: garbage does not make native output fail", "[script]") {
   ScriptWorld world;
   world.memory_max = 4UL << 20;
