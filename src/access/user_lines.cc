@@ -33,19 +33,20 @@ class UserLine {
     return found.empty() ? std::nullopt : std::optional(found);
   }
 
-  // No rule begins with a quote, so such a word is quoted as in a config file. Returns nothing if
-  // its quote is not closed.
-  std::optional<std::vector<std::string>> rules() {
+  // No rule begins with a quote, so such a word is quoted as in a config file. The error is the word
+  // whose quote is not closed.
+  Result<std::vector<std::string>, std::string_view> rules() {
     std::vector<std::string> found;
     for (skip_space(); !rest_.empty(); skip_space()) {
       if (rest_.front() != '"' && rest_.front() != '\'') {
         found.emplace_back(word());
         continue;
       }
+      const std::string_view first_word = UserLine(rest_).word();
       std::string quoted = take_quoted();
       std::string_view decoded;
       LineWords decoder(quoted.data(), quoted.data() + quoted.size());
-      if (decoder.next(decoded) != LineWords::Step::word) return std::nullopt;
+      if (decoder.next(decoded) != LineWords::Step::word) return first_word;
       found.emplace_back(decoded);
     }
     return found;
@@ -77,10 +78,18 @@ std::string masked_word(std::string_view word) {
   constexpr size_t kLengthMax = 100;
   // A password may stand inside a word, if the separators are not ASCII white space.
   const bool is_password_rule = word.find_first_of("><#!") == 0;
-  const size_t shown = is_password_rule ? 1 : std::min(word.find('>'), kLengthMax) + 1;
+  // Behind a quote, an escape sequence may spell the sign of a password.
+  const std::string_view signs = word.find_first_of("\"'") == 0 ? "><#!\\" : ">";
+  const size_t shown = is_password_rule ? 1 : std::min(word.find_first_of(signs), kLengthMax) + 1;
   const std::string escaped = quote_for_display(word.substr(0, shown));
   return fmt::format("'{}{}'", escaped.substr(1, escaped.size() - 2),
                      shown < word.size() ? "..." : "");
+}
+
+// The keyword may be quoted, as in a config file.
+bool is_user_keyword(std::string_view word) {
+  const std::optional<std::vector<std::string>> decoded = split_arguments(word);
+  return decoded && decoded->size() == 1 && equals_ignoring_case(decoded->front(), "user");
 }
 
 // A file while it is read: what is wrong so far, and the users.
@@ -92,7 +101,7 @@ class UserFile {
     UserLine words(line);
     const std::string_view keyword = words.word();
     const std::optional<std::string_view> name = words.name();
-    if (!equals_ignoring_case(keyword, "user") || !name) {
+    if (!is_user_keyword(keyword) || !name) {
       problems_ +=
           fmt::format("{}:{} should start with user keyword followed by the username, found {}. ",
                       name_, number, masked_word(keyword));
@@ -120,9 +129,9 @@ class UserFile {
  private:
   // Each unknown command is told; of the other errors the first, for more may follow from it.
   void read_rules(UserLine& line, int number) {
-    const std::optional<std::vector<std::string>> words = line.rules();
+    const auto words = line.rules();
     if (!words) {
-      problems_ += fmt::format("{}:{}: A quote is not closed. ", name_, number);
+      problems_ += fmt::format("{}:{}: A quote is not closed at {}. ", name_, number, masked_word(words.error()));
       return;
     }
     const auto rules = join_selectors(std::vector<std::string_view>(words->begin(), words->end()));

@@ -75,6 +75,12 @@ TEST_CASE("user lines: quotes in names and patterns are literal, and a name may 
   CHECK(again->describe() == user.describe());
 }
 
+TEST_CASE("user lines: the keyword may be quoted", "[access]") {
+  CHECK(user_of_line("\"user\" x on", kContext));
+  CHECK(user_of_line("'USER' x on", kContext));
+  CHECK_FALSE(user_of_line("\"user x on", kContext));
+}
+
 TEST_CASE("user lines: an error names the line and the word, but no password", "[access]") {
   using Catch::StartsWith;
   CHECK_THAT(error_of("#\nuser a onn"),
@@ -85,7 +91,11 @@ TEST_CASE("user lines: an error names the line and the word, but no password", "
   CHECK_THAT(error_of("user a <secret"), Catch::Contains("'<...'") && !Catch::Contains("secret"));
   CHECK_THAT(error_of("user a on,>secret"), Catch::Contains("'on,>...'"));
   CHECK_THAT(error_of("user a (+get ~x"), Catch::Contains("starting at '(+get'"));
-  CHECK_THAT(error_of("user a \">open\\"), StartsWith("users.acl:1: A quote is not closed."));
+  CHECK_THAT(error_of("user a \">open\\"), StartsWith("users.acl:1: A quote is not closed at"));
+  CHECK_THAT(error_of("user a on '~key >secret"), Catch::Contains("not closed at ''~key'. "));
+  for (const std::string rule : {"\">secret", "'<secret", "\"#secret", "\"\\x3esecret", "'>a'secret"}) {
+    CHECK_THAT(error_of("user a " + rule), Catch::Contains("...'") && !Catch::Contains("secret"));
+  }
   CHECK_THAT(error_of("\xff\xfeu"), StartsWith("users.acl: this file is UTF-16"));
 }
 
