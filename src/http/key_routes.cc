@@ -62,6 +62,23 @@ std::string ttl_of(const Call& call) {
   return ttl.empty() ? std::string(call.request.header("ttl")) : ttl;
 }
 
+// Finds what level_of() and ttl_of() would pass over: empty options, and TTLs that disagree.
+std::optional<std::string> check_options(const Call& call) {
+  for (const std::string_view name : {"ttl", "consistency"}) {
+    const std::optional<std::string> value = query_parameter(call.query, name);
+    if (value && value->empty()) return fmt::format("the parameter '{}' is empty", name);
+  }
+  if (call.request.method != "PUT") return std::nullopt;
+  for (const Header& header : call.request.headers) {
+    if (header.name != "ttl") continue;
+    if (header.value.empty()) return "the header 'TTL' is empty";
+    if (parse_double(header.value) == parse_double(ttl_of(call))) continue;
+    return query_parameter(call.query, "ttl") ? "the header 'TTL' conflicts with the parameter 'ttl'"
+                                              : "the header 'TTL' is given twice";
+  }
+  return std::nullopt;
+}
+
 // Seconds that are left, of PTTL's answer, rounded up. Nothing: the key stays, or nobody knows.
 std::optional<int64_t> seconds_left(const Reply& reply) {
   if (reply.value.kind != Kind::integer || reply.value.integer < 0) return std::nullopt;
@@ -183,12 +200,12 @@ Writing writing_of_json(const Call& call) {
     return writing;
   }
   writing.value.append(*bytes);
-  // A field of another JSON type gets a text that options_of() refuses.
+  // A field that is empty or of another JSON type gets a text that options_of() refuses.
   const auto field = [&](std::string_view name, const std::string& fallback) -> std::string {
     const Json* const found = json->find(name);
     if (found == nullptr || found->kind == Json::Kind::null) return fallback;
     const bool is_scalar = found->kind == Json::Kind::text || found->kind == Json::Kind::number;
-    return is_scalar ? found->text : "?";
+    return is_scalar && !found->text.empty() ? found->text : "?";
   };
   writing.options = options_of(field("consistency", level_of(call)), field("ttl", ttl_of(call)));
   return writing;
@@ -218,6 +235,7 @@ Response failed_condition(std::string_view condition) {
 }  // namespace
 
 Outcome read_key(Call& call) {
+  if (const auto error = check_options(call)) return bad_request(*error);
   const std::string explain = query_parameter(call.query, "explain").value_or("0");
   if (explain != "0" && explain != "false") return explain_key(call.rest);
   KeyOptions options = options_of(level_of(call), "");
@@ -233,6 +251,7 @@ Outcome read_key(Call& call) {
 }
 
 Outcome write_key(Call& call) {
+  if (const auto error = check_options(call)) return bad_request(*error);
   if (!call.request.header("content-range").empty()) {
     return bad_request("Content-Range is not supported: PUT replaces the whole value");
   }
@@ -266,6 +285,7 @@ Outcome write_key(Call& call) {
 }
 
 Outcome remove_key(Call& call) {
+  if (const auto error = check_options(call)) return bad_request(*error);
   const KeyOptions options = options_of(level_of(call), "");
   if (!options.error.empty()) return bad_request(options.error);
   if (has_json_body(call.request)) {

@@ -161,6 +161,17 @@ TEST_CASE("http: a time to live goes in and comes out", "[http]") {
   CHECK(status_of(client.ask("GET /keys/a?consistency=most")) == 400);
 }
 
+TEST_CASE("http: TTLs that disagree are refused", "[http]") {
+  Place place;
+  Client client(place);
+  CHECK(has(client.ask("PUT /keys/a?ttl=60", "TTL: 30\r\n", "v"),
+            "'TTL' conflicts with the parameter 'ttl'"));
+  CHECK(status_of(client.ask("PUT /keys/a", "TTL: 30\r\nTTL: 60\r\n", "v")) == 400);
+  CHECK(status_of(client.ask("PUT /keys/a", "TTL:\r\n", "v")) == 400);
+  CHECK(status_of(client.ask("GET /keys/a")) == 404);
+  CHECK(status_of(client.ask("PUT /keys/a?ttl=60", "TTL: 60.0\r\n", "v")) == 204);
+}
+
 TEST_CASE("http: a key is written only if it is there, or isn't", "[http]") {
   Place place;
   Client client(place);
@@ -201,6 +212,10 @@ TEST_CASE("http: unknown parameters and fields get a 400 that names them", "[htt
            {"PUT /keys/a", R"({"value":1,"value":2})", "'value' is given twice"},
            {"PUT /keys/a", R"({"value":1,"ttl":true})", "ttl is a number"},
            {"PUT /keys/a", R"({"value":1,"consistency":["all"]})", "consistency is one of"},
+           {"PUT /keys/a?ttl=", R"({"value":1,"ttl":5})", "'ttl' is empty"},
+           {"PUT /keys/a", R"({"value":1,"ttl":""})", "ttl is a number"},
+           {"GET /keys/a?consistency=", "", "'consistency' is empty"},
+           {"DELETE /keys/a?consistency", "", "'consistency' is empty"},
            {"GET /keys/a?consistancy=all", "", "'consistancy'"},
            {"GET /keys?pattern=a*", "", "'pattern'"},
            {"DELETE /keys/a?ttl=5", "", "'ttl'"},
