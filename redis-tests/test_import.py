@@ -156,7 +156,7 @@ class ImportTest(unittest.TestCase):
                 (bytes(5000), "neither an RDB file nor an append-only file"),
                 (b"# only a comment\n", "neither an RDB file"),
                 (b"", "the file is empty"),
-                (lzma.compress(log), "xz file; unpack it first"),
+                (lzma.compress(log), "is in xz format; unpack it first"),
                 (packed[:-3], "the gzip data is truncated"),
                 (packed[:-8] + bytes(4) + packed[-4:], "incorrect data check"),
                 (packed + b"junk", "the gzip data is damaged")):

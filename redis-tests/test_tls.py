@@ -261,6 +261,18 @@ class Outward(TlsTest):
         said = self.program(*export, at, "--no-verify-name", status=1)
         self.assertIn("certificate verify failed", said)
 
+    def test_import_ends_when_its_certificate_is_refused(self):
+        self.certificates.make("stranger")
+        self.certificates.make("unfit", "ca", extensions=["extendedKeyUsage=serverAuth"])
+        file = self.certificates.path("dump.rdb")
+        for protocol in ("TLSv1.2", "TLSv1.3"):
+            at = f"127.0.0.1:{self.server('--tls-protocols', protocol).tls_port}"
+            self.program("export", "--rdb", file, "--from", at)
+            for name in ("", "stranger", "unfit"):
+                flags = self.certificates.cli_flags(name)
+                said = self.run_quoris(1, "import", file, "--to", at, *flags)
+                self.assertIn("--cert and --key", said, (protocol, name))
+
     def test_the_programs_send_names_but_no_addresses_as_sni(self):
         names = []
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

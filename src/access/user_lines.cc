@@ -131,7 +131,8 @@ class UserFile {
   void read_rules(UserLine& line, int number) {
     const auto words = line.rules();
     if (!words) {
-      problems_ += fmt::format("{}:{}: A quote is not closed at {}. ", name_, number, masked_word(words.error()));
+      problems_ += fmt::format("{}:{}: A quote is not closed at {}. ", name_, number,
+                               masked_word(words.error()));
       return;
     }
     const auto rules = join_selectors(std::vector<std::string_view>(words->begin(), words->end()));

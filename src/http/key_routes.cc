@@ -73,8 +73,9 @@ std::optional<std::string> check_options(const Call& call) {
     if (header.name != "ttl") continue;
     if (header.value.empty()) return "the header 'TTL' is empty";
     if (parse_double(header.value) == parse_double(ttl_of(call))) continue;
-    return query_parameter(call.query, "ttl") ? "the header 'TTL' conflicts with the parameter 'ttl'"
-                                              : "the header 'TTL' is given twice";
+    return query_parameter(call.query, "ttl")
+               ? "the header 'TTL' conflicts with the parameter 'ttl'"
+               : "the header 'TTL' is given twice";
   }
   return std::nullopt;
 }

@@ -68,7 +68,8 @@ Result<Input> open_input(const Files& files, const std::string& name, bool may_b
   }
   for (const ArchiveFormat& format : kArchiveFormats) {
     if (!bytes->substr(std::min(format.offset, bytes->size())).starts_with(format.magic)) continue;
-    return input_error(name, fmt::format("this is a {} file; unpack it first", format.name));
+    return input_error(name,
+                       fmt::format("this file is in {} format; unpack it first", format.name));
   }
   return input_error(name, "this is neither an RDB file nor an append-only file");
 }

@@ -65,7 +65,16 @@ restore::Target::Edge ClientEdge::edge() {
           .timers = timers_,
           .clock = clock_,
           .sleep = [this] { loop_.run(); },
-          .wake = [this] { loop_.stop(); }};
+          .wake = [this] { loop_.stop(); },
+          .take_refusal =
+              [this] {
+                const std::string why = reports_.take_refusal();
+                if (why.empty()) return std::string();
+                return fmt::format(
+                    "the server refuses the TLS handshake ({}); give a client certificate "
+                    "that it trusts with --cert and --key",
+                    why);
+              }};
 }
 
 void StderrSink::write(LogLevel /*level*/, std::string_view line) {

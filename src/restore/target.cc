@@ -56,17 +56,18 @@ Target::Target(Edge edge, Options options, std::function<void()> on_wait)
 
 void Target::on_connected() {
   is_connected_ = true;
-  rejected_certificates_ = 0;
   heard_us_ = now_us();
   edge_.wake();
 }
 
 void Target::on_failed(const Error& error) {
-  rejected_certificates_ = error.code == Errc::corrupt ? rejected_certificates_ + 1 : 0;
-  hang_up(error.message);
+  const std::string refusal = edge_.take_refusal();
+  const bool is_rejected = error.code == Errc::corrupt || !refusal.empty();
+  rejected_certificates_ = is_rejected ? rejected_certificates_ + 1 : 0;
+  hang_up(refusal.empty() ? error.message : refusal);
 }
 
-void Target::on_closed() { hang_up("the connection was closed"); }
+void Target::on_closed() { on_failed({Errc::io, "the connection was closed"}); }
 
 // What it has not answered is to be written again.
 void Target::hang_up(const std::string& why) {
@@ -267,6 +268,7 @@ Status Target::delete_partial_keys() {
 // --- replies ------------------------------------------------------------------------------------
 
 void Target::on_read(size_t count) {
+  rejected_certificates_ = 0;
   heard_us_ = now_us();
   parser_.feed({buffer_.data(), count});
   while (!under_way_.empty() && breach_.empty()) {

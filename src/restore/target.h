@@ -48,6 +48,8 @@ class Target final : private ConnectHandler {
     Clock& clock;
     std::function<void()> sleep;  // runs the event loop until wake() is called
     std::function<void()> wake;
+    // Why the server refused our certificate on the connection that just ended; else empty.
+    std::function<std::string()> take_refusal = [] { return std::string(); };
   };
 
   struct Options {

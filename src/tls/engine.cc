@@ -48,6 +48,16 @@ std::string describe_verdict(long verdict, bool is_server) {
   return text;
 }
 
+// Whether an error of OpenSSL is an alert by which a peer refuses a certificate or its absence.
+bool is_certificate_alert(int reason) {
+  constexpr auto kAlerts = std::to_array<int>(
+      {SSL_AD_CERTIFICATE_REQUIRED, SSL_AD_BAD_CERTIFICATE, SSL_AD_UNSUPPORTED_CERTIFICATE,
+       SSL_AD_CERTIFICATE_REVOKED, SSL_AD_CERTIFICATE_EXPIRED, SSL_AD_CERTIFICATE_UNKNOWN,
+       SSL_AD_UNKNOWN_CA, SSL_AD_DECRYPT_ERROR,
+       SSL_AD_HANDSHAKE_FAILURE});  // TLS 1.2 has no alert of its own for a missing certificate
+  return std::ranges::find(kAlerts, reason - SSL_AD_REASON_OFFSET) != kAlerts.end();
+}
+
 }  // namespace
 
 bool Engine::begin(SslPtr ssl) {
@@ -174,6 +184,7 @@ void Engine::note_error() {
   const bool is_ours_unsupported =
       ERR_GET_REASON(ERR_peek_error()) == SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE;
   const bool is_server = SSL_is_server(ssl_.get()) == 1;
+  is_refused_ = !is_server && is_certificate_alert(ERR_GET_REASON(ERR_peek_error()));
   error_ = take_openssl_error();
   if (has_rejected_certificate()) {
     error_ += ": " + describe_verdict(SSL_get_verify_result(ssl_.get()), is_server);

@@ -79,6 +79,9 @@ class Engine {
   // The handshake failed because this side did not accept the peer's certificate.
   [[nodiscard]] bool has_rejected_certificate() const;
 
+  // Whether a client failed because the server refused its certificate, or the lack of one.
+  [[nodiscard]] bool is_refused() const { return is_refused_; }
+
  private:
   [[nodiscard]] Outcome judge(int result);
   void note_error();
@@ -93,6 +96,7 @@ class Engine {
   ByteChain output_;
   std::string error_;
   bool has_begun_ = false;
+  bool is_refused_ = false;
 };
 
 }  // namespace quoris::tls

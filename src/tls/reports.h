@@ -4,6 +4,7 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/env.h"
 #include "base/log.h"
@@ -23,10 +24,18 @@ class Reports {
                peer, what);
   }
 
+  // A server has refused our certificate, or the lack of one. With TLS 1.3 it does so after the
+  // handshake, when the stream's handler learns only that the connection is closed.
+  void note_refusal(std::string why) { refusal_ = std::move(why); }
+
+  // Returns the latest refusal once; empty if there is none.
+  [[nodiscard]] std::string take_refusal() { return std::exchange(refusal_, {}); }
+
  private:
   Log& log_;
   Clock& clock_;
   LogLimiter limiter_;
+  std::string refusal_;
 };
 
 }  // namespace quoris::tls

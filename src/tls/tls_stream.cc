@@ -137,6 +137,7 @@ bool TlsStream::go_on_greeting() {
     return false;
   }
   if (outcome == Engine::Outcome::failed) {
+    if (engine_.is_refused()) around_.reports.note_refusal(engine_.error());
     // So OpenSSL puts it that an answer is no record of TLS.
     const bool is_plain = terms_ == nullptr && engine_.error() == "wrong version number";
     const Errc code = engine_.has_rejected_certificate() ? Errc::corrupt : Errc::io;
@@ -316,6 +317,7 @@ void TlsStream::finish() {
 void TlsStream::fail() {
   if (phase_ == Phase::finished) return;
   around_.reports.note(peer_address(), engine_.error());
+  if (engine_.is_refused()) around_.reports.note_refusal(engine_.error());
   phase_ = Phase::finished;
   waiting_.clear();
   send();

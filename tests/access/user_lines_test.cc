@@ -93,7 +93,8 @@ TEST_CASE("user lines: an error names the line and the word, but no password", "
   CHECK_THAT(error_of("user a (+get ~x"), Catch::Contains("starting at '(+get'"));
   CHECK_THAT(error_of("user a \">open\\"), StartsWith("users.acl:1: A quote is not closed at"));
   CHECK_THAT(error_of("user a on '~key >secret"), Catch::Contains("not closed at ''~key'. "));
-  for (const std::string rule : {"\">secret", "'<secret", "\"#secret", "\"\\x3esecret", "'>a'secret"}) {
+  for (const std::string rule :
+       {"\">secret", "'<secret", "\"#secret", "\"\\x3esecret", "'>a'secret"}) {
     CHECK_THAT(error_of("user a " + rule), Catch::Contains("...'") && !Catch::Contains("secret"));
   }
   CHECK_THAT(error_of("\xff\xfeu"), StartsWith("users.acl: this file is UTF-16"));
