@@ -33,8 +33,8 @@ class UserLine {
     return found.empty() ? std::nullopt : std::optional(found);
   }
 
-  // No rule begins with a quote, so such a word is quoted as in a config file. The error is the word
-  // whose quote is not closed.
+  // No rule begins with a quote, so such a word is quoted as in a config file. The error is the
+  // word whose quote is not closed.
   Result<std::vector<std::string>, std::string_view> rules() {
     std::vector<std::string> found;
     for (skip_space(); !rest_.empty(); skip_space()) {
