@@ -107,8 +107,8 @@ class Clients(TlsTest):
         self.assertEqual(self.cli(server.tls_port, "PING"), "PONG")
         for flags in (made.cli_flags(""), made.cli_flags("forged")):
             self.assertNotIn("PONG", self.cli(server.tls_port, "PING", flags=flags))
+        wait_until(lambda: "certificate verify failed" in server.output(), "the refusal is logged")
         self.assertIn("peer did not return a certificate", server.output())
-        self.assertIn("certificate verify failed", server.output())
         with server.client() as control:
             self.assertEqual(control.raw("CONFIG", "SET", "tls-auth-clients", "no"), b"+OK\r\n")
         self.assertEqual(self.cli(server.tls_port, "PING", flags=made.cli_flags("")), "PONG")
