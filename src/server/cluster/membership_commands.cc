@@ -150,11 +150,17 @@ void handle_cluster_leave(NodeContext& context) {
   const ChangeStep mark = [number = member->number](const ClusterMap& map) {
     return topology::mark_leaving(map, number);
   };
-  // Both changes are proposed at once, so that they happen even if the client does not wait.
+  // The mark is applied first: a member that departs without it counts as removed. The second
+  // proposal makes the member depart even if the client does not wait.
+  const ChangeStep departure = depart(member->number, true);
   if (const auto change = mark(cluster->map())) {
-    cluster->propose(*change, [](const member::ProposalResult& /*result*/) {});
+    cluster->propose(
+        *change, [cluster, next = departure(cluster->map())](const member::ProposalResult& result) {
+          if (!next || result.kind != member::ProposalResult::Kind::applied) return;
+          cluster->propose(*next, [](const member::ProposalResult& /*result*/) {});
+        });
   }
-  change_map(context, {depart(member->number, true), mark});
+  change_map(context, {mark, departure});
 }
 
 void handle_cluster_remove(NodeContext& context) {
