@@ -57,7 +57,7 @@ struct TlsOptions {
   // A server's certificate must be valid for the host that is dialled, or for `server_name`.
   bool verifies_name = false;
   // Replaces the host in SNI and in that check. Empty: the host is used.
-  std::string server_name;
+  std::string server_name{};
 };
 
 class TlsContext {
