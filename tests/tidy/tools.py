@@ -11,6 +11,9 @@ import tempfile
 import time
 
 GROUP_SIZE = 12  # sources that clang-tidy reads at once; each takes memory until the last is done
+# The static analyzer's budget of path nodes for one function. Its default of 225,000 takes most
+# of clang-tidy's time, so only a deep run uses that.
+QUICK_ANALYSIS = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000"]
 COMPLAINT = re.compile(r"^(\S+?):(\d+):\d+: (?:error|warning): (.*)$")
 
 
@@ -91,7 +94,7 @@ def group_sources(files, flags):
     return groups
 
 
-def run_clang_tidy(files, build, root, note=None, seconds=None):
+def run_clang_tidy(files, build, root, note=None, seconds=None, is_deep=False):
     """Findings in the sources `files` and in the headers that they include.
 
     Reading headers takes most of the time, so a group of sources is checked as one file that
@@ -103,6 +106,7 @@ def run_clang_tidy(files, build, root, note=None, seconds=None):
         return [("tests/tidy/run", 1, "clang-tidy-14 is not installed")]
     build = os.path.abspath(build)
     flags = compile_flags(build, root)
+    analysis = [] if is_deep else QUICK_ANALYSIS
 
     def check(group):
         with tempfile.TemporaryDirectory(prefix="tidy-", dir=build) as folder:
@@ -111,7 +115,7 @@ def run_clang_tidy(files, build, root, note=None, seconds=None):
                 file.writelines(f'#include "{os.path.join(root, path)}"\n' for path in group)
             with open(os.path.join(folder, "compile_commands.json"), "w", encoding="utf-8") as file:
                 json.dump([{"directory": build, "file": unified,
-                            "arguments": [*flags[group[0]], "-c", unified]}], file)
+                            "arguments": [*flags[group[0]], *analysis, "-c", unified]}], file)
             done = subprocess.run([tool, "-p", folder, "--quiet",
                                    f"--config-file={root}/.clang-tidy", unified],
                                   cwd=root, text=True, capture_output=True, check=False)
