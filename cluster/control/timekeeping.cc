@@ -26,8 +26,8 @@ membership::Moment Control::moment() const {
 std::optional<int64_t> Control::cluster_time_us() const {
   const membership::Moment now = moment();
   const bool uses_wall =
-      now.cluster_us ? QUORIS_PLANTED("control: a member's time follows its own wall clock")
-                     : QUORIS_PLANTED("control: the wall clock counts until the time is known");
+      (now.cluster_us && QUORIS_PLANTED("control: a member's time follows its own wall clock")) ||
+      (!now.cluster_us && QUORIS_PLANTED("control: the wall clock counts until the time is known"));
   return uses_wall ? now.wall_us : now.cluster_us;
 }
 

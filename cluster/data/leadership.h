@@ -26,7 +26,7 @@ namespace quoris::data {
 
 using member::LocalRun;
 
-class Leadership {
+class Leadership {  // NOLINT(clang-analyzer-optin.performance.Padding): ordered for readers
  public:
   // `entry`: of the map, in the epoch that begins. `wait_until_us`: before that an earlier primary
   // may answer reads by its lease.

@@ -73,10 +73,10 @@ void Handovers::look(data::Replicator& replicator, uint64_t now_us) {
 void Handovers::choose_of_all(const data::Replicator& replicator) {
   const topology::ClusterMap& map = member_.map();
   std::vector<topology::PrimaryChoice> choices;
-  for (uint16_t i = 0; i < map.partitions.size(); ++i) {
+  for (size_t i = 0; i < map.partitions.size(); ++i) {
     if (map.partitions[i].primary.node != member_.number()) continue;
-    choices.push_back(
-        {.partition = PartitionIndex{i}, .synced = replicator.successors(PartitionIndex{i})});
+    const auto partition = static_cast<PartitionIndex>(i);
+    choices.push_back({.partition = partition, .synced = replicator.successors(partition)});
   }
   if (choices.empty()) return;
   std::vector<NodeNumber> unfit;
@@ -99,8 +99,8 @@ void Handovers::choose_for_balance(uint64_t now_us) {
 
 void Handovers::choose_outvoted(const data::Replicator& replicator) {
   const topology::ClusterMap& map = member_.map();
-  for (uint16_t i = 0; i < map.partitions.size(); ++i) {
-    const PartitionIndex partition{i};
+  for (size_t i = 0; i < map.partitions.size(); ++i) {
+    const auto partition = static_cast<PartitionIndex>(i);
     const std::optional<NodeNumber> next = replicator.outvoted_by(partition);
     if (!next || !member_.is_well(*next)) continue;
     std::erase_if(wanted_, [=](const auto& step) { return step.partition == partition; });

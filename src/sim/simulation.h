@@ -26,7 +26,7 @@
 
 namespace quoris::sim {
 
-struct SimOptions {
+struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordered for readers
   // Bounds of what may be asked for.
   static constexpr uint64_t kTimeMinUs = 10'000'000;
   static constexpr uint64_t kTimeMaxUs = 86'400'000'000;

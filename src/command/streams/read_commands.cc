@@ -236,6 +236,7 @@ void wait_for_streams(DataContext& context, const ReadRequest& request,
   if (request.no_ack) again.emplace_back("NOACK");
   again.emplace_back("STREAMS");
   std::vector<std::string> ids;
+  ids.reserve(reads.size());
   for (const ReadStream& read : reads) {
     ids.push_back(read.is_new ? std::string(kNewOnes) : stream_id_text(read.after));
   }

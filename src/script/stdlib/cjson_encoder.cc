@@ -20,7 +20,7 @@ constexpr std::array<char, 256> kJsonEscapes = [] {
   letters[0x7F] = 'u';
   constexpr std::string_view kBytes = "\b\t\n\f\r\"/\\";
   constexpr std::string_view kLetters = "btnfr\"/\\";
-  for (size_t i = 0; i < kBytes.size(); ++i) letters[static_cast<size_t>(kBytes[i])] = kLetters[i];
+  for (size_t i = 0; i < kBytes.size(); ++i) letters[static_cast<uint8_t>(kBytes[i])] = kLetters[i];
   return letters;
 }();
 

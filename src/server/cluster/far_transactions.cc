@@ -58,6 +58,7 @@ void FarTransactions::watch(Session& session, std::span<const std::string_view> 
     shares[topology::partition_of(topology::slot_of(key), router_.partitions())].emplace_back(key);
   }
   std::vector<std::vector<std::string>> asked;
+  asked.reserve(shares.size());
   for (auto& [partition, share] : shares) asked.push_back(share);
   const SlotId slot = node_.replies().open_slot(session);
   node_.replies().hold(session);

@@ -52,7 +52,7 @@ bool says_something(const SettingRow& row, std::string_view value) {
   return !row.is_fixed() || value != default_value(row);
 }
 
-std::vector<ChangeStep> steps_to(Wish wish) {
+std::vector<ChangeStep> steps_to(const Wish& wish) {
   return {[wish](const ClusterMap& map) { return note_before(map, wish); },
           [wish](const ClusterMap& map) -> std::optional<topology::MapChange> {
             if (present_value(map, wish) == wish.value) return std::nullopt;
@@ -122,10 +122,11 @@ bool set_in_map(NodeContext& context, std::span<const Settings::Change> changes)
   if (!do_all_know_wishes(context)) return true;
   if (wish) {
     wish->value = *value;
-    change_map(context, steps_to(*std::move(wish)));
+    change_map(context, steps_to(*wish));
   } else {
     const topology::SetSetting change{.name = std::string(row.name), .value = *value};
-    change_map(context, {[change](const ClusterMap& /*map*/) { return change; }});
+    change_map(context,
+               {[change](const ClusterMap& /*map*/) { return topology::MapChange(change); }});
   }
   return true;
 }

@@ -30,12 +30,12 @@ constexpr std::string_view kCopyMissing =
 
 // The error names the command that kills what blocks the other node.
 std::string_view busy_reply(const member::BusyNodes& busy) {
-  static const std::string kOfScript = '-' + std::string(errors::kBusy) + "\r\n";
-  static const std::string kOfFunction = '-' + std::string(errors::kBusyFunction) + "\r\n";
+  static const std::string script_reply = '-' + std::string(errors::kBusy) + "\r\n";
+  static const std::string function_reply = '-' + std::string(errors::kBusyFunction) + "\r\n";
   const bool is_function = std::ranges::any_of(busy.scripts(), [](const auto& one) {
     return one.script.is_past_threshold && one.script.is_function;
   });
-  return is_function ? kOfFunction : kOfScript;
+  return is_function ? function_reply : script_reply;
 }
 
 AskedAt asked_at(const Consistency& levels, bool is_write) {
