@@ -589,7 +589,8 @@ class Refusals(ClusterTest):
         self.assertNotEqual(status, 0)
         self.assertIn("belongs to another cluster, and the data directory holds one of its own",
                       output)
-        self.assertIn("another's data", cluster.nodes[1].output())
+        cluster.wait(lambda: "another's data" in cluster.nodes[1].output(), "the seed logs it",
+                     JOIN_S)
         stray.wipe()
         stray.seeds = [cluster.nodes[1].cluster_address]
         stray.begin()

@@ -117,11 +117,12 @@ class Clients(TlsTest):
         server = self.server()
         with Client(("127.0.0.1", server.tls_port)) as plain:
             self.assertIn(b"-ERR this port speaks TLS", plain.raw("PING"))
-        self.assertIn("does not speak TLS", server.output())
+        wait_until(lambda: "does not speak TLS" in server.output(), "the plain client is logged")
         with socket.create_connection(("127.0.0.1", server.port), 10) as raw:
             with self.assertRaises(ssl.SSLError):
                 ssl._create_unverified_context().wrap_socket(raw)
-        self.assertIn("speaks TLS to a port without it", server.output())
+        wait_until(lambda: "speaks TLS to a port without it" in server.output(),
+                   "the TLS client is logged")
 
     def test_new_certificates_are_taken_while_it_runs_and_bad_ones_are_not(self):
         server = self.server()
