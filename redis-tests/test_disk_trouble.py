@@ -49,16 +49,21 @@ class Trouble(DurableTest):
         self.assertTrue(all(self.write() for _ in range(20)), "they are refused one and all")
         self.assertEqual(self.client.call("GET", "before"), b"1")
         self.assertEqual(self.info("aof_last_write_status"), "err")
+        value = b"1"
         if is_answered_at_once:
-            self.assertEqual(first.read().value, b"OK")
-            self.assertEqual(reader.read().value, b"1")
+            answer = first.read().value
+            if answer.startswith(b"MISCONF "):  # the fsync of an earlier write has failed before
+                value = None
+            else:
+                self.assertEqual(answer, b"OK")
+            self.assertEqual(reader.read().value, value)
         else:
             self.assert_uncertain(first)
             self.assert_uncertain(reader)
         self.power.heal()
         wait_until(lambda: self.write() is None, "writes are taken again")
-        self.assertEqual(reader.call("GET", "first"), b"1")
-        self.answered["first"] = b"1"
+        self.assertEqual(reader.call("GET", "first"), value)
+        self.answered["first"] = value
         self.assertEqual(self.info("aof_last_write_status"), "ok")
         for _ in range(20):
             self.assertIsNone(self.write())
