@@ -1,6 +1,7 @@
 #include "net/uv_timers.h"
 
 #include <catch2/catch.hpp>
+#include <map>
 #include <string>
 
 #include "net/uv_clock.h"
@@ -16,21 +17,30 @@ TEST_CASE("timers: they fire in the order of their deadlines, never early", "[ne
   Edge edge;
   UvClock clock;
   UvTimers timers(*edge.loop);
+  // The test may lose the processor between two calls, so a deadline is known only within bounds.
+  std::map<char, uint64_t> earliest_us;
+  std::map<char, uint64_t> latest_us;
   std::string order;
-  const uint64_t start = clock.monotonic_ns();
+  const auto now_us = [&] { return clock.monotonic_ns() / 1000; };
   const auto add = [&](uint64_t delay_us, char name) {
-    return timers.schedule(delay_us, [&, delay_us, name] {
+    earliest_us[name] = now_us() + delay_us;
+    static_cast<void>(timers.schedule(delay_us, [&, name] {
       order += name;
-      CHECK(clock.monotonic_ns() - start >= delay_us * 1000);
-    });
+      CHECK(now_us() >= earliest_us[name]);
+    }));
+    latest_us[name] = now_us() + delay_us;
   };
-  static_cast<void>(add(9000, 'd'));
-  static_cast<void>(add(2000, 'b'));
-  static_cast<void>(add(5000, 'c'));
-  static_cast<void>(add(1, 'a'));
-  static_cast<void>(add(9900, 'e'));
+  add(9000, 'd');
+  add(2000, 'b');
+  add(5000, 'c');
+  add(1, 'a');
+  add(9900, 'e');
   pump_until(*edge.loop, [&] { return timers.size() == 0; });
-  CHECK(order == "abcde");
+  REQUIRE(order.size() == 5);
+  for (size_t i = 1; i < order.size(); ++i) {
+    CAPTURE(order, i);
+    CHECK(earliest_us[order[i - 1]] <= latest_us[order[i]]);
+  }
 }
 
 TEST_CASE("timers: a wait may be shorter than a millisecond", "[net]") {
