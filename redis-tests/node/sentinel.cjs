@@ -9,6 +9,7 @@ const { connection, run, until } = require("./job.cjs");
 
 run(async () => {
   const redis = new Redis(connection);
+  redis.on("error", () => {});  // without a listener ioredis prints the reset of the connection
   assert.equal(await redis.set("io:sentinel", "kept"), "OK");
   console.log(redis.stream.remotePort);
   await once(process.stdin, "data");
