@@ -1,6 +1,7 @@
 #include "cluster/data/removals.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "base/field_codec.h"
 #include "base/planted.h"
@@ -17,12 +18,23 @@ using store::MutationKind;
 // leaves nothing in the store.
 constexpr char kNoteMark = '!';
 
+// Each slice of an installation drops the note that held it. The keys that it discards were not
+// deleted: a tombstone for one would stop the hint that wrote it, when that is offered again. The
+// real tombstones come with the resync.
+bool is_installation_slice(std::span<const Mutation> batch, size_t marks_db) {
+  return std::ranges::any_of(batch, [marks_db](const Mutation& mutation) {
+    return raw(mutation.db) == marks_db && mutation.kind == MutationKind::remove &&
+           !mutation.key.starts_with(kNoteMark);
+  });
+}
+
 }  // namespace
 
 Removals::Removals(uint16_t partitions, HashSecret secret, size_t keys_max)
     : secret_(secret), keys_max_(keys_max), partitions_(partitions) {}
 
 void Removals::on_batch(std::span<const Mutation> batch) {
+  std::optional<bool> is_slice;
   for (const Mutation& mutation : batch) {
     const bool is_removal =
         mutation.kind == MutationKind::remove || mutation.kind == MutationKind::expire;
@@ -31,6 +43,8 @@ void Removals::on_batch(std::span<const Mutation> batch) {
     const size_t db = raw(mutation.db);
     if (db < partitions_.size()) {
       if (is_removal) {
+        if (!is_slice) is_slice = is_installation_slice(batch, partitions_.size());
+        if (*is_slice) continue;
         remember(partitions_[db], hash_bytes(mutation.key, secret_), raw(mutation.version));
       } else {
         remember_all(partitions_[db], raw(mutation.version));

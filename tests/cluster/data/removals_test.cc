@@ -3,6 +3,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "cluster/data/installation.h"
 #include "tests/cluster/data/bench.h"
 
 namespace quoris::data::testing {
@@ -92,6 +93,30 @@ TEST_CASE("removals: what stands in the log is found there, and forgotten when a
   removals.keep(outbox, store::Version{1}, PartitionIndex{1}, {.all = 5, .keys = {}});
   outbox.end();
   CHECK(known(removals, "b", 1) == 5);
+}
+
+TEST_CASE("removals: a key that a resync in slices discards leaves no tombstone", "[data]") {
+  Bench bench;
+  store::Outbox outbox;  // not the bench's, whose replicator would take these batches for changes
+  Copies copies(bench.store, outbox, 1);
+  Removals removals(1, kKeySecret);
+  Notes notes;
+  notes.readers = {&removals};
+  outbox.add_listener(notes);
+  const std::string put = bench.batch_of(put_of("a", 20, "hint"));
+  copies.begin();
+  REQUIRE(copies.apply(PartitionIndex{0}, put));
+  copies.end();
+
+  const std::string discard = bench.batch_of(removal_of("a", 20));
+  const std::string other = bench.batch_of(put_of("b", 10, "x"));
+  Installation installation(copies, PartitionIndex{0}, Mark(), {discard, other});
+  Mark mark;
+  Installation::State state = Installation::State::going_on;
+  while (state == Installation::State::going_on) state = installation.step(mark, 0);
+  REQUIRE(state == Installation::State::through);
+  REQUIRE(bench.value_of("a") == "-");
+  CHECK(known(removals, "a") == 0);
 }
 
 TEST_CASE("removals: of too many the older half counts for all keys", "[data]") {
