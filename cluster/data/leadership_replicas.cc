@@ -40,7 +40,7 @@ bool Leadership::are_in_line() const {
 
 bool Leadership::is_complete() const { return is_active() && are_in_line(); }
 
-// Of a copy in line. While much is on its way there, that is what takes so long.
+// Whether an in-sync replica has stopped acknowledging. A full send queue explains the delay.
 bool Leadership::is_stuck(NodeNumber node) const {
   const Follower& follower = followers_.at(node);
   return follower.acknowledged <= copy_.mark().place.count &&

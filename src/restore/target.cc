@@ -31,7 +31,7 @@ constexpr size_t kSendBytes = size_t{32} << 10;
 // Of a key that a message shows.
 constexpr size_t kKeyShown = 100;
 
-// Of a server's error that names a kind of skipped keys.
+// How much of the server's error is shown as the reason for skipping keys.
 constexpr size_t kErrorShown = 120;
 
 // Tells errors about one request from those that any request would get, like READONLY or MOVED.
