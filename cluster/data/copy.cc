@@ -490,6 +490,10 @@ bool Copy::install(const InLine& message) {
   Copies& copies = around_.copies();
   Mark target = message.mark;
   target.mend();
+  // A fetched copy may lack what this node has acknowledged, and its takeover may never finish.
+  // Only begin_epoch() gives that up.
+  const bool is_fetched = target.place.synced != epoch_;
+  if (is_fetched && mark_.claim > target.place) target.lose(CopyState::shortened, mark_.claim);
   std::vector<std::string> batches;
   if (walk_ != nullptr && walk_->aside != nullptr && !message.is_empty) {
     batches = walk_->aside->take();

@@ -28,6 +28,25 @@ TEST_CASE("takeovers: a copy that may lack its end counts for nothing", "[data]"
   tell("data: a majority is enough where none is whole", waits);
 }
 
+TEST_CASE("takeovers: a fetched copy stays shortened until its epoch begins", "[data]") {
+  const bool has_timed_out = GENERATE(false, true);
+  Bench bench;
+  take_over_shortened(bench);
+  bench.stand(kSecond, mark_at(Epoch{1}, 3));
+  const Mark before = bench.copy().mark();
+  const uint64_t request = bench.heard<Fetch>(kThird).at(0).request;
+  if (has_timed_out) bench.pass(300);
+  bench.say(kThird, InLine{.where = bench.where(),
+                           .request = request,
+                           .mark = mark_at(Epoch{1}, 5),
+                           .is_empty = true});
+  const Mark after = bench.logged_mark();
+  CHECK(after.place.count == 5);
+  CHECK(after.place.synced == (has_timed_out ? Epoch{1} : bench.where().epoch));
+  CHECK(after.state == (has_timed_out ? CopyState::shortened : CopyState::whole));
+  CHECK(after.claim == (has_timed_out ? before.claim : Place()));
+}
+
 TEST_CASE("takeovers: nobody waits for a node that was removed for good", "[data]") {
   tell("data: a removed node is waited for", [] {
     Bench bench;
