@@ -12,7 +12,7 @@ namespace quoris::sim {
 
 namespace {
 
-// A node has fsynced what its start wrote this long after its data is loaded.
+// A node has recorded that its start is fsynced this long after that fsync.
 constexpr uint64_t kStartSyncedUs = 100'000;
 
 // How often the checker looks whether the cluster has recovered from earlier crashes.
@@ -49,8 +49,18 @@ std::span<const Losses::Loss> Losses::of(PartitionIndex partition) const {
   return found == losses_.end() ? std::span<const Loss>() : found->second;
 }
 
+// A slow disk can delay the fsync of a start by seconds.
+void Losses::watch_start(Machine& machine) {
+  Start& start = starts_[machine.index()];
+  if (!start.log_end) return;
+  const persistence::AppendLog* const log = machine.node()->durability().log();
+  if (log != nullptr && log->synced() < *start.log_end) return;
+  start = {.until_us = world().now_us() + kStartSyncedUs};
+}
+
 // Crashes explain nothing once every replica is in sync again.
-void Losses::on_turn(Machine& /*machine*/) {
+void Losses::on_turn(Machine& machine) {
+  watch_start(machine);
   if (world().now_us() < next_look_us_ || !world().shares_data()) return;
   next_look_us_ = world().now_us() + kRecoveredLookUs;
   if (power_cuts_.empty() && torn_.empty() && !has_broken_start_) return;
@@ -62,15 +72,15 @@ void Losses::on_turn(Machine& /*machine*/) {
 
 void Losses::on_process(Machine& machine, ProcessEvent event) {
   const uint64_t now_us = world().now_us();
-  uint64_t& until_us = starts_until_us_[machine.index()];
-  if (event == ProcessEvent::started) until_us = ~uint64_t{0};
+  Start& start = starts_[machine.index()];
+  if (event == ProcessEvent::started) start = {};
   if (event == ProcessEvent::ready) {
-    until_us = now_us + kStartSyncedUs;
+    start.log_end = machine.node()->durability().end_of_turn();
     const auto* const report = machine.node()->durability().recovered();
     if (report != nullptr && report->log.torn_bytes > 0) torn_.insert(machine.index());
   }
   const bool is_crash = event == ProcessEvent::killed || event == ProcessEvent::power_cut;
-  if (is_crash && now_us < until_us) has_broken_start_ = true;
+  if (is_crash && now_us < start.until_us) has_broken_start_ = true;
   if (event != ProcessEvent::power_cut || options_.policy == server::AppendFsync::always) return;
   const bool is_everysec = options_.policy == server::AppendFsync::everysec;
   power_cuts_.push_back(

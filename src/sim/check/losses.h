@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "persistence/append_log.h"
 #include "server/settings/settings.h"
 #include "sim/observer.h"
 
@@ -69,11 +70,17 @@ class Losses final : public Checker {
 
   void on_discarded(NodeNumber node) override { discarded_.insert(node); }
 
+  void watch_start(Machine& machine);
   void allow(PartitionIndex partition, uint64_t since_us);
 
   struct PowerCut {
     uint64_t at_us = 0;
     uint64_t lost_since_us = 0;
+  };
+
+  struct Start {
+    uint64_t until_us = ~uint64_t{0};  // a crash before then interrupts the start
+    std::optional<persistence::LogPosition> log_end = {};  // while its fsync is awaited
   };
 
   Options options_;
@@ -83,7 +90,7 @@ class Losses final : public Checker {
   std::vector<PowerCut> power_cuts_;
   std::set<size_t> torn_;          // machines whose start has cut a torn end off the log
   bool has_broken_start_ = false;  // a process crashed before its start was fsynced
-  std::map<size_t, uint64_t> starts_until_us_;  // by machine
+  std::map<size_t, Start> starts_;  // by machine
   bool is_at_rest_ = false;
   uint64_t next_look_us_ = 0;
   uint64_t excuses_ = 0;
