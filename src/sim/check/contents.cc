@@ -9,6 +9,42 @@
 
 namespace quoris::sim {
 
+namespace {
+
+struct DescribedField {
+  std::string text;
+  bool expires = false;
+};
+
+std::map<std::string, DescribedField> sorted_fields(const store::Entry& hash) {
+  std::map<std::string, DescribedField> fields;
+  store::HashView(hash).for_each(
+      [&](const store::StringView& field, const store::StringView& value, int64_t expire_at_ms) {
+        char field_scratch[21];
+        char value_scratch[21];
+        const std::string name(field.text(field_scratch));
+        fields[name] = {.text = fmt::format(" {}={}", name, value.text(value_scratch)),
+                        .expires = expire_at_ms != store::kNoExpiry};
+        return true;
+      });
+  return fields;
+}
+
+}  // namespace
+
+LastingFields lasting_fields(const store::Entry& entry) {
+  LastingFields lasting;
+  if (entry.type() != store::Type::hash) return lasting;
+  for (const auto& [name, field] : sorted_fields(entry)) {
+    if (field.expires) {
+      lasting.has_others = true;
+    } else {
+      lasting.text += field.text;
+    }
+  }
+  return lasting;
+}
+
 std::string describe_entry(const store::Entry& entry) {
   std::string text =
       fmt::format("{} version {}:", store::type_name(entry.type()), raw(entry.version()));
@@ -16,14 +52,7 @@ std::string describe_entry(const store::Entry& entry) {
   if (entry.type() == store::Type::string) {
     text += entry.string().text(scratch);
   } else if (entry.type() == store::Type::hash) {
-    std::map<std::string, std::string> fields;
-    store::HashView(entry).for_each(
-        [&](const store::StringView& field, const store::StringView& value) {
-          char other[21];
-          fields.emplace(field.text(scratch), value.text(other));
-          return true;
-        });
-    for (const auto& [field, value] : fields) text += fmt::format(" {}={}", field, value);
+    for (const auto& [name, field] : sorted_fields(entry)) text += field.text;
   } else if (entry.type() == store::Type::list) {
     store::ListView(entry).forward(0, [&](const store::StringView& item) {
       text += fmt::format(" {}", item.text(scratch));

@@ -11,4 +11,12 @@ namespace quoris::sim {
 // table came about; of sets and sorted sets only the version is.
 [[nodiscard]] std::string describe_entry(const store::Entry& entry);
 
+// What expiry cannot change of an entry.
+struct LastingFields {
+  std::string text;         // the fields of a hash that have no TTL
+  bool has_others = false;  // some field has a TTL
+};
+
+[[nodiscard]] LastingFields lasting_fields(const store::Entry& entry);
+
 }  // namespace quoris::sim

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "server/cluster/shared_data.h"
-#include "sim/check/contents.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
 
@@ -11,16 +10,19 @@ namespace quoris::sim {
 
 namespace {
 
-void add_contents(Machine& machine, DbIndex db, std::map<std::string, std::string>& contents) {
+void add_contents(Machine& machine, DbIndex db, ConvergenceChecker::Contents& contents) {
   machine.node()->store().db(db).for_each([&](store::Entry& entry) {
-    if (!entry.has_expiry()) contents.emplace(entry.key(), describe_entry(entry));
+    if (entry.has_expiry()) return true;
+    contents.try_emplace(
+        std::string(entry.key()),
+        ConvergenceChecker::Value{.text = describe_entry(entry), .lasting = lasting_fields(entry)});
     return true;
   });
 }
 
 // Of all partitions, where their primaries are.
-std::map<std::string, std::string> shared_contents(World& world) {
-  std::map<std::string, std::string> contents;
+ConvergenceChecker::Contents shared_contents(World& world) {
+  ConvergenceChecker::Contents contents;
   for (size_t i = 0; i < world.nodes(); ++i) {
     Machine& machine = world.machine(i);
     const data::Replicator* replicator = replicator_of(machine);
@@ -33,8 +35,8 @@ std::map<std::string, std::string> shared_contents(World& world) {
   return contents;
 }
 
-std::map<std::string, std::string> contents_of(Machine& machine) {
-  std::map<std::string, std::string> contents;
+ConvergenceChecker::Contents contents_of(Machine& machine) {
+  ConvergenceChecker::Contents contents;
   if (machine.node() != nullptr) add_contents(machine, DbIndex{0}, contents);
   return contents;
 }
@@ -67,15 +69,20 @@ void ConvergenceChecker::compare(std::string_view what) {
 
 void ConvergenceChecker::compare_with(const Contents& before, const Contents& now,
                                       const std::string& where) {
-  for (const auto& [key, text] : before) {
+  const Value gone{.text = "gone", .lasting = {}};
+  for (const auto& [key, was] : before) {
     const auto found = now.find(key);
-    if (found != now.end() && found->second == text) continue;
-    complain(fmt::format("{}: {} was {}, and is {}", where, key, text.substr(0, 100),
-                         found == now.end() ? "gone" : found->second.substr(0, 100)));
+    const Value& is = found == now.end() ? gone : found->second;
+    // The expiry of a field is a write: it changes the version, and may remove the key.
+    if (was.lasting.has_others ? is.lasting.text == was.lasting.text : is.text == was.text)
+      continue;
+    complain(fmt::format("{}: {} was {}, and is {}", where, key, was.text.substr(0, 100),
+                         is.text.substr(0, 100)));
   }
-  for (const auto& [key, text] : now) {
+  for (const auto& [key, value] : now) {
     if (before.contains(key)) continue;
-    complain(fmt::format("{}: {} has come from nowhere: {}", where, key, text.substr(0, 100)));
+    complain(
+        fmt::format("{}: {} has come from nowhere: {}", where, key, value.text.substr(0, 100)));
   }
 }
 

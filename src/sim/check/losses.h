@@ -88,8 +88,8 @@ class Losses final : public Checker {
   std::set<NodeNumber> discarded_;
   // Since all replicas were last in sync and their logs fsynced.
   std::vector<PowerCut> power_cuts_;
-  std::set<size_t> torn_;          // machines whose start has cut a torn end off the log
-  bool has_broken_start_ = false;  // a process crashed before its start was fsynced
+  std::set<size_t> torn_;           // machines whose start has cut a torn end off the log
+  bool has_broken_start_ = false;   // a process crashed before its start was fsynced
   std::map<size_t, Start> starts_;  // by machine
   bool is_at_rest_ = false;
   uint64_t next_look_us_ = 0;
