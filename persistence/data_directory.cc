@@ -94,6 +94,11 @@ bool DataDirectory::has_served() const {
   return !identity_.boot_id.empty() || disk_.boot_id().empty();
 }
 
+bool DataDirectory::was_unlogged() const {
+  if (manifest_.log_end) return true;
+  return has_served() && !identity_.clean_end && identity_.awaited == Awaited::nothing;
+}
+
 Status DataDirectory::mark(std::optional<LogPosition> clean_end, LogPosition durable_end,
                            Awaited awaited) {
   Identity marked = marked_;

@@ -54,6 +54,9 @@ class DataDirectory {
   // A node has served from it before. True as well if nobody can tell.
   [[nodiscard]] bool has_served() const;
 
+  // The previous run made changes without a log, or may have. Only for members of a cluster.
+  [[nodiscard]] bool was_unlogged() const;
+
   // The node is about to serve: from now on its end is not a clean one. The log is durable up to
   // `end`. Again before replies wait for less than `awaited`. Blocks.
   [[nodiscard]] Status mark_running(LogPosition end, Awaited awaited);

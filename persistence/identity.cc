@@ -62,7 +62,7 @@ Result<Identity> read_identity(Disk& disk, const std::string& directory) {
   // Not there in a new directory.
   if (record->get(kDurableEnd, end)) identity.durable_end = LogPosition{end};
   uint64_t awaited = 0;
-  if (record->get(kAwaited, awaited) && awaited <= raw(Awaited::synced)) {
+  if (record->get(kAwaited, awaited) && awaited <= raw(Awaited::starting)) {
     identity.awaited = static_cast<Awaited>(awaited);
   }
   return identity;

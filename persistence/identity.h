@@ -29,6 +29,9 @@ enum class Awaited : uint8_t {
   nothing = 0,  // some changes may not be in the log at all
   written = 1,  // a killed process loses nothing, a power cut may take the log's end
   synced = 2,   // nothing that was answered can be lost
+  // Not ordered with the others: the start is not fsynced yet, but no change has bypassed the log,
+  // in this run or the previous one. Release 0.1.0 reads it as `nothing`.
+  starting = 3,
 };
 
 // `format`: what log and snapshots may hold. A release that doesn't know it says so at the start,

@@ -132,6 +132,19 @@ TEST_CASE("data directory: how the last life ended", "[persistence]") {
   REQUIRE((*bench.open())->identity().synced() == LogPosition{77});
 }
 
+TEST_CASE("data directory: an interrupted start is not a run without a log", "[persistence]") {
+  Bench bench;
+  CHECK_FALSE((*bench.open())->was_unlogged());
+  REQUIRE((*bench.open())->mark_running(LogPosition{0}, Awaited::starting));
+  bench.disk().crash(bench.rng);
+  CHECK((*bench.open())->identity().awaited == Awaited::starting);
+  CHECK_FALSE((*bench.open())->was_unlogged());
+  REQUIRE((*bench.open())->mark_running(LogPosition{0}, Awaited::nothing));
+  CHECK((*bench.open())->was_unlogged());
+  REQUIRE((*bench.open())->mark_clean(LogPosition{0}));
+  CHECK_FALSE((*bench.open())->was_unlogged());
+}
+
 TEST_CASE("data directory: its identity says what may stand in it", "[persistence]") {
   using store::DataFormat;
   Bench bench;

@@ -1,4 +1,6 @@
 // Clusters that keep their data together, under faults.
+#include <fmt/format.h>
+
 #include <catch2/catch.hpp>
 #include <string>
 
@@ -45,6 +47,22 @@ TEST_CASE("shared data: crashes within starts lose nothing under appendfsync alw
   const SimReport report = run_simulation(options, kSeed);
   INFO(complaints_of(report) << "\n" << replay_command(options, kSeed));
   CHECK(report.passed());
+}
+
+TEST_CASE("shared data: hints survive a crash during a start", "[sim]") {
+  // Node 2 collects hints alone. It is killed 1 ms into a start, 2 ms into the next, and so on.
+  std::string steps = "kill:1@2,kill:3@2,kill:2@6";
+  for (int ms = 1; ms <= 20; ++ms) {
+    steps += fmt::format(",start:2@6.{:03},kill:2@6.{:03}", 20 * ms, 21 * ms);
+  }
+  steps += ",start:1@6.5,start:2@6.5,start:3@6.5";
+  const SimOptions options =
+      options_of({"--shared", "--workload", "any", "--faults", "none", "--appendfsync", "always",
+                  "--time", "12s", "--clients", "2", "--by-hand", steps});
+  const SimReport report = run_simulation(options, 1);
+  INFO(complaints_of(report) << "\n" << replay_command(options, 1));
+  CHECK(report.passed());
+  CHECK(report.excuses == 0);
 }
 
 TEST_CASE("shared data: the same seed gives the same hash", "[sim]") {

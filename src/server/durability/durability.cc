@@ -132,8 +132,13 @@ void Durability::end_loading() {
                                                           directory_->ceiling());
   // One that is never used brings the clock to the present, and so the ceiling past it.
   Status status = ceiling_->raise_now(node_.store().versions().next(node_.data_time_ms()));
-  if (status) status = directory_->mark_running(report.log.end, awaited_marked_);
   const bool is_logged = node_.values().appendonly;
+  // If this start is interrupted, the next one must know that it can trust the hints in the log.
+  const bool has_full_log = is_logged && !directory_->was_unlogged() && !report.log.follows_repair;
+  if (has_full_log && node_.cluster() != nullptr) {
+    awaited_marked_ = persistence::Awaited::starting;
+  }
+  if (status) status = directory_->mark_running(report.log.end, awaited_marked_);
   if (status) {
     status = saving_.set_log_end(is_logged ? std::nullopt : std::optional(report.log.end));
   }
@@ -159,11 +164,10 @@ void Durability::note_awaited() {
   if (!is_ready() || node_.shared_data() == nullptr) return;
   awaited_least_ = std::min(awaited_least_, awaited());
   const bool is_start_safe = log_ && log_->synced() >= start_end_;
-  const persistence::Awaited counts =
-      is_start_safe ? awaited_least_ : std::min(awaited_least_, awaited_marked_);
-  if (counts == awaited_marked_) return;
-  if (const Status marked = directory_->mark_running(report_->log.end, counts); marked) {
-    awaited_marked_ = counts;
+  if (!is_start_safe && awaited_least_ != persistence::Awaited::nothing) return;
+  if (awaited_least_ == awaited_marked_) return;
+  if (const Status marked = directory_->mark_running(report_->log.end, awaited_least_); marked) {
+    awaited_marked_ = awaited_least_;
   } else {
     node_.log().write(LogLevel::warning, "{}", marked.error().message);
   }

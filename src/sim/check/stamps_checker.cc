@@ -168,12 +168,6 @@ void StampsChecker::on_process(Machine& machine, ProcessEvent event) {
                            : machine.ready_at_us());
 }
 
-void StampsChecker::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view line) {
-  if (line.find("What this node owed to others is given up") != std::string_view::npos) {
-    excuse_owed(machine, 0);
-  }
-}
-
 void StampsChecker::on_fault(const FaultEvent& fault) {
   if (fault.kind == FaultKind::wipe && fault.begins) on_removal(world().machine(fault.node));
 }

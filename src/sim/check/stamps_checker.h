@@ -64,7 +64,6 @@ class StampsChecker final : public Checker {
 
   void on_turn(Machine& machine) override;
   void on_process(Machine& machine, ProcessEvent event) override;
-  void on_node_log(Machine& machine, LogLevel level, std::string_view line) override;
   void on_operation(const Operation& operation) override;
   void on_fault(const FaultEvent& fault) override;
   void on_removal(Machine& machine) override;
