@@ -513,6 +513,7 @@ bool Copy::install(const InLine& message) {
     copies.begin();
     if (removals) around_.offers().add_removals(index_, *removals);
     copies.end();
+    if (ran_alone) removals_ = removals;
     installation_ = std::make_unique<Installation>(copies, index_, target, std::move(batches));
     around_.note_work(index_);
     return false;
@@ -544,6 +545,13 @@ Copy::Worked Copy::work(NodeNumber primary) {
   if (installation_ != nullptr) {
     if (around_.log_room() == 0) return {};
     const Installation::State state = installation_->step(mark_, around_.now_ms());
+    if (removals_ && installation_->is_promised()) {
+      // The old copy is gone. A tombstone of one of its unreplicated deletes would stop a hint.
+      around_.copies().begin();
+      around_.offers().keep_removals(index_, *removals_);
+      around_.copies().end();
+      removals_.reset();
+    }
     if (state == Installation::State::going_on) return {.looks = kLooksOfBatch};
     installation_.reset();
     if (state == Installation::State::through) arrive();

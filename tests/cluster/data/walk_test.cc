@@ -193,6 +193,36 @@ TEST_CASE("walk: whenever a node is killed, a start finds the old copy or the ne
   CHECK(olds >= 3);
 }
 
+TEST_CASE("walk: a resync in slices drops the tombstones of unreplicated deletes", "[data]") {
+  Bench bench(1, kBytes, kBytes, kSmall);
+  follow(bench);
+  const std::string removal = bench.batch_of({.kind = store::MutationKind::remove,
+                                              .version = store::Version{uint64_t{1} << 50},
+                                              .key = "a",
+                                              .value = {}});
+  bench.say(kSecond, Change{.where = bench.where(), .count = 1, .batch = removal});
+  const Removals& removals = bench.replicator->offers().removals();
+  REQUIRE(removals.size() == 1);
+
+  // The next primary never had that change.
+  bench.begin_epoch(kThird, kAll);
+  const Where where = bench.where();
+  const uint64_t request = bench.heard<Standing>(kThird).at(0).request;
+  const Remembered given{.all = 0, .keys = {{.hash = 7, .version = 5}}};
+  bench.say(kThird, Leaves{.where = where, .request = request, .count = 9, .hashes = {1}});
+  bench.say(kThird, Values{.where = where,
+                           .request = request,
+                           .count = 9,
+                           .until = 1,
+                           .removed = {},
+                           .batch = bench.put("b", "new")});
+  bench.say(kThird, Change{.where = where, .count = 10, .batch = bench.put("c", "new")});
+  bench.say(kThird, WalkRemovals{.where = where, .request = request, .removals = given});
+  bench.say(kThird, InLine{.where = where, .request = request, .mark = mark_at(where.epoch, 10)});
+  REQUIRE(bench.copy().is_in_line());
+  CHECK(removals.whole(PartitionIndex{0}) == given);
+}
+
 TEST_CASE("walk: what is promised goes in by slices, in the next epoch as well", "[data]") {
   Bench bench(1, kBytes, kBytes, kSmall);
   const Mark target = bring(bench, false).target;
