@@ -11,6 +11,7 @@
 #include "cluster/topology/merge.h"
 #include "cluster/topology/planner.h"
 #include "cluster/topology/primaries.h"
+#include "cluster/topology/stranded_moves.h"
 #include "cluster/topology/tls_ports.h"
 #include "cluster/topology/wishes.h"
 
@@ -100,7 +101,8 @@ class Decider {
       orders_.changes.emplace_back(topology::SetPrimaries{.steps = std::move(steps)});
       return;
     }
-    if (is_being_replaced()) return;
+    orders_.changes = topology::end_stranded_moves(map_);
+    if (!orders_.changes.empty() || is_being_replaced()) return;
     if (topology::are_moves_paused(map_)) {
       orders_.changes = topology::changes_of(topology::make_pause(map_));
     } else if (map_.shares_data()) {

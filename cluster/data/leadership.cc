@@ -16,6 +16,7 @@
 #include "cluster/data/slow_moves.h"
 #include "cluster/data/watcher.h"
 #include "cluster/topology/departures.h"
+#include "cluster/topology/stranded_moves.h"
 
 namespace quoris::data {
 
@@ -739,10 +740,11 @@ void Leadership::follow_move() {
   const auto is_in = [this](uint64_t count) {
     return [this, count](NodeNumber node) { return acknowledged_by(node) > count; };
   };
-  if (!std::ranges::all_of(entry_.future, is_in(first_))) return;
+  const std::vector<NodeNumber> awaited = topology::awaited_replicas(around_.map(), entry_);
+  if (!std::ranges::all_of(awaited, is_in(first_))) return;
   newcomers_count_ = !QUORIS_PLANTED("data: newcomers never count");
   count_quorum();
-  const bool have_all = is_majority(entry_.future, is_in(answered_)) ||
+  const bool have_all = is_majority(awaited, is_in(answered_)) ||
                         QUORIS_PLANTED("data: a move ends before newcomers have what was answered");
   if (!have_all) return;
   // Where this node stays the primary, what is under way goes on in the next epoch.

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/units.h"
+#include "cluster/topology/stranded_moves.h"
 #include "sim/check/replication_checker.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
@@ -95,6 +96,11 @@ void ReplicationChecker::on_move_complete(PartitionIndex index, const topology::
   if (raw(index) >= states_.size() || has_second_founder()) return;
   const data::Place answered = states_[raw(index)].answered;
   if (answered.synced != entry.epoch || is_on_majority(index, entry.future, answered)) return;
+  // A stranded move ends without the removed members.
+  if (Machine* const primary = machine_of(world(), entry.primary.node)) {
+    const auto awaited = topology::awaited_replicas(primary->control()->map(), entry);
+    if (is_on_majority(index, awaited, answered)) return;
+  }
   complain_of(index, fmt::format("a move ends before a majority of the new replicas has logged {}, "
                                  "which was answered",
                                  position_text(answered)));

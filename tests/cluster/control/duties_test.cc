@@ -5,6 +5,7 @@
 #include <map>
 
 #include "cluster/topology/client_master.h"
+#include "cluster/topology/departures.h"
 #include "tests/cluster/topology/test_cluster.h"
 
 namespace quoris::control {
@@ -578,6 +579,37 @@ TEST_CASE("duties: an even number with one that is long away loses that one", "[
   CHECK(is_change(scene.decide(), raft::ChangeKind::demote, 2));
   scene.configuration = {.voters = nodes({1, 4, 5}), .learners = nodes({2, 3})};
   CHECK_FALSE(scene.decide().configuration);
+}
+
+TEST_CASE("duties: a move ends when all its nodes were given up", "[control]") {
+  Scene scene(1);
+  TestCluster& cluster = scene.cluster;
+  cluster = TestCluster(1, 1);
+  const NodeNumber replica = scene.join();
+  const NodeNumber newcomer = scene.join();
+  const topology::Partition& partition = cluster.map.partitions[0];
+  const auto to = [&](NodeNumber holder) {
+    return std::vector<topology::PlaceStep>{{.partition = PartitionIndex{0},
+                                             .epoch = partition.epoch,
+                                             .replicas = {holder},
+                                             .primary = holder}};
+  };
+  cluster.must(topology::PlaceEmpty{.steps = to(replica)});
+  scene.share_data(1);
+  cluster.must(topology::BeginMoves{.steps = to(newcomer)});
+  const bool has_failed_over = GENERATE(false, true);
+  for (const NodeNumber lost : {replica, newcomer}) {
+    scene.gone(raw(lost), true);
+    cluster.set_state(lost, MemberState::down);
+    cluster.depart(lost);
+    cluster.must(topology::mark_given_up(cluster.map, lost).value());
+    if (has_failed_over && lost == replica) cluster.fail_over();
+  }
+  // One round ends the move, and the next one begins another.
+  for (int round = 0; round < 2; ++round) {
+    for (const topology::MapChange& change : scene.decide().changes) cluster.must(change);
+  }
+  CHECK(partition.future == nodes({1}));
 }
 
 TEST_CASE("duties: a learner of another rack votes first", "[control]") {

@@ -101,5 +101,17 @@ TEST_CASE("moves: newcomers take over when they have what was answered without t
   });
 }
 
+TEST_CASE("moves: a removed node is not awaited once all replicas were given up", "[data]") {
+  Bench bench;
+  bench.begin_epoch(kSelf, {kSecond}, kAll);
+  bench.open();
+  bench.give_up(kSecond);
+  bench.pass(50);
+  bench.stand(kThird, {});
+  CHECK(bench.moved == 0);
+  bench.acknowledge(kThird, 0);
+  CHECK(bench.moved == 1);
+}
+
 }  // namespace
 }  // namespace quoris::data::testing
