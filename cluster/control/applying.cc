@@ -43,6 +43,9 @@ void Control::apply(const raft::LogEntry& entry) {
         "the cluster map was changed in a way that this version ({}) does not know: entry {}",
         parts_.program, raw(entry.index)));
   }
+  if (const auto* removal = std::get_if<topology::RemoveMember>(&*change)) {
+    if (const Member* member = map_.find(removal->member.number)) former_members_.add(*member);
+  }
   const bool was_leaving = is_leaving();
   const Result<topology::Applied, topology::Refused> outcome =
       topology::apply(map_, entry.index, *change);

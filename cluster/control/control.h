@@ -36,6 +36,7 @@
 #include "cluster/bus/bus.h"
 #include "cluster/bus/channel.h"
 #include "cluster/control/duties.h"
+#include "cluster/control/former_members.h"
 #include "cluster/control/leases.h"
 #include "cluster/control/messages.h"
 #include "cluster/control/node_file.h"
@@ -386,6 +387,7 @@ class Control final : private raft::StorageOwner {
   [[nodiscard]] bool do_duties();
   void add_merge(std::vector<topology::MapChange>& changes);
   void push_proposals();
+  [[nodiscard]] bool is_late_join(const topology::MapChange& change, uint64_t now);
   [[nodiscard]] ProposeAnswer take_proposal(NodeNumber from, const Propose& proposal);
   void on_propose(const bus::Sender& from, const Propose& proposal);
   void on_propose_answer(const bus::Sender& from, const ProposeAnswer& answer);
@@ -424,6 +426,7 @@ class Control final : private raft::StorageOwner {
   LeaseGrants grants_;
   Proposals proposals_;
   Requests requests_;
+  FormerMembers former_members_;
   Duties duties_;
   Figures figures_;
 

@@ -315,6 +315,17 @@ uint16_t version_for(const topology::MapChange& change) {
 
 }  // namespace
 
+// The change could admit a node again that has joined through another member and left since.
+bool Control::is_late_join(const topology::MapChange& change, uint64_t now) {
+  const auto* const join = std::get_if<topology::AddMember>(&change);
+  if (join == nullptr) return false;
+  if (const Member* member = map_.find_identity(join->newcomer.identity)) {
+    // Its removal may be among the entries that are not applied yet.
+    return member->departs && map_.version < proposed_;
+  }
+  return former_members_.refuses(join->newcomer, now, options_.proposal_timeout_us);
+}
+
 // index 0: it can't be proposed here and now.
 ProposeAnswer Control::take_proposal(NodeNumber from, const Propose& proposal) {
   ProposeAnswer reply{.request = proposal.request};
@@ -327,7 +338,9 @@ ProposeAnswer Control::take_proposal(NodeNumber from, const Propose& proposal) {
   if (!change) return reply;
   // Whoever asks may not have met all members yet. One that can't read the change would end itself.
   if (!members_before(version_for(*change)).empty()) return reply;
-  const auto index = raft_->propose(now_us(), proposal.change);
+  const uint64_t now = now_us();
+  if (is_late_join(*change, now)) return reply;
+  const auto index = raft_->propose(now, proposal.change);
   if (!index) return reply;
   requests_.add(*index, {.from = from, .request = proposal.request, .term = raft_->term()});
   reply.index = *index;

@@ -390,6 +390,13 @@ TEST_CASE("control: a node that leaves is removed and ends", "[control]") {
   // The leader itself, or another.
   const size_t leaving = GENERATE(false, true) ? leader : (leader + 1) % 4;
   const topology::Member& seen = member(world, leaving, world.node(leaving).config.name);
+  const topology::AddMember join{.newcomer = {.identity = seen.identity,
+                                              .name = seen.name,
+                                              .addresses = seen.addresses,
+                                              .rack = seen.rack,
+                                              .weight = seen.weight,
+                                              .boot = seen.boot,
+                                              .program = seen.program}};
   bool is_done = false;
   world.control(leaving).propose(
       topology::SetDeparting{.member = {.number = seen.number,
@@ -405,7 +412,19 @@ TEST_CASE("control: a node that leaves is removed and ends", "[control]") {
   CHECK(world.node(leaving).fatal.find("has left") != std::string::npos);
   world.node(leaving).kill();
   settle(world, 3);
-  CHECK(world.control((leaving + 1) % 4).map().members.size() == 3);
+  Control& other = world.control((leaving + 1) % 4);
+  CHECK(other.map().members.size() == 3);
+
+  // A delayed duplicate of its join request does not admit it again, unless it keeps asking.
+  const auto members_after_join = [&] {
+    is_done = false;
+    other.propose(join, [&](const ProposalResult& /*result*/) { is_done = true; });
+    world.until([&] { return is_done; }, 2'000, "answered");
+    return other.map().members.size();
+  };
+  CHECK(members_after_join() == 3);
+  world.advance_ms(world.options.proposal_timeout_us / 1'000);
+  CHECK(members_after_join() == 4);
 }
 
 TEST_CASE("control: an empty directory with the id of a node that is down takes the id over",
