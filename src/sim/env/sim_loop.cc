@@ -29,12 +29,15 @@ void SimLoop::clear() {
   for (const auto& source : ready_) source->queued_ = false;
   ready_.clear();
   deferred_.clear();
+  busy_since_us_.reset();
+  yields_ = false;
 }
 
 void SimLoop::iterate() {
   next_ = EventId{0};
   if (paused_) return;
   if (clock_.now_us() > queue_.now_us()) return wake();  // it is still at work
+  if (std::exchange(yields_, false)) return wake();
   clock_.spend_us(kIterationUs);
   for (const auto& source : std::exchange(ready_, {})) {
     source->queued_ = false;
@@ -43,6 +46,12 @@ void SimLoop::iterate() {
   if (handler_ != nullptr) handler_->run_turn();
   for (const std::function<void()>& each : std::exchange(deferred_, {})) each();
   if (handler_ != nullptr && handler_->wants_turn()) wake();
+  if (next_ == EventId{0}) {
+    busy_since_us_.reset();
+  } else {
+    if (!busy_since_us_) busy_since_us_ = clock_.now_us();
+    yields_ = clock_.now_us() - *busy_since_us_ > kTimerDelayUsMax;
+  }
   if (after_turn_) after_turn_();
 }
 

@@ -11,6 +11,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "base/stream.h"
@@ -40,6 +41,10 @@ class SimLoop {
  public:
   // What an iteration costs at least: the system calls of poll, reads and writes.
   static constexpr uint64_t kIterationUs = 15;
+
+  // A turn that asks for the next one is ahead of the timers that fell due meanwhile. After this
+  // long without a break they go first, or no disk job would end while the process has work.
+  static constexpr uint64_t kTimerDelayUsMax = 500'000;
 
   // REQUIRES: both outlive this.
   SimLoop(EventQueue& queue, SimClock& clock) : queue_(queue), clock_(clock) {}
@@ -84,6 +89,8 @@ class SimLoop {
   std::vector<std::function<void()>> deferred_;
   EventId next_{0};
   bool paused_ = false;
+  std::optional<uint64_t> busy_since_us_;  // each turn since then has asked for the next one
+  bool yields_ = false;                    // the next iteration lets due timers fire first
 };
 
 }  // namespace quoris::sim
