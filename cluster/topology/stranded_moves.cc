@@ -37,8 +37,9 @@ std::vector<MapChange> end_stranded_moves(const ClusterMap& map) {
     // Only the present primary may be named while it is down, so the side that contains it stays.
     const NodeNumber primary = partition.primary.node;
     auto& steps = contains(partition.replicas, primary) ? cancels.steps : switches.steps;
-    steps.push_back(
-        {.partition = static_cast<PartitionIndex>(i), .epoch = partition.epoch, .primary = primary});
+    steps.push_back({.partition = static_cast<PartitionIndex>(i),
+                     .epoch = partition.epoch,
+                     .primary = primary});
   }
   std::vector<MapChange> changes;
   if (!cancels.steps.empty()) changes.emplace_back(std::move(cancels));

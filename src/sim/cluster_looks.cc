@@ -102,6 +102,19 @@ bool has_good_clock(World& world, Machine& machine) {
                   std::abs(error - errors[(errors.size() - 1) / 2])) < kSureUs;
 }
 
+bool had_stalled_link(World& world, uint64_t since_us) {
+  // A round trip and an fsync on the slowest network and disk of the search take less.
+  constexpr uint64_t kCatchUpUs = 100'000;
+  const uint64_t from_us = since_us - std::min(since_us, kCatchUpUs);
+  for (size_t a = 0; a < world.nodes(); ++a) {
+    for (size_t b = 0; b < a; ++b) {
+      const HostId other = world.machine(b).host();
+      if (world.network().was_stalled(world.machine(a).host(), other, from_us)) return true;
+    }
+  }
+  return false;
+}
+
 const data::Replicator* replicator_of(Machine& machine) {
   if (machine.node() == nullptr || machine.node()->shared_data() == nullptr) return nullptr;
   member::Replication& replication = machine.node()->shared_data()->replication();

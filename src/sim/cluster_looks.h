@@ -37,6 +37,10 @@ namespace quoris::sim {
 // REQUIRES: machine.control().
 [[nodiscard]] bool may_lack_time(World& world, Machine& machine);
 
+// Whether a connection between two nodes has waited for a retransmission since then, or was still
+// delivering what had queued up behind one.
+[[nodiscard]] bool had_stalled_link(World& world, uint64_t since_us);
+
 // Null: the machine has no part in shared data at this moment.
 [[nodiscard]] const data::Replicator* replicator_of(Machine& machine);
 

@@ -24,6 +24,8 @@ bool ProgressChecker::is_excused(const Operation& operation) {
   const bool is_newcomer = world().is_cluster() && operation.error == "LOADING";
   if (!world().shares_data() && !is_newcomer) return false;
   if (disturbances_.of_network(from_us, to_us)) return true;
+  // TCP's back-off can outlast the grace period of a network fault.
+  if (operation.outcome != Outcome::ok && had_stalled_link(world(), from_us)) return true;
   for (size_t node = 0; node < world().nodes(); ++node) {
     Machine& machine = world().machine(node);
     if (!machine.is_deployed()) continue;

@@ -186,6 +186,20 @@ bool SimNetwork::are_connected(HostId a, HostId b) const {
   });
 }
 
+bool SimNetwork::was_stalled(HostId a, HostId b, uint64_t since_us) const {
+  const auto is_open = [a, b](const std::shared_ptr<SimSocket>& end) {
+    return end != nullptr && end->state_ == SimSocket::State::open &&
+           std::minmax(end->place().host, end->place().peer) == std::minmax(a, b);
+  };
+  const auto has_waited = [since_us](const std::shared_ptr<SimSocket>& end) {
+    return end->stuck_since_us_ != EventQueue::kNever || end->resumed_us_ > since_us;
+  };
+  return std::ranges::any_of(connections_, [&](const auto& each) {
+    return std::ranges::all_of(each.second.ends, is_open) &&
+           std::ranges::any_of(each.second.ends, has_waited);
+  });
+}
+
 // --- connections ---------------------------------------------------------------------------------
 
 SimNetwork::Connection* SimNetwork::find(uint64_t id) {
@@ -404,6 +418,7 @@ void SimNetwork::send_again(uint64_t id, size_t side) {
   const bool arrives = passes(here, there);
   if (arrives && passes(there, here)) {
     from->stuck_since_us_ = EventQueue::kNever;
+    from->resumed_us_ = queue_.now_us();
     figures_.delayed += from->flight_.size();
     uint64_t at_us = queue_.now_us() + travel_us(here, there, 0);
     for (SimSocket::Segment& segment : from->flight_) {

@@ -147,6 +147,10 @@ class SimNetwork {
   // Whether one of them is in the middle of a connection with the other.
   [[nodiscard]] bool are_connected(HostId a, HostId b) const;
 
+  // Whether a connection between the two, open at both ends, has waited for a retransmission after
+  // `since_us`. The back-off can outlast a cut by NetworkLimits::last_retry_us.
+  [[nodiscard]] bool was_stalled(HostId a, HostId b, uint64_t since_us) const;
+
   [[nodiscard]] const NetworkFigures& figures() const { return figures_; }
 
   [[nodiscard]] const NetworkLimits& limits() const { return limits_; }

@@ -94,6 +94,7 @@ class SimSocket final : public LoopSource, public std::enable_shared_from_this<S
   uint64_t last_arrival_us_ = 0;
   bool arrival_is_scheduled_ = false;
   uint64_t stuck_since_us_ = EventQueue::kNever;  // no acknowledgement since
+  uint64_t resumed_us_ = 0;                       // when a retransmission last got through
   uint64_t retry_us_ = 0;
   bool retry_is_scheduled_ = false;
   bool waits_for_window_ = false;

@@ -250,6 +250,26 @@ TEST_CASE("sim network: over a cut link there is silence, and what waited arrive
   CHECK(bench.other().received == "hello");
 }
 
+TEST_CASE("sim network: a connection is stalled until its retransmission gets through", "[sim]") {
+  NetworkBench bench;
+  End& end = bench.connected();
+  const auto was_stalled = [&](uint64_t since_us) {
+    return bench.network.was_stalled(bench.b, bench.a, since_us);
+  };
+  CHECK_FALSE(was_stalled(0));
+  bench.cut();
+  end.send("hello");
+  // Retransmissions follow after 3 and after 6.2 seconds.
+  bench.run(4 * kUsPerSecond);
+  bench.mend();
+  bench.run(2 * kUsPerSecond);
+  const uint64_t stalled_us = bench.queue.now_us();
+  CHECK(was_stalled(stalled_us));
+  bench.run(kUsPerSecond);
+  CHECK(was_stalled(stalled_us));
+  CHECK_FALSE(was_stalled(bench.queue.now_us()));
+}
+
 TEST_CASE("sim network: a sender over a cut link gives up in time, the other end hears nothing",
           "[sim]") {
   NetworkBench bench;
