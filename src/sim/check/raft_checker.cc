@@ -63,7 +63,12 @@ void RaftChecker::check_applied(Machine& machine, const raft::Raft& raft, Seen& 
                          raw(raft.applied_index()), raw(raft.durable_index())));
   }
   using raft::operator+;
-  LogIndex index = std::max(seen.checked, log.base().index);
+  LogIndex index = seen.checked;
+  while (index < log.base().index) {
+    index = index + 1;
+    const bool is_new = seen.checked != LogIndex{0} && !seen.cluster->entries.contains(index);
+    if (is_new) seen.cluster->unseen.insert(index);
+  }
   seen.checked = raft.applied_index();
   while (index < std::min(raft.applied_index(), log.last_index())) {
     index = index + 1;
@@ -95,7 +100,14 @@ void RaftChecker::on_proposal(const Proposal& proposal) {
   on_turn(machine);
   const Seen& seen = seen_[proposal.node];
   const uint64_t digest = digest_of(raft::EntryKind::command, proposal.change);
-  if (seen.cluster != nullptr && seen.cluster->changes.contains(digest)) return;
+  if (seen.cluster != nullptr) {
+    if (seen.cluster->changes.contains(digest)) return;
+    // Each unseen entry can explain one proposal.
+    if (!seen.cluster->unseen.empty()) {
+      seen.cluster->unseen.erase(seen.cluster->unseen.begin());
+      return;
+    }
+  }
   complain(fmt::format("{} says that proposal {} was applied, and no entry says so", at(machine),
                        proposal.id));
 }

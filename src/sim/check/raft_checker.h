@@ -41,6 +41,8 @@ class RaftChecker final : public Checker {
     std::map<Term, NodeNumber> leaders;
     std::map<LogIndex, Entry> entries;
     std::set<uint64_t> changes;  // digests of the payloads among them
+    // Entries that a node applied and compacted within one turn, so that none was seen.
+    std::set<LogIndex> unseen;
   };
 
   // What was looked at of a process.
