@@ -21,6 +21,10 @@ constexpr uint64_t kSilenceUs = 100'000;
 // exceeds the 100 ms after which a busy node says so (member/busy_nodes.cc).
 constexpr uint64_t kLinkedSilenceUs = 250'000;
 
+// A long command at either end lets the data link time out while answers wait behind it. The bus
+// reconnects within its longest backoff and a handshake.
+constexpr uint64_t kReconnectUs = 2'000'000;
+
 // A read that the primary has not answered for so long is asked of the copies, each time anew.
 // Less: copies read where a primary is only busy.
 constexpr uint64_t kReadPatienceUs = 100'000;
@@ -32,13 +36,16 @@ constexpr uint64_t kPauseUs = 20'000;
 
 void Coordinator::submit(Command command, Ended ended) {
   const LaneKey key(command.partition, command.connection);
-  const uint64_t due_us = way_.working_us() + command.timeout_us;
+  const uint64_t working_us = way_.working_us();
+  const uint64_t due_us = working_us + command.timeout_us;
+  const uint64_t now_us = way_.now_us();
   Open request{.id = ++last_id_,
                .command = std::move(command),
                .ended = std::move(ended),
                .executor = {},
+               .held_us = now_us - working_us,
                .due_us = due_us,
-               .copies_asked_us = way_.now_us(),
+               .copies_asked_us = now_us,
                .agreement = {}};
   lane_of_.emplace(request.id, key);
   Lane& lane = lanes_[key];
@@ -124,6 +131,7 @@ void Coordinator::pump(Lane& lane) {
     request.executor = entry->primary;
     request.sent_us = way_.now_us();
     request.outdated_us = 0;
+    request.met_busy_executor = request.awaits_link = false;
     request.position =
         way_.send(entry->primary.node,
                   {.where = {.partition = request.command.partition, .epoch = entry->epoch},
@@ -276,15 +284,18 @@ void Coordinator::lose(const LaneKey& key, Open& request) {
 
 // One that gives the partition away has let requests wait, and refuses them when it knows of the
 // new epoch, which may be later than here.
-bool Coordinator::is_lost(Open& request, const topology::Partition& entry) {
+bool Coordinator::is_lost(Open& request, const topology::Partition& entry, uint64_t working_us) {
+  if (request.is_sent && way_.is_busy(request.executor.node)) request.met_busy_executor = true;
   if (!request.is_sent || entry.epoch == request.epoch || entry.primary == request.executor) {
     return false;
   }
   const uint64_t now_us = way_.now_us();
   if (request.outdated_us == 0 || way_.is_busy(request.executor.node)) request.outdated_us = now_us;
-  if (way_.is_current(request.executor) || way_.is_busy(request.executor.node)) {
-    return now_us > request.outdated_us + kLinkedSilenceUs;
-  }
+  const bool is_there = way_.is_current(request.executor) || way_.is_busy(request.executor.node);
+  const bool was_busy_here = now_us > working_us + request.held_us + kSilenceUs;
+  if (!is_there && (was_busy_here || request.met_busy_executor)) request.awaits_link = true;
+  if (request.awaits_link) return now_us > request.outdated_us + kReconnectUs;
+  if (is_there) return now_us > request.outdated_us + kLinkedSilenceUs;
   return now_us > request.sent_us + kSilenceUs;
 }
 
@@ -321,7 +332,7 @@ void Coordinator::tick() {
       const bool is_over = is_passed || request.is_given_up || working_us > request.due_us;
       if (is_over || (!request.is_sent && is_blocked(request))) {
         ended.push_back(request.id);
-      } else if (entry != nullptr && is_lost(request, *entry)) {
+      } else if (entry != nullptr && is_lost(request, *entry, working_us)) {
         lost.push_back(request.id);
       }
     }

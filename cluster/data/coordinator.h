@@ -110,6 +110,9 @@ class Coordinator {
     uint64_t position = 0;  // Way::send()
     uint64_t sent_us = 0;
     uint64_t outdated_us = 0;  // when tick() first saw a later epoch; 0: it has not
+    uint64_t held_us = 0;      // how long this node had been busy in all when the request came
+    bool met_busy_executor = false;
+    bool awaits_link = false;  // a long command has cost the link to its executor
     uint64_t not_before_us = 0;
     uint64_t due_us = 0;           // by Way::working_us()
     uint64_t copies_asked_us = 0;  // or when it came
@@ -136,7 +139,7 @@ class Coordinator {
   // The executor can't say any more what became of it.
   void lose(const LaneKey& key, Open& request);
   // The executor is none any more, and has had time to say what became of the request.
-  [[nodiscard]] bool is_lost(Open& request, const topology::Partition& entry);
+  [[nodiscard]] bool is_lost(Open& request, const topology::Partition& entry, uint64_t working_us);
   [[nodiscard]] Open* find(const LaneKey& key, uint64_t id);
   // The copies may answer it: they could miss, or foresee, other requests of its connection.
   [[nodiscard]] static bool may_agree(const Lane& lane);

@@ -37,11 +37,11 @@ struct Desk : Coordinator::Way {
     return position > last_left;
   }
 
-  [[nodiscard]] uint64_t working_us() const override { return now; }
+  [[nodiscard]] uint64_t working_us() const override { return now - held_us; }
 
   [[nodiscard]] uint64_t paused_us(PartitionIndex /*partition*/) const override { return 0; }
 
-  [[nodiscard]] bool is_busy(NodeNumber /*node*/) const override { return false; }
+  [[nodiscard]] bool is_busy(NodeNumber node) const override { return node == busy; }
 
   [[nodiscard]] bool is_blocked(PartitionIndex /*partition*/, Level /*level*/) const override {
     return false;
@@ -71,6 +71,8 @@ struct Desk : Coordinator::Way {
   }
 
   uint64_t now = 1'000;
+  uint64_t held_us = 0;  // by long commands on this node
+  NodeNumber busy{0};
   uint64_t last_left = UINT64_MAX;  // later requests are still on this node
   topology::Partition entry_;
   topology::Primary reachable{.node = NodeNumber{1}, .boot = BootNumber{1}};
@@ -227,6 +229,34 @@ TEST_CASE("coordinator: who gives a partition away has time to refuse what it le
   }
   SECTION("it can't be reached any more") {
     desk.reachable = desk.entry_.primary;
+    desk.coordinator.tick();
+    CHECK(desk.ends == Ends{"INCR a: uncertain"});
+  }
+}
+
+TEST_CASE("coordinator: a link that a long command has cost is waited for", "[data]") {
+  Desk desk;
+  desk.ask("INCR a");
+  if (GENERATE(true, false)) {
+    desk.now += desk.held_us = 11'000'000;
+  } else {
+    desk.busy = NodeNumber{1};
+    desk.coordinator.tick();
+    desk.busy = NodeNumber{0};
+  }
+  desk.now += 200'000;
+  desk.reachable = desk.entry_.primary = {.node = NodeNumber{2}, .boot = BootNumber{1}};
+  desk.begin_epoch(2);
+  desk.coordinator.tick();
+  desk.now += 1'000'000;
+  desk.coordinator.tick();
+  REQUIRE(desk.ends.empty());
+  SECTION("the answer comes with the link") {
+    desk.answer(0, Outcome::done);
+    CHECK(desk.ends == Ends{"INCR a: done"});
+  }
+  SECTION("the link stays down") {
+    desk.now += 1'000'001;
     desk.coordinator.tick();
     CHECK(desk.ends == Ends{"INCR a: uncertain"});
   }
