@@ -128,6 +128,9 @@ class Control final : private raft::StorageOwner {
   // Not founded: nothing was heard of it yet.
   [[nodiscard]] const topology::ClusterMap& map() const { return map_; }
 
+  // After a start: with the entries of the log that are not yet known to be committed.
+  [[nodiscard]] const topology::ClusterMap& known_map() const { return peers_.known_map(); }
+
   // The map's hash: equal maps have the same. Computed when it is asked for and the map has
   // changed.
   [[nodiscard]] uint64_t map_hash() const;

@@ -35,7 +35,7 @@ size_t smallest_majority(World& world) {
       return member.state != topology::MemberState::down ||
              control->raft()->configuration().is_voter(member.number);
     };
-    const auto counted = std::ranges::count_if(control->map().members, counts);
+    const auto counted = std::ranges::count_if(control->known_map().members, counts);
     members = std::min(members, static_cast<size_t>(counted));
   }
   return members / 2 + 1;
