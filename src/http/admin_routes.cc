@@ -14,9 +14,9 @@ namespace {
 constexpr std::string_view kMetricsType = "text/plain; version=0.0.4; charset=utf-8";
 
 // Runs one command whose reply is a string, which `show` makes a response of.
-Outcome ask_text(std::string_view command, Response (*show)(const std::string&)) {
+Outcome ask_text(std::initializer_list<std::string_view> command, Response (*show)(const std::string&)) {
   Ask ask{.first_as_bytes = true};
-  ask.commands.add({command});
+  ask.commands.add(command);
   ask.then = [show](Replies& replies) -> Outcome {
     if (!replies[0].is_bytes) return result_response(std::move(replies[0]));
     std::string text;
@@ -62,11 +62,15 @@ Response health(std::string_view unready) {
 }  // namespace
 
 Outcome show_status(Call& /*call*/) {
-  return ask_text("STATUS", [](const std::string& text) { return json_response(text); });
+  return ask_text({"STATUS"}, [](const std::string& text) { return json_response(text); });
+}
+
+Outcome show_history(Call& /*call*/) {
+  return ask_text({"STATUS", "HISTORY"}, [](const std::string& text) { return json_response(text); });
 }
 
 Outcome show_events(Call& /*call*/) {
-  return ask_text("STATUS", [](const std::string& text) {
+  return ask_text({"STATUS"}, [](const std::string& text) {
     Response response{.type = "text/event-stream",
                       .headers = "X-Accel-Buffering: no\r\n",  // nginx would gather some first
                       .is_event = true};
@@ -80,7 +84,7 @@ Outcome show_events(Call& /*call*/) {
 Outcome show_nodes(Call& /*call*/) { return ask_result({"NODES", "FULL"}); }
 
 Outcome show_metrics(Call& /*call*/) {
-  return ask_text("METRICS", [](const std::string& text) {
+  return ask_text({"METRICS"}, [](const std::string& text) {
     Response response{.type = kMetricsType};
     response.body.append(text);
     return response;

@@ -23,6 +23,7 @@ constexpr auto kRoutes = std::to_array<Route>({
     {"POST", "/commands", &run_commands},
     {"GET", "/metrics", &show_metrics, "*"},
     {"GET", "/admin/status", &show_status},
+    {"GET", "/admin/history", &show_history},
     {"GET", "/admin/nodes", &show_nodes},
     {"GET", "/admin/events", &show_events},
     {"POST", "/admin/join", &join_cluster},

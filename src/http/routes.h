@@ -37,6 +37,7 @@ Outcome remove_key(Call& call);
 Outcome list_keys(Call& call);
 Outcome run_commands(Call& call);
 Outcome show_status(Call& call);
+Outcome show_history(Call& call);
 Outcome show_events(Call& call);
 Outcome show_nodes(Call& call);
 Outcome show_metrics(Call& call);

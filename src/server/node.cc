@@ -14,6 +14,7 @@
 #include "server/errands/errand.h"
 #include "server/monitoring/keyspace_figures.h"
 #include "server/monitoring/node_figures.h"
+#include "server/monitoring/recorder.h"
 #include "server/random_hex.h"
 #include "server/replica/replica.h"
 #include "server/tracing/tracer.h"
@@ -102,7 +103,8 @@ Node::Node(const Parts& parts)
       node_id_(parts.settings.values().node_id),
       replica_(std::make_unique<Replica>(*this)),
       errands_(std::make_unique<Errands>()),
-      tracer_(std::make_unique<Tracer>(*this)) {
+      tracer_(std::make_unique<Tracer>(*this)),
+      recorder_(std::make_unique<Recorder>(*this)) {
   if (cluster_ != nullptr) {
     node_id_ = cluster_->name();
     map_watch_ = std::make_unique<MapWatch>(*this, *cluster_);
@@ -331,7 +333,8 @@ void Node::tick() {
                         .ops_per_s = stats_.ops_rate.per_second()});
   }
   // Not by the wall clock: where that jumps back, snapshots and the version ceiling would wait.
-  if (const uint64_t now_ns = env_.clock.monotonic_ns(); now_ns >= next_second_ns_) {
+  const uint64_t now_ns = env_.clock.monotonic_ns();
+  if (now_ns >= next_second_ns_) {
     next_second_ns_ = now_ns + kNsPerSecond;
     const auto now_s = static_cast<int64_t>(now_ns / kNsPerSecond);
     if (stats_.recent_latency.is_due(now_s)) {
@@ -340,6 +343,7 @@ void Node::tick() {
     if (may_change_data()) defragmentation_.begin_if_due();
     durability_.tick();
   }
+  edge_.run_unmetered([this, now_ns] { recorder_->tick(now_ns); });
   clients_.tick();
   tracking_.tick();
   replica_->tick();

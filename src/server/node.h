@@ -61,6 +61,7 @@ class Member;
 namespace quoris::server {
 
 class Errands;
+class Recorder;
 class Replica;
 class SharedData;
 class Tracer;
@@ -107,6 +108,10 @@ class NodeEdge : public Breather {
   [[nodiscard]] virtual Result<bool> begin_copy(const Stream& /*stream*/) {
     return Error{Errc::unsupported, "this process can't be copied"};
   }
+
+  // Runs `reader`, which only reads statistics. The simulator charges no time for it, so what is
+  // recorded has no influence on a run.
+  virtual void run_unmetered(const std::function<void()>& reader) { reader(); }
 
   // A long command is running: what has to go on meanwhile may do so, and is to cost it next to
   // nothing. Changes nothing of the node.
@@ -196,6 +201,8 @@ class Node final : public TurnHandler {
   [[nodiscard]] LatencyMonitor& latency() { return latency_; }
 
   [[nodiscard]] HotKeys& hot_keys() { return hot_keys_; }
+
+  [[nodiscard]] const Recorder& recorder() const { return *recorder_; }
 
   [[nodiscard]] Tracer& tracer() { return *tracer_; }
 
@@ -445,6 +452,7 @@ class Node final : public TurnHandler {
   std::unique_ptr<Errands> errands_;
   HotKeys hot_keys_;
   std::unique_ptr<Tracer> tracer_;
+  std::unique_ptr<Recorder> recorder_;
   int64_t turn_began_us_ = 0;
 };
 

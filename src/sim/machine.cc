@@ -317,11 +317,16 @@ void Machine::post(std::function<void(control::Control&)> call) {
   });
 }
 
-std::string Machine::status() {
+void Machine::run_unmetered(const std::function<void()>& reader) {
   const uint64_t cost_us = clock_.cost_of_look();
   clock_.set_cost_of_look(0);
-  std::string text = server::status_text(*life_->node, nullptr);
+  reader();
   clock_.set_cost_of_look(cost_us);
+}
+
+std::string Machine::status() {
+  std::string text;
+  run_unmetered([&] { text = server::status_text(*life_->node, nullptr); });
   return text;
 }
 

@@ -226,6 +226,7 @@ class Machine final : private server::NodeEdge,
   void sleep_us(uint64_t microseconds) override { clock_.spend_us(microseconds); }
 
   [[nodiscard]] Transport* transport() override;
+  void run_unmetered(const std::function<void()>& reader) override;
 
   // --- TurnHandler -------------------------------------------------------------------------------
   void run_turn() override;

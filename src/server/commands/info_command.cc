@@ -1,9 +1,12 @@
 // INFO, METRICS and STATUS: what a node tells of itself, for people and for programs.
 #include "server/commands/info_command.h"
 
+#include "command/args.h"
+#include "command/errors.h"
 #include "server/commands/monitoring_commands.h"
 #include "server/monitoring/info_sections.h"
 #include "server/monitoring/metrics.h"
+#include "server/monitoring/recorder.h"
 #include "server/monitoring/status_report.h"
 #include "server/node.h"
 #include "server/node_context.h"
@@ -19,7 +22,13 @@ void handle_metrics(NodeContext& context) {
 }
 
 void handle_status(NodeContext& context) {
-  context.reply().verbatim("txt", status_text(context.node(), &context.session()));
+  if (context.count() == 1) {
+    return context.reply().verbatim("txt", status_text(context.node(), &context.session()));
+  }
+  if (context.count() > 2 || !command::is(context.argument(1), "HISTORY")) {
+    return context.reply().error(command::errors::kSyntax);
+  }
+  context.reply().verbatim("txt", context.node().recorder().text());
 }
 
 }  // namespace quoris::server

@@ -149,6 +149,8 @@ constexpr auto kHotKeysArguments = std::to_array<Argument>({
     optional_word("full", "FULL"),
 });
 
+constexpr auto kStatusArguments = std::to_array<Argument>({optional_word("history", "HISTORY")});
+
 constexpr auto kCountArgument = std::to_array<Argument>({
     {.name = "count", .type = ArgumentType::integer, .flags = Argument::optional},
 });
@@ -336,13 +338,14 @@ constexpr auto kQuorisRows = std::to_array<CommandSpec>({
      .summary = "Shows this node's figures in the text format of Prometheus.",
      .node_handler = &handle_metrics},
     {.name = "STATUS",
-     .arity = 1,
+     .arity = -1,
      .flags = admin | noscript | loading | stale | skip_slowlog,  // asked all the time
      .tips = kNodeReportTips,
      .group = CommandGroup::server,
      .since = "0.1.0",
      .complexity = "O(N), N being the partitions",
-     .summary = "Tells how this node and its cluster fare, as JSON.",
+     .summary = "Shows the state of this node and its cluster, or its history and events, as JSON.",
+     .arguments = kStatusArguments,
      .node_handler = &handle_status},
     {.name = "WAITCONVERGED",
      .arity = 2,

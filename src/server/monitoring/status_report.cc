@@ -13,6 +13,7 @@
 #include "server/cluster/shared_data.h"
 #include "server/commands/admin_commands.h"
 #include "server/monitoring/node_figures.h"
+#include "server/monitoring/recorder.h"
 #include "server/node.h"
 #include "server/versions.h"
 
@@ -323,6 +324,7 @@ std::string status_text(Node& node, Session* asker) {
   write_figures(look, out);
   write_slow(look, out);
   write_hot(look, out);
+  out.number("history_revision", node.recorder().revision());
   out.end_object();
   return text;
 }

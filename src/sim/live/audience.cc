@@ -72,11 +72,14 @@ void Audience::answer(std::span<const std::string_view> words, resp::ReplyWriter
     if (has_name) return reply.error("WRONGPASS this simulation has no users");
     return reply.ok();
   }
-  if (name == "STATUS") return reply.verbatim("txt", show_.status());
+  if (name == "STATUS") {
+    const bool wants_history = words.size() == 2 && equals_ignoring_case(words[1], "HISTORY");
+    return reply.verbatim("txt", wants_history ? show_.history() : show_.status());
+  }
   if (name != "SIM") {
     return reply.error(
-        "ERR this is a simulation: its page, /admin/status, /admin/events and the "
-        "command SIM are all it serves");
+        "ERR this is a simulation: its page, /admin/status, /admin/events, /admin/history and "
+        "the command SIM are all it serves");
   }
   const Status done = show_.take_order(words.subspan(1));
   if (done) return reply.ok();

@@ -50,6 +50,9 @@ class Show final : private Director {
   // one alone while no such node answers.
   [[nodiscard]] std::string status();
 
+  // The same node's answer to STATUS HISTORY; an empty object while no such node answers.
+  [[nodiscard]] std::string history();
+
   // The words behind SIM.
   [[nodiscard]] Status take_order(std::span<const std::string_view> words);
 

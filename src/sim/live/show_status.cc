@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/units.h"
+#include "server/monitoring/recorder.h"
 #include "sim/live/show.h"
 #include "sim/sim_options.h"
 #include "sim/world.h"
@@ -61,6 +62,11 @@ std::string Show::status() {
   if (machine == nullptr) return text;
   text.back() = ',';
   return text + machine->status().substr(1);
+}
+
+std::string Show::history() {
+  Machine* const machine = seen_machine();
+  return machine == nullptr ? "{}" : machine->node()->recorder().text();
 }
 
 Machine* Show::seen_machine() {
