@@ -1,16 +1,23 @@
 # join_page(<folder> <variable>): the folder's index.html with its style sheet and its scripts, in
 # their order, in place of the links to them. A change of a file configures the build again.
-function(join_page folder variable)
+# A script that the folder lacks is taken from `libraries`, another folder.
+function(join_page folder libraries variable)
   file(READ ${folder}/index.html page)
   file(GLOB parts ${folder}/*.html ${folder}/*.css ${folder}/*.js)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${parts})
   file(READ ${folder}/page.css style)
   string(REPLACE "<link rel=\"stylesheet\" href=\"page.css\">" "<style>\n${style}</style>" page
                  "${page}")
-  string(REGEX MATCHALL "<script src=\"[a-z]+.js\"></script>\n" links "${page}")
+  string(REGEX MATCHALL "<script src=\"[a-z_.]+\"></script>\n" links "${page}")
   foreach(link ${links})
     string(REGEX REPLACE ".*\"(.*)\".*\n" "\\1" name "${link}")
-    file(READ ${folder}/${name} text)
+    set(path ${folder}/${name})
+    if(NOT EXISTS ${path})
+      set(path ${libraries}/${name})
+      set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${path})
+    endif()
+    file(READ ${path} text)
+    string(REGEX REPLACE "//# sourceMappingURL=[^\n]*" "" text "${text}")
     string(APPEND script "${text}\n")
     string(REPLACE "${link}" "" page "${page}")
   endforeach()

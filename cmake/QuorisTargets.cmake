@@ -21,6 +21,9 @@ add_library(quoris_lua INTERFACE)
 target_include_directories(quoris_lua SYSTEM INTERFACE ${lua_INCLUDE_DIRS})
 target_link_libraries(quoris_lua INTERFACE ${LUA_ARCHIVE} m dl)
 
+# The console's chart library, which becomes part of its page. Debian's package is libjs-dygraphs.
+find_path(DYGRAPHS_DIR dygraph.min.js PATHS /usr/share/javascript/dygraphs REQUIRED)
+
 # Header files without a target of their own.
 find_path(NLOHMANN_HEADERS nlohmann/json.hpp REQUIRED)
 
@@ -95,7 +98,7 @@ endfunction()
 
 # quoris_page(<room> <folder>): the page in the folder becomes a string of the room's program.
 function(quoris_page room folder)
-  join_page(${CMAKE_SOURCE_DIR}/${folder} QUORIS_PAGE)
+  join_page(${CMAKE_SOURCE_DIR}/${folder} ${DYGRAPHS_DIR} QUORIS_PAGE)
   set(source ${CMAKE_BINARY_DIR}/generated/${room}_page.cc)
   configure_file(${CMAKE_SOURCE_DIR}/${folder}/page.cc.in ${source} @ONLY)
   target_sources(quoris_${room} PRIVATE ${source})

@@ -14,7 +14,8 @@ namespace {
 constexpr std::string_view kMetricsType = "text/plain; version=0.0.4; charset=utf-8";
 
 // Runs one command whose reply is a string, which `show` makes a response of.
-Outcome ask_text(std::initializer_list<std::string_view> command, Response (*show)(const std::string&)) {
+Outcome ask_text(std::initializer_list<std::string_view> command,
+                 Response (*show)(const std::string&)) {
   Ask ask{.first_as_bytes = true};
   ask.commands.add(command);
   ask.then = [show](Replies& replies) -> Outcome {
@@ -66,7 +67,8 @@ Outcome show_status(Call& /*call*/) {
 }
 
 Outcome show_history(Call& /*call*/) {
-  return ask_text({"STATUS", "HISTORY"}, [](const std::string& text) { return json_response(text); });
+  return ask_text({"STATUS", "HISTORY"},
+                  [](const std::string& text) { return json_response(text); });
 }
 
 Outcome show_events(Call& /*call*/) {

@@ -44,8 +44,8 @@ enum class EventKind : uint8_t {
 struct NodeEvent {
   int64_t time_ms = 0;  // when this node noticed it; of a merged event, the first time
   EventKind kind = EventKind::started;
-  std::string node{};  // the node it is about; empty: the whole cluster
-  uint64_t count = 0;  // partitions, replicas, keys or writes; 0: the kind counts nothing
+  std::string node{};   // the node it is about; empty: the whole cluster
+  uint64_t count = 0;   // partitions, replicas, keys or writes; 0: the kind counts nothing
   int64_t last_ms = 0;  // when the count last grew; set by EventLog
 };
 

@@ -19,7 +19,9 @@ namespace {
 constexpr float kUnknownSample = std::numeric_limits<float>::quiet_NaN();
 
 // A counter that has shrunk was reset by CONFIG RESETSTAT.
-uint64_t counter_growth(uint64_t before, uint64_t now) { return now >= before ? now - before : now; }
+uint64_t counter_growth(uint64_t before, uint64_t now) {
+  return now >= before ? now - before : now;
+}
 
 float sampled_ratio(uint64_t dividend, uint64_t divisor) {
   return static_cast<float>(dividend) / static_cast<float>(divisor);
