@@ -81,7 +81,7 @@ class PythonRedis(ServerTest):
 
     def test_server_commands_parse(self):
         info = self.redis.info()
-        self.assertEqual(info["redis_version"], "7.0.15")
+        self.assertEqual(info["redis_version"], "7.4.7")
         if not quoris_is_oracle():
             self.assertIn("quoris_version", info)
         self.assertGreater(info["used_memory"], 0)

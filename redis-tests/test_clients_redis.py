@@ -66,7 +66,7 @@ class Cli(RedisTools):
         output = self.cli("-3", "--no-raw", "CONFIG", "GET", "maxmemory")
         self.assertEqual(output, '1# "maxmemory" => "0"\n')
         self.assertIn('"proto" => (integer) 3', self.cli("-3", "--no-raw", "HELLO"))
-        self.assertIn("redis_version:7.0.15", self.cli("-3", "INFO", "server"))
+        self.assertIn("redis_version:7.4.7", self.cli("-3", "INFO", "server"))
 
     def test_scan(self):
         self.fill(2000)

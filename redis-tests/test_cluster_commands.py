@@ -87,7 +87,7 @@ class BesideRedis(Founder):
                           ("COUNTKEYSINSLOT", "x"), ("GETKEYSINSLOT", "x", "1"),
                           ("GETKEYSINSLOT", "1", "x"), ("GETKEYSINSLOT", "1", "-1"),
                           ("GETKEYSINSLOT", "16384", "1"), ("GETKEYSINSLOT", "0", "0"),
-                          ("MYSHARDID",), ("NODES", "x"), ("SLOTS", "x"), ("LINKS",), (),
+                          ("NOSUCH",), ("NODES", "x"), ("SLOTS", "x"), ("LINKS",), (),
                           ("REPLICAS", "0" * 40)):
             self.same("CLUSTER", *arguments)
 

@@ -45,8 +45,9 @@ def without_seen_times(found):
     if isinstance(found, dict):
         return {name: without_seen_times(value) for name, value in found.items()}
     items = [without_seen_times(item) for item in found]
-    if b"seen-time" in items:
-        items[items.index(b"seen-time") + 1] = None
+    for name in (b"seen-time", b"active-time"):
+        if name in items:
+            del items[items.index(name):items.index(name) + 2]
     return items
 
 

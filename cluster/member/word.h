@@ -19,6 +19,7 @@ struct Word {
     report = 5,         // `text` is the answer to a question
     hot_keys = 6,       // which `subject` keys are used most? `text`: who asks
     traced = 7,         // `text` tells of a request that ran here
+    fsync = 8,          // fsync the log and report the positions of the replicas. `text`: who asks
   };
 
   Kind kind = Kind::message;

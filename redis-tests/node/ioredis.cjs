@@ -82,7 +82,7 @@ async function main() {
   await pipelineAndMulti(redis);
   await blockingAndPubSub(redis);
   await scanAndMonitor(redis);
-  assert.match(await redis.info(), /redis_version:7\.0\.15/);
+  assert.match(await redis.info(), /redis_version:7\.4\.7/);
   assert.equal(await redis.quit(), "OK");
 }
 

@@ -97,7 +97,7 @@ async function main() {
   await scan(client);
   await collections(client);
   await pubSub(client);
-  assert.match(await client.info("server"), /redis_version:7\.0\.15/);
+  assert.match(await client.info("server"), /redis_version:7\.4\.7/);
   await client.close();
 }
 

@@ -34,10 +34,10 @@ bool is_only_in_redis(std::string_view command) {
       " @array arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen"
       " armget armset arnext arop arring arscan arseek arset client|capa client|import-source"
       " cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations"
-      " cluster|migrateslots cluster|migration cluster|myshardid cluster|syncslots clusterscan"
+      " cluster|migrateslots cluster|migration cluster|syncslots clusterscan"
       " commandlog failover hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop"
       " increx module msetex psync script|show trimslots vadd vcard vdim vemb vgetattr vinfo"
-      " vismember vlinks vrandmember vrange vrem vsetattr vsim waitaof xackdel xcfgset xdelex"
+      " vismember vlinks vrandmember vrange vrem vsetattr vsim xackdel xcfgset xdelex"
       " xidmprecord xnack ";
   const auto is_listed = [kNames](std::string_view name) {
     return !has_space_or_zero(name) &&

@@ -95,21 +95,57 @@ size_t format_int64(int64_t value, char* out) noexcept {
   return static_cast<size_t>(std::to_chars(out, out + kInt64TextMax, value).ptr - out);
 }
 
+namespace {
+
+// Whether Redis writes a number without an exponent. `exponent` is that of its first digit.
+bool is_written_plainly(int digits, int exponent) {
+  constexpr int kZerosMax = 7;      // behind the digits of a whole number
+  constexpr int kDecimalsMax = 6;   // of a fraction of any magnitude
+  constexpr int kMagnitudeMax = 3;  // of a fraction with more decimals
+  const int decimals = digits - 1 - exponent;
+  if (decimals <= 0) return -decimals <= kZerosMax;
+  return decimals <= kDecimalsMax || std::abs(exponent) <= kMagnitudeMax;
+}
+
+// REQUIRES: the value is finite.
+size_t format_shortest(double value, char* out) {
+  char* const limit = out + kDoubleTextMax;
+  char* const end = std::to_chars(out, limit, value, std::chars_format::scientific).ptr;
+  char* const mark = std::find(out, end, 'e');
+  int magnitude = 0;
+  std::from_chars(mark + 2, end, magnitude);
+  const int exponent = mark[1] == '-' ? -magnitude : magnitude;
+  const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
+  const auto digits = static_cast<int>(std::count_if(out, mark, is_digit));
+  char* written = nullptr;
+  if (!is_written_plainly(digits, exponent)) {
+    written = std::to_chars(mark + 2, limit, magnitude).ptr;  // without a leading zero
+  } else if (exponent >= digits) {
+    // The fixed format would print the exact binary value in place of these zeros.
+    written = std::fill_n(std::remove(out, mark, '.'), exponent + 1 - digits, '0');
+  } else {
+    written = std::to_chars(out, limit, value, std::chars_format::fixed).ptr;
+  }
+  return static_cast<size_t>(written - out);
+}
+
+}  // namespace
+
 size_t format_double(double value, char* out) noexcept {
   if (std::isnan(value)) return std::string_view("nan").copy(out, 3);
   if (std::isinf(value)) {
     const std::string_view name = value > 0 ? "inf" : "-inf";
     return name.copy(out, name.size());
   }
-  // Small whole numbers are most scores, and printf is slow.
-  constexpr double kExact = 1e15;
-  if (value > -kExact && value < kExact) {
+  // Whole numbers up to here have all their digits, as in Redis.
+  constexpr double kExact = 0x1p62;
+  if (value >= -kExact && value <= kExact) {
     const auto whole = static_cast<int64_t>(value);
     if (static_cast<double>(whole) == value && (whole != 0 || !std::signbit(value))) {
       return format_int64(whole, out);
     }
   }
-  return static_cast<size_t>(std::snprintf(out, kDoubleTextMax + 1, "%.17g", value));
+  return format_shortest(value, out);
 }
 
 std::string format_double(double value) {

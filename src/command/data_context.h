@@ -99,7 +99,6 @@ class DataContext {
     bool no_touch = false;       // CLIENT NO-TOUCH
     ScriptRunner* scripts = nullptr;
     FormatGate* formats = nullptr;  // null: all may be here
-    bool in_script = false;         // a script calls the command
     bool is_log = false;            // the command stands in a log, of which the clock knows nothing
     // The caller may read keys that no argument names (BY and GET of SORT).
     bool may_read_all = true;
@@ -128,8 +127,6 @@ class DataContext {
   [[nodiscard]] const DataSettings& settings() const { return parts_.settings; }
 
   [[nodiscard]] int64_t now_ms() const { return parts_.writer.now_ms(); }
-
-  [[nodiscard]] bool in_script() const { return parts_.in_script; }
 
   [[nodiscard]] bool may_read_all() const { return parts_.may_read_all; }
 

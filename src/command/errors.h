@@ -466,10 +466,6 @@ inline constexpr std::string_view kInvalidArguments = "ERR Invalid arguments spe
   return no_key_or_group(key, group) + " in XREADGROUP with GROUP option";
 }
 
-[[nodiscard]] inline std::string block_in_script(std::string_view command) {
-  return "ERR " + quoted(command) + " command is not allowed with BLOCK option from scripts";
-}
-
 // An option's argument that is no number; `option` is its name in words.
 [[nodiscard]] inline std::string bad_claim_option(std::string_view option,
                                                   std::string_view command) {

@@ -22,17 +22,24 @@ Parsed<uint64_t> parse_cursor(std::string_view text) {
 
 Parsed<ScanOptions> parse_scan_options(std::span<const std::string_view> words, ScanKind kind) {
   ScanOptions options;
-  for (size_t i = 0; i < words.size(); i += 2) {
-    if (i + 1 == words.size()) return std::string(errors::kSyntax);
-    const std::string_view value = words[i + 1];
-    if (is(words[i], "COUNT")) {
+  for (size_t i = 0; i < words.size(); ++i) {
+    const std::string_view option = words[i];
+    if (is(option, "NOVALUES")) {
+      if (kind != ScanKind::fields)
+        return std::string("ERR NOVALUES option can only be used in HSCAN");
+      options.no_values = true;
+      continue;
+    }
+    if (++i == words.size()) return std::string(errors::kSyntax);
+    const std::string_view value = words[i];
+    if (is(option, "COUNT")) {
       const auto count = integer_argument(value);
       if (!count) return count.error();
       if (*count < 1) return std::string(errors::kSyntax);
       options.count = static_cast<size_t>(*count);
-    } else if (is(words[i], "MATCH")) {
+    } else if (is(option, "MATCH")) {
       options.pattern = value;
-    } else if (kind == ScanKind::keys && is(words[i], "TYPE")) {
+    } else if (kind == ScanKind::keys && is(option, "TYPE")) {
       options.type = value;
       options.any_type = false;
     } else {

@@ -30,6 +30,9 @@ class Host {
   // redis.log.
   virtual void log(LogLevel level, std::string_view text) = 0;
 
+  // os.clock: the CPU time of the process. Only hosts that run whole scripts need to know it.
+  [[nodiscard]] virtual double cpu_seconds() { return 0; }
+
   // Called after the first kStepsFirst steps of the interpreter, and after those that have made
   // something large. Returns after how many steps it wants to be called again, at most kStepsMax,
   // which are some ten microseconds if they call nothing that takes longer. 0: the script has to

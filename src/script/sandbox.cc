@@ -215,6 +215,20 @@ int seed_random(lua_State* lua) {
   return 0;
 }
 
+// --- os, of which scripts get only the clock
+
+int read_cpu_clock(lua_State* lua) {
+  Host* const host = context_of(lua).host;
+  lua_pushnumber(lua, host == nullptr ? 0 : host->cpu_seconds());
+  return 1;
+}
+
+void open_os(lua_State* lua) {
+  lua_createtable(lua, 0, 1);
+  lua_pushcfunction(lua, read_cpu_clock);
+  lua_setfield(lua, -2, "clock");
+}
+
 // --- putting it together
 
 struct Wrapped {
@@ -276,8 +290,8 @@ void replace_functions(lua_State* lua) {
 
 // Each library gets a protected table in its place.
 void protect_libraries(lua_State* lua) {
-  for (const char* name :
-       {"bit", "cjson", "cmsgpack", "coroutine", "math", "redis", "string", "struct", "table"}) {
+  for (const char* name : {"bit", "cjson", "cmsgpack", "coroutine", "math", "os", "redis", "string",
+                           "struct", "table"}) {
     lua_getglobal(lua, name);
     protect(lua);
     lua_setglobal(lua, name);
@@ -339,6 +353,8 @@ int open_sandbox(lua_State* lua, std::string_view redis_version) {
   lua_setglobal(lua, "struct");
   open_cmsgpack(lua);
   lua_setglobal(lua, "cmsgpack");
+  open_os(lua);
+  lua_setglobal(lua, "os");
   open_redis_api(lua, redis_version);
   lua_setglobal(lua, "redis");
   lua_settop(lua, 0);

@@ -630,7 +630,6 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
                                 .no_touch = caller.no_touch,
                                 .scripts = &scripts,
                                 .formats = &formats,
-                                .in_script = node_.scripts().is_running(),
                                 .may_read_all = may_read_all(caller, command, arguments)},
                                arguments);
   context.know_hash(key.argument, key.hash);

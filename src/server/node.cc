@@ -74,6 +74,8 @@ store::CollectionLimits collection_limits_of(const SettingValues& values) {
       .hash_max_packed_fields = static_cast<size_t>(values.hash_max_listpack_entries),
       .hash_max_packed_bytes = values.hash_max_listpack_value,
       .set_max_intset_members = static_cast<size_t>(values.set_max_intset_entries),
+      .set_max_packed_members = static_cast<size_t>(values.set_max_listpack_entries),
+      .set_max_packed_bytes = values.set_max_listpack_value,
       .zset_max_packed_members = static_cast<size_t>(values.zset_max_listpack_entries),
       .zset_max_packed_bytes = values.zset_max_listpack_value,
       .list_max_packed = values.list_max_listpack_size,

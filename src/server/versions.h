@@ -9,6 +9,6 @@ namespace quoris::server {
 inline constexpr std::string_view kQuorisVersion = QUORIS_VERSION;
 
 // Client libraries choose what they use by it.
-inline constexpr std::string_view kRedisVersion = "7.0.15";
+inline constexpr std::string_view kRedisVersion = "7.4.7";
 
 }  // namespace quoris::server

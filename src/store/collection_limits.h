@@ -12,6 +12,8 @@ struct CollectionLimits {
   size_t hash_max_packed_fields = 512;   // hash-max-listpack-entries
   size_t hash_max_packed_bytes = 64;     // hash-max-listpack-value: a field or value
   size_t set_max_intset_members = 512;   // set-max-intset-entries
+  size_t set_max_packed_members = 128;   // set-max-listpack-entries
+  size_t set_max_packed_bytes = 64;      // set-max-listpack-value: a member
   size_t zset_max_packed_members = 128;  // zset-max-listpack-entries
   size_t zset_max_packed_bytes = 64;     // zset-max-listpack-value: a member
   int64_t list_max_packed = -2;  // list-max-listpack-size: -1..-5: 4..64 KiB a block; >0: items
@@ -20,10 +22,6 @@ struct CollectionLimits {
   uint64_t stream_node_max_bytes = 4096;   // 0: no limit
   uint64_t stream_node_max_entries = 100;  // the same
 };
-
-// A set of strings has no setting in Redis 7.0, which knows no small form of it.
-inline constexpr size_t kSetMaxPackedMembers = 64;
-inline constexpr size_t kSetMaxPackedBytes = 64;
 
 // Whatever the settings say, a block stays below these.
 inline constexpr size_t kPackedElementsMax = 65'535;

@@ -48,7 +48,7 @@ TEST_CASE("scan options: what is wrong with them is told", "[command]") {
   CHECK(error({"MATCH", "a", "COUNT"}) == errors::kSyntax);
   CHECK(error({"COUNT", "0"}) == errors::kSyntax);
   CHECK(error({"COUNT", "x"}) == errors::kNotInteger);
-  CHECK(error({"NOVALUES", "x"}) == errors::kSyntax);
+  CHECK(error({"NOSUCH", "x"}) == errors::kSyntax);
 }
 
 }  // namespace

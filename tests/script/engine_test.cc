@@ -62,8 +62,8 @@ TEST_CASE("script engine: nothing that a script does is there for the next one",
 
 TEST_CASE("script engine: what reaches the process isn't there", "[script]") {
   ScriptWorld world;
-  for (const char* name : {"os", "io", "package", "debug", "require", "module", "dofile",
-                           "loadfile", "print", "setfenv", "getfenv", "newproxy"}) {
+  for (const char* name : {"io", "package", "debug", "require", "module", "dofile", "loadfile",
+                           "print", "setfenv", "getfenv", "newproxy"}) {
     INFO(name);
     const std::string reply = world.run(std::string("return ") + name);
     CHECK(reply.find("nonexistent global variable") != std::string::npos);

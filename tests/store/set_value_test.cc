@@ -124,6 +124,7 @@ TEST_CASE("set: it is an intset, then packed, then large, each where its limit i
     return pair.find(name)->encoding();
   };
   pair.primary.limits().set_max_intset_members = 100;
+  pair.primary.limits().set_max_packed_members = 64;
   for (int i = 1; i <= 100; ++i) CHECK(add_one("i", std::to_string(i)) == Encoding::intset);
   CHECK(add_one("i", "101") == Encoding::large);
   for (int i = 1; i <= 64; ++i) CHECK(add_one("p", "m" + std::to_string(i)) == Encoding::packed);
@@ -181,6 +182,7 @@ void put(Replicated& pair, const char* name, const std::vector<std::string>& mem
 TEST_CASE("set: one that is put as a whole gets the form that suits it", "[set]") {
   Replicated pair;
   pair.primary.limits().set_max_intset_members = 70;
+  pair.primary.limits().set_max_packed_members = 64;
   const std::pair<std::vector<std::string>, Encoding> kSets[] = {
       {numbered("", 70), Encoding::intset},           {numbered("", 71), Encoding::large},
       {numbered("m", 64), Encoding::packed},          {numbered("m", 65), Encoding::large},
@@ -246,7 +248,7 @@ TEST_CASE("set: many members popped at once are emitted in pieces too", "[set]")
 TEST_CASE("set: a large one whose key is gone is freed in slices", "[set]") {
   Replicated pair;
   put(pair, "a", numbered("m", 10'000));
-  put(pair, "b", numbered("m", 100));
+  put(pair, "b", numbered("m", 200));
   pair.writer().remove(pair.key("a"));
   pair.writer().put_string(pair.key("b"), best_string("text"), kNoExpiry);
   CHECK(pair.primary.lazy_pending() == 2);
@@ -257,7 +259,7 @@ TEST_CASE("set: a large one whose key is gone is freed in slices", "[set]") {
     freed += slice;
     CHECK(pair.db().memory() == memory);  // what was put aside counted no longer
   }
-  CHECK(freed == 10'100);
+  CHECK(freed == 10'200);
   CHECK(pair.primary.lazily_freed() == 2);
   CHECK(pair.primary.lazy_pending() == 0);
 }
@@ -339,7 +341,7 @@ TEST_CASE("set: a mutation's form is a wish, what it holds decides", "[set][appl
     CHECK(apply(store, set_mutation(MutationKind::put_collection, run, encoding)));
     const Entry* entry = store.db(kDb).find(store.db(kDb).hashed(kName));
     REQUIRE(entry != nullptr);
-    CHECK(entry->is_large());
+    CHECK(entry->is_large() == (encoding == Encoding::large));
     CHECK(collection_size(*entry) == 100);
     CHECK(apply(store, set_mutation(MutationKind::remove_elements, run, encoding)));
     CHECK(store.db(kDb).size() == 0);

@@ -76,12 +76,12 @@ void reply_scan(DataContext& context, const store::HashView& hash, uint64_t curs
         if (options.matches(field.text(digits))) ++matching;
       });
   reply.bulk(std::to_string(next_cursor));
-  reply.array(2 * matching);
+  reply.array(options.no_values ? matching : 2 * matching);
   visit_all([&](const store::StringView& field, const store::StringView& value) {
     context.step();
     if (!options.matches(field.text(digits))) return;
     reply_element(context, field);
-    reply_element(context, value);
+    if (!options.no_values) reply_element(context, value);
   });
 }
 
@@ -179,7 +179,7 @@ void handle_hscan(DataContext& context) {
     context.reply().bulk("0");
     return context.reply().array(0);
   }
-  const auto options = parse_scan_options(context.arguments().subspan(3), ScanKind::elements);
+  const auto options = parse_scan_options(context.arguments().subspan(3), ScanKind::fields);
   if (!options) return context.reply().error(options.error());
   reply_scan(context, context.hash(*entry), *cursor, *options);
 }

@@ -83,6 +83,10 @@ constexpr auto kHscanArguments = std::to_array<Argument>({
      .token = "MATCH",
      .flags = Argument::optional},
     {.name = "count", .type = ArgumentType::integer, .token = "COUNT", .flags = Argument::optional},
+    {.name = "novalues",
+     .type = ArgumentType::pure_token,
+     .token = "NOVALUES",
+     .flags = Argument::optional},
 });
 
 constexpr auto kHashCommandRows = std::to_array<CommandSpec>({

@@ -5,6 +5,7 @@
 #include "command/errors.h"
 #include "command/help.h"
 #include "command/keys/key_commands.h"
+#include "store/reported_encoding.h"
 
 namespace quoris::command {
 namespace {
@@ -31,7 +32,7 @@ bool is_shared(const DataContext& context, const store::Entry& entry) {
 void handle_object_encoding(DataContext& context) {
   const store::Entry* entry = find_or_reply_null(context);
   if (entry != nullptr)
-    context.reply().bulk(store::encoding_name(entry->type(), entry->encoding()));
+    context.reply().bulk(store::reported_encoding(*entry, context.store().limits()));
 }
 
 void handle_object_freq(DataContext& context) {

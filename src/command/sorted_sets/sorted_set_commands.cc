@@ -137,11 +137,23 @@ void reply_null(resp::ReplyWriter& reply) { reply.null(); }
 void reply_zero(resp::ReplyWriter& reply) { reply.integer(0); }
 
 void reply_rank(DataContext& context, bool from_highest) {
-  const auto view = view_or(context, reply_null);
-  if (!view) return;
-  const auto rank = view->rank(context.argument(2));
-  if (!rank) return context.reply().null();
-  context.reply().integer(static_cast<int64_t>(from_highest ? view->size() - 1 - *rank : *rank));
+  if (context.count() > 4) {
+    return context.reply().error(errors::wrong_arity(from_highest ? "zrevrank" : "zrank"));
+  }
+  const bool with_score = context.count() == 4;
+  if (with_score && !is(context.argument(3), "WITHSCORE")) {
+    return context.reply().error(errors::kSyntax);
+  }
+  const store::Entry* entry = context.find_for_read(context.key(1));
+  if (!check_type(context, entry, store::Type::zset)) return;
+  const std::string_view member = context.argument(2);
+  const auto rank = entry == nullptr ? std::nullopt : ZsetView(*entry).rank(member);
+  if (!rank) return with_score ? context.reply().null_array() : context.reply().null();
+  const ZsetView view(*entry);
+  const auto score = with_score ? view.score(member) : std::nullopt;
+  if (score) context.reply().array(2);
+  context.reply().integer(static_cast<int64_t>(from_highest ? view.size() - 1 - *rank : *rank));
+  if (score) context.reply().number(*score);
 }
 
 // --- ZRANDMEMBER --------------------------------------------------------------------------------

@@ -25,6 +25,19 @@ constexpr std::string_view kDifferenceComplexity =
     "O(N*K+M*log(M)), N being the size of the first set, K the number of sets and M the size of "
     "the result";
 
+constexpr auto kZrankHistory = std::to_array<HistoryNote>({
+    {"7.2.0", "Takes WITHSCORE."},
+});
+
+constexpr auto kZrankArguments = std::to_array<Argument>({
+    key_argument(),
+    {.name = "member"},
+    {.name = "withscore",
+     .type = ArgumentType::pure_token,
+     .token = "WITHSCORE",
+     .flags = Argument::optional},
+});
+
 constexpr auto kSortedSetRows = std::to_array<CommandSpec>({
     {.name = "ZADD",
      .arity = -4,
@@ -106,7 +119,7 @@ constexpr auto kSortedSetRows = std::to_array<CommandSpec>({
      .element_argument = 2,
      .handler = &handle_zmscore},
     {.name = "ZRANK",
-     .arity = 3,
+     .arity = -3,
      .flags = readonly | fast,
      .extra_categories = cat_sortedset,
      .keys = kKeyRead,
@@ -115,11 +128,12 @@ constexpr auto kSortedSetRows = std::to_array<CommandSpec>({
      .since = "2.0.0",
      .complexity = "O(log(N))",
      .summary = "Returns how many members of a sorted set come before one.",
-     .arguments = kZscoreArguments,
+     .history = kZrankHistory,
+     .arguments = kZrankArguments,
      .element_argument = 2,
      .handler = &handle_zrank},
     {.name = "ZREVRANK",
-     .arity = 3,
+     .arity = -3,
      .flags = readonly | fast,
      .extra_categories = cat_sortedset,
      .keys = kKeyRead,
@@ -128,7 +142,8 @@ constexpr auto kSortedSetRows = std::to_array<CommandSpec>({
      .since = "2.0.0",
      .complexity = "O(log(N))",
      .summary = "Returns how many members of a sorted set come behind one.",
-     .arguments = kZscoreArguments,
+     .history = kZrankHistory,
+     .arguments = kZrankArguments,
      .element_argument = 2,
      .handler = &handle_zrevrank},
     {.name = "ZCOUNT",
@@ -441,7 +456,7 @@ constexpr auto kSortedSetRows = std::to_array<CommandSpec>({
      .handler = &handle_zintercard},
     {.name = "BZPOPMIN",
      .arity = -3,
-     .flags = write | noscript | blocking | fast,
+     .flags = write | blocking | fast,
      .extra_categories = cat_sortedset,
      .keys = kBzpopminKeys,
      .group = CommandGroup::sorted_set,
@@ -455,7 +470,7 @@ constexpr auto kSortedSetRows = std::to_array<CommandSpec>({
      .handler = &handle_bzpopmin},
     {.name = "BZPOPMAX",
      .arity = -3,
-     .flags = write | noscript | blocking | fast,
+     .flags = write | blocking | fast,
      .extra_categories = cat_sortedset,
      .keys = kBzpopminKeys,
      .group = CommandGroup::sorted_set,

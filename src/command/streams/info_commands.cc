@@ -101,10 +101,11 @@ void reply_whole_group(DataContext& context, const StreamValue& stream, std::str
   context.reply().bulk("consumers");
   context.reply().array(group.consumers().size());
   for (const auto& [consumer_name, consumer] : group.consumers()) {
-    context.reply().map(4);
+    context.reply().map(5);
     context.reply().bulk("name");
     context.reply().bulk(consumer_name);
     reply_field(context, "seen-time", consumer.seen_ms);
+    reply_field(context, "active-time", consumer.seen_ms);
     reply_field(context, "pel-count", consumer.pending.size());
     const auto itself = [](StreamId id) { return id; };
     reply_pending_of(context, group, consumer.pending, itself, count, false);
@@ -185,11 +186,14 @@ void handle_xinfo_consumers(DataContext& context) {
   }
   context.reply().array(group->consumers().size());
   for (const auto& [name, consumer] : group->consumers()) {
-    context.reply().map(3);
+    context.reply().map(4);
     context.reply().bulk("name");
     context.reply().bulk(name);
     reply_field(context, "pending", consumer.pending.size());
-    reply_field(context, "idle", std::max<int64_t>(context.now_ms() - consumer.seen_ms, 0));
+    // A read that finds nothing is not recorded, so the last attempt is the last success.
+    const int64_t idle_ms = std::max<int64_t>(context.now_ms() - consumer.seen_ms, 0);
+    reply_field(context, "idle", idle_ms);
+    reply_field(context, "inactive", idle_ms);
   }
 }
 

@@ -23,6 +23,11 @@ constexpr uint64_t kCountAfterWait = 1000;
 
 constexpr std::string_view kNewOnes = ">";
 constexpr std::string_view kLastOne = "$";
+constexpr std::string_view kLastEntry = "+";
+constexpr std::string_view kLastEntryOfGroup =
+    "ERR The + ID is meaningless in the context of XREADGROUP: you want to read the history of "
+    "this consumer by specifying a proper ID, or use the > ID to get new messages. The + ID would "
+    "just return an empty result set.";
 
 struct ReadRequest {
   std::optional<int64_t> timeout_ms;  // BLOCK
@@ -47,7 +52,6 @@ std::string parse_read_option(DataContext& context, bool is_group, size_t& at,
   const std::string_view word = context.argument(at);
   const size_t more = context.count() - at - 1;
   if (is(word, "BLOCK") && more > 0) {
-    if (context.in_script()) return errors::block_in_script(context.argument(0));
     const auto timeout_ms = parse_int64(context.argument(++at));
     if (!timeout_ms) return std::string(errors::kTimeoutNotInteger);
     if (*timeout_ms < 0) return std::string(errors::kTimeoutNegative);
@@ -107,6 +111,11 @@ Parsed<ReadStream> parse_read_id(const ReadRequest& request, std::string_view wo
   if (word == kLastOne) {
     if (request.has_group) return std::string(errors::kLastIdOfGroup);
     return ReadStream{.after = stream == nullptr ? StreamId{} : stream->state().last_id};
+  }
+  if (word == kLastEntry) {
+    if (request.has_group) return std::string(kLastEntryOfGroup);
+    if (stream == nullptr || stream->size() == 0) return parse_read_id(request, kLastOne, stream);
+    return ReadStream{.after = store::previous_id(stream->last_entry_id())};
   }
   if (word == kNewOnes) {
     if (!request.has_group) return std::string(errors::kNewIdWithoutGroup);

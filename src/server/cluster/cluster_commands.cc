@@ -11,6 +11,7 @@
 #include "command/data_context.h"
 #include "command/errors.h"
 #include "command/help.h"
+#include "script/sha1.h"
 #include "server/cluster/cluster_replies.h"
 #include "server/cluster/master_queries.h"
 #include "server/cluster/shared_data.h"
@@ -149,6 +150,15 @@ void handle_cluster_myid(NodeContext& context) {
   if (cluster != nullptr) context.reply().bulk(cluster->identity());
 }
 
+// With a sole master all nodes form one shard, whose id survives failovers. Otherwise each node is
+// a shard of its own.
+void handle_cluster_myshardid(NodeContext& context) {
+  const member::Member* cluster = clustered(context);
+  if (cluster == nullptr) return;
+  const bool is_one_shard = sole_master(context.node()) != topology::kNoNode;
+  context.reply().bulk(script::sha1_hex(is_one_shard ? cluster->map().id : cluster->identity()));
+}
+
 void handle_cluster_keyslot(NodeContext& context) {
   if (clustered(context) == nullptr) return;
   context.reply().integer(raw(topology::slot_of(context.argument(2))));
@@ -253,6 +263,8 @@ void handle_cluster_help(NodeContext& context) {
       "    Nothing moves until RESUME, whatever is wished.",
       "MYID",
       "    This node's id.",
+      "MYSHARDID",
+      "    The id of this node's shard.",
       "NODES",
       "    A line per node: id, address, flags, epoch, link, slots. Command NODES reads better.",
       "PLAN [JOIN|LEAVE|REMOVE <node>] [WEIGHT <node> <weight>] [RACK <node> <rack>]",

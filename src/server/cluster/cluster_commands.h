@@ -25,6 +25,7 @@ void handle_cluster_info(NodeContext& context);
 void handle_cluster_keyslot(NodeContext& context);
 void handle_cluster_links(NodeContext& context);
 void handle_cluster_myid(NodeContext& context);
+void handle_cluster_myshardid(NodeContext& context);
 void handle_cluster_nodes(NodeContext& context);
 void handle_cluster_shards(NodeContext& context);
 void handle_cluster_replicas(NodeContext& context);

@@ -15,10 +15,19 @@
 
 namespace quoris::server {
 
-void CopyCounts::wait(Session& session, int64_t wanted, int64_t timeout_ms) {
+void CopyWait::write_reply(resp::ReplyWriter& reply, const CopyCount& count) const {
+  if (needs_fsync) {
+    reply.array(2);
+    reply.integer(count.primaries);
+  }
+  reply.integer(count.replicas);
+}
+
+void CopyCounts::wait(Session& session, const CopyWait& request) {
+  const int64_t timeout_ms = request.timeout_ms;
   const auto waiter = std::make_shared<Waiter>();
   waiter->slot = node_.replies().open_slot(session);
-  waiter->wanted = wanted;
+  waiter->request = request;
   node_.replies().hold(session);
   ask(waiter, Level::quorum);
   if (timeout_ms <= 0) {
@@ -36,11 +45,14 @@ void CopyCounts::ask(const std::shared_ptr<Waiter>& waiter, Level level) {
   if (session == nullptr || waiter->is_answered) return;
   const std::vector<PartitionIndex> partitions = router_.asked_partitions(*session);
   if (partitions.empty()) return;
-  const auto gathering = Gathering::of(
-      partitions.size(), [this, waiter, level](const std::vector<Gathering::Part>& parts) {
-        if (error_of(parts, false)) return ask(waiter, level);
-        on_confirmed(waiter, level);
-      });
+  const auto gathering =
+      Gathering::of(partitions.size(),
+                    [this, waiter, level, partitions](const std::vector<Gathering::Part>& parts) {
+                      if (error_of(parts, false)) return ask(waiter, level);
+                      if (!waiter->request.needs_fsync) return on_confirmed(waiter, level);
+                      waiter->tally.emplace(node_.cluster()->map(), partitions);
+                      ask_for_fsync(waiter);
+                    });
   constexpr std::string_view kSize = "DBSIZE";
   FarRequestWriter request(FarKind::command, *session);
   request.words({&kSize, 1});
@@ -56,15 +68,37 @@ void CopyCounts::on_confirmed(const std::shared_ptr<Waiter>& waiter, Level level
     copies = std::min(copies, partition.replicas.size());
   }
   const size_t have_it = level == Level::all ? copies : copies / 2 + 1;
-  waiter->known = static_cast<int64_t>(have_it) - 1;
-  if (waiter->known >= waiter->wanted) return answer(*waiter);
+  waiter->known.replicas = static_cast<int64_t>(have_it) - 1;
+  if (waiter->request.is_met_by(waiter->known)) return answer(*waiter);
   // More than there are: the time runs out.
   if (level != Level::all) ask(waiter, Level::all);
 }
 
+// Each round doubles the time for an answer, so that a slow disk counts eventually, and the pause
+// before the next round, so that a wait for more replicas than there are costs little.
+void CopyCounts::ask_for_fsync(const std::shared_ptr<Waiter>& waiter) {
+  constexpr unsigned kDoublingsMax = 5;
+  constexpr uint64_t kFirstPauseUs = 10 * kUsPerMs;
+  if (node_.clients().find(waiter->slot.session) == nullptr || waiter->is_answered) return;
+  const unsigned doublings = std::min(waiter->fsync_rounds++, kDoublingsMax);
+  const auto on_reports = [this, waiter, doublings](const std::vector<std::string>& answers) {
+    QUORIS_ASSERT(waiter->tally.has_value());
+    waiter->known = waiter->tally->count(answers);
+    if (waiter->request.is_met_by(waiter->known)) return answer(*waiter);
+    static_cast<void>(node_.env().timers.schedule(kFirstPauseUs << doublings,
+                                                  [this, waiter] { ask_for_fsync(waiter); }));
+  };
+  Inquiries& inquiries = node_.shared_data()->inquiries();
+  inquiries.ask(member::Word::Kind::fsync, {}, inquiries.answering_nodes(), on_reports,
+                Inquiries::kAnswerTimeUs << doublings);
+}
+
 void CopyCounts::answer(Waiter& waiter) {
   if (std::exchange(waiter.is_answered, true)) return;
-  node_.replies().fill(waiter.slot, ':' + std::to_string(waiter.known) + "\r\n");
+  ByteChain bytes;
+  resp::ReplyWriter reply(bytes, resp::Protocol::resp2);  // integers and arrays are alike in RESP3
+  waiter.request.write_reply(reply, waiter.known);
+  node_.replies().fill(waiter.slot, std::move(bytes));
 }
 
 }  // namespace quoris::server

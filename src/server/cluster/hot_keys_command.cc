@@ -126,14 +126,7 @@ HotKeysFound put_together(const topology::ClusterMap& map, const std::vector<std
 }
 
 void ask_all_nodes(Node& node, Session& session, const HotKeysRequest& request) {
-  // One that is down, or of an earlier release, doesn't answer: nobody waits for it.
-  const std::vector<NodeNumber> outdated = node.cluster()->members_without_users();
-  std::vector<NodeNumber> nodes;
-  for (const topology::Member& member : node.cluster()->map().members) {
-    const bool answers = member.state != topology::MemberState::down &&
-                         std::ranges::find(outdated, member.number) == outdated.end();
-    if (answers) nodes.push_back(member.number);
-  }
+  const std::vector<NodeNumber> nodes = node.shared_data()->inquiries().answering_nodes();
   const SlotId slot = node.replies().open_slot(session);
   node.shared_data()->inquiries().ask(
       member::Word::Kind::hot_keys, std::to_string(request.count), nodes,

@@ -13,9 +13,6 @@ namespace {
 
 using member::Word;
 
-// Longer: a slow node is shown with what it has. Shorter: less waiting for one that is gone.
-constexpr uint64_t kAnswerTimeUs = 500'000;
-
 // The text of a word that asks.
 struct Question {
   uint64_t number = 0;  // of those that the node has asked
@@ -26,8 +23,19 @@ struct Question {
 
 }  // namespace
 
+std::vector<NodeNumber> Inquiries::answering_nodes() const {
+  const std::vector<NodeNumber> outdated = node_.cluster()->members_without_users();
+  std::vector<NodeNumber> nodes;
+  for (const topology::Member& member : node_.cluster()->map().members) {
+    const bool answers = member.state != topology::MemberState::down &&
+                         std::ranges::find(outdated, member.number) == outdated.end();
+    if (answers) nodes.push_back(member.number);
+  }
+  return nodes;
+}
+
 void Inquiries::ask(Word::Kind kind, std::string_view subject, const std::vector<NodeNumber>& nodes,
-                    Ended ended) {
+                    Ended ended, uint64_t answer_time_us) {
   const uint64_t number = ++last_;
   open_[number] = {.nodes = nodes.size(), .heard = {}, .answers = {}, .ended = std::move(ended)};
   const Question question{.number = number, .from = node_.cluster()->number()};
@@ -35,7 +43,7 @@ void Inquiries::ask(Word::Kind kind, std::string_view subject, const std::vector
     replication_.tell(
         node, {.kind = kind, .subject = std::string(subject), .text = encode_fields(question)});
   }
-  static_cast<void>(node_.env().timers.schedule(kAnswerTimeUs, [this, number] { end(number); }));
+  static_cast<void>(node_.env().timers.schedule(answer_time_us, [this, number] { end(number); }));
 }
 
 void Inquiries::answer(const Word& question, const std::string& answer) {

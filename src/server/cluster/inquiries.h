@@ -25,9 +25,15 @@ class Inquiries {
   Inquiries(Node& node, member::Replication& replication)
       : node_(node), replication_(replication) {}
 
+  // Longer: a slow node is shown with what it has. Shorter: less waiting for one that is gone.
+  static constexpr uint64_t kAnswerTimeUs = 500'000;
+
+  // The members that can answer: those that are not down and not of the first release.
+  [[nodiscard]] std::vector<NodeNumber> answering_nodes() const;
+
   // `subject`: the word's. `ended` is never called from within this.
   void ask(member::Word::Kind kind, std::string_view subject, const std::vector<NodeNumber>& nodes,
-           Ended ended);
+           Ended ended, uint64_t answer_time_us = kAnswerTimeUs);
 
   // --- from other nodes, and from this one
   void answer(const member::Word& question, const std::string& answer);

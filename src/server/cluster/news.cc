@@ -2,6 +2,7 @@
 
 #include "cluster/member/member.h"
 #include "server/cluster/cluster_commands.h"
+#include "server/cluster/fsync_reports.h"
 #include "server/cluster/shared_data.h"
 #include "server/node.h"
 #include "server/tracing/tracer.h"
@@ -41,6 +42,9 @@ void News::receive() {
         break;
       case Word::Kind::hot_keys:
         answer_hot_keys(node_, word);
+        break;
+      case Word::Kind::fsync:
+        answer_fsync(node_, word);
         break;
       case Word::Kind::traced:
         node_.tracer().on_report(word.text);

@@ -1,5 +1,6 @@
 #include "server/commands/admin_commands.h"
 
+#include <limits>
 #include <memory>
 
 #include "command/args.h"
@@ -14,6 +15,12 @@ namespace {
 
 namespace errors = command::errors;
 using command::is;
+
+constexpr std::string_view kNumlocalOutOfRange =
+    "ERR value is out of range, value must between 0 and 1";
+constexpr std::string_view kNumreplicasOutOfRange = "ERR value is out of range, must be positive";
+constexpr std::string_view kWaitaofWithoutLog =
+    "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.";
 
 struct ShutdownOptions {
   bool save = false;
@@ -57,6 +64,53 @@ std::optional<int64_t> time_to_wait(NodeContext& context, std::string_view word)
   return std::nullopt;
 }
 
+// A single node has no replicas: a client that wants some waits until its time is up.
+void wait_on_single_node(NodeContext& context, const CopyWait& request) {
+  Node& node = context.node();
+
+  struct Waiter {
+    SessionId session;
+    CopyCount known;
+  };
+
+  // Lives as long as the client waits for this command.
+  const auto waiter = std::make_shared<Waiter>(Waiter{context.session().id(), {}});
+  node.clients().block(context.session(), request.timeout_ms,
+                       [&node, request, waiter](resp::ReplyWriter& reply, UnblockReason reason) {
+                         if (reason == UnblockReason::client_unblock)
+                           return reply.error(errors::kUnblocked);
+                         if (reason != UnblockReason::ready || request.is_met_by(waiter->known)) {
+                           return request.write_reply(reply, waiter->known);
+                         }
+                         const Durability& durability = node.durability();
+                         reply.error(durability.log_fails() ? durability.refusal()
+                                                            : std::string(kWaitaofWithoutLog));
+                       });
+  if (!request.needs_fsync) return;
+  node.durability().sync([&node, request, weak = std::weak_ptr(waiter)](bool is_durable) {
+    const std::shared_ptr<Waiter> waits = weak.lock();
+    Session* const session = waits == nullptr ? nullptr : node.clients().find(waits->session);
+    if (session == nullptr || !session->is_blocked()) return;
+    waits->known.primaries = is_durable ? 1 : 0;
+    const bool has_failed = waits->known.primaries < request.wanted.primaries;
+    if (has_failed || request.is_met_by(waits->known)) {
+      node.clients().unblock(*session, UnblockReason::ready);
+    }
+  });
+}
+
+// WAIT and WAITAOF. A command that does not wait reports only what this node knows for certain.
+void wait_for_copies(NodeContext& context, const CopyWait& request) {
+  SharedData* const shared = context.node().shared_data();
+  const bool is_single = context.node().cluster() == nullptr;
+  const CopyCount known{.primaries = is_single && context.node().durability().is_synced() ? 1 : 0};
+  if (request.is_met_by(known) || !context.may_block()) {
+    return request.write_reply(context.reply(), known);
+  }
+  if (shared != nullptr) return shared->router().copy_counts().wait(context.session(), request);
+  wait_on_single_node(context, request);
+}
+
 }  // namespace
 
 void handle_time(NodeContext& context) {
@@ -75,25 +129,29 @@ void handle_role(NodeContext& context) {
   context.reply().array(0);
 }
 
-// There are no replicas in Redis's sense: a caller that wants none goes on at once, another one
-// waits its time and learns that there were none.
 void handle_wait(NodeContext& context) {
   const auto replicas = command::integer_argument(context.argument(1));
   if (!replicas) return context.reply().error(replicas.error());
   const std::optional<int64_t> timeout_ms = time_to_wait(context, context.argument(2));
   if (!timeout_ms) return;
-  if (*replicas <= 0 || !context.may_block()) return context.reply().integer(0);
-  if (SharedData* const shared = context.node().shared_data(); shared != nullptr) {
-    return shared->router().copy_counts().wait(context.session(), *replicas, *timeout_ms);
+  wait_for_copies(context, {.wanted = {.replicas = *replicas}, .timeout_ms = *timeout_ms});
+}
+
+void handle_waitaof(NodeContext& context) {
+  const auto local = command::integer_argument(context.argument(1));
+  if (!local) return context.reply().error(local.error());
+  if (*local != 0 && *local != 1) return context.reply().error(kNumlocalOutOfRange);
+  const auto replicas = command::integer_argument(
+      context.argument(2), 0, std::numeric_limits<int64_t>::max(), kNumreplicasOutOfRange);
+  if (!replicas) return context.reply().error(replicas.error());
+  const std::optional<int64_t> timeout_ms = time_to_wait(context, context.argument(3));
+  if (!timeout_ms) return;
+  if (*local == 1 && !context.node().values().appendonly) {
+    return context.reply().error(kWaitaofWithoutLog);
   }
-  context.node().clients().block(context.session(), *timeout_ms,
-                                 [](resp::ReplyWriter& reply, UnblockReason reason) {
-                                   if (reason == UnblockReason::client_unblock) {
-                                     reply.error(errors::kUnblocked);
-                                   } else {
-                                     reply.integer(0);
-                                   }
-                                 });
+  wait_for_copies(context, {.needs_fsync = true,
+                            .wanted = {.primaries = *local, .replicas = *replicas},
+                            .timeout_ms = *timeout_ms});
 }
 
 // The copy of a node that runs alone is the only one.

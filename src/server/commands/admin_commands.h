@@ -18,6 +18,7 @@ class Session;
 void handle_time(NodeContext& context);
 void handle_role(NodeContext& context);
 void handle_wait(NodeContext& context);
+void handle_waitaof(NodeContext& context);
 void handle_waitconverged(NodeContext& context);
 void handle_shutdown(NodeContext& context);
 void handle_lolwut(NodeContext& context);

@@ -1,5 +1,6 @@
 #include "server/commands/config_commands.h"
 
+#include <algorithm>
 #include <array>
 #include <string>
 #include <vector>
@@ -54,11 +55,25 @@ void redact_secrets(NodeContext& context) {
   }
 }
 
+// Clients ask for it to detect a cluster. It is no setting here: it mirrors INFO's cluster_enabled.
+void add_cluster_enabled(NodeContext& context, std::vector<Settings::NamedText>& found) {
+  constexpr std::string_view kName = "cluster-enabled";
+  const auto matches = [kName](std::string_view pattern) {
+    return glob_match(pattern, kName, true);
+  };
+  if (std::ranges::none_of(context.arguments().subspan(2), matches)) return;
+  std::erase_if(found, [kName](const Settings::NamedText& each) {
+    return equals_ignoring_case(each.first, kName);
+  });
+  found.emplace_back(kName, context.node().cluster() == nullptr ? "no" : "yes");
+}
+
 }  // namespace
 
 void handle_config_get(NodeContext& context) {
-  const std::vector<Settings::NamedText> found =
+  std::vector<Settings::NamedText> found =
       context.node().settings().get(context.arguments().subspan(2));
+  add_cluster_enabled(context, found);
   resp::ReplyWriter& reply = context.reply();
   reply.map(found.size());
   for (const auto& [name, text] : found) {

@@ -13,6 +13,7 @@
 #include "store/access.h"
 #include "store/elements.h"
 #include "store/packed.h"
+#include "store/reported_encoding.h"
 
 namespace quoris::server {
 namespace {
@@ -212,7 +213,7 @@ void write_debug_object(Node& node, DbIndex db, std::string_view key, resp::Repl
   // No address: what reaches a client doesn't depend on where memory lies.
   reply.simple(fmt::format(
       "Value at:0x0 refcount:{} encoding:{} serializedlength:{} lru:{} lru_seconds_idle:{}",
-      shared ? INT32_MAX : 1, store::encoding_name(entry->type(), entry->encoding()),
+      shared ? INT32_MAX : 1, store::reported_encoding(*entry, node.store().limits()),
       serialized_length(*entry), entry->access(),
       store::idle_seconds(entry->access(), node.now_ms())));
 }

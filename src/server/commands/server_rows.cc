@@ -199,6 +199,12 @@ constexpr auto kConfigSubcommands = std::to_array<CommandSpec>({
 
 constexpr auto kWaitTips = std::array{kAllShards, kMinimum};
 
+constexpr auto kWaitaofArguments = std::to_array<Argument>({
+    {.name = "numlocal", .type = ArgumentType::integer},
+    {.name = "numreplicas", .type = ArgumentType::integer},
+    {.name = "timeout", .type = ArgumentType::integer},
+});
+
 constexpr auto kWaitArguments = std::to_array<Argument>({
     {.name = "numreplicas", .type = ArgumentType::integer},
     {.name = "timeout", .type = ArgumentType::integer},
@@ -325,7 +331,6 @@ constexpr auto kServerRows = std::to_array<CommandSpec>({
      .node_handler = &handle_lastsave},
     {.name = "WAIT",
      .arity = 3,
-     .flags = noscript,
      .extra_categories = cat_connection,
      .tips = kWaitTips,
      .group = CommandGroup::generic,
@@ -334,6 +339,16 @@ constexpr auto kServerRows = std::to_array<CommandSpec>({
      .summary = "Waits until so many replicas have this connection's writes, or the time is up.",
      .arguments = kWaitArguments,
      .node_handler = &handle_wait},
+    {.name = "WAITAOF",
+     .arity = 4,
+     .extra_categories = cat_connection,
+     .tips = kWaitTips,
+     .group = CommandGroup::generic,
+     .since = "7.2.0",
+     .complexity = "O(1)",
+     .summary = "Waits until the primary and so many replicas have fsynced earlier writes.",
+     .arguments = kWaitaofArguments,
+     .node_handler = &handle_waitaof},
     {.name = "SHUTDOWN",
      .arity = -1,
      .flags = admin | noscript | loading | stale | no_multi | allow_busy,

@@ -303,6 +303,7 @@ void Durability::on_turn_end() {
   log_->finish_turn();
   unacknowledged_.push_back({.end = log_->appended(), .newest = node_.store().versions().last()});
   release_acknowledged();
+  serve_sync_waiters();
   look_after_size();
 }
 
@@ -349,6 +350,7 @@ void Durability::look_after_waiting() {
 void Durability::on_log_advanced() {
   release_acknowledged();
   saving_.log_advanced();
+  serve_sync_waiters();
   note_awaited();
   // What members hand over waits for an fsync under every policy.
   if (node_.is_merging()) node_.release_replies();
@@ -399,6 +401,40 @@ Durability::Position Durability::awaited_by_all() const {
   return unacknowledged_.empty() ? Position{0} : unacknowledged_.back().end;
 }
 
+// --- WAITAOF ------------------------------------------------------------------------------------
+
+bool Durability::is_log_complete() const {
+  return log_ && is_wanted_ && !is_closing_log_ && !saving_.has_log_gap();
+}
+
+bool Durability::is_synced() const {
+  return is_log_complete() && !turn_has_batches_ && node_.outbox().open_batch().empty() &&
+         log_->synced() >= log_->appended();
+}
+
+void Durability::sync(std::function<void(bool)> done) {
+  sync_waiters_.push_back({.done = std::move(done)});
+  serve_sync_waiters();
+}
+
+void Durability::serve_sync_waiters() {
+  if (sync_waiters_.empty()) return;
+  const bool fails = !is_ready() || !is_wanted_ || log_fails();
+  if (!fails && !is_log_complete()) return;  // until a snapshot has closed the gap
+  if (!fails && !turn_has_batches_ && sync_waiters_.back().end == kThisTurn) {
+    for (SyncWaiter& waiter : sync_waiters_) waiter.end = std::min(waiter.end, log_->appended());
+    log_->request_sync();
+  }
+  while (!sync_waiters_.empty() && (fails || sync_waiters_.front().end <= log_->synced())) {
+    static_cast<void>(
+        node_.env().timers.schedule(0, [this, fails, done = std::move(sync_waiters_.front().done)] {
+          node_.refresh_time();
+          done(!fails);
+        }));
+    sync_waiters_.pop_front();
+  }
+}
+
 // --- the end ------------------------------------------------------------------------------------
 
 void Durability::finish(std::function<void()> done) {
@@ -426,6 +462,7 @@ void Durability::mark_clean(Position end) {
 void Durability::tick() {
   if (ceiling_) ceiling_->tick(node_.store().versions().last());
   look_after_waiting();
+  serve_sync_waiters();
   // A snapshot may wait for it.
   close_log_if_unwanted();
   saving_.tick();

@@ -134,6 +134,14 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   // The log's position at the end of the turn that has just ended.
   [[nodiscard]] Position end_of_turn() const { return log_ ? log_->appended() : Position{0}; }
 
+  // --- WAITAOF ----------------------------------------------------------------------------------
+  // A power cut would lose no change that was made so far.
+  [[nodiscard]] bool is_synced() const;
+
+  // Requests an fsync under every policy. `done` is called from a timer: with true once the changes
+  // made so far are durable, with false if `appendonly` is off or the log fails.
+  void sync(std::function<void(bool is_durable)> done);
+
   // --- the end ----------------------------------------------------------------------------------
   // Everything that was appended is to be durable; `done` follows, at once if there is nothing to
   // wait for. No more is appended afterwards. REQUIRES: is_ready().
@@ -166,6 +174,9 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   void look_after_waiting();
   [[nodiscard]] std::string disk_problem() const;
   void finish_if_durable();
+  // The log is complete: recovery would replay all that is appended now.
+  [[nodiscard]] bool is_log_complete() const;
+  void serve_sync_waiters();
   void mark_clean(Position end);
   void end_closing();
   [[nodiscard]] Status end_log();
@@ -174,6 +185,11 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   struct TurnEnd {
     Position end{0};
     store::Version newest = store::kNoVersion;
+  };
+
+  struct SyncWaiter {
+    Position end = kThisTurn;
+    std::function<void(bool)> done;
   };
 
   Node& node_;
@@ -192,8 +208,9 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   Saving saving_;
   Position size_seen_{0};  // by look_after_size()
   std::deque<TurnEnd> unacknowledged_;
-  Position oldest_seen_{0};    // of them, at the last tick
-  unsigned ticks_waited_ = 0;  // since when it is the oldest
+  std::deque<SyncWaiter> sync_waiters_;  // ordered by `end`
+  Position oldest_seen_{0};              // of them, at the last tick
+  unsigned ticks_waited_ = 0;            // since when it is the oldest
   bool gives_up_ = false;
   bool turn_has_batches_ = false;
   bool is_closing_log_ = false;

@@ -89,6 +89,9 @@ class Saving {
 
   [[nodiscard]] bool has_failed() const { return !figures_.last_was_good; }
 
+  // Some changes were made while the log was off, and no snapshot has them yet.
+  [[nodiscard]] bool has_log_gap() const { return manifest_.log_end.has_value(); }
+
   // What writers are told by stop-writes-on-bgsave-error; empty: nothing.
   [[nodiscard]] std::string refusal() const;
 

@@ -108,6 +108,11 @@ std::optional<bool> ScriptRun::may_call(Arguments arguments) {
 
 void ScriptRun::log(LogLevel level, std::string_view text) { node_.log().write(level, "{}", text); }
 
+double ScriptRun::cpu_seconds() {
+  const CpuTime used = node_.host().cpu_usage().process;
+  return static_cast<double>(used.user_us + used.system_us) / static_cast<double>(kUsPerSecond);
+}
+
 // Steps that call slow functions are followed closely: the fewer of them fit between two breaths,
 // the fewer pass until the next call.
 int ScriptRun::interrupt() {

@@ -42,6 +42,7 @@ class ScriptRun final : public script::Host {
   [[nodiscard]] std::string call(Arguments arguments, resp::ReplyWriter& reply) override;
   [[nodiscard]] std::optional<bool> may_call(Arguments arguments) override;
   void log(LogLevel level, std::string_view text) override;
+  [[nodiscard]] double cpu_seconds() override;
   [[nodiscard]] int interrupt() override;
 
  private:

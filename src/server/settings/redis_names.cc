@@ -122,8 +122,6 @@ constexpr std::string_view kLater[] = {
     "max-new-tls-connections-per-cycle",
     "replica-full-sync-buffer-limit",
     "server-cpulist",
-    "set-max-listpack-entries",
-    "set-max-listpack-value",
     "slowlog-entry-max-argc",
     "slowlog-entry-max-string-len",
     "stream-idmp-duration",

@@ -362,11 +362,6 @@ constexpr SettingRow kRows[] = {
              .field = &V::hll_sparse_max_bytes, .low = 0, .high = static_cast<uint64_t>(kInt64Max)},
      .help = "Bytes up to which a HyperLogLog is held in its short form, which takes longer to "
              "change; a longer one has 12304 bytes."},
-    {.name = "set-max-intset-entries",
-     .group = SettingGroup::data,
-     .kind = Integer{.field = &V::set_max_intset_entries, .low = 0, .high = kInt64Max},
-     .help = "Members up to which a set of integers is a sorted array of 2 to 8 bytes each; with "
-             "more it becomes a table. Adding to a long array moves what stands behind."},
     {.name = "zset-max-listpack-entries",
      .alias = "zset-max-ziplist-entries",
      .group = SettingGroup::data,
@@ -783,6 +778,8 @@ std::span<const SettingRow> setting_rows() {
     for (const auto more : {encryption_rows(), http_rows()}) {
       place = all.insert(place, more.begin(), more.end()) + std::ssize(more);
     }
+    place = std::ranges::find(all, "zset-max-listpack-entries", &SettingRow::name);
+    all.insert(place, set_encoding_rows().begin(), set_encoding_rows().end());
     return all;
   }();
   return rows;

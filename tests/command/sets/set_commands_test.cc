@@ -89,6 +89,7 @@ TEST_CASE("SRANDMEMBER: each subset is as likely as any other, however it is dra
   // By a walk of a block, by a walk of a table, by draws from one.
   for (const auto& [members, wanted] : {std::pair{8, 3}, {100, 60}, {100, 10}}) {
     Bench bench;
+    bench.store.limits().set_max_packed_members = 64;
     fill(bench, "m", static_cast<size_t>(members));
     std::map<std::string, int> times;
     constexpr int kRounds = 3'000;

@@ -29,12 +29,12 @@ TEST_CASE("CLUSTER alone: every subcommand says that there is no cluster", "[ser
     CHECK(client.received() == kDisabled);
     ++asked;
   }
-  CHECK(asked == 34);
+  CHECK(asked == 35);
   for (const std::string_view word : {"READONLY", "READWRITE", "ASKING"}) {
     CHECK(client.ask({word}) == kDisabled);
   }
-  CHECK(client.ask({"CLUSTER", "MYSHARDID"}) ==
-        "-ERR unknown subcommand 'MYSHARDID'. Try CLUSTER HELP.\r\n");
+  CHECK(client.ask({"CLUSTER", "NOSUCH"}) ==
+        "-ERR unknown subcommand 'NOSUCH'. Try CLUSTER HELP.\r\n");
 }
 
 TEST_CASE("NODES alone: the one node, at the address at which the caller has reached it",

@@ -121,7 +121,7 @@ TEST_CASE("LOLWUT: the same words give the same picture, with the version beneat
   const std::string picture = client.ask({"LOLWUT", "quorum"});
   CHECK(picture == client.ask({"LOLWUT", "VERSION", "7", "quorum"}));
   CHECK(picture != client.ask({"LOLWUT", "strong"}));
-  CHECK(picture.find("Redis ver. 7.0.15\n\r\n") != std::string::npos);
+  CHECK(picture.find("Redis ver. 7.4.7\n\r\n") != std::string::npos);
   CHECK(client.ask({"LOLWUT", "VERSION", "5", "quorum"}) ==
         "-ERR value is not an integer or out of range\r\n");
   CHECK(client.ask({"LOLWUT", "VERSION", "x"}) ==

@@ -58,7 +58,7 @@ TEST_CASE("INFO server: version, ids, time", "[server]") {
   TestClient client = node.connect();
   node.advance_ms(90'000);
   const std::string text = info(client, "server");
-  CHECK(field(text, "redis_version") == "7.0.15");
+  CHECK(field(text, "redis_version") == "7.4.7");
   CHECK(field(text, "quoris_version") == QUORIS_VERSION);
   CHECK(field(text, "run_id") == node.node().run_id());
   CHECK(field(text, "process_id") == "42");

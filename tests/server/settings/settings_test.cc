@@ -487,10 +487,12 @@ TEST_CASE("CONFIG SET takes settings of Redis that change nothing here, CONFIG G
 
 TEST_CASE("settings: a file may have names of later versions of Redis", "[settings]") {
   Settings settings;
-  const Assignment line = {.name = "set-max-listpack-entries", .words = {"128"}, .where = "file:1"};
+  const Assignment line = {
+      .name = "max-new-connections-per-cycle", .words = {"128"}, .where = "file:1"};
   CHECK(settings.apply_all({&line, 1}));
-  CHECK(change(settings, "set-max-listpack-entries", "64") ==
-        "ERR Unknown option or number of arguments for CONFIG SET - 'set-max-listpack-entries'");
+  CHECK(
+      change(settings, "max-new-connections-per-cycle", "64") ==
+      "ERR Unknown option or number of arguments for CONFIG SET - 'max-new-connections-per-cycle'");
 }
 
 TEST_CASE("settings page: every setting has its section", "[settings]") {

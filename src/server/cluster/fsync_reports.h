@@ -1,0 +1,51 @@
+// The step that WAITAOF adds to WAIT in a cluster: which replicas have fsynced a client's writes.
+//
+// A node notes the positions of its replicas, fsyncs its log, and then reports these positions. The
+// first position that a partition's primary reports is the target: it includes every write that was
+// confirmed before. A replica counts if it has fsynced that position in the same epoch.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/member/contract/figures.h"
+#include "cluster/member/word.h"
+#include "cluster/topology/cluster_map.h"
+
+namespace quoris::server {
+
+class Node;
+
+// How many copies have a client's writes, in the partition that has the fewest.
+struct CopyCount {
+  int64_t primaries = 0;  // 0 or 1; WAIT does not use it
+  int64_t replicas = 0;
+};
+
+// Counts the reports of one WAITAOF, over several rounds of questions. Pure.
+class FsyncTally {
+ public:
+  // REQUIRES: a quorum of each partition has confirmed the client's writes, and `map` is of a later
+  // moment than that.
+  FsyncTally(const topology::ClusterMap& map, const std::vector<PartitionIndex>& partitions);
+
+  // `answers`: the reports of one round, one per node.
+  [[nodiscard]] CopyCount count(const std::vector<std::string>& answers);
+
+ private:
+  struct Target {
+    Epoch epoch_min{0};  // the primary of an earlier epoch may lack the writes
+    std::optional<member::Place> position;
+    CopyCount synced;
+  };
+
+  std::map<PartitionIndex, Target> targets_;
+};
+
+// Answers Word::Kind::fsync.
+void answer_fsync(Node& node, const member::Word& question);
+
+}  // namespace quoris::server
