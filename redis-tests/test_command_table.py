@@ -17,11 +17,13 @@ OURS_ALONE = {"nodes", "ring", "fault", "conflicts", "repair", "cluster|cancel",
               "client|setinfo", "client|no-touch", "explain", "latency|loop", "waitconverged",
               "delex", "delifeq", "digest", "hexpire", "hpexpire", "hexpireat", "hpexpireat",
               "hpersist", "httl", "hpttl", "hexpiretime", "hpexpiretime", "hgetex", "hsetex",
-              "hgetdel", "cluster|slot-stats", "metrics", "status", "hotkeys", "trace"}
+              "hgetdel", "cluster|slot-stats", "metrics", "status", "hotkeys", "trace",
+              "client|capa", "commandlog", "script|show"}
 
 # The first takes a node here, for it is about Raft's leader; the others have options of later
 # versions.
-OTHER_ARGUMENTS = {"cluster|failover", "client|kill", "set"}
+OTHER_ARGUMENTS = {"cluster|failover", "client|kill", "set", "client|list", "geosearch",
+                   "geosearchstore", "zscan"}
 
 SUBCOMMANDS = 9  # place of the subcommands in a row of COMMAND INFO
 

@@ -211,7 +211,13 @@ class Beside(unittest.TestCase):
                 pair.ask("FLUSHALL")
 
     def test_whom_client_kill_chooses(self):
-        cases = CaseFile(os.path.join(CASES, "newer", "client_kill.txt"))
+        self.play_beside_valkey("client_kill.txt")
+
+    def test_commands_of_valkey(self):
+        self.play_beside_valkey("valkey.txt")
+
+    def play_beside_valkey(self, name):
+        cases = CaseFile(os.path.join(CASES, "newer", name))
         servers = self.start("valkey")
         for section in cases.sections:
             for protocol in cases.protocols:

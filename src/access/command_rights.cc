@@ -32,11 +32,11 @@ bool is_only_in_redis(std::string_view command) {
   // Commands, subcommands and categories of Redis up to 8.8 and of Valkey up to 9.1.
   constexpr std::string_view kNames =
       " @array arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen"
-      " armget armset arnext arop arring arscan arseek arset client|capa client|import-source"
+      " armget armset arnext arop arring arscan arseek arset client|import-source"
       " cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations"
       " cluster|migrateslots cluster|migration cluster|syncslots clusterscan"
-      " commandlog failover hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop"
-      " increx module msetex psync script|show trimslots vadd vcard vdim vemb vgetattr vinfo"
+      " failover hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop"
+      " increx module msetex psync trimslots vadd vcard vdim vemb vgetattr vinfo"
       " vismember vlinks vrandmember vrange vrem vsetattr vsim xackdel xcfgset xdelex"
       " xidmprecord xnack ";
   const auto is_listed = [kNames](std::string_view name) {

@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "command/valkey_errors.h"
+
 namespace quoris::command {
 
 // Redis reads cursors with strtoul: the empty text is 0, a sign may lead and minus wraps.
@@ -28,6 +30,11 @@ Parsed<ScanOptions> parse_scan_options(std::span<const std::string_view> words, 
       if (kind != ScanKind::fields)
         return std::string("ERR NOVALUES option can only be used in HSCAN");
       options.no_values = true;
+      continue;
+    }
+    if (is(option, "NOSCORES")) {
+      if (kind != ScanKind::scored_members) return std::string(errors::kNoScoresOnlyInZscan);
+      options.no_scores = true;
       continue;
     }
     if (++i == words.size()) return std::string(errors::kSyntax);

@@ -22,13 +22,14 @@ struct ScanOptions {
   std::string_view type;  // SCAN alone
   bool any_type = true;
   bool no_values = false;  // HSCAN alone
+  bool no_scores = false;  // ZSCAN alone
 
   [[nodiscard]] bool matches(std::string_view text) const { return matches_pattern(pattern, text); }
 };
 
 [[nodiscard]] Parsed<uint64_t> parse_cursor(std::string_view text);
 
-enum class ScanKind : uint8_t { keys, elements, fields };
+enum class ScanKind : uint8_t { keys, elements, fields, scored_members };
 
 // The words behind the cursor. TYPE is an option of `keys` only, NOVALUES of `fields` only.
 [[nodiscard]] Parsed<ScanOptions> parse_scan_options(std::span<const std::string_view> words,

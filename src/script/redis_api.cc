@@ -1,4 +1,4 @@
-// The table `redis` of scripts.
+// The table `redis` of scripts, and its Valkey counterpart `server`.
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -414,6 +414,15 @@ void set_number(lua_State* lua, const NamedNumber& number) {
 }
 
 }  // namespace
+
+void add_valkey_fields(lua_State* lua) {
+  constexpr const char* kValkeyVersion = "9.1.0";  // the release whose table this one matches
+  lua_pushliteral(lua, "valkey");
+  lua_setfield(lua, -2, "SERVER_NAME");
+  lua_pushstring(lua, kValkeyVersion);
+  lua_setfield(lua, -2, "VALKEY_VERSION");
+  set_number(lua, {"VALKEY_VERSION_NUM", version_number(kValkeyVersion)});
+}
 
 int open_registration_api(lua_State* lua, std::string_view redis_version) {
   lua_newtable(lua);

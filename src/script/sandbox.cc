@@ -290,8 +290,8 @@ void replace_functions(lua_State* lua) {
 
 // Each library gets a protected table in its place.
 void protect_libraries(lua_State* lua) {
-  for (const char* name : {"bit", "cjson", "cmsgpack", "coroutine", "math", "os", "redis", "string",
-                           "struct", "table"}) {
+  for (const char* name : {"bit", "cjson", "cmsgpack", "coroutine", "math", "os", "redis", "server",
+                           "string", "struct", "table"}) {
     lua_getglobal(lua, name);
     protect(lua);
     lua_setglobal(lua, name);
@@ -357,6 +357,9 @@ int open_sandbox(lua_State* lua, std::string_view redis_version) {
   lua_setglobal(lua, "os");
   open_redis_api(lua, redis_version);
   lua_setglobal(lua, "redis");
+  open_redis_api(lua, redis_version);
+  add_valkey_fields(lua);
+  lua_setglobal(lua, "server");
   lua_settop(lua, 0);
   replace_functions(lua);
   protect_libraries(lua);
@@ -375,6 +378,11 @@ int open_loading_api(lua_State* lua, std::string_view redis_version) {
   refuse_unknown();
   protect(lua);
   lua_setfield(lua, -2, "redis");
+  open_registration_api(lua, redis_version);
+  add_valkey_fields(lua);
+  refuse_unknown();
+  protect(lua);
+  lua_setfield(lua, -2, "server");
   refuse_unknown();
   return luaL_ref(lua, LUA_REGISTRYINDEX);
 }

@@ -28,6 +28,10 @@ int on_script_error(lua_State* lua);
 
 // --- parts
 
+// Turns the table of open_redis_api() or open_registration_api(), on top of the stack, into
+// Valkey's table `server`.
+void add_valkey_fields(lua_State* lua);
+
 // Each leaves its library's table on the stack.
 int open_redis_api(lua_State* lua, std::string_view redis_version);
 int open_registration_api(lua_State* lua, std::string_view redis_version);

@@ -8,6 +8,7 @@
 #include "base/planted.h"
 #include "base/units.h"
 #include "command/errors.h"
+#include "command/valkey_errors.h"
 #include "server/cluster/expiring_reads.h"
 #include "server/cluster/shared_data.h"
 #include "server/commands/admin_commands.h"
@@ -95,10 +96,21 @@ bool may_read_all(const Caller& caller, const command::Command& command,
   return !reads_unnamed_keys(command) || caller.bound_by->may_read_all(command, arguments);
 }
 
+// The error for a write while the node follows another server.
+std::string write_refusal(const Replica& replica, const Session& session) {
+  if (!session.follows_redirects) return std::string(errors::kReadOnlyReplica);
+  return errors::redirect(replica.source().host, replica.source().port);
+}
+
+// The bytes written since the output had `size_before`. Output that exceeds a limit may shrink.
+size_t bytes_written(resp::ReplyWriter& reply, size_t size_before) {
+  return std::max(reply.out().size(), size_before) - size_before;
+}
+
 // Why a command that has waited may not go on: what has changed since. Empty: it may.
 std::string refusal_since(Node& node, const Session& session, const Rerun& rerun) {
   if (rerun.command.spec->has(command::write) && node.replica().refuses_writes_of(session)) {
-    return std::string(errors::kReadOnlyReplica);
+    return write_refusal(node.replica(), session);
   }
   return node.rights().refusal(session, Rights::Way::direct, rerun.command, rerun.sent);
 }
@@ -451,7 +463,7 @@ std::string Dispatcher::mode_error(Session& session, const command::Command& com
     }
   }
   if (node_.replica().refuses_writes_of(session) && has_write(session, command)) {
-    return std::string(errors::kReadOnlyReplica);
+    return write_refusal(node_.replica(), session);
   }
   if (node_.replica().hides_node_from(session)) [[unlikely]] {
     const bool is_on_data = spec.handler != nullptr && !spec.has(command::loading);
@@ -546,6 +558,7 @@ void Dispatcher::call(Caller& caller, const command::Command& command,
                       resp::ReplyWriter& reply) {
   const command::CommandSpec& spec = *command.spec;
   const uint64_t errors_before = reply.errors();
+  const size_t size_before = reply.out().size();
   const uint64_t started = clock_ns_;
   const bool was_monitored = node_.clients().has_monitors();
   Session* session = caller.session();
@@ -568,6 +581,7 @@ void Dispatcher::call(Caller& caller, const command::Command& command,
   if (node_.tracking().is_on()) [[unlikely]]
     node_.tracking().note_call(command, arguments);
   const uint64_t took = read_clock() - started;
+  const size_t reply_bytes = bytes_written(reply, size_before);
 
   CommandStats& stats = node_.stats().commands[command.index];
   ++stats.calls;
@@ -585,7 +599,7 @@ void Dispatcher::call(Caller& caller, const command::Command& command,
   if (session != nullptr && session->is_blocked()) {
     node_.waiting().note_spent(*session, took);  // slow log and histogram follow when it ends
   } else {
-    note_duration(caller, command, arguments, took);
+    note_duration(caller, command, arguments, took, reply_bytes);
   }
   constexpr uint32_t kNotShown = command::skip_monitor | command::admin;
   if (was_monitored && node_.clients().has_monitors() && !spec.has(kNotShown)) {
@@ -664,9 +678,11 @@ bool Dispatcher::run_waiting(Session& session, const Rerun& rerun) {
   }
   StayingBlocker blocker;
   redacted_.clear();
+  const size_t size_before = reply.out().size();
   const uint64_t started = read_clock();
   run_batch(session,
             [&] { run_data(session, rerun.command, rerun.arguments, {}, reply, &blocker); });
+  const size_t reply_bytes = bytes_written(reply, size_before);
   discarded_.clear();
   if (blocker.waits_on) return false;
   const uint64_t took = read_clock() - started;
@@ -678,16 +694,16 @@ bool Dispatcher::run_waiting(Session& session, const Rerun& rerun) {
   }
   if (reply.out().size() >= Replies::kCheckBytes) node_.replies().check_limit(session);
   note_latency(*rerun.command.spec, "command-unblocking", took);
-  note_duration(session, rerun.command, rerun.sent, rerun.spent_ns + took);
+  note_duration(session, rerun.command, rerun.sent, rerun.spent_ns + took, reply_bytes);
   return true;
 }
 
-void Dispatcher::note_wait_ended(Session& session, const QueuedCommand& request,
-                                 uint64_t spent_ns) {
+void Dispatcher::note_wait_ended(Session& session, const QueuedCommand& request, uint64_t spent_ns,
+                                 size_t reply_bytes) {
   std::vector<std::string_view> arguments;
   request.arguments(arguments);
   redacted_.clear();
-  note_duration(session, *request.command, arguments, spent_ns);
+  note_duration(session, *request.command, arguments, spent_ns, reply_bytes);
 }
 
 std::span<const std::string_view> Dispatcher::redacted(
@@ -701,7 +717,8 @@ std::span<const std::string_view> Dispatcher::redacted(
 }
 
 void Dispatcher::note_duration(const Caller& caller, const command::Command& command,
-                               std::span<const std::string_view> arguments, uint64_t nanoseconds) {
+                               std::span<const std::string_view> arguments, uint64_t nanoseconds,
+                               size_t reply_bytes) {
   const SettingValues& values = node_.values();
   CommandStats& stats = node_.stats().commands[command.index];
   if (values.latency_tracking) {
@@ -709,14 +726,16 @@ void Dispatcher::note_duration(const Caller& caller, const command::Command& com
       stats.latency = std::make_unique<Histogram>();
     stats.latency->record(nanoseconds);
   }
-  const uint64_t microseconds = nanoseconds / kNsPerUs;
-  const int64_t slower_than = values.slowlog_log_slower_than_us;
-  if (slower_than >= 0 && microseconds >= static_cast<uint64_t>(slower_than) &&
-      values.slowlog_max_len > 0 && !command.spec->has(command::skip_slowlog)) {
-    node_.slowlog().note(redacted(arguments), microseconds, node_.now_us() / 1'000'000,
-                         caller.address(), caller.name(),
-                         static_cast<size_t>(values.slowlog_max_len));
-  }
+  const FinishedCommand finished = {
+      .arguments = arguments, .microseconds = nanoseconds / kNsPerUs, .reply_bytes = reply_bytes};
+  if (!CommandLogs::may_reach_threshold(values, finished)) [[likely]]
+    return;
+  if (command.spec->has(command::skip_slowlog)) return;
+  node_.command_logs().note(values, finished,
+                            {.caller = caller,
+                             .shown_arguments = redacted(arguments),
+                             .time_s = node_.now_us() / 1'000'000,
+                             .is_from_script = node_.scripts().is_running()});
 }
 
 void Dispatcher::note_use(const command::Command& command,

@@ -106,7 +106,8 @@ class Dispatcher {
   [[nodiscard]] bool run_again(Session& session, const Rerun& rerun);
 
   // The figures of a command whose wait ended without what it waited for.
-  void note_wait_ended(Session& session, const QueuedCommand& request, uint64_t spent_ns);
+  void note_wait_ended(Session& session, const QueuedCommand& request, uint64_t spent_ns,
+                       size_t reply_bytes);
 
  private:
   // execute(), without what follows the reply.
@@ -158,7 +159,8 @@ class Dispatcher {
   [[nodiscard]] std::span<const std::string_view> redacted(
       std::span<const std::string_view> arguments);
   void note_duration(const Caller& caller, const command::Command& command,
-                     std::span<const std::string_view> arguments, uint64_t nanoseconds);
+                     std::span<const std::string_view> arguments, uint64_t nanoseconds,
+                     size_t reply_bytes);
   // Tells HotKeys of a request's keys.
   void note_use(const command::Command& command, std::span<const std::string_view> arguments);
   // A latency spike, if it is one.

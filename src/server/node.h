@@ -37,9 +37,9 @@
 #include "server/durability/durability.h"
 #include "server/key_expiry.h"
 #include "server/memory_limit.h"
+#include "server/monitoring/command_logs.h"
 #include "server/monitoring/hot_keys.h"
 #include "server/monitoring/latency_monitor.h"
-#include "server/monitoring/slowlog.h"
 #include "server/monitoring/stats.h"
 #include "server/notifications.h"
 #include "server/pubsub.h"
@@ -196,7 +196,9 @@ class Node final : public TurnHandler {
 
   [[nodiscard]] NodeStats& stats() { return stats_; }
 
-  [[nodiscard]] Slowlog& slowlog() { return slowlog_; }
+  [[nodiscard]] Slowlog& slowlog() { return command_logs_.of(CommandLogType::slow); }
+
+  [[nodiscard]] CommandLogs& command_logs() { return command_logs_; }
 
   [[nodiscard]] LatencyMonitor& latency() { return latency_; }
 
@@ -403,7 +405,7 @@ class Node final : public TurnHandler {
   command::CommandTable commands_;
   Dispatcher dispatcher_;
   NodeStats stats_;
-  Slowlog slowlog_;
+  CommandLogs command_logs_;
   LatencyMonitor latency_;
   store::Outbox outbox_;
   KeyExpiry key_expiry_{{.env = env_,

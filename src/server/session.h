@@ -123,7 +123,8 @@ class Session final : public StreamHandler, public Caller {
 
   bool monitor = false;
   bool no_evict = false;
-  bool is_inner = false;  // an InnerClient's: no connection, and never idle
+  bool follows_redirects = false;  // CLIENT CAPA redirect
+  bool is_inner = false;           // an InnerClient's: no connection, and never idle
   // Said by REPLCONF before SYNC.
   bool takes_unknown_lengths = false;
   bool wants_to_follow = false;  // it is a server that wants changes, too

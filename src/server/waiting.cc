@@ -69,13 +69,15 @@ void Waiting::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason) 
   const auto found = waiters_.find(id);
   QUORIS_ASSERT(found != waiters_.end());
   const Waiter& waiter = found->second;
+  const size_t size_before = reply.out().size();
   if (reason == UnblockReason::client_unblock) {
     reply.error(command::errors::kUnblocked);
   } else if (reason != UnblockReason::ready) {
     reply.null_array();
   }
   if (reason != UnblockReason::ready) {
-    node_.dispatcher().note_wait_ended(*node_.clients().find(id), waiter.request, waiter.spent_ns);
+    node_.dispatcher().note_wait_ended(*node_.clients().find(id), waiter.request, waiter.spent_ns,
+                                       reply.out().size() - size_before);
   }
   drop(found);
 }

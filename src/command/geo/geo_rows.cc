@@ -226,14 +226,26 @@ constexpr auto kBox = std::to_array<Argument>({
     {.name = "unit", .type = ArgumentType::oneof, .arguments = kGeoUnit},
 });
 
+constexpr auto kPolygon = std::to_array<Argument>({
+    {.name = "num-vertices", .type = ArgumentType::integer, .token = "BYPOLYGON"},
+    {.name = "vertices",
+     .type = ArgumentType::block,
+     .flags = Argument::multiple,
+     .arguments = kLongitudeLatitude},
+});
+
 constexpr auto kGeoBy = std::to_array<Argument>({
     {.name = "circle", .type = ArgumentType::block, .arguments = kCircle},
     {.name = "box", .type = ArgumentType::block, .arguments = kBox},
+    {.name = "polygon", .type = ArgumentType::block, .arguments = kPolygon},
 });
 
 constexpr auto kGeosearchArguments = std::to_array<Argument>({
     key_argument(),
-    {.name = "from", .type = ArgumentType::oneof, .arguments = kGeoFrom},
+    {.name = "from",
+     .type = ArgumentType::oneof,
+     .flags = Argument::optional,
+     .arguments = kGeoFrom},
     {.name = "by", .type = ArgumentType::oneof, .arguments = kGeoBy},
     {.name = "order",
      .type = ArgumentType::oneof,
@@ -256,7 +268,10 @@ constexpr auto kGeosearchstoreKeys = std::to_array<KeySpec>({
 constexpr auto kGeosearchstoreArguments = std::to_array<Argument>({
     key_argument("destination"),
     key_argument("source", 1),
-    {.name = "from", .type = ArgumentType::oneof, .arguments = kGeoFrom},
+    {.name = "from",
+     .type = ArgumentType::oneof,
+     .flags = Argument::optional,
+     .arguments = kGeoFrom},
     {.name = "by", .type = ArgumentType::oneof, .arguments = kGeoBy},
     {.name = "order",
      .type = ArgumentType::oneof,
@@ -390,7 +405,7 @@ constexpr auto kGeoRows = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "6.2.0",
      .complexity = "O(N + log(M)), N being the members near the shape, M all",
-     .summary = "Finds members in a circle or a box.",
+     .summary = "Finds members in a circle, a box or a polygon.",
      .history = kGeoradiusbymemberHistory,
      .arguments = kGeosearchArguments,
      .handler = &handle_geosearch},
@@ -403,7 +418,7 @@ constexpr auto kGeoRows = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "6.2.0",
      .complexity = "O(N + log(M)), N being the members near the shape, M all",
-     .summary = "Stores the members in a circle or a box under another key.",
+     .summary = "Stores the members in a circle, a box or a polygon under another key.",
      .history = kGeoradiusbymemberHistory,
      .arguments = kGeosearchstoreArguments,
      .handler = &handle_geosearchstore},

@@ -1,12 +1,15 @@
-// GEOSEARCH and its older family: members of an index within a circle or a box.
+// GEOSEARCH and its older family: members of an index within a circle, a box or a polygon.
 #include <algorithm>
 #include <array>
 #include <limits>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "command/geo/geo_commands.h"
+#include "command/geo/polygon.h"
+#include "command/valkey_errors.h"
 #include "command/value_access.h"
 #include "store/zset_value.h"
 
@@ -27,7 +30,8 @@ enum class GeoOrder : uint8_t { none, nearest, farthest };
 
 struct GeoSearch {
   geo::Shape shape;
-  double unit = 1;  // metres
+  std::optional<geo::Polygon> polygon;  // replaces `shape`
+  double unit = 1;                      // metres
   bool has_centre = false;
   bool has_member = false;
   bool has_radius = false;
@@ -130,7 +134,8 @@ class SearchReader {
       search_.target = at_++;
       return true;
     }
-    if (form_.names_shape) {
+    if (form_.names_shape && is(word, "BYPOLYGON") && has(2)) return read_polygon();
+    if (form_.names_shape && !search_.polygon) {
       if (is(word, "FROMMEMBER") && has(1) && !search_.has_centre) {
         return centre_is(context_.argument(at_++));
       }
@@ -172,15 +177,37 @@ class SearchReader {
     return true;
   }
 
+  bool read_polygon() {
+    if (search_.has_member || search_.has_centre || search_.has_radius || search_.has_box) {
+      return fail(errors::kSyntax);
+    }
+    const auto count = parse_int64(context_.argument(at_++));
+    if (!count || !std::in_range<int32_t>(*count)) return fail(errors::kBadVertexCount);
+    if (std::cmp_less(*count, geo::Polygon::kVerticesMin) ||
+        !has(2 * static_cast<size_t>(*count))) {
+      return fail(errors::kTooFewVertices);
+    }
+    std::vector<geo::Place> vertices(static_cast<size_t>(*count));
+    for (geo::Place& vertex : vertices) {
+      if (!take(place_argument(context_.argument(at_), context_.argument(at_ + 1)), vertex)) {
+        return false;
+      }
+      at_ += 2;
+    }
+    search_.polygon.emplace(std::move(vertices));
+    return true;
+  }
+
   bool check() {
     const std::string_view name = context_.argument(0);
     if (search_.target > 0 && (search_.with_distance || search_.with_score || search_.with_place)) {
       return fail(form_.always_stores ? errors::kGeosearchstoreWith : errors::kGeoradiusStoreWith);
     }
-    if (form_.names_shape && !search_.has_member && !search_.has_centre) {
+    const bool needs_shape = form_.names_shape && !search_.polygon;
+    if (needs_shape && !search_.has_member && !search_.has_centre) {
       return fail(errors::no_geo_centre(name));
     }
-    if (form_.names_shape && !search_.has_radius && !search_.has_box) {
+    if (needs_shape && !search_.has_radius && !search_.has_box) {
       return fail(errors::no_geo_shape(name));
     }
     if (search_.any && search_.count == 0) return fail(errors::kAnyWithoutCount);
@@ -218,14 +245,19 @@ std::vector<Found> find_places(DataContext& context, const store::Entry& entry,
   const size_t enough = search.any ? search.count : std::numeric_limits<size_t>::max();
   const store::ZsetView view(entry);
   std::vector<Found> found;
-  for (const geo::ScoreRange& range : geo::squares_around(search.shape)) {
+  const geo::Polygon* const polygon = search.polygon ? &*search.polygon : nullptr;
+  const std::vector<geo::ScoreRange> squares =
+      polygon != nullptr ? geo::squares_over(polygon->bounds(), polygon->centre())
+                         : geo::squares_around(search.shape);
+  for (const geo::ScoreRange& range : squares) {
     if (found.size() >= enough) break;
     const size_t first = view.rank(store::ScoreBound{.score = range.first});
     const size_t end = view.rank(store::ScoreBound{.score = range.end});
     view.for_each(first, end - first, false, [&](const store::StringView& member, double score) {
-      context.step();
+      context.steps(polygon != nullptr ? polygon->vertex_count() : 1);
       const geo::Place place = geo::place_of(score);
-      const double distance = search.shape.distance_within(place);
+      const double distance = polygon != nullptr ? polygon->distance_within(place)
+                                                 : search.shape.distance_within(place);
       if (distance < 0) return true;
       char digits[21];
       found.push_back({std::string(member.text(digits)), score, distance, place});

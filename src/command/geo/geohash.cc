@@ -14,10 +14,6 @@ constexpr double kRadian = M_PI / 180;
 constexpr double kEarthRadius = 6372797.560856;  // metres
 constexpr double kMapHalf = 20037726.37;         // metres from the middle of the map to its edge
 
-double radians(double degrees) { return degrees * kRadian; }
-
-double degrees(double radians) { return radians / kRadian; }
-
 // --- squares ------------------------------------------------------------------------------------
 
 // Spreads the lower 32 bits so that a zero stands in front of each.
@@ -38,13 +34,6 @@ uint64_t gather(uint64_t bits) {
   bits = (bits | bits >> 8) & 0x0000FFFF0000FFFF;
   return (bits | bits >> 16) & 0xFFFFFFFF;
 }
-
-struct Edges {
-  double west = 0;
-  double south = 0;
-  double east = 0;
-  double north = 0;
-};
 
 // One of 2^steps by 2^steps squares of the map, counted from its south-western corner.
 struct Square {
@@ -130,7 +119,53 @@ bool covers(const Square& square, const Edges& shape) {
          square.moved(-1, 0).edges().west <= shape.west;
 }
 
+// The square of a place, or the nearest one if the place is on or beyond the edge of the map.
+Square square_on_map(const Place& place, unsigned steps) {
+  const Place clamped = {.longitude = std::clamp(place.longitude, -kLongitudeMax, kLongitudeMax),
+                         .latitude = std::clamp(place.latitude, -kLatitudeMax, kLatitudeMax)};
+  const Square square = square_at(clamped, steps, kLatitudeMax);
+  const uint64_t last = (uint64_t{1} << steps) - 1;
+  return {
+      .column = std::min(square.column, last), .row = std::min(square.row, last), .steps = steps};
+}
+
+// Whether a square and its neighbours contain the box, without wrapping around the map.
+bool spans(const Square& middle, const Edges& box) {
+  const Square low = square_on_map({box.west, box.south}, middle.steps);
+  const Square high = square_on_map({box.east, box.north}, middle.steps);
+  return low.column + 1 >= middle.column && high.column <= middle.column + 1 &&
+         low.row + 1 >= middle.row && high.row <= middle.row + 1;
+}
+
+// The scores of a square and of its neighbours.
+std::vector<ScoreRange> neighbourhood(const Square& middle, const Edges& wanted) {
+  // Neighbours on a side that the shape doesn't reach are left out.
+  const Edges edges = middle.edges();
+  const bool few = middle.steps >= 2;
+  const bool no_south = few && edges.south < wanted.south;
+  const bool no_north = few && edges.north > wanted.north;
+  const bool no_west = few && edges.west < wanted.west;
+  const bool no_east = few && edges.east > wanted.east;
+  constexpr std::array<std::array<int, 2>, 9> kOrder = {
+      {{0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1}}};
+  std::vector<ScoreRange> ranges;
+  std::optional<Square> last;
+  for (const auto& [columns, rows] : kOrder) {
+    if ((rows < 0 && no_south) || (rows > 0 && no_north)) continue;
+    if ((columns < 0 && no_west) || (columns > 0 && no_east)) continue;
+    const Square square = middle.moved(columns, rows);
+    if (last == square) continue;  // a map of few squares has the same one on both sides
+    ranges.push_back(square.scores());
+    if (columns != 0 || rows != 0) last = square;
+  }
+  return ranges;
+}
+
 }  // namespace
+
+double radians(double degrees) { return degrees * kRadian; }
+
+double degrees(double radians) { return radians / kRadian; }
 
 double score_of(const Place& place) {
   return static_cast<double>(square_at(place, kStepsMax, kLatitudeMax).bits());
@@ -185,26 +220,20 @@ std::vector<ScoreRange> squares_around(const Shape& shape) {
   if (steps > 1 && !covers(middle, wanted)) {
     middle = square_at(shape.centre, --steps, kLatitudeMax);
   }
-  // Neighbours on a side that the shape doesn't reach are left out.
-  const Edges edges = middle.edges();
-  const bool few = steps >= 2;
-  const bool no_south = few && edges.south < wanted.south;
-  const bool no_north = few && edges.north > wanted.north;
-  const bool no_west = few && edges.west < wanted.west;
-  const bool no_east = few && edges.east > wanted.east;
-  constexpr std::array<std::array<int, 2>, 9> kOrder = {
-      {{0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1}}};
-  std::vector<ScoreRange> ranges;
-  std::optional<Square> last;
-  for (const auto& [columns, rows] : kOrder) {
-    if ((rows < 0 && no_south) || (rows > 0 && no_north)) continue;
-    if ((columns < 0 && no_west) || (columns > 0 && no_east)) continue;
-    const Square square = middle.moved(columns, rows);
-    if (last == square) continue;  // a map of few squares has the same one on both sides
-    ranges.push_back(square.scores());
-    if (columns != 0 || rows != 0) last = square;
+  return neighbourhood(middle, wanted);
+}
+
+std::vector<ScoreRange> squares_over(const Edges& bounds, const Place& centre) {
+  double radius = 0;
+  for (const double longitude : {bounds.west, bounds.east}) {
+    for (const double latitude : {bounds.south, bounds.north}) {
+      radius = std::max(radius, distance(centre, {longitude, latitude}));
+    }
   }
-  return ranges;
+  // The estimate is too fine for boxes that are very wide or near a pole.
+  unsigned steps = steps_for(radius, centre.latitude);
+  while (steps > 1 && !spans(square_on_map(centre, steps), bounds)) --steps;
+  return neighbourhood(square_on_map(centre, steps), bounds);
 }
 
 }  // namespace quoris::command::geo

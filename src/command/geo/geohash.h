@@ -20,6 +20,17 @@ struct Place {
   double latitude = 0;
 };
 
+// A box, in degrees.
+struct Edges {
+  double west = 0;
+  double south = 0;
+  double east = 0;
+  double north = 0;
+};
+
+[[nodiscard]] double radians(double degrees);
+[[nodiscard]] double degrees(double radians);
+
 // REQUIRES: the place is on the map.
 [[nodiscard]] double score_of(const Place& place);
 // The middle of the smallest square that the score names.
@@ -51,5 +62,8 @@ struct ScoreRange {
 
 // Up to nine squares that cover the shape, in the order in which Redis looks at them.
 [[nodiscard]] std::vector<ScoreRange> squares_around(const Shape& shape);
+
+// Up to nine squares around `centre` that cover all of `bounds`, in the same order.
+[[nodiscard]] std::vector<ScoreRange> squares_over(const Edges& bounds, const Place& centre);
 
 }  // namespace quoris::command::geo

@@ -50,6 +50,11 @@ class TimedFieldsParser {
       (is(word, "FNX") ? found_.only_new : found_.only_present) = true;
       return Done{};
     }
+    if (sets_ && (is(word, "NX") || is(word, "XX"))) {
+      (is(word, "NX") ? found_.only_new_key : found_.only_present_key) = true;
+      if (found_.only_new_key && found_.only_present_key) return std::string(errors::kSyntax);
+      return Done{};
+    }
     const std::string_view other = sets_ ? "KEEPTTL" : "PERSIST";
     auto request = expiry_word(word);
     if (!request && !is(word, other)) return errors::unknown_argument(word);

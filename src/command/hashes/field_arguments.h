@@ -1,7 +1,7 @@
 // The arguments of commands that name fields behind the word FIELDS and their number. Pure.
 //
 // Source: the pages of HEXPIRE, HTTL, HGETEX and HSETEX at redis.io; replies as redis-server 8.8
-// gives them.
+// gives them. NX and XX of HSETEX are Valkey's.
 #pragma once
 
 #include <cstdint>
@@ -28,9 +28,11 @@ struct ExpireFields {
 
 // Those of HGETEX and HSETEX behind the key, in any order.
 struct TimedFields {
-  Words fields;               // for HSETEX with their values
-  bool only_new = false;      // FNX
-  bool only_present = false;  // FXX
+  Words fields;                   // for HSETEX with their values
+  bool only_new = false;          // FNX
+  bool only_present = false;      // FXX
+  bool only_new_key = false;      // NX
+  bool only_present_key = false;  // XX
   bool has_time = false;
   bool keeps_time = false;                  // KEEPTTL
   int64_t expire_at_ms = store::kNoExpiry;  // of has_time: PERSIST has none

@@ -100,6 +100,7 @@ void reply_value(DataContext& context, const Timed* found) {
 
 // FNX, FXX.
 bool do_fit(DataContext& context, const store::Entry* entry, const TimedFields& request) {
+  if (entry == nullptr ? request.only_present_key : request.only_new_key) return false;
   if (!request.only_new && !request.only_present) return true;
   for (size_t i = 0; i < request.fields.size(); i += 2) {
     const bool is_there = entry != nullptr && context.hash(*entry).find(request.fields[i]);

@@ -67,6 +67,11 @@ constexpr auto kHgetexArguments = std::to_array<Argument>({
     kFieldsBlock,
 });
 
+constexpr auto kHsetexKeyConditions = std::to_array<Argument>({
+    word("nx", "NX"),
+    word("xx", "XX"),
+});
+
 constexpr auto kHsetexConditions = std::to_array<Argument>({
     word("fnx", "FNX"),
     word("fxx", "FXX"),
@@ -87,6 +92,10 @@ constexpr auto kHsetexFields = std::to_array<Argument>({
 
 constexpr auto kHsetexArguments = std::to_array<Argument>({
     key_argument(),
+    {.name = "key-condition",
+     .type = ArgumentType::oneof,
+     .flags = Argument::optional,
+     .arguments = kHsetexKeyConditions},
     {.name = "condition",
      .type = ArgumentType::oneof,
      .flags = Argument::optional,

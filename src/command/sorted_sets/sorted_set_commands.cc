@@ -295,7 +295,7 @@ void handle_zscan(DataContext& context) {
     reply.array(0);
   });
   if (!view) return;
-  const auto options = parse_scan_options(context.arguments().subspan(3), ScanKind::elements);
+  const auto options = parse_scan_options(context.arguments().subspan(3), ScanKind::scored_members);
   if (!options) return context.reply().error(options.error());
   std::vector<ZsetView::Member> found;
   char digits[kInt64TextMax + 1];
@@ -306,10 +306,10 @@ void handle_zscan(DataContext& context) {
       });
   context.reply().array(2);
   context.reply().bulk(std::to_string(next));
-  context.reply().array(found.size() * 2);
+  context.reply().array(found.size() * (options->no_scores ? 1 : 2));
   for (const ZsetView::Member& member : found) {
     reply_element(context, member.member);
-    context.reply().bulk(scanned_score(*view, member.score));
+    if (!options->no_scores) context.reply().bulk(scanned_score(*view, member.score));
   }
 }
 

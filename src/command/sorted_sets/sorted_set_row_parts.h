@@ -243,6 +243,7 @@ inline constexpr auto kZscanArguments = std::to_array<Argument>({
      .token = "MATCH",
      .flags = Argument::optional},
     {.name = "count", .type = ArgumentType::integer, .token = "COUNT", .flags = Argument::optional},
+    optional_word("noscores", "NOSCORES"),
 });
 
 inline constexpr auto kZunionKeys =

@@ -1,5 +1,6 @@
 #include "server/commands/client_commands.h"
 
+#include <algorithm>
 #include <array>
 #include <limits>
 
@@ -38,16 +39,11 @@ bool is_listed(NodeContext& context, const Session& session) {
   return !session.closes_now() || &session == &context.session();
 }
 
-void list_by_type(NodeContext& context) {
-  const std::optional<ClientType> type = parse_client_type(context.argument(3));
-  if (!type) return context.reply().error(errors::unknown_client_type(context.argument(3)));
-  const ClientFilter filter = ClientFilter::of_type(*type);
-  std::string lines;
-  for (Session* session : context.node().clients().all()) {
-    const bool is_shown = filter.matches(context.node(), *session, context.session());
-    if (is_shown) lines += client_line(context, *session);
-  }
-  context.reply().verbatim("txt", lines);
+// CLIENT LIST ID without other filters keeps Redis's form: it takes any integer, and lists the
+// connections in the order of the arguments.
+bool is_list_by_id(const NodeContext& context) {
+  return context.count() > 3 && is(context.argument(2), "ID") &&
+         std::ranges::none_of(context.arguments().subspan(3), ClientFilter::is_keyword);
 }
 
 void list_by_id(NodeContext& context) {
@@ -112,6 +108,14 @@ void handle_client_setinfo(NodeContext& context) {
   context.reply().ok();
 }
 
+// Unknown capabilities are ignored, so that a client can declare the same ones to every server.
+void handle_client_capa(NodeContext& context) {
+  for (const std::string_view capability : context.arguments().subspan(2)) {
+    if (is(capability, "REDIRECT")) context.session().follows_redirects = true;
+  }
+  context.reply().ok();
+}
+
 void handle_client_reply(NodeContext& context) {
   Session& session = context.session();
   const std::string_view mode = context.argument(2);
@@ -134,26 +138,29 @@ void handle_client_no_touch(NodeContext& context) { set_flag(context, &Session::
 // --- other connections --------------------------------------------------------------------------
 
 void handle_client_list(NodeContext& context) {
-  if (context.count() == 2) {
-    std::string lines;
-    for (Session* session : context.node().clients().all()) {
-      if (is_listed(context, *session)) lines += client_line(context, *session);
+  if (is_list_by_id(context)) return list_by_id(context);
+  const auto filter =
+      ClientFilter::parse(context.arguments().subspan(2), ClientFilter::Use::list, context.node());
+  if (!filter) return context.reply().error(filter.error());
+  std::string lines;
+  for (Session* session : context.node().clients().all()) {
+    if (is_listed(context, *session) &&
+        filter->matches(context.node(), *session, context.session())) {
+      lines += client_line(context, *session);
     }
-    return context.reply().verbatim("txt", lines);
   }
-  if (context.count() == 4 && is(context.argument(2), "TYPE")) return list_by_type(context);
-  if (context.count() > 3 && is(context.argument(2), "ID")) return list_by_id(context);
-  context.reply().error(errors::kSyntax);
+  context.reply().verbatim("txt", lines);
 }
 
 void handle_client_kill(NodeContext& context) {
   const bool old_form = context.count() == 3;
-  const auto filter = old_form
-                          ? ClientFilter::of_address(context.argument(2))
-                          : ClientFilter::parse(context.arguments().subspan(2), context.node());
+  const auto filter = old_form ? ClientFilter::of_address(context.argument(2))
+                               : ClientFilter::parse(context.arguments().subspan(2),
+                                                     ClientFilter::Use::kill, context.node());
   if (!filter) return context.reply().error(filter.error());
   int64_t killed = 0;
   for (Session* session : context.node().clients().all()) {
+    if (session->closes_now()) continue;
     if (!filter->matches(context.node(), *session, context.session())) continue;
     kill(context, *session);
     ++killed;
@@ -220,6 +227,9 @@ void handle_client_help(NodeContext& context) {
   static constexpr auto kLines = std::to_array<std::string_view>({
       "CACHING (YES|NO)",
       "    Whether the keys of the next command are tracked, after OPTIN or OPTOUT.",
+      "CAPA <capability> [<capability> ...]",
+      "    Declare what this client can handle. REDIRECT: while the server follows another one,",
+      "    writes get -REDIRECT <host>:<port> instead of -READONLY.",
       "GETREDIR",
       "    Which connection gets the invalidation messages of this one; -1: none.",
       "GETNAME",
@@ -244,12 +254,15 @@ void handle_client_help(NodeContext& context) {
       "      who it is authenticated as",
       "    * SKIPME (YES|NO)",
       "      whether the caller is spared (it is by default)",
-      "LIST [options ...]",
-      "    A line about every connection, or about some:",
-      "    * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)",
-      "      those of a kind",
-      "    * ID <client-id> [...]",
-      "      those with these numbers",
+      "    * NAME <name>, LIB-NAME <name>, LIB-VER <version>, DB <db>, IP <ip>",
+      "      its name, client library, database or IP address",
+      "    * FLAGS <flags>, CAPA <capabilities>",
+      "      it has all of these letters in CLIENT LIST",
+      "    * MAXAGE <seconds>, IDLE <seconds>",
+      "      it has been open, or idle, for at least this long",
+      "    The prefix NOT- negates any option but SKIPME, MAXAGE and IDLE.",
+      "LIST [<option> <value> [...]]",
+      "    One line per connection. Takes the options of KILL; SKIPME is NO by default.",
       "UNPAUSE",
       "    End a pause before its time.",
       "PAUSE <timeout> [WRITE|ALL]",

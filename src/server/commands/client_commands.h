@@ -13,6 +13,7 @@ void handle_client_info(NodeContext& context);
 void handle_client_getname(NodeContext& context);
 void handle_client_setname(NodeContext& context);
 void handle_client_setinfo(NodeContext& context);
+void handle_client_capa(NodeContext& context);
 void handle_client_reply(NodeContext& context);
 void handle_client_no_evict(NodeContext& context);
 void handle_client_no_touch(NodeContext& context);

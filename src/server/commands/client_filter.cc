@@ -5,6 +5,8 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "command/valkey_errors.h"
+#include "server/commands/transaction_commands.h"
 #include "server/node.h"
 
 namespace quoris::server {
@@ -30,6 +32,7 @@ const ClientFilter::Word ClientFilter::kWords[] = {
     {"LIB-NAME", Part::library_name, true},
     {"LIB-VER", Part::library_version, true},
     {"FLAGS", Part::flags, true},
+    {"CAPA", Part::capabilities, true},
     {"DB", Part::db, true},
     {"MAXAGE", Part::age_s, false},
     {"IDLE", Part::idle_s, false},
@@ -43,13 +46,6 @@ std::optional<ClientType> parse_client_type(std::string_view word) {
   return std::nullopt;
 }
 
-ClientFilter ClientFilter::of_type(ClientType type) {
-  ClientFilter filter;
-  filter.conditions_.push_back({.part = Part::type, .number = static_cast<int64_t>(type)});
-  filter.skips_caller_ = false;
-  return filter;
-}
-
 ClientFilter ClientFilter::of_address(std::string_view address) {
   ClientFilter filter;
   filter.conditions_.push_back({.part = Part::address, .text = address});
@@ -57,34 +53,60 @@ ClientFilter ClientFilter::of_address(std::string_view address) {
   return filter;
 }
 
-Parsed<ClientFilter> ClientFilter::parse(std::span<const std::string_view> words, Node& node) {
+std::optional<ClientFilter::Condition> ClientFilter::condition_named(std::string_view word) {
   constexpr std::string_view kNot = "NOT-";
+  const bool is_negated = is(word.substr(0, kNot.size()), kNot);
+  if (is_negated) word.remove_prefix(kNot.size());
+  for (const Word& known : kWords) {
+    if (is(word, known.word) && (known.has_negation || !is_negated)) {
+      return Condition{.part = known.part, .is_negated = is_negated};
+    }
+  }
+  return std::nullopt;
+}
+
+bool ClientFilter::is_keyword(std::string_view word) {
+  return is(word, "SKIPME") || condition_named(word).has_value();
+}
+
+Parsed<ClientFilter> ClientFilter::parse(std::span<const std::string_view> words, Use use,
+                                         Node& node) {
   ClientFilter filter;
-  for (size_t i = 0; i < words.size(); i += 2) {
-    std::string_view word = words[i];
-    if (i + 1 == words.size()) return std::string(errors::kSyntax);
-    const std::string_view value = words[i + 1];
-    if (is(word, "SKIPME") && (is(value, "YES") || is(value, "NO"))) {
-      filter.skips_caller_ = is(value, "YES");
+  filter.skips_caller_ = use == Use::kill;
+  for (size_t i = 0; i < words.size();) {
+    const std::string_view word = words[i++];
+    if (i == words.size()) return std::string(errors::kSyntax);
+    if (is(word, "SKIPME") && (is(words[i], "YES") || is(words[i], "NO"))) {
+      filter.skips_caller_ = is(words[i++], "YES");
       continue;
     }
-    Condition condition;
-    condition.is_negated = is(word.substr(0, kNot.size()), kNot);
-    if (condition.is_negated) word.remove_prefix(kNot.size());
-    const Word* const end = std::end(kWords);
-    const Word* const found = std::find_if(std::begin(kWords), end, [&](const Word& known) {
-      return is(word, known.word) && (known.has_negation || !condition.is_negated);
-    });
-    if (found == end) return std::string(errors::kSyntax);
-    condition.part = found->part;
-    if (const auto read = read_value(condition, value, node); !read) return read.error();
-    // More ids may follow the first.
-    while (condition.part == Part::id && i + 2 < words.size() && parse_int64(words[i + 2])) {
-      if (const auto read = read_value(condition, words[++i + 1], node); !read) return read.error();
+    std::optional<Condition> condition = condition_named(word);
+    if (!condition) return std::string(errors::kSyntax);
+    const bool is_id = condition->part == Part::id;
+    // CLIENT KILL needs at least one id: an empty NOT-ID would select every connection.
+    size_t end = is_id && use == Use::list ? i : i + 1;
+    while (is_id && end < words.size() && parse_int64(words[end])) ++end;
+    for (; i < end; ++i) {
+      if (const auto read = read_value(*condition, words[i], node); !read) return read.error();
     }
-    filter.conditions_.push_back(std::move(condition));
+    filter.add(std::move(*condition));
   }
   return filter;
+}
+
+// A repeated ID adds ids, and a repeated filter of one value replaces that value. FLAGS and negated
+// filters all apply, so that repeating one never widens what CLIENT KILL closes.
+void ClientFilter::add(Condition condition) {
+  const auto earlier = std::ranges::find_if(conditions_, [&](const Condition& other) {
+    return other.part == condition.part && !other.is_negated;
+  });
+  if (earlier == conditions_.end() || condition.is_negated || condition.part == Part::flags) {
+    conditions_.push_back(std::move(condition));
+  } else if (condition.part == Part::id) {
+    earlier->ids.insert(earlier->ids.end(), condition.ids.begin(), condition.ids.end());
+  } else {
+    *earlier = std::move(condition);
+  }
 }
 
 Parsed<Done> ClientFilter::read_value(Condition& condition, std::string_view value, Node& node) {
@@ -126,13 +148,18 @@ Parsed<Done> ClientFilter::read_value(Condition& condition, std::string_view val
         return errors::unknown_client_flags(value, condition.is_negated);
       }
       break;
+    case Part::capabilities:
+      if (value.find_first_not_of('r') != std::string_view::npos) {
+        return errors::unknown_client_capability(value, condition.is_negated);
+      }
+      break;
     default:
       break;
   }
   return Done{};
 }
 
-bool ClientFilter::holds(const Condition& condition, const Node& node, Session& session) {
+bool ClientFilter::holds(const Condition& condition, Node& node, Session& session) {
   const std::string_view text = condition.text;
   switch (condition.part) {
     case Part::id:
@@ -147,7 +174,9 @@ bool ClientFilter::holds(const Condition& condition, const Node& node, Session& 
       return text == session.stream().local_address();
     case Part::ip: {
       const std::string address(session.stream().peer_address());
-      return text == std::string_view(address).substr(0, address.rfind(':'));
+      const std::string_view host = std::string_view(address).substr(0, address.rfind(':'));
+      // An IPv6 address matches with and without its brackets.
+      return text == host || (host.starts_with('[') && text == host.substr(1, host.size() - 2));
     }
     case Part::user:
       return condition.user == session.user;
@@ -158,10 +187,12 @@ bool ClientFilter::holds(const Condition& condition, const Node& node, Session& 
     case Part::library_version:
       return text == session.library_version();
     case Part::flags: {
-      const std::string flags = session.flags_text(false);
+      const std::string flags = session.flags_text(watched_keys_changed(node, session));
       return std::ranges::all_of(
           text, [&flags](char flag) { return flags.find(flag) != std::string::npos; });
     }
+    case Part::capabilities:
+      return text.empty() || session.follows_redirects;
     case Part::db:
       return condition.number == raw(session.db);
     case Part::age_s:
@@ -172,8 +203,8 @@ bool ClientFilter::holds(const Condition& condition, const Node& node, Session& 
   return false;
 }
 
-bool ClientFilter::matches(const Node& node, Session& session, const Session& caller) const {
-  if (session.closes_now() || (skips_caller_ && &session == &caller)) return false;
+bool ClientFilter::matches(Node& node, Session& session, const Session& caller) const {
+  if (skips_caller_ && &session == &caller) return false;
   return std::ranges::all_of(conditions_, [&](const Condition& condition) {
     return holds(condition, node, session) != condition.is_negated;
   });

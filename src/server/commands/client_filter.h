@@ -1,4 +1,4 @@
-// ClientFilter: by what CLIENT KILL chooses connections.
+// ClientFilter: by what CLIENT KILL and CLIENT LIST choose connections.
 //
 // Sources: the pages of CLIENT KILL at redis.io (all up to MAXAGE of Redis 7.4) and at valkey.io
 // (several ids, the other filters and those with NOT- of Valkey 9).
@@ -30,17 +30,19 @@ enum class ClientType : uint8_t { normal, replica, pubsub, master };
 
 class ClientFilter {
  public:
-  // Every connection but for the caller's.
-  ClientFilter() = default;
+  enum class Use : uint8_t { kill, list };
 
-  [[nodiscard]] static ClientFilter of_type(ClientType type);
   [[nodiscard]] static ClientFilter of_address(std::string_view address);
-  // Words and their values in turn; views of them stay in the filter.
+  // Words and their values in turn; views of them stay in the filter. Unless SKIPME says otherwise,
+  // `kill` skips the caller and `list` includes it.
   [[nodiscard]] static command::Parsed<ClientFilter> parse(std::span<const std::string_view> words,
-                                                           Node& node);
+                                                           Use use, Node& node);
+
+  // Whether parse() knows the word as the name of a filter.
+  [[nodiscard]] static bool is_keyword(std::string_view word);
 
   // All that was asked for holds. `caller` asks.
-  [[nodiscard]] bool matches(const Node& node, Session& session, const Session& caller) const;
+  [[nodiscard]] bool matches(Node& node, Session& session, const Session& caller) const;
 
  private:
   enum class Part : uint8_t {
@@ -54,6 +56,7 @@ class ClientFilter {
     library_name,
     library_version,
     flags,
+    capabilities,
     db,
     age_s,   // at least
     idle_s,  // the same
@@ -76,9 +79,13 @@ class ClientFilter {
 
   static const Word kWords[];
 
+  // The condition that a word names, without its value.
+  [[nodiscard]] static std::optional<Condition> condition_named(std::string_view word);
   [[nodiscard]] static command::Parsed<Done> read_value(Condition& condition,
                                                         std::string_view value, Node& node);
-  [[nodiscard]] static bool holds(const Condition& condition, const Node& node, Session& session);
+  [[nodiscard]] static bool holds(const Condition& condition, Node& node, Session& session);
+
+  void add(Condition condition);
 
   std::vector<Condition> conditions_;
   bool skips_caller_ = true;

@@ -73,6 +73,8 @@ std::string client_line(Node& node, Session& session, const RunningCommand& comm
                  session.user == nullptr ? "(superuser)" : session.user->name(), redirect,
                  static_cast<int>(session.protocol), session.library_name(),
                  session.library_version());
+  // Some client libraries reject fields that they don't know, so this one is never shown empty.
+  if (session.follows_redirects) line += " capa=r";
   return line;
 }
 

@@ -1,7 +1,7 @@
 // Lines of CLIENT LIST and INFO.
 //
 // Fields and their order are redis-server 7.0.15's, with lib-name and lib-ver behind them as in
-// 7.2.
+// 7.2. Valkey's `capa` comes last, for connections that have declared a capability.
 #pragma once
 
 #include <cstddef>

@@ -29,9 +29,10 @@ constexpr auto kClientListNormalMasterReplicaPubsub = std::to_array<Argument>({
     word("pubsub", "PUBSUB"),
 });
 
-constexpr auto kClientListId = std::to_array<Argument>({
-    {.name = "client-id", .type = ArgumentType::integer, .flags = Argument::multiple},
-});
+constexpr Argument client_filter(std::string_view name, std::string_view token,
+                                 ArgumentType type = ArgumentType::string) {
+  return {.name = name, .type = type, .token = token, .flags = Argument::optional};
+}
 
 constexpr auto kClientListArguments = std::to_array<Argument>({
     {.name = "normal_master_replica_pubsub",
@@ -40,12 +41,25 @@ constexpr auto kClientListArguments = std::to_array<Argument>({
      .since = "5.0.0",
      .flags = Argument::optional,
      .arguments = kClientListNormalMasterReplicaPubsub},
-    {.name = "id",
-     .type = ArgumentType::block,
+    {.name = "client-id",
+     .type = ArgumentType::integer,
      .token = "ID",
      .since = "6.2.0",
-     .flags = Argument::optional,
-     .arguments = kClientListId},
+     .flags = Argument::optional | Argument::multiple},
+    // From Valkey 8.1 and 9.0.
+    client_filter("username", "USER"),
+    client_filter("ip:port", "ADDR"),
+    client_filter("ip:port", "LADDR"),
+    client_filter("yes/no", "SKIPME"),
+    client_filter("maxage", "MAXAGE", ArgumentType::integer),
+    client_filter("idle", "IDLE", ArgumentType::integer),
+    client_filter("name", "NAME"),
+    client_filter("lib-name", "LIB-NAME"),
+    client_filter("lib-ver", "LIB-VER"),
+    client_filter("flags", "FLAGS"),
+    client_filter("db", "DB", ArgumentType::integer),
+    client_filter("ip", "IP"),
+    client_filter("capa", "CAPA"),
 });
 
 constexpr auto kClientKillHistory = std::to_array<HistoryNote>({
@@ -93,6 +107,7 @@ constexpr auto kClientKillFilterNewFormat = std::to_array<Argument>({
     {.name = "flags", .token = "FLAGS", .flags = Argument::optional},
     {.name = "db", .type = ArgumentType::integer, .token = "DB", .flags = Argument::optional},
     {.name = "ip", .token = "IP", .flags = Argument::optional},
+    client_filter("capa", "CAPA"),
 });
 
 constexpr auto kClientKillFilter = std::to_array<Argument>({
@@ -118,6 +133,10 @@ constexpr auto kClientSetinfoAttr = std::to_array<Argument>({
 
 constexpr auto kClientSetinfoArguments = std::to_array<Argument>({
     {.name = "attr", .type = ArgumentType::oneof, .arguments = kClientSetinfoAttr},
+});
+
+constexpr auto kClientCapaArguments = std::to_array<Argument>({
+    {.name = "capability", .flags = Argument::multiple},
 });
 
 constexpr auto kClientCachingMode = std::to_array<Argument>({
@@ -262,6 +281,16 @@ constexpr auto kClientSubcommands = std::to_array<CommandSpec>({
      .summary = "Notes the client library's name or version for CLIENT LIST.",
      .arguments = kClientSetinfoArguments,
      .node_handler = &handle_client_setinfo},
+    {.name = "CAPA",
+     .arity = -3,
+     .flags = noscript | loading | stale | allow_busy,
+     .extra_categories = cat_connection,
+     .group = CommandGroup::connection,
+     .since = "8.0.0",
+     .complexity = "O(N), N being the capabilities",
+     .summary = "Declares capabilities of the client, such as following redirects.",
+     .arguments = kClientCapaArguments,
+     .node_handler = &handle_client_capa},
     {.name = "PAUSE",
      .arity = -3,
      .flags = admin | noscript | loading | stale,

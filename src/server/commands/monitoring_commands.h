@@ -16,6 +16,11 @@ void handle_slowlog_len(NodeContext& context);
 void handle_slowlog_reset(NodeContext& context);
 void handle_slowlog_help(NodeContext& context);
 
+void handle_commandlog_get(NodeContext& context);
+void handle_commandlog_len(NodeContext& context);
+void handle_commandlog_reset(NodeContext& context);
+void handle_commandlog_help(NodeContext& context);
+
 void handle_latency_latest(NodeContext& context);
 void handle_latency_history(NodeContext& context);
 void handle_latency_reset(NodeContext& context);

@@ -63,6 +63,62 @@ constexpr auto kSlowlogSubcommands = std::to_array<CommandSpec>({
      .node_handler = &handle_slowlog_help},
 });
 
+constexpr auto kCommandLogTypes = std::to_array<Argument>({
+    word("slow", "SLOW"),
+    word("large-request", "LARGE-REQUEST"),
+    word("large-reply", "LARGE-REPLY"),
+});
+
+constexpr auto kCommandLogTypeArgument = std::to_array<Argument>({
+    {.name = "type", .type = ArgumentType::oneof, .arguments = kCommandLogTypes},
+});
+
+constexpr auto kCommandLogGetArguments = std::to_array<Argument>({
+    {.name = "count", .type = ArgumentType::integer},
+    kCommandLogTypeArgument[0],
+});
+
+constexpr auto kCommandLogSubcommands = std::to_array<CommandSpec>({
+    {.name = "GET",
+     .arity = 4,
+     .flags = admin | loading | stale,
+     .tips = kSlowlogGetTips,
+     .group = CommandGroup::server,
+     .since = "8.1.0",
+     .complexity = "O(N), N being the entries shown",
+     .summary = "Shows the latest slow commands, large requests or large replies.",
+     .arguments = kCommandLogGetArguments,
+     .node_handler = &handle_commandlog_get},
+    {.name = "LEN",
+     .arity = 3,
+     .flags = admin | loading | stale,
+     .tips = kSlowlogLenTips,
+     .group = CommandGroup::server,
+     .since = "8.1.0",
+     .complexity = "O(1)",
+     .summary = "Counts the entries of a command log.",
+     .arguments = kCommandLogTypeArgument,
+     .node_handler = &handle_commandlog_len},
+    {.name = "RESET",
+     .arity = 3,
+     .flags = admin | loading | stale,
+     .tips = kEveryNodeTips,
+     .group = CommandGroup::server,
+     .since = "8.1.0",
+     .complexity = "O(N), N being the entries",
+     .summary = "Empties a command log.",
+     .arguments = kCommandLogTypeArgument,
+     .node_handler = &handle_commandlog_reset},
+    {.name = "HELP",
+     .arity = 2,
+     .flags = loading | stale,
+     .group = CommandGroup::server,
+     .since = "8.1.0",
+     .complexity = "O(1)",
+     .summary = "Explains the subcommands.",
+     .node_handler = &handle_commandlog_help},
+});
+
 constexpr auto kEventArgument = std::to_array<Argument>({
     {.name = "event"},
 });
@@ -232,6 +288,13 @@ constexpr auto kMonitoringRows = std::to_array<CommandSpec>({
      .complexity = "Depends on the subcommand",
      .summary = "Commands on the log of slow commands.",
      .subcommands = kSlowlogSubcommands},
+    {.name = "COMMANDLOG",
+     .arity = -2,
+     .group = CommandGroup::server,
+     .since = "8.1.0",
+     .complexity = "Depends on the subcommand",
+     .summary = "Commands on the logs of slow commands, large requests and large replies.",
+     .subcommands = kCommandLogSubcommands},
     {.name = "LATENCY",
      .arity = -2,
      .group = CommandGroup::server,

@@ -5,6 +5,7 @@
 #include "command/args.h"
 #include "command/errors.h"
 #include "command/help.h"
+#include "command/valkey_errors.h"
 #include "server/cluster/remote_kill.h"
 #include "server/node.h"
 #include "server/node_context.h"
@@ -71,6 +72,8 @@ void handle_script_help(NodeContext& context) {
       "    Ends the script that runs, if it has written nothing.",
       "LOAD <script>",
       "    Keeps a script for EVALSHA without running it.",
+      "SHOW <sha1>",
+      "    Returns the source of a cached script.",
   });
   command::reply_help(context.reply(), "SCRIPT", kLines);
 }
@@ -84,6 +87,12 @@ void handle_script_load(NodeContext& context) {
   } else {
     context.reply().error(loaded.error());
   }
+}
+
+void handle_script_show(NodeContext& context) {
+  const script::Script* const found = context.node().scripts().engine().find(context.argument(2));
+  if (found == nullptr) return context.reply().error(errors::kNoScriptToShow);
+  context.reply().bulk(found->body);
 }
 
 }  // namespace quoris::server

@@ -18,5 +18,6 @@ void handle_script_flush(NodeContext& context);
 void handle_script_help(NodeContext& context);
 void handle_script_kill(NodeContext& context);
 void handle_script_load(NodeContext& context);
+void handle_script_show(NodeContext& context);
 
 }  // namespace quoris::server

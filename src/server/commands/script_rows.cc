@@ -18,6 +18,7 @@ constexpr auto kKeysOfKnownReader = std::array{script_keys(key_ro | key_access)}
 constexpr auto kScriptArguments = script_arguments("script");
 constexpr auto kSha1Arguments = script_arguments("sha1");
 constexpr auto kLoadArguments = std::to_array<Argument>({{.name = "script"}});
+constexpr auto kScriptShowArguments = std::to_array<Argument>({{.name = "sha1"}});
 constexpr auto kExistsArguments =
     std::to_array<Argument>({{.name = "sha1", .flags = Argument::multiple}});
 constexpr auto kDebugModes = std::array{word("yes", "YES"), word("sync", "SYNC"), word("no", "NO")};
@@ -99,6 +100,16 @@ constexpr auto kScriptSubcommands = std::to_array<CommandSpec>({
      .summary = "Keeps a script for EVALSHA and answers with its SHA-1.",
      .arguments = kLoadArguments,
      .node_handler = &handle_script_load},
+    {.name = "SHOW",
+     .arity = 3,
+     .flags = noscript | stale,
+     .extra_categories = cat_scripting,
+     .group = CommandGroup::scripting,
+     .since = "8.0.0",
+     .complexity = "O(N), N being the length of the script",
+     .summary = "Returns the source of a script in this node's cache.",
+     .arguments = kScriptShowArguments,
+     .node_handler = &handle_script_show},
 });
 
 constexpr auto kScriptRows = std::to_array<CommandSpec>({

@@ -12,13 +12,12 @@ std::string Slowlog::shortened(std::string_view argument) {
   return fmt::format("{}... ({} more bytes)", argument.substr(0, kShown), argument.size() - kShown);
 }
 
-void Slowlog::note(std::span<const std::string_view> arguments, uint64_t microseconds,
-                   int64_t time_s, std::string client_address, std::string_view client_name,
-                   size_t entries_max) {
+void Slowlog::note(std::span<const std::string_view> arguments, uint64_t amount, int64_t time_s,
+                   std::string client_address, std::string_view client_name, size_t entries_max) {
   SlowlogEntry& entry = entries_.emplace_front();
   entry.id = next_id_++;
   entry.time_s = time_s;
-  entry.microseconds = microseconds;
+  entry.amount = amount;
   entry.client_address = std::move(client_address);
   entry.client_name = shortened(client_name);
   // The last place goes to the remark where there are more.

@@ -1,4 +1,5 @@
 // The slow log: the last commands that took longer than `slowlog-log-slower-than`.
+// COMMANDLOG's other two logs are of the same class (command_logs.h).
 //
 // Arguments are cut as Redis cuts them (at most 32, each at most 128 bytes) when they are noted.
 // Limit: `slowlog-max-len` entries.
@@ -17,7 +18,7 @@ namespace quoris::server {
 struct SlowlogEntry {
   uint64_t id = 0;
   int64_t time_s = 0;
-  uint64_t microseconds = 0;
+  uint64_t amount = 0;  // microseconds, or bytes in the logs of large requests and replies
   std::vector<std::string> arguments;
   std::string client_address;
   std::string client_name;
@@ -31,7 +32,7 @@ class Slowlog {
   // An argument as it is shown: at most its first kArgumentBytesMax bytes, and how many follow.
   [[nodiscard]] static std::string shortened(std::string_view argument);
 
-  void note(std::span<const std::string_view> arguments, uint64_t microseconds, int64_t time_s,
+  void note(std::span<const std::string_view> arguments, uint64_t amount, int64_t time_s,
             std::string client_address, std::string_view client_name, size_t entries_max);
 
   // Newest first.

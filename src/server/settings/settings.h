@@ -164,6 +164,10 @@ struct SettingValues {
   bool lazyfree_lazy_server_del = false;
   int64_t slowlog_log_slower_than_us = 10000;  // negative: never
   int64_t slowlog_max_len = 128;
+  int64_t commandlog_request_larger_than = 1 << 20;  // bytes; -1: never
+  int64_t commandlog_large_request_max_len = 128;
+  int64_t commandlog_reply_larger_than = 1 << 20;  // bytes; -1: never
+  int64_t commandlog_large_reply_max_len = 128;
   int64_t tracking_table_max_keys = 1'000'000;
   int64_t latency_monitor_threshold_ms = 0;
   bool latency_tracking = true;

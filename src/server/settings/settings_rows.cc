@@ -657,15 +657,6 @@ constexpr SettingRow kRows[] = {
          "longer. 0: as many as can, in slices of a millisecond between the commands of clients."},
 
     // --- monitoring ---
-    {.name = "slowlog-log-slower-than",
-     .group = SettingGroup::monitoring,
-     .kind = Integer{.field = &V::slowlog_log_slower_than_us, .low = -1, .high = kInt64Max},
-     .help = "Microseconds above which a command enters the slow log. 0: every command; -1: none. "
-             "An entry costs a copy of the arguments (cut at 32 of 128 bytes)."},
-    {.name = "slowlog-max-len",
-     .group = SettingGroup::monitoring,
-     .kind = Integer{.field = &V::slowlog_max_len, .low = 0, .high = kInt64Max},
-     .help = "Entries that the slow log keeps, the newest ones; at most about 5 KiB each."},
     {.name = "latency-monitor-threshold",
      .group = SettingGroup::monitoring,
      .kind = Integer{.field = &V::latency_monitor_threshold_ms, .low = 0, .high = kInt64Max},
@@ -780,6 +771,8 @@ std::span<const SettingRow> setting_rows() {
     }
     place = std::ranges::find(all, "zset-max-listpack-entries", &SettingRow::name);
     all.insert(place, set_encoding_rows().begin(), set_encoding_rows().end());
+    place = std::ranges::find(all, SettingGroup::monitoring, &SettingRow::group);
+    all.insert(place, command_log_rows().begin(), command_log_rows().end());
     return all;
   }();
   return rows;

@@ -1,0 +1,45 @@
+// Settings of SLOWLOG and COMMANDLOG.
+#include "server/settings/setting_row.h"
+
+namespace quoris::server {
+namespace {
+
+using V = SettingValues;
+
+constexpr SettingRow kCommandLogSettingRows[] = {
+    {.name = "slowlog-log-slower-than",
+     .alias = "commandlog-execution-slower-than",
+     .group = SettingGroup::monitoring,
+     .kind = Integer{.field = &V::slowlog_log_slower_than_us, .low = -1, .high = INT64_MAX},
+     .help = "Microseconds above which a command enters the slow log. 0: every command; -1: none. "
+             "An entry costs a copy of the arguments (cut at 32 of 128 bytes)."},
+    {.name = "slowlog-max-len",
+     .alias = "commandlog-slow-execution-max-len",
+     .group = SettingGroup::monitoring,
+     .kind = Integer{.field = &V::slowlog_max_len, .low = 0, .high = INT64_MAX},
+     .help = "Entries that the slow log keeps, the newest ones; at most about 5 KiB each."},
+    {.name = "commandlog-request-larger-than",
+     .group = SettingGroup::monitoring,
+     .kind = Integer{.field = &V::commandlog_request_larger_than, .low = -1, .high = INT64_MAX},
+     .help = "Size in bytes from which a request enters the `large-request` log of COMMANDLOG. "
+             "0: every request; -1: none."},
+    {.name = "commandlog-large-request-max-len",
+     .group = SettingGroup::monitoring,
+     .kind = Integer{.field = &V::commandlog_large_request_max_len, .low = 0, .high = INT64_MAX},
+     .help = "Maximum number of entries in the `large-request` log. Each takes up to about 5 KiB."},
+    {.name = "commandlog-reply-larger-than",
+     .group = SettingGroup::monitoring,
+     .kind = Integer{.field = &V::commandlog_reply_larger_than, .low = -1, .high = INT64_MAX},
+     .help = "Size in bytes from which a reply enters the `large-reply` log of COMMANDLOG. "
+             "0: every reply; -1: none."},
+    {.name = "commandlog-large-reply-max-len",
+     .group = SettingGroup::monitoring,
+     .kind = Integer{.field = &V::commandlog_large_reply_max_len, .low = 0, .high = INT64_MAX},
+     .help = "Maximum number of entries in the `large-reply` log. Each takes up to about 5 KiB."},
+};
+
+}  // namespace
+
+std::span<const SettingRow> command_log_rows() { return kCommandLogSettingRows; }
+
+}  // namespace quoris::server
