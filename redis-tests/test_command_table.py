@@ -15,6 +15,7 @@ NOT_YET = set("""
 OURS_ALONE = {"nodes", "ring", "fault", "conflicts", "repair", "cluster|cancel", "cluster|join",
               "cluster|leave", "cluster|moves", "cluster|plan", "cluster|remove", "consistency",
               "client|setinfo", "client|no-touch", "explain", "latency|loop", "waitconverged",
+              "increx", "msetex", "xackdel", "xdelex", "xnack",
               "delex", "delifeq", "digest", "hexpire", "hpexpire", "hexpireat", "hpexpireat",
               "hpersist", "httl", "hpttl", "hexpiretime", "hpexpiretime", "hgetex", "hsetex",
               "hgetdel", "cluster|slot-stats", "metrics", "status", "hotkeys", "trace",
@@ -23,7 +24,7 @@ OURS_ALONE = {"nodes", "ring", "fault", "conflicts", "repair", "cluster|cancel",
 # The first takes a node here, for it is about Raft's leader; the others have options of later
 # versions.
 OTHER_ARGUMENTS = {"cluster|failover", "client|kill", "set", "client|list", "geosearch",
-                   "geosearchstore", "zscan"}
+                   "geosearchstore", "zscan", "xadd", "xreadgroup", "xtrim"}
 
 SUBCOMMANDS = 9  # place of the subcommands in a row of COMMAND INFO
 

@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "command/args.h"
+#include "command/source_commands.h"
 #include "rdb/byte_reader.h"
 
 namespace quoris::importing {
@@ -97,6 +98,11 @@ Result<CommandLog::Outcome> CommandLog::run(std::string_view log,
 }
 
 void CommandLog::take(const Words& words) {
+  if (const auto translation = command::translate_source_command(words)) {
+    if (!translation->left_out.empty()) left_out_.add(std::string(translation->left_out), words[1]);
+    for (const Words& each : translation->commands) execute(each);
+    return;
+  }
   if (!command::is(words.front(), "SELECT")) return execute(words);
   const auto db = words.size() == 2 ? parse_uint64(words[1]) : std::nullopt;
   if (db && *db < store_.databases()) {

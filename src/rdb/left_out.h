@@ -3,10 +3,14 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "rdb/byte_reader.h"
 
 namespace quoris::rdb {
+
+// How reports name the state of XADD IDMP, which Quoris does not keep.
+inline constexpr std::string_view kProducerIds = "a stream's ids of producers (IDMP)";
 
 // Reads over the value behind its type's byte. Returns what it is ("a value of the module type
 // vectorset"); empty: unknown, so its end is as well.

@@ -32,8 +32,8 @@ struct FoundStream {
   bool lacks_producers = false;  // there were ids by which producers' repeats are known (IDMP)
 };
 
-// The value behind its type's byte. Pending entries that no consumer has (XNACK) go to one whose
-// name is empty, from which XAUTOCLAIM takes them.
+// The value behind its type's byte. Pending entries that no consumer has (XNACK) go to
+// store::kReleasedOwner, in the order of their release.
 // REQUIRES: type is one of a stream.
 [[nodiscard]] FoundStream read_stream(ValueType type, ByteReader& reader, Breath& breath);
 

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <limits>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -209,23 +210,26 @@ class StreamReader {
   }
 
   // The id of a delivery that nobody had so far.
-  void read_owned(StreamGroup& group, store::StreamConsumer& consumer) {
+  // A released entry has its rank in place of the delivery time.
+  void read_owned(StreamGroup& group, store::StreamConsumer& consumer,
+                  std::optional<int64_t> rank = std::nullopt) {
     const StreamId wanted = id(reader_);
     const auto found = std::ranges::lower_bound(deliveries_, wanted, {}, &Delivery::id);
     if (found == deliveries_.end() || found->id != wanted || found->is_owned) {
       return reader_.fail();
     }
     found->is_owned = true;
-    group.deliver(wanted, consumer, found->at_ms, found->deliveries);
+    group.deliver(wanted, consumer, rank.value_or(found->at_ms), found->deliveries);
   }
 
   // Entries that consumers gave back, which are still pending.
   void read_released(StreamGroup& group) {
     const uint64_t count = read_length(reader_);
     if (count == 0 || !reader_.is_good()) return;
-    const store::StreamConsumer* const unnamed = group.find("");
-    store::StreamConsumer& consumer = group.see("", unnamed == nullptr ? 0 : unnamed->seen_ms);
-    for (uint64_t i = 0; i < count && reader_.is_good(); ++i) read_owned(group, consumer);
+    store::StreamConsumer& consumer = group.see(store::kReleasedOwner, 0);
+    for (uint64_t i = 0; i < count && reader_.is_good(); ++i) {
+      read_owned(group, consumer, static_cast<int64_t>(i + 1));
+    }
   }
 
   // --- producers --------------------------------------------------------------------------------

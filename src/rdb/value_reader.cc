@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "rdb/compact_blocks.h"
+#include "rdb/left_out.h"
 #include "rdb/stream_format.h"
 #include "rdb/value_types.h"
 #include "store/field_time.h"
@@ -289,7 +290,7 @@ bool read_as(ValueType type, ByteReader& reader, Value& value, Breath& breath) {
       is(Type::stream);
       FoundStream found = read_stream(type, reader, breath);
       value.stream = std::move(found.value);
-      if (found.lacks_producers) value.lacks = "a stream's ids of producers (IDMP)";
+      if (found.lacks_producers) value.lacks = kProducerIds;
       return true;
     }
   }

@@ -346,6 +346,9 @@ void Node::tick() {
     durability_.tick();
   }
   edge_.run_unmetered([this, now_ns] { recorder_->tick(now_ns); });
+  if (may_change_data() && !durability_.refuses() && !client_pause_.is_on()) {
+    waiting_.retry_claims();
+  }
   clients_.tick();
   tracking_.tick();
   replica_->tick();

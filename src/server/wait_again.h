@@ -37,6 +37,14 @@ struct WaitAgain {
                                                            : std::string_view();
   }
 
+  // The min-idle-time of an XREADGROUP with CLAIM, or empty. Such a command can become ready by the
+  // passing of time alone, and may find entries where others of its group find none.
+  [[nodiscard]] std::string_view claim() const {
+    constexpr size_t kAt = 9;
+    return words.size() > kAt && words[kAt - 1] == "CLAIM" ? std::string_view(words[kAt])
+                                                           : std::string_view();
+  }
+
   [[nodiscard]] bool is_set() const { return !words.empty() && behind.size() == keys.size(); }
 
   // Its arguments when `key` has been filled, as views of this and of the key.

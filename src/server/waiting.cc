@@ -33,6 +33,7 @@ void Waiting::add(Session& session, const command::Command& command,
       sizeof(Waiter) - sizeof(QueuedCommand) + waiter.request.memory() + waiter.again.memory() +
       request.keys.size() * (sizeof(Key) + sizeof(Queue) + sizeof(Queue::value_type));
   const SessionId id = session.id();
+  if (!waiter.again.claim().empty()) claimers_.insert(id);
   waiters_.emplace(id, std::move(waiter));
   node_.clients().block(
       session, request.timeout_ms,
@@ -61,6 +62,7 @@ void Waiting::drop(Waiters::iterator found) {
     queue->second.erase(waiter.ticket);
     if (queue->second.empty()) queues_.erase(queue);
   }
+  claimers_.erase(found->first);
   waiters_.erase(found);
 }
 
@@ -114,9 +116,22 @@ void Waiting::serve() {
   }
 }
 
+void Waiting::retry_claims() {
+  if (claimers_.empty()) return;
+  for (const SessionId id : claimers_) {
+    const Waiter& waiter = waiters_.at(id);
+    for (const std::string& name : waiter.again.keys) {
+      Key key{.db = waiter.db, .name = name, .type = waiter.type};
+      if (is_ready_.insert(key).second) ready_.push_back(std::move(key));
+    }
+  }
+  serve();
+}
+
 void Waiting::serve_key(const Key& key) {
   uint64_t last = 0;
-  std::set<std::string> idle;  // groups of consumers that have nothing to read
+  // Groups that have nothing to read, each with the CLAIM time for which that holds.
+  std::set<std::pair<std::string, std::string>> idle;
   while (is_filled(key) || key.type == store::Type::stream) {
     const auto queue = queues_.find(key);
     if (queue == queues_.end()) return;
@@ -124,9 +139,10 @@ void Waiting::serve_key(const Key& key) {
     if (next == queue->second.end()) return;
     last = next->first;
     const SessionId id = next->second;
-    const std::string group(waiters_.at(id).again.group());
-    if (!group.empty() && idle.contains(group)) continue;
-    if (!serve_waiter(id, key.name) && !group.empty()) idle.insert(group);
+    const WaitAgain& again = waiters_.at(id).again;
+    const std::pair<std::string, std::string> line(again.group(), again.claim());
+    if (idle.contains(line)) continue;
+    if (!serve_waiter(id, key.name) && !line.first.empty()) idle.insert(line);
   }
 }
 

@@ -53,6 +53,10 @@ class Waiting final : public store::KeyWaiters {
   // Serves those who wait for what has been filled. REQUIRES: no command runs.
   void serve();
 
+  // Serves the waiting XREADGROUP CLAIM commands for which an entry is now idle long enough.
+  // Call it periodically. REQUIRES: no command runs, and writes are allowed.
+  void retry_claims();
+
   // --- KeyWaiters -------------------------------------------------------------------------------
   void key_filled(DbIndex db, std::string_view key) override;
   void dbs_swapped(DbIndex a, DbIndex b) override;
@@ -102,6 +106,7 @@ class Waiting final : public store::KeyWaiters {
 
   Node& node_;
   Waiters waiters_;
+  std::set<SessionId> claimers_;  // the waiters with CLAIM
   std::map<Key, Queue, KeyOrder> queues_;
   std::deque<Key> ready_;  // filled and not served yet; each key once
   std::set<Key, KeyOrder> is_ready_;

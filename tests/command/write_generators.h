@@ -54,6 +54,24 @@ inline Words pairs_request(Draw& draw, std::string_view name) {
   return words;
 }
 
+inline Words msetex_request(Draw& draw) {
+  Words words = pairs_request(draw, "MSETEX");
+  words.insert(words.begin() + 1, std::to_string(words.size() / 2));
+  if (draw.one_in(2)) words = with(words, draw.ttl_option());
+  if (draw.one_in(3)) words.push_back(draw.of({"NX", "XX", "KEEPTTL"}));
+  return words;
+}
+
+inline Words increx_request(Draw& draw) {
+  Words words = {"INCREX", draw.key()};
+  words = with(words,
+               draw.one_in(3) ? Words{"BYFLOAT", draw.number()} : Words{"BYINT", draw.integer()});
+  if (draw.one_in(3)) words = with(words, {draw.of({"LBOUND", "UBOUND"}), "5"});
+  if (draw.one_in(2)) words = with(words, draw.ttl_option());
+  if (draw.one_in(2)) words.push_back(draw.of({"SATURATE", "PERSIST", "ENX"}));
+  return words;
+}
+
 inline Words flush_request(Draw& draw, std::string_view name) {
   return with({std::string(name)}, draw.one_in(2) ? Words{} : Words{draw.of({"ASYNC", "SYNC"})});
 }
@@ -100,6 +118,8 @@ inline constexpr auto kKeyAndStringGenerators = std::to_array<WriteGenerator>({
     {"SETNX", [](Draw& draw) { return Words{"SETNX", draw.key(), draw.value()}; }},
     {"MSET", [](Draw& draw) { return pairs_request(draw, "MSET"); }},
     {"MSETNX", [](Draw& draw) { return pairs_request(draw, "MSETNX"); }},
+    {"MSETEX", msetex_request},
+    {"INCREX", increx_request},
     {"APPEND", [](Draw& draw) { return Words{"APPEND", draw.key(), draw.value()}; }},
     {"INCR", [](Draw& draw) { return Words{"INCR", draw.key()}; }},
     {"INCRBY", [](Draw& draw) { return Words{"INCRBY", draw.key(), draw.integer()}; }},

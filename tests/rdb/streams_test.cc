@@ -154,8 +154,8 @@ TEST_CASE("rdb streams: what consumers gave back, as Redis 8.8 writes it", "[rdb
   const store::StreamGroup* workers = found.value->find_group("g");
   REQUIRE(workers != nullptr);
   CHECK(workers->pending().at({.ms = 6}).consumer->name == "c");
-  CHECK(workers->pending().at({.ms = 5, .seq = 1}).consumer->name.empty());
-  CHECK(workers->pending().at({.ms = 5, .seq = 1}).delivered_ms == 0);
+  CHECK(workers->pending().at({.ms = 5, .seq = 1}).is_released());
+  CHECK(workers->pending().at({.ms = 5, .seq = 1}).visible_delivered_ms() == 0);
   for (size_t size = 0; size < bytes.size(); ++size) {
     CHECK(read(ValueType::stream_5, std::string_view(bytes).substr(0, size)) == nullptr);
   }

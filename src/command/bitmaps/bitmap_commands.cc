@@ -6,6 +6,7 @@
 
 #include "command/bitmaps/bits.h"
 #include "command/strings/string_access.h"
+#include "command/strings/string_errors.h"
 
 namespace quoris::command {
 
@@ -42,6 +43,10 @@ std::optional<BitOperation> operation_argument(std::string_view text) {
   if (is(text, "OR")) return BitOperation::any_of;
   if (is(text, "XOR")) return BitOperation::odd_of;
   if (is(text, "NOT")) return BitOperation::none_of;
+  if (is(text, "ONE")) return BitOperation::one_of;
+  if (is(text, "DIFF")) return BitOperation::first_only;
+  if (is(text, "DIFF1")) return BitOperation::others_only;
+  if (is(text, "ANDOR")) return BitOperation::first_and_other;
   return std::nullopt;
 }
 
@@ -149,6 +154,9 @@ void handle_bitop(DataContext& context) {
   const size_t count = context.count() - kFirstSource;
   if (*operation == BitOperation::none_of && count != 1) {
     return context.reply().error(errors::kNotTakesOneKey);
+  }
+  if (compares_first(*operation) && count < 2) {
+    return context.reply().error(errors::bitop_needs_two_keys(to_upper(context.argument(1))));
   }
   std::vector<std::string_view> sources(count);
   std::vector<Digits> digits(count);

@@ -62,6 +62,33 @@ void fold_in(std::string& result, std::string_view source, const Combine& combin
   }
 }
 
+// `result` is the first source, padded to the length of the longest.
+void compare_with_others(BitOperation operation, std::string& result,
+                         std::span<const std::string_view> others) {
+  std::string any = combine_bits(BitOperation::any_of, others);
+  any.resize(result.size());
+  if (operation == BitOperation::first_only) {
+    fold_in(result, any, [](uint64_t first, uint64_t other) { return first & ~other; });
+  } else if (operation == BitOperation::others_only) {
+    fold_in(result, any, [](uint64_t first, uint64_t other) { return ~first & other; });
+  } else {
+    fold_in(result, any, std::bit_and<uint64_t>());
+  }
+}
+
+// `result` is as above. Leaves the bits that are set in exactly one source.
+void keep_unique_bits(std::string& result, std::span<const std::string_view> others) {
+  std::string seen = result;
+  std::string repeated;
+  for (const std::string_view source : others) {
+    repeated.assign(seen, 0, source.size());
+    fold_in(repeated, source, std::bit_and<uint64_t>());
+    fold_in(seen, source, std::bit_or<uint64_t>());
+    fold_in(result, source, std::bit_or<uint64_t>());
+    fold_in(result, repeated, [](uint64_t bits, uint64_t twice) { return bits & ~twice; });
+  }
+}
+
 }  // namespace
 
 size_t count_bits(std::string_view bytes) {
@@ -137,6 +164,14 @@ std::string combine_bits(BitOperation operation, std::span<const std::string_vie
   result.resize(longest);
   if (operation == BitOperation::none_of) {
     fold_in(result, sources.front(), [](uint64_t, uint64_t word) { return ~word; });
+    return result;
+  }
+  if (compares_first(operation)) {
+    compare_with_others(operation, result, sources.subspan(1));
+    return result;
+  }
+  if (operation == BitOperation::one_of) {
+    keep_unique_bits(result, sources.subspan(1));
     return result;
   }
   for (const std::string_view source : sources.subspan(1)) {

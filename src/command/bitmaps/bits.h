@@ -33,9 +33,26 @@ struct BitRange {
 [[nodiscard]] std::string bytes_with_bits(std::string_view bytes, uint64_t offset, unsigned width,
                                           uint64_t value);
 
-enum class BitOperation : uint8_t { all_of, any_of, odd_of, none_of };
+// In which sources a bit must be set to be set in the result.
+enum class BitOperation : uint8_t {
+  all_of,
+  any_of,
+  odd_of,
+  none_of,
+  one_of,           // exactly one
+  first_only,       // the first and no other
+  others_only,      // any other, but not the first
+  first_and_other,  // the first and any other
+};
 
-// As long as the longest source. REQUIRES: none_of has one source.
+// Returns true if the operation compares the first source with the union of the others.
+[[nodiscard]] constexpr bool compares_first(BitOperation operation) {
+  return operation == BitOperation::first_only || operation == BitOperation::others_only ||
+         operation == BitOperation::first_and_other;
+}
+
+// As long as the longest source. REQUIRES: none_of has one source, and an operation that
+// compares_first() has at least two.
 [[nodiscard]] std::string combine_bits(BitOperation operation,
                                        std::span<const std::string_view> sources);
 

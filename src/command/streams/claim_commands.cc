@@ -142,6 +142,7 @@ store::Entry* find_to_claim(DataContext& context, store::Entry* entry) {
 }
 
 bool is_idle(DataContext& context, const StreamPending& pending, int64_t idle_ms_min) {
+  if (pending.is_released()) return true;
   return idle_ms_min == 0 || context.now_ms() - pending.delivered_ms >= idle_ms_min;
 }
 
@@ -157,8 +158,8 @@ bool claim_one(DataContext& context, const StreamValue& stream, const ClaimOptio
   }
   if (!is_pending && !options.forces) return false;
   if (is_pending && !is_idle(context, found->second, options.idle_ms_min)) return false;
-  uint64_t deliveries = is_pending ? found->second.deliveries : 1;
-  if (!options.ids_only) ++deliveries;
+  const StreamPending before = is_pending ? found->second : StreamPending{.deliveries = 1};
+  const uint64_t deliveries = options.ids_only ? before.deliveries : before.next_deliveries();
   claim.take(stream, id, *options.delivered_ms, options.deliveries.value_or(deliveries),
              options.ids_only);
   return true;
@@ -218,8 +219,8 @@ StreamId claim_idle(DataContext& context, const StreamValue& stream,
       continue;
     }
     if (!is_idle(context, one, options.idle_ms_min)) continue;
-    claim.take(stream, id, context.now_ms(), one.deliveries + (options.ids_only ? 0 : 1),
-               options.ids_only);
+    claim.take(stream, id, context.now_ms(),
+               options.ids_only ? one.deliveries : one.next_deliveries(), options.ids_only);
     ++taken;
   }
   context.reply().close_array(array, taken);

@@ -29,14 +29,15 @@ std::optional<StreamId> id_to_add(const NewStreamId& wanted, StreamId last, int6
 
 // Returns how many entries went. `event`: whether subscribers of keyspace events hear of it.
 size_t trim_stream(DataContext& context, const store::HashedKey& key, store::Entry& entry,
-                   const store::StreamTrim& trim, bool counts) {
-  const StreamValue::Trimmed trimmed = store::stream_in(entry).plan(trim);
-  if (trimmed.count == 0) return 0;
+                   const TrimOptions& options, bool counts) {
   StreamRecords records;
-  records.trimmed(trimmed.up_to);
+  const size_t count =
+      plan_trim(store::stream_in(entry), options.trim,
+                options.references.value_or(ReferencePolicy::keep), context.breath(), records);
+  if (count == 0) return 0;
   context.writer().change_stream(
-      key, &entry, {.records = records, .changes = counts ? trimmed.count : 0, .event = "xtrim"});
-  return trimmed.count;
+      key, &entry, {.records = records, .changes = counts ? count : 0, .event = "xtrim"});
+  return count;
 }
 
 void reply_range(DataContext& context, bool is_reversed) {
@@ -134,7 +135,7 @@ void handle_xadd(DataContext& context) {
   store::Entry& changed = context.writer().change_stream(
       key, entry, {.records = records, .event = "xadd", .wakes = true});
   reply_id(context, *id);
-  trim_stream(context, key, changed, options->trim, false);
+  trim_stream(context, key, changed, *options, false);
 }
 
 void handle_xlen(DataContext& context) {
@@ -153,22 +154,16 @@ void handle_xdel(DataContext& context) {
   store::Entry* entry = context.find_for_write(key);
   if (entry == nullptr) return context.reply().integer(0);
   if (!check_type(context, entry, store::Type::stream)) return;
-  std::vector<StreamId> ids;
-  for (const std::string_view word : context.arguments().subspan(2)) {
-    const auto id = stream_id_argument(word);
-    if (!id) return context.reply().error(id.error());
-    ids.push_back(*id);
-  }
+  auto given = stream_id_arguments(context.arguments().subspan(2));
+  if (!given) return context.reply().error(given.error());
+  std::vector<StreamId>& ids = *given;
   std::ranges::sort(ids);
   ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
   const StreamValue& stream = store::stream_in(*entry);
   std::erase_if(ids, [&stream](StreamId id) { return !stream.contains(id); });
   if (!ids.empty()) {
     StreamRecords records;
-    for (const StreamId id : ids) records.erased(id);
-    store::StreamState state = stream.state();
-    state.erased_id = std::max(state.erased_id, ids.back());
-    records.state(state);
+    record_deletions(stream, ids, records);
     context.writer().change_stream(key, entry,
                                    {.records = records, .changes = ids.size(), .event = "xdel"});
   }
@@ -182,7 +177,7 @@ void handle_xtrim(DataContext& context) {
   store::Entry* entry = context.find_for_write(key);
   if (entry == nullptr) return context.reply().integer(0);
   if (!check_type(context, entry, store::Type::stream)) return;
-  const size_t count = trim_stream(context, key, *entry, options->trim, true);
+  const size_t count = trim_stream(context, key, *entry, *options, true);
   context.reply().integer(static_cast<int64_t>(count));
 }
 

@@ -81,8 +81,8 @@ void reply_pending_of(DataContext& context, const StreamGroup& group, const Ids&
     const store::StreamPending& pending = group.pending().at(id);
     context.reply().array(with_consumer ? 4 : 3);
     reply_id(context, id);
-    if (with_consumer) context.reply().bulk(pending.consumer->name);
-    context.reply().integer(pending.delivered_ms);
+    if (with_consumer) context.reply().bulk(pending.owner());
+    context.reply().integer(pending.visible_delivered_ms());
     context.reply().integer(static_cast<int64_t>(pending.deliveries));
   }
 }
@@ -99,8 +99,9 @@ void reply_whole_group(DataContext& context, const StreamValue& stream, std::str
   const auto first_of = [](const auto& pending) { return pending.first; };
   reply_pending_of(context, group, group.pending(), first_of, count, true);
   context.reply().bulk("consumers");
-  context.reply().array(group.consumers().size());
+  context.reply().array(group.visible_consumers());
   for (const auto& [consumer_name, consumer] : group.consumers()) {
+    if (consumer.is_hidden()) continue;
     context.reply().map(5);
     context.reply().bulk("name");
     context.reply().bulk(consumer_name);
@@ -169,7 +170,7 @@ void handle_xinfo_groups(DataContext& context) {
     context.reply().map(6);
     context.reply().bulk("name");
     context.reply().bulk(name);
-    reply_field(context, "consumers", group.consumers().size());
+    reply_field(context, "consumers", group.visible_consumers());
     reply_field(context, "pending", group.pending().size());
     reply_field(context, "last-delivered-id", group.last_id);
     reply_field(context, "entries-read", entries_read_of(group));
@@ -184,8 +185,9 @@ void handle_xinfo_consumers(DataContext& context) {
   if (group == nullptr) {
     return context.reply().error(errors::no_group(context.argument(3), context.argument(2)));
   }
-  context.reply().array(group->consumers().size());
+  context.reply().array(group->visible_consumers());
   for (const auto& [name, consumer] : group->consumers()) {
+    if (consumer.is_hidden()) continue;
     context.reply().map(4);
     context.reply().bulk("name");
     context.reply().bulk(name);

@@ -57,7 +57,7 @@ void reply_pending_summary(DataContext& context, const StreamGroup& group) {
   const auto array = reply.open();
   size_t consumers = 0;
   for (const auto& [name, consumer] : group.consumers()) {
-    if (consumer.pending.empty()) continue;
+    if (consumer.pending.empty() || consumer.is_hidden()) continue;
     reply.array(2);
     reply.bulk(name);
     reply.bulk_integer(static_cast<int64_t>(consumer.pending.size()));
@@ -91,11 +91,12 @@ void reply_pending(DataContext& context, const StreamGroup& group, const Pending
     if (replied == filter.count) return false;
     context.step();
     const int64_t idle_ms = context.now_ms() - pending.delivered_ms;
-    if (filter.idle_ms_min != 0 && idle_ms < filter.idle_ms_min) return true;
+    const bool is_released = pending.is_released();
+    if (!is_released && filter.idle_ms_min != 0 && idle_ms < filter.idle_ms_min) return true;
     reply.array(4);
     reply_id(context, id);
-    reply.bulk(pending.consumer->name);
-    reply.integer(std::max<int64_t>(idle_ms, 0));
+    reply.bulk(pending.owner());
+    reply.integer(is_released ? -1 : std::max<int64_t>(idle_ms, 0));
     reply.integer(static_cast<int64_t>(pending.deliveries));
     ++replied;
     return true;
@@ -112,12 +113,9 @@ void handle_xack(DataContext& context) {
   const StreamGroup* group =
       entry == nullptr ? nullptr : store::stream_in(*entry).find_group(context.argument(2));
   if (group == nullptr) return context.reply().integer(0);
-  std::vector<StreamId> ids;
-  for (const std::string_view word : context.arguments().subspan(3)) {
-    const auto id = stream_id_argument(word);
-    if (!id) return context.reply().error(id.error());
-    ids.push_back(*id);
-  }
+  auto given = stream_id_arguments(context.arguments().subspan(3));
+  if (!given) return context.reply().error(given.error());
+  std::vector<StreamId>& ids = *given;
   std::ranges::sort(ids);
   ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
   std::erase_if(ids, [group](StreamId id) { return !group->pending().contains(id); });

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <limits>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "command/streams/stream_arguments.h"
 #include "command/streams/stream_commands.h"
+#include "command/streams/stream_errors.h"
 #include "store/streams/read_counts.h"
 
 namespace quoris::command {
@@ -38,6 +40,7 @@ struct ReadRequest {
   std::string_view group;
   std::string_view consumer;
   bool no_ack = false;
+  std::optional<int64_t> claim_idle_ms;  // CLAIM
 };
 
 // What is read of one stream.
@@ -67,6 +70,11 @@ std::string parse_read_option(DataContext& context, bool is_group, size_t& at,
     request.group = context.argument(at + 1);
     request.consumer = context.argument(at + 2);
     at += 2;
+  } else if (is(word, "CLAIM") && more > 0) {
+    if (!is_group) return std::string(errors::kClaimOfXread);
+    request.claim_idle_ms = parse_int64(context.argument(++at));
+    if (!request.claim_idle_ms) return std::string(errors::kMinIdleNotInteger);
+    if (*request.claim_idle_ms < 0) return std::string(errors::kMinIdleNegative);
   } else if (is(word, "NOACK")) {
     if (!is_group) return std::string(errors::kNoackOfXread);
     request.no_ack = true;
@@ -126,15 +134,12 @@ Parsed<ReadStream> parse_read_id(const ReadRequest& request, std::string_view wo
   return ReadStream{.after = *id};
 }
 
-// Entries behind `after` as an array; `seen` is told each.
-template <class Seen>
-void reply_behind(DataContext& context, const StreamValue& stream, StreamId after, uint64_t count,
-                  Seen&& seen) {
+// Entries behind `after` as an array.
+void reply_behind(DataContext& context, const StreamValue& stream, StreamId after, uint64_t count) {
   const auto array = context.reply().open();
   size_t replied = 0;
   stream.forward(store::next_id(after), store::kStreamIdMax, [&](const store::StreamEntry& entry) {
     reply_entry(context, entry);
-    seen(entry.id);
     return ++replied != count;
   });
   context.reply().close_array(array, replied);
@@ -153,7 +158,7 @@ void reply_history(DataContext& context, const StreamValue& stream, const ReadRe
     auto at = consumer->pending.lower_bound(store::next_id(after));
     for (; at != consumer->pending.end(); ++at) {
       if (reply_entry_at(context, stream, *at)) {
-        records.pending(*at, context.now_ms(), group.pending().at(*at).deliveries + 1);
+        records.pending(*at, context.now_ms(), group.pending().at(*at).next_deliveries());
       } else {
         context.reply().array(2);
         reply_id(context, *at);
@@ -165,20 +170,66 @@ void reply_history(DataContext& context, const StreamValue& stream, const ReadRe
   context.reply().close_array(array, replied);
 }
 
+// Visits the entries that CLAIM takes, the longest idle first, until `visit` returns false.
+template <class Visit>
+void for_each_claimable(DataContext& context, const StreamValue& stream, const ReadRequest& request,
+                        const Visit& visit) {
+  if (!request.claim_idle_ms) return;
+  const StreamGroup& group = *stream.find_group(request.group);
+  store::StreamEntry entry;
+  for (const store::StreamClaimOrder& next : group.claim_order(context.breath())) {
+    context.step();
+    const store::StreamPending& pending = group.pending().at(next.id);
+    // After a failover, a delivery time may be ahead of this node's clock.
+    const int64_t idle_ms = std::max<int64_t>(context.now_ms() - pending.visible_delivered_ms(), 0);
+    if (idle_ms < *request.claim_idle_ms) return;
+    if (stream.find(next.id, entry) && !visit(entry, pending, idle_ms)) return;
+  }
+}
+
+// With CLAIM, every entry is followed by its idle time and the number of its earlier deliveries.
+void reply_with_deliveries(DataContext& context, const store::StreamEntry& entry, int64_t idle_ms,
+                           uint64_t deliveries) {
+  reply_entry(context, entry, 2);
+  context.reply().integer(idle_ms);
+  context.reply().integer(static_cast<int64_t>(deliveries));
+}
+
+// Replies with the claimed entries, then with those that the group has not read.
 void reply_new(DataContext& context, const StreamValue& stream, const ReadRequest& request,
                StreamRecords& records) {
   const StreamGroup& group = *stream.find_group(request.group);
-  std::vector<StreamId> delivered;
+  std::vector<std::pair<StreamId, uint64_t>> delivered;  // with the delivery count
+  const auto array = context.reply().open();
+  size_t replied = 0;
+  for_each_claimable(
+      context, stream, request,
+      [&](const store::StreamEntry& entry, const store::StreamPending& pending, int64_t idle_ms) {
+        reply_with_deliveries(context, entry, idle_ms, pending.deliveries);
+        delivered.emplace_back(entry.id, pending.next_deliveries());
+        return ++replied != request.count;
+      });
   int64_t entries_read = group.entries_read;
   StreamId last = group.last_id;
-  reply_behind(context, stream, last, request.count, [&](StreamId id) {
-    entries_read = count_read(stream, last, entries_read, id);
-    last = id;
-    if (!request.no_ack) delivered.push_back(id);
-  });
+  const auto deliver = [&](const store::StreamEntry& entry) {
+    if (request.claim_idle_ms) {
+      reply_with_deliveries(context, entry, 0, 0);
+    } else {
+      reply_entry(context, entry);
+    }
+    entries_read = count_read(stream, last, entries_read, entry.id);
+    last = entry.id;
+    if (!request.no_ack) delivered.emplace_back(entry.id, 1);
+    return ++replied != request.count;
+  };
+  const bool has_room = request.count == 0 || replied < request.count;
+  if (has_room && last != store::kStreamIdMax) {
+    stream.forward(store::next_id(last), store::kStreamIdMax, deliver);
+  }
+  context.reply().close_array(array, replied);
   records.group(request.group, last, entries_read);
   records.consumer(request.consumer, context.now_ms());
-  for (const StreamId id : delivered) records.pending(id, context.now_ms(), 1);
+  for (const auto& [id, deliveries] : delivered) records.pending(id, context.now_ms(), deliveries);
 }
 
 void reply_to_group(DataContext& context, const store::HashedKey& key, store::Entry& entry,
@@ -203,6 +254,26 @@ bool has_something(const StreamValue& stream, const ReadRequest& request, const 
   return stream.size() > 0 && stream.last_entry_id() > after;
 }
 
+bool has_claimable(DataContext& context, const StreamValue& stream, const ReadRequest& request) {
+  bool found = false;
+  for_each_claimable(context, stream, request, [&found](const auto&...) {
+    found = true;
+    return false;
+  });
+  return found;
+}
+
+// With CLAIM, a read that finds nothing still creates its consumer.
+void create_consumer(DataContext& context, const store::HashedKey& key, store::Entry& entry,
+                     const ReadRequest& request) {
+  if (store::stream_in(entry).find_group(request.group)->find(request.consumer) != nullptr) return;
+  StreamRecords records;
+  records.in_group(request.group);
+  records.consumer(request.consumer, context.now_ms());
+  context.writer().change_stream(key, &entry,
+                                 {.records = records, .event = "xgroup-createconsumer"});
+}
+
 // False, and nothing is replied, if there is nothing to read in any stream.
 bool reply_streams(DataContext& context, const ReadRequest& request,
                    const std::vector<ReadStream>& reads) {
@@ -214,7 +285,10 @@ bool reply_streams(DataContext& context, const ReadRequest& request,
     store::Entry* entry = context.find_for_read(key);
     if (entry == nullptr || entry->type() != store::Type::stream) continue;
     const StreamValue& stream = store::stream_in(*entry);
-    if (!has_something(stream, request, reads[i])) continue;
+    if (!has_something(stream, request, reads[i]) && !has_claimable(context, stream, request)) {
+      if (request.claim_idle_ms) create_consumer(context, key, *entry, request);
+      continue;
+    }
     if (!all) all = context.reply().open();
     ++streams;
     if (!is_map) context.reply().array(2);
@@ -222,7 +296,7 @@ bool reply_streams(DataContext& context, const ReadRequest& request,
     if (request.has_group) {
       reply_to_group(context, key, *entry, request, reads[i]);
     } else {
-      reply_behind(context, stream, reads[i].after, request.count, [](StreamId) {});
+      reply_behind(context, stream, reads[i].after, request.count);
     }
   }
   if (!all) return false;
@@ -241,6 +315,9 @@ void wait_for_streams(DataContext& context, const ReadRequest& request,
                                     std::to_string(count), "BLOCK", "0"};
   if (request.has_group) {
     again.insert(again.end(), {"GROUP", std::string(request.group), std::string(request.consumer)});
+  }
+  if (request.claim_idle_ms) {
+    again.insert(again.end(), {"CLAIM", std::to_string(*request.claim_idle_ms)});
   }
   if (request.no_ack) again.emplace_back("NOACK");
   again.emplace_back("STREAMS");

@@ -4,6 +4,8 @@
 #include <cctype>
 #include <limits>
 
+#include "command/streams/stream_errors.h"
+
 namespace quoris::command {
 
 namespace {
@@ -115,6 +117,17 @@ Parsed<StreamId> stream_id_argument(std::string_view text, uint64_t number) {
   return id_or_error(read_id(text, number, nullptr));
 }
 
+Parsed<std::vector<StreamId>> stream_id_arguments(std::span<const std::string_view> words) {
+  std::vector<StreamId> ids;
+  ids.reserve(words.size());
+  for (const std::string_view word : words) {
+    const auto id = stream_id_argument(word);
+    if (!id) return id.error();
+    ids.push_back(*id);
+  }
+  return ids;
+}
+
 Parsed<StreamId> stream_edge_argument(std::string_view text, uint64_t number) {
   if (text.size() <= kIdTextMax && id_text(text) == "-") return StreamId{};
   if (text.size() <= kIdTextMax && id_text(text) == "+") return store::kStreamIdMax;
@@ -158,6 +171,10 @@ Parsed<TrimOptions> parse_trim(DataContext& context, bool is_add) {
       has_limit = true;
     } else if (is_add && is(word, "NOMKSTREAM")) {
       options.no_stream = true;
+    } else if (const auto policy = reference_policy_of(word); policy && !options.references) {
+      options.references = policy;
+    } else if (is_add && (is(word, "IDMP") || is(word, "IDMPAUTO"))) {
+      error = errors::kIdmpNotSupported;
     } else if (is_add) {
       error = parse_new_id(word, options.id);
       if (error.empty()) break;
@@ -179,9 +196,9 @@ std::string stream_id_text(StreamId id) {
   return text;
 }
 
-void reply_entry(DataContext& context, const store::StreamEntry& entry) {
+void reply_entry(DataContext& context, const store::StreamEntry& entry, size_t extra) {
   context.step();
-  context.reply().array(2);
+  context.reply().array(2 + extra);
   reply_id(context, entry.id);
   context.reply().array(entry.fields * 2);
   entry.for_each([&context](const store::StringView& field, const store::StringView& value) {

@@ -1,11 +1,15 @@
 // What stream handlers share: ids and trims as arguments, ids and entries as replies.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string_view>
+#include <vector>
 
 #include "command/args.h"
+#include "command/streams/references.h"
 #include "command/value_access.h"
 #include "store/streams/stream_access.h"
 
@@ -16,6 +20,10 @@ namespace quoris::command {
                                                          uint64_t number = 0);
 // The same; "-" and "+" are the first and the last id.
 [[nodiscard]] Parsed<store::StreamId> stream_edge_argument(std::string_view text, uint64_t number);
+
+// A list of IDs, in the order given.
+[[nodiscard]] Parsed<std::vector<store::StreamId>> stream_id_arguments(
+    std::span<const std::string_view> words);
 
 // The ends of an interval: "(" before an id leaves it out.
 [[nodiscard]] Parsed<store::StreamId> interval_start(std::string_view text);
@@ -32,6 +40,7 @@ struct NewStreamId {
 // The options of XADD and XTRIM behind the key.
 struct TrimOptions {
   store::StreamTrim trim;
+  std::optional<ReferencePolicy> references;
   bool no_stream = false;  // NOMKSTREAM
   NewStreamId id;
   size_t fields_at = 0;  // XADD: the argument behind the id
@@ -46,10 +55,21 @@ inline void reply_id(DataContext& context, store::StreamId id) {
 }
 
 // An array of the id, and of fields and values in turn.
-void reply_entry(DataContext& context, const store::StreamEntry& entry);
+// The caller appends `extra` more elements to the array.
+void reply_entry(DataContext& context, const store::StreamEntry& entry, size_t extra = 0);
 
 // The entry with this id; false, and nothing is replied, if there is none.
 bool reply_entry_at(DataContext& context, const store::StreamValue& stream, store::StreamId id);
+
+// Writes the records that delete entries as XDEL does. REQUIRES: `ids` is sorted and not empty.
+template <class Ids>
+void record_deletions(const store::StreamValue& stream, const Ids& ids,
+                      store::StreamRecords& records) {
+  for (const store::StreamId id : ids) records.erased(id);
+  store::StreamState state = stream.state();
+  state.erased_id = std::max(state.erased_id, *ids.rbegin());
+  records.state(state);
+}
 
 // Null if there is no entry. REQUIRES: it holds a stream.
 [[nodiscard]] inline const store::StreamValue* stream_of(const store::Entry* entry) {

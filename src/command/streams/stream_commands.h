@@ -14,6 +14,10 @@ void handle_xdel(DataContext& context);
 void handle_xtrim(DataContext& context);
 void handle_xsetid(DataContext& context);
 
+// Deleting with a policy for consumer groups (delete_commands.cc).
+void handle_xdelex(DataContext& context);
+void handle_xackdel(DataContext& context);
+
 // Reading on, and waiting for more (read_commands.cc).
 void handle_xread(DataContext& context);
 void handle_xreadgroup(DataContext& context);
@@ -26,8 +30,10 @@ void handle_xgroup_createconsumer(DataContext& context);
 void handle_xgroup_delconsumer(DataContext& context);
 void handle_xgroup_help(DataContext& context);
 
-// What was delivered and not acknowledged (pending_commands.cc, claim_commands.cc).
+// What was delivered and not acknowledged (pending_commands.cc, claim_commands.cc,
+// nack_command.cc).
 void handle_xack(DataContext& context);
+void handle_xnack(DataContext& context);
 void handle_xpending(DataContext& context);
 void handle_xclaim(DataContext& context);
 void handle_xautoclaim(DataContext& context);

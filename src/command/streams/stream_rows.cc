@@ -42,6 +42,17 @@ constexpr auto kXaddTrimArguments = std::to_array<Argument>({
      .flags = Argument::optional},
 });
 
+constexpr auto kReferencePolicies = std::to_array<Argument>({
+    word("keepref", "KEEPREF"),
+    word("delref", "DELREF"),
+    word("acked", "ACKED"),
+});
+
+constexpr Argument kReferencePolicyArgument = {.name = "condition",
+                                               .type = ArgumentType::oneof,
+                                               .flags = Argument::optional,
+                                               .arguments = kReferencePolicies};
+
 constexpr auto kXaddIdOrAutoArguments = std::to_array<Argument>({
     word("auto_id", "*"),
     {.name = "id"},
@@ -55,6 +66,7 @@ constexpr auto kXaddFieldValueArguments = std::to_array<Argument>({
 constexpr auto kXaddArguments = std::to_array<Argument>({
     key_argument(),
     optional_word("nomkstream", "NOMKSTREAM", "6.2.0"),
+    kReferencePolicyArgument,
     {.name = "trim",
      .type = ArgumentType::block,
      .flags = Argument::optional,
@@ -130,6 +142,10 @@ constexpr auto kXreadgroupArguments = std::to_array<Argument>({
      .type = ArgumentType::integer,
      .token = "BLOCK",
      .flags = Argument::optional},
+    {.name = "min-idle-time",
+     .type = ArgumentType::integer,
+     .token = "CLAIM",
+     .flags = Argument::optional},
     optional_word("noack", "NOACK"),
     {.name = "streams",
      .type = ArgumentType::block,
@@ -144,6 +160,37 @@ constexpr auto kXdelArguments = std::to_array<Argument>({
     {.name = "id", .flags = Argument::multiple},
 });
 
+constexpr auto kCountedIds = std::to_array<Argument>({
+    {.name = "numids", .type = ArgumentType::integer},
+    {.name = "id", .flags = Argument::multiple},
+});
+
+constexpr Argument kIdsArgument = {
+    .name = "ids", .type = ArgumentType::block, .token = "IDS", .arguments = kCountedIds};
+
+constexpr auto kXdelexArguments =
+    std::array{key_argument(), kReferencePolicyArgument, kIdsArgument};
+
+constexpr auto kXackdelKeys = std::array{keys_at(1, key_rw | key_update | key_delete)};
+
+constexpr auto kXackdelArguments =
+    std::array{key_argument(), Argument{.name = "group"}, kReferencePolicyArgument, kIdsArgument};
+
+constexpr auto kXnackModes =
+    std::array{word("silent", "SILENT"), word("fail", "FAIL"), word("fatal", "FATAL")};
+
+constexpr auto kXnackArguments = std::to_array<Argument>({
+    key_argument(),
+    {.name = "group"},
+    {.name = "mode", .type = ArgumentType::oneof, .arguments = kXnackModes},
+    kIdsArgument,
+    {.name = "count",
+     .type = ArgumentType::integer,
+     .token = "RETRYCOUNT",
+     .flags = Argument::optional},
+    optional_word("force", "FORCE"),
+});
+
 constexpr auto kXtrimHistory = std::to_array<HistoryNote>({
     {"6.2.0", "Options `MINID` and `LIMIT`."},
 });
@@ -151,6 +198,7 @@ constexpr auto kXtrimHistory = std::to_array<HistoryNote>({
 constexpr auto kXtrimArguments = std::to_array<Argument>({
     key_argument(),
     {.name = "trim", .type = ArgumentType::block, .arguments = kXaddTrimArguments},
+    kReferencePolicyArgument,
 });
 
 constexpr auto kXsetidHistory = std::to_array<HistoryNote>({
@@ -526,6 +574,18 @@ constexpr auto kStreamCommandRows = std::to_array<CommandSpec>({
      .summary = "Removes entries from a stream.",
      .arguments = kXdelArguments,
      .handler = &handle_xdel},
+    {.name = "XDELEX",
+     .arity = -5,
+     .flags = write | fast,
+     .extra_categories = cat_stream,
+     .keys = kXdelKeys,
+     .group = CommandGroup::stream,
+     .routing = Routing::one_slot,
+     .since = "8.2.0",
+     .complexity = "O(log N) for each id, N being the pending entries",
+     .summary = "Deletes entries, with a policy for the consumer groups that refer to them.",
+     .arguments = kXdelexArguments,
+     .handler = &handle_xdelex},
     {.name = "XTRIM",
      .arity = -4,
      .flags = write,
@@ -572,6 +632,30 @@ constexpr auto kStreamCommandRows = std::to_array<CommandSpec>({
      .summary = "Acknowledges entries: they are no longer pending in the group.",
      .arguments = kXackArguments,
      .handler = &handle_xack},
+    {.name = "XACKDEL",
+     .arity = -6,
+     .flags = write | fast,
+     .extra_categories = cat_stream,
+     .keys = kXackdelKeys,
+     .group = CommandGroup::stream,
+     .routing = Routing::one_slot,
+     .since = "8.2.0",
+     .complexity = "O(log N) for each id, N being the pending entries",
+     .summary = "Acknowledges entries in a group and deletes them from the stream.",
+     .arguments = kXackdelArguments,
+     .handler = &handle_xackdel},
+    {.name = "XNACK",
+     .arity = -7,
+     .flags = write | fast,
+     .extra_categories = cat_stream,
+     .keys = kKeyUpdated,
+     .group = CommandGroup::stream,
+     .routing = Routing::one_slot,
+     .since = "8.8.0",
+     .complexity = "O(log N) for each id, N being the pending entries",
+     .summary = "Releases pending entries, so that any consumer can claim them at once.",
+     .arguments = kXnackArguments,
+     .handler = &handle_xnack},
     {.name = "XPENDING",
      .arity = -3,
      .flags = readonly,

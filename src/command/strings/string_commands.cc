@@ -2,12 +2,14 @@
 // string_ranges.cc, LCS in lcs_command.cc.
 #include "command/strings/string_commands.h"
 
+#include <limits>
 #include <optional>
 
 #include "command/args.h"
 #include "command/keys/expire_key.h"
 #include "command/keys/key_batch.h"
 #include "command/strings/string_access.h"
+#include "command/strings/string_errors.h"
 #include "command/strings/value_condition.h"
 
 namespace quoris::command {
@@ -92,22 +94,29 @@ struct Assignment {
   Condition condition = Condition::always;
   bool keep_ttl = false;
   int64_t expire_at_ms = store::kNoExpiry;
+  bool expire_event_first = false;  // the order of MSETEX
 };
 
 // The events of a value with a time to live.
-void notify_set(DataContext& context, const store::HashedKey& key, bool expires) {
+void notify_set(DataContext& context, const store::HashedKey& key, const Assignment& assignment) {
+  const auto notify_expiry = [&] {
+    if (assignment.expire_at_ms == store::kNoExpiry) return;
+    context.notify(store::EventClass::generic, "expire", key.bytes);
+  };
+  if (assignment.expire_event_first) notify_expiry();
   context.notify(store::EventClass::string, "set", key.bytes);
-  if (expires) context.notify(store::EventClass::generic, "expire", key.bytes);
+  if (!assignment.expire_event_first) notify_expiry();
 }
 
 // A value whose time is past already leaves no key; the events are those of one that was there for
 // a moment.
-void assign_expired(DataContext& context, const store::HashedKey& key) {
+void assign_expired(DataContext& context, const store::HashedKey& key,
+                    const Assignment& assignment) {
   if (!context.writer().remove(key)) {
     context.writer().count_change();
     context.notify(store::EventClass::new_key, "new", key.bytes);
   }
-  notify_set(context, key, true);
+  notify_set(context, key, assignment);
   context.notify(store::EventClass::expired, "expired", key.bytes);
 }
 
@@ -121,10 +130,10 @@ bool assign(DataContext& context, const store::HashedKey& key, const Assignment&
     if (assignment.keep_ttl && old != nullptr) expire_at_ms = old->expire_at_ms();
   }
   if (expire_at_ms != store::kNoExpiry && context.writer().is_over(expire_at_ms)) {
-    assign_expired(context, key);
+    assign_expired(context, key, assignment);
   } else {
     context.writer().put_string(key, store::best_string(assignment.value), expire_at_ms);
-    notify_set(context, key, assignment.expire_at_ms != store::kNoExpiry);
+    notify_set(context, key, assignment);
   }
   return true;
 }
@@ -308,6 +317,36 @@ void handle_msetnx(DataContext& context) {
   });
   if (!any_there) put_pairs(context);
   context.reply().integer(any_there ? 0 : 1);
+}
+
+void handle_msetex(DataContext& context) {
+  constexpr size_t kFirstKey = 2;
+  const auto pairs = integer_argument(context.argument(1), 1, std::numeric_limits<int32_t>::max(),
+                                      errors::kBadPairCount);
+  if (!pairs) return context.reply().error(pairs.error());
+  const size_t end = kFirstKey + 2 * static_cast<size_t>(*pairs);
+  if (end > context.count()) return context.reply().error(errors::kTooFewPairs);
+  const auto options = parse_set_options(context.arguments().subspan(end));
+  if (!options || options->reply_old || options->value.kind != ValueCondition::Kind::none) {
+    return context.reply().error(errors::kSyntax);
+  }
+  const auto expire_at_ms = expiry_time(context, options->expiry, "msetex");
+  if (!expire_at_ms) return context.reply().error(expire_at_ms.error());
+
+  for (size_t at = kFirstKey; at < end && options->condition != Condition::always; at += 2) {
+    context.step();
+    const bool exists = context.find_for_write(context.key(at)) != nullptr;
+    if (exists != (options->condition == Condition::if_present)) return context.reply().integer(0);
+  }
+  for (size_t at = kFirstKey; at < end; at += 2) {
+    context.step();
+    assign(context, context.key(at),
+           {.value = context.argument(at + 1),
+            .keep_ttl = options->keep_ttl,
+            .expire_at_ms = *expire_at_ms,
+            .expire_event_first = true});
+  }
+  context.reply().integer(1);
 }
 
 }  // namespace quoris::command

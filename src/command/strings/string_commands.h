@@ -21,6 +21,7 @@ void handle_setnx(DataContext& context);
 void handle_mget(DataContext& context);
 void handle_mset(DataContext& context);
 void handle_msetnx(DataContext& context);
+void handle_msetex(DataContext& context);
 
 // Counters.
 void handle_incr(DataContext& context);
@@ -28,6 +29,7 @@ void handle_incrby(DataContext& context);
 void handle_decr(DataContext& context);
 void handle_decrby(DataContext& context);
 void handle_incrbyfloat(DataContext& context);
+void handle_increx(DataContext& context);
 
 // Parts of a value.
 void handle_append(DataContext& context);

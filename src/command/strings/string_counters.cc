@@ -3,23 +3,12 @@
 #include <limits>
 
 #include "command/args.h"
+#include "command/strings/counter_value.h"
 #include "command/strings/string_access.h"
 #include "command/strings/string_commands.h"
 
 namespace quoris::command {
 namespace {
-
-std::optional<int64_t> integer_of(const store::Entry& entry) {
-  const store::StringView value = entry.string();
-  if (value.is_integer) return value.integer;
-  return parse_int64(value.bytes);
-}
-
-std::optional<long double> long_double_of(const store::Entry& entry) {
-  const store::StringView value = entry.string();
-  if (value.is_integer) return static_cast<long double>(value.integer);
-  return parse_long_double(value.bytes);
-}
 
 void add(DataContext& context, int64_t increment) {
   const store::HashedKey key = context.key(1);
@@ -36,9 +25,7 @@ void add(DataContext& context, int64_t increment) {
   if (__builtin_add_overflow(value, increment, &value)) {
     return context.reply().error(errors::kOverflow);
   }
-  context.writer().put_string(
-      key, {.encoding = store::Encoding::integer, .integer = value, .bytes = {}}, expire_at_ms);
-  context.notify(store::EventClass::string, "incrby", key.bytes);
+  put_integer_counter(context, key, value, expire_at_ms);
   context.reply().integer(value);
 }
 
@@ -82,10 +69,7 @@ void handle_incrbyfloat(DataContext& context) {
     return context.reply().error(errors::kNanOrInfinity);
   }
   const std::string text = format_long_double(value);
-  const auto encoding =
-      text.size() <= store::kEmbstrMax ? store::Encoding::embstr : store::Encoding::raw;
-  context.writer().put_string(key, {.encoding = encoding, .bytes = text}, expire_at_ms);
-  context.notify(store::EventClass::string, "incrbyfloat", key.bytes);
+  put_decimal_counter(context, key, text, expire_at_ms);
   context.reply().bulk(text);
 }
 

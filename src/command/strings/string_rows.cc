@@ -164,6 +164,56 @@ constexpr auto kMsetnxKeys = std::array{keys_at(1, key_ow | key_insert, -1, 2)};
 
 constexpr auto kMsetnxTips = std::array{kMultiShard, kMinimum};
 
+constexpr auto kMsetexKeys =
+    std::array{KeySpec{.flags = key_ow | key_update, .find = KeySpec::Find::keynum, .key_step = 2}};
+
+constexpr auto kMsetexConditions = std::array{word("nx", "NX"), word("xx", "XX")};
+
+constexpr auto kMsetexExpiration = std::to_array<Argument>({
+    kGetexExpiration[0],
+    kGetexExpiration[1],
+    kGetexExpiration[2],
+    kGetexExpiration[3],
+    word("keepttl", "KEEPTTL"),
+});
+
+constexpr auto kMsetexArguments = std::to_array<Argument>({
+    {.name = "numkeys", .type = ArgumentType::integer},
+    {.name = "data",
+     .type = ArgumentType::block,
+     .flags = Argument::multiple,
+     .arguments = kValueArguments},
+    {.name = "condition",
+     .type = ArgumentType::oneof,
+     .flags = Argument::optional,
+     .arguments = kMsetexConditions},
+    {.name = "expiration",
+     .type = ArgumentType::oneof,
+     .flags = Argument::optional,
+     .arguments = kMsetexExpiration},
+});
+
+constexpr auto kIncrexIncrements = std::to_array<Argument>({
+    {.name = "float", .type = ArgumentType::floating, .token = "BYFLOAT"},
+    {.name = "integer", .type = ArgumentType::integer, .token = "BYINT"},
+});
+
+constexpr auto kIncrexArguments = std::to_array<Argument>({
+    key_argument(),
+    {.name = "increment",
+     .type = ArgumentType::oneof,
+     .flags = Argument::optional,
+     .arguments = kIncrexIncrements},
+    optional_word("saturate", "SATURATE"),
+    {.name = "lowerbound", .token = "LBOUND", .flags = Argument::optional},
+    {.name = "upperbound", .token = "UBOUND", .flags = Argument::optional},
+    {.name = "expiration",
+     .type = ArgumentType::oneof,
+     .flags = Argument::optional,
+     .arguments = kGetexExpiration},
+    optional_word("enx", "ENX"),
+});
+
 constexpr auto kIncrbyArguments = std::to_array<Argument>({
     key_argument(),
     {.name = "increment", .type = ArgumentType::integer},
@@ -385,6 +435,19 @@ constexpr auto kStringCommandRows = std::to_array<CommandSpec>({
      .summary = "Gives several keys string values if none of them is there yet.",
      .arguments = kPairsArguments,
      .handler = &handle_msetnx},
+    {.name = "MSETEX",
+     .arity = -4,
+     .flags = write | denyoom,
+     .extra_categories = cat_string,
+     .keys = kMsetexKeys,
+     .tips = kMsetTips,
+     .group = CommandGroup::string,
+     .routing = Routing::one_slot,
+     .since = "8.4.0",
+     .complexity = "O(N), N being the keys",
+     .summary = "Sets several strings atomically, with an optional condition and a common expiry.",
+     .arguments = kMsetexArguments,
+     .handler = &handle_msetex},
     {.name = "INCR",
      .arity = 2,
      .flags = write | denyoom | fast,
@@ -445,6 +508,18 @@ constexpr auto kStringCommandRows = std::to_array<CommandSpec>({
      .summary = "Adds an amount to a decimal number.",
      .arguments = kIncrbyfloatArguments,
      .handler = &handle_incrbyfloat},
+    {.name = "INCREX",
+     .arity = -2,
+     .flags = write | denyoom | fast,
+     .extra_categories = cat_string,
+     .keys = kKeyReadUpdated,
+     .group = CommandGroup::string,
+     .routing = Routing::one_slot,
+     .since = "8.8.0",
+     .complexity = "O(1)",
+     .summary = "Increments a number within optional bounds, and sets or removes its expiry.",
+     .arguments = kIncrexArguments,
+     .handler = &handle_increx},
     {.name = "APPEND",
      .arity = 3,
      .flags = write | denyoom | fast,

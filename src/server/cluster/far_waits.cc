@@ -23,6 +23,9 @@ namespace {
 // Less: a lost word is made good for sooner; more: many who wait for long ask less.
 constexpr uint64_t kAskAgainUs = 1'000'000;
 
+// The delay of XREADGROUP CLAIM, as in Redis with the default `hz`. Less: more requests.
+constexpr uint64_t kRetryClaimsUs = 100'000;
+
 // The error for a client whose user may no longer do what it waits for. Empty: he may.
 std::string refusal_of_waiter(Node& node, const Session& session,
                               const std::vector<std::string>& words) {
@@ -97,6 +100,7 @@ void FarWaits::begin(SlotId slot, Wait wait, const TakerAnswer& answer) {
       bytes);
   session->blocked().muted = is_muted;
   look_again_later();
+  if (!line.claim.empty()) retry_claims_later();
   if (answer.timeout_ms > 0) {
     end_after(static_cast<uint64_t>(answer.timeout_ms) * kUsPerMs, id, ticket);
   }
@@ -140,12 +144,25 @@ void FarWaits::look_again_later() {
   }));
 }
 
-void FarWaits::look_again() {
+void FarWaits::retry_claims_later() {
+  if (std::exchange(retries_claims_, true)) return;
+  static_cast<void>(node_.env().timers.schedule(kRetryClaimsUs, [this] {
+    retries_claims_ = false;
+    const auto claims = [](const auto& each) { return !each.second.again.claim().empty(); };
+    if (std::ranges::none_of(waits_, claims)) return;
+    look_again(true);
+    retry_claims_later();
+  }));
+}
+
+void FarWaits::look_again(bool claims_only) {
   std::map<std::pair<std::string_view, Line>, Waits::iterator> first;
   std::map<uint64_t, SessionId> asking;  // by ticket
   for (auto at = waits_.begin(); at != waits_.end(); ++at) {
     Wait& wait = at->second;
     if (node_.clients().find(at->first)->is_leaving()) continue;
+    const bool claims = !wait.again.claim().empty();
+    if (claims ? node_.client_pause().is_on() : claims_only) continue;
     for (const size_t key : wait.keys) {
       if (wait.is_reader()) {
         wait.note_filled(wait.words[key]);
@@ -185,7 +202,8 @@ void FarWaits::wake_line(std::string_view key, const Line& line, uint64_t behind
     const Wait& wait = at->second;
     if (wait.ticket <= behind || wait.type != line.type) continue;
     if (first != waits_.end() && wait.ticket > first->second.ticket) continue;
-    if (wait.again.group() != line.group || !wait.awaits(key)) continue;
+    if (wait.again.group() != line.group || wait.again.claim() != line.claim) continue;
+    if (!wait.awaits(key)) continue;
     if (wait.may_take() || !node_.clients().find(at->first)->is_leaving()) first = at;
   }
   if (first == waits_.end()) return;

@@ -11,7 +11,8 @@
 //
 // A primary's word can get lost with a link or with the primary, so each line looks at its key now
 // and then. A look takes nothing, so it can't end as uncertain. Consumers of a stream's group have
-// to run their command for it.
+// to run their command for it. Lines with CLAIM do so more often, because no primary reports that
+// an entry has become idle.
 //
 // Limits: one command per session. A primary remembers kInterestsMax keys; others are found filled
 // by the next look.
@@ -90,6 +91,7 @@ class FarWaits final : public store::KeyWaiters {
   struct Line {
     uint8_t type = 0;
     std::string group;  // of a stream's consumers
+    std::string claim;  // their min-idle-time, see WaitAgain::claim()
 
     auto operator<=>(const Line&) const = default;
   };
@@ -120,7 +122,10 @@ class FarWaits final : public store::KeyWaiters {
     // True if it reads a stream without a group. It takes nothing from others, so it has no line.
     [[nodiscard]] bool is_reader() const { return is_for_stream() && again.group().empty(); }
 
-    [[nodiscard]] Line line() const { return {.type = type, .group = std::string(again.group())}; }
+    [[nodiscard]] Line line() const {
+      return {
+          .type = type, .group = std::string(again.group()), .claim = std::string(again.claim())};
+    }
 
     void note_filled(std::string_view key);
     void note_unseen(std::string_view key);
@@ -136,7 +141,8 @@ class FarWaits final : public store::KeyWaiters {
   void serve(SessionId id, std::string&& reply);
   void end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason);
   void look_again_later();
-  void look_again();
+  void retry_claims_later();
+  void look_again(bool claims_only = false);
   // Lets the first of the line ask for the key. Tickets up to `behind` are passed over.
   void wake_line(std::string_view key, const Line& line, uint64_t behind = 0);
   void end_after(uint64_t timeout_us, SessionId id, uint64_t ticket);
@@ -146,6 +152,7 @@ class FarWaits final : public store::KeyWaiters {
   Waits waits_;
   uint64_t last_ticket_ = 0;
   bool looks_again_ = false;
+  bool retries_claims_ = false;
   // Commands whose first answer is under way, by ticket. They note which of their words were
   // filled meanwhile, because what a primary says of a key may overtake its answer.
   std::map<uint64_t, Wait> beginning_;

@@ -8,6 +8,7 @@
 
 #include "cluster/topology/slot.h"
 #include "command/args.h"
+#include "command/source_commands.h"
 #include "server/cluster/shared_data.h"
 #include "server/node.h"
 
@@ -68,7 +69,28 @@ std::optional<Parcel> CommandFeed::take(Words words) {
     Parcel parcel = close();
     return parcel.commands > 0 ? std::optional(std::move(parcel)) : std::nullopt;
   }
+  const auto translation = command::translate_source_command(words);
+  return translation ? take_translated(*translation, words[1]) : take_command(words);
+}
 
+// Several commands become a transaction, or a part of the one that is open.
+std::optional<Parcel> CommandFeed::take_translated(const command::Translation& translation,
+                                                   std::string_view key) {
+  if (!translation.left_out.empty()) on_left_out_(std::string(translation.left_out), key);
+  const auto& commands = translation.commands;
+  if (commands.size() == 1) return take_command(commands.front());
+  if (commands.empty() || !takes_database(db_, commands.front()[1])) return std::nullopt;
+  const bool was_open = is_open_;
+  if (!was_open) open();
+  for (const Words each : commands) {
+    note_slots(*node_.commands().find_original_request(each), each);
+    add_to_transaction(DbIndex{static_cast<uint16_t>(db_)}, each);
+  }
+  if (was_open && transaction_.bytes.size() < kTransactionMax) return std::nullopt;
+  return close();
+}
+
+std::optional<Parcel> CommandFeed::take_command(Words words) {
   const std::string_view key = words.size() > 1 ? words[1] : std::string_view();
   const command::Command* const command = node_.commands().find_original_request(words);
   const std::string reason = reason_against(command, words);

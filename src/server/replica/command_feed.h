@@ -14,7 +14,8 @@
 
 namespace quoris::command {
 struct Command;
-}
+struct Translation;
+}  // namespace quoris::command
 
 namespace quoris::server {
 
@@ -48,6 +49,9 @@ class CommandFeed {
   [[nodiscard]] bool takes_database(uint64_t db, std::string_view key);
 
  private:
+  [[nodiscard]] std::optional<Parcel> take_command(Words words);
+  [[nodiscard]] std::optional<Parcel> take_translated(const command::Translation& translation,
+                                                      std::string_view key);
   [[nodiscard]] std::string reason_against(const command::Command* command, Words words) const;
   void select(Words words);
   void open();

@@ -1,5 +1,7 @@
 #include "store/streams/stream_group.h"
 
+#include <iterator>
+
 #include "store/size_class.h"
 
 namespace quoris::store {
@@ -17,10 +19,14 @@ size_t consumer_bytes(std::string_view name) {
   return size_class(kTreeNode + sizeof(StreamGroup::Consumers::value_type)) + text;
 }
 
+StreamClaimOrder claim_order_of(StreamId id, const StreamPending& pending) {
+  return {.is_owned = !pending.is_released(), .delivered_ms = pending.delivered_ms, .id = id};
+}
+
 }  // namespace
 
 StreamGroup::~StreamGroup() {
-  memory_ -= pending_.size() * kPendingBytes;
+  memory_ -= pending_.size() * kPendingBytes + index_bytes_;
   for (const auto& [name, consumer] : consumers_) memory_ -= consumer_bytes(name);
 }
 
@@ -43,7 +49,11 @@ StreamConsumer& StreamGroup::see(std::string_view consumer, int64_t now_ms) {
 void StreamGroup::remove(std::string_view consumer) {
   const auto found = consumers_.find(consumer);
   if (found == consumers_.end()) return;
-  for (const StreamId id : found->second.pending) pending_.erase(id);
+  for (const StreamId id : found->second.pending) {
+    const auto place = pending_.find(id);
+    unindex(id, place->second);
+    pending_.erase(place);
+  }
   memory_ -= found->second.pending.size() * kPendingBytes + consumer_bytes(found->first);
   consumers_.erase(found);
 }
@@ -52,27 +62,66 @@ void StreamGroup::deliver(StreamId id, StreamConsumer& consumer, int64_t now_ms,
                           uint64_t deliveries) {
   const auto place = pending_.lower_bound(id);
   if (place == pending_.end() || place->first != id) {
-    pending_.emplace_hint(
+    const auto added = pending_.emplace_hint(
         place, id,
         StreamPending{.consumer = &consumer, .delivered_ms = now_ms, .deliveries = deliveries});
     consumer.pending.insert(consumer.pending.end(), id);  // mostly the newest
     memory_ += kPendingBytes;
+    index(id, added->second);
     return;
   }
   StreamPending& pending = place->second;
+  unindex(id, pending);
   if (pending.consumer != &consumer) {
     pending.consumer->pending.erase(id);
     consumer.pending.insert(id);
   }
   pending = {.consumer = &consumer, .delivered_ms = now_ms, .deliveries = deliveries};
+  index(id, pending);
 }
 
 void StreamGroup::settle(StreamId id) {
   const auto found = pending_.find(id);
   if (found == pending_.end()) return;
+  unindex(id, found->second);
   found->second.consumer->pending.erase(id);
   pending_.erase(found);
   memory_ -= kPendingBytes;
+}
+
+const std::set<StreamClaimOrder>& StreamGroup::claim_order(Breath& breath) const {
+  if (claim_order_ != nullptr) return *claim_order_;
+  claim_order_ = std::make_unique<std::set<StreamClaimOrder>>();
+  for (const auto& [id, pending] : pending_) {
+    breath.work();
+    claim_order_->insert(claim_order_->end(), claim_order_of(id, pending));
+  }
+  return *claim_order_;
+}
+
+int64_t StreamGroup::last_release_rank(Breath& breath) const {
+  const std::set<StreamClaimOrder>& order = claim_order(breath);
+  const auto first_owned =
+      order.lower_bound({.is_owned = true, .delivered_ms = std::numeric_limits<int64_t>::min()});
+  return first_owned == order.begin() ? 0 : std::prev(first_owned)->delivered_ms;
+}
+
+void StreamGroup::index(StreamId id, const StreamPending& pending) {
+  if (claim_order_ == nullptr) return;
+  claim_order_->insert(claim_order_->end(), claim_order_of(id, pending));  // mostly the newest
+  count_index();
+}
+
+void StreamGroup::unindex(StreamId id, const StreamPending& pending) {
+  if (claim_order_ == nullptr) return;
+  claim_order_->erase(claim_order_of(id, pending));
+  count_index();
+}
+
+void StreamGroup::count_index() {
+  memory_ -= index_bytes_;
+  index_bytes_ = claim_order_->size() * size_class(kTreeNode + sizeof(StreamClaimOrder));
+  memory_ += index_bytes_;
 }
 
 void StreamGroup::copy_to(StreamGroup& other, Breath& breath) const {

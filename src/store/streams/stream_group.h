@@ -8,7 +8,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
@@ -18,16 +20,48 @@
 
 namespace quoris::store {
 
+// The consumer that holds the entries which XNACK has released. Clients see these entries as having
+// no owner, and do not see this consumer. Their `delivered_ms` is a rank (1, 2, ...) that gives the
+// order of release. Records and DUMP payloads therefore need nothing new, and a program without
+// XNACK sees entries that have been idle since 1970. The name is persisted.
+inline constexpr std::string_view kReleasedOwner = "(released by XNACK)";
+
+// Delivery counts stop here. XNACK FATAL sets this value.
+inline constexpr uint64_t kDeliveryCountMax = std::numeric_limits<int64_t>::max();
+
 struct StreamConsumer {
   std::string_view name = {};
   int64_t seen_ms = 0;  // when it last asked for something, since 1970
   std::set<StreamId> pending = {};
+
+  [[nodiscard]] bool is_hidden() const { return name == kReleasedOwner; }
 };
 
 struct StreamPending {
   StreamConsumer* consumer = nullptr;
   int64_t delivered_ms = 0;
   uint64_t deliveries = 0;
+
+  [[nodiscard]] bool is_released() const { return consumer->is_hidden(); }
+
+  // The owner and the delivery time as clients see them.
+  [[nodiscard]] std::string_view owner() const { return is_released() ? "" : consumer->name; }
+
+  [[nodiscard]] int64_t visible_delivered_ms() const { return is_released() ? 0 : delivered_ms; }
+
+  // The delivery count after one more delivery.
+  [[nodiscard]] uint64_t next_deliveries() const {
+    return deliveries < kDeliveryCountMax ? deliveries + 1 : kDeliveryCountMax;
+  }
+};
+
+// Orders pending entries for XREADGROUP CLAIM: the released ones first, then by delivery time.
+struct StreamClaimOrder {
+  bool is_owned = false;
+  int64_t delivered_ms = 0;
+  StreamId id = {};
+
+  auto operator<=>(const StreamClaimOrder&) const = default;
 };
 
 class StreamGroup {
@@ -52,6 +86,18 @@ class StreamGroup {
 
   [[nodiscard]] const Pending& pending() const { return pending_; }
 
+  // The number of consumers that clients see.
+  [[nodiscard]] size_t visible_consumers() const {
+    return consumers_.size() - consumers_.count(kReleasedOwner);
+  }
+
+  // An index of the pending entries. The first call builds it, so groups that use neither CLAIM nor
+  // XNACK do not pay for it. Its memory is counted from the next change on.
+  [[nodiscard]] const std::set<StreamClaimOrder>& claim_order(Breath& breath) const;
+
+  // The highest rank among the released entries, or 0 if there are none.
+  [[nodiscard]] int64_t last_release_rank(Breath& breath) const;
+
   // Null if there is none of this name.
   [[nodiscard]] const StreamConsumer* find(std::string_view consumer) const;
 
@@ -72,9 +118,15 @@ class StreamGroup {
   size_t free_some(size_t count_max);
 
  private:
+  void index(StreamId id, const StreamPending& pending);
+  void unindex(StreamId id, const StreamPending& pending);
+  void count_index();
+
   size_t& memory_;
   Consumers consumers_;
   Pending pending_;
+  mutable std::unique_ptr<std::set<StreamClaimOrder>> claim_order_;
+  size_t index_bytes_ = 0;  // the part of memory_ that stands for claim_order_
 };
 
 }  // namespace quoris::store

@@ -87,5 +87,27 @@ TEST_CASE("bits: strings of different lengths combine with zeros behind the shor
   }
 }
 
+TEST_CASE("bits: DIFF, DIFF1, ANDOR and ONE of three strings of different lengths", "[command]") {
+  TestRng rng(10);
+  for (int round = 0; round < 200; ++round) {
+    const std::string texts[] = {random_bytes(rng), random_bytes(rng), random_bytes(rng)};
+    const std::string_view sources[] = {texts[0], texts[1], texts[2]};
+    const std::string diff = combine_bits(BitOperation::first_only, sources);
+    const std::string diff1 = combine_bits(BitOperation::others_only, sources);
+    const std::string andor = combine_bits(BitOperation::first_and_other, sources);
+    const std::string one = combine_bits(BitOperation::one_of, sources);
+    const size_t longest = std::max({texts[0].size(), texts[1].size(), texts[2].size()});
+    for (const std::string& result : {diff, diff1, andor, one}) REQUIRE(result.size() == longest);
+    for (uint64_t at = 0; at < longest * 8; ++at) {
+      const bool first = bit_of(texts[0], at);
+      const int others = int{bit_of(texts[1], at)} + int{bit_of(texts[2], at)};
+      REQUIRE(bit_of(diff, at) == (first && others == 0));
+      REQUIRE(bit_of(diff1, at) == (!first && others > 0));
+      REQUIRE(bit_of(andor, at) == (first && others > 0));
+      REQUIRE(bit_of(one, at) == (int{first} + others == 1));
+    }
+  }
+}
+
 }  // namespace
 }  // namespace quoris::command::bits_test

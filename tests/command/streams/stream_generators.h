@@ -24,6 +24,13 @@ inline Words stream_ids(Draw& draw, Words words) {
   return words;
 }
 
+inline std::string reference_policy(Draw& draw) { return draw.of({"KEEPREF", "DELREF", "ACKED"}); }
+
+inline Words counted_stream_ids(Draw& draw, const Words& words) {
+  const Words ids = stream_ids(draw, {});
+  return with(with(words, {"IDS", std::to_string(ids.size())}), ids);
+}
+
 inline Words stream_trim(Draw& draw) {
   Words words;
   if (draw.one_in(3)) {
@@ -32,6 +39,7 @@ inline Words stream_trim(Draw& draw) {
     words = {"MAXLEN", draw.of({"~", "="}), draw.of({"0", "2", "5", "9", "12", "-1"})};
   }
   if (draw.one_in(6)) words = with(words, {"LIMIT", draw.of({"0", "3", "100"})});
+  if (draw.one_in(2)) words.push_back(reference_policy(draw));
   return words;
 }
 
@@ -49,6 +57,7 @@ inline Words xreadgroup_request(Draw& draw) {
   Words words = {"XREADGROUP", "GROUP", stream_group(draw), stream_consumer(draw)};
   if (draw.one_in(2)) words = with(words, {"COUNT", draw.of({"1", "2", "9"})});
   if (draw.one_in(6)) words.emplace_back("NOACK");
+  if (draw.one_in(3)) words = with(words, {"CLAIM", draw.of({"0", "20"})});
   words.emplace_back("STREAMS");
   if (draw.one_in(5)) return with(words, {stream_key(draw), stream_key(draw), ">", "0"});
   return with(words, {stream_key(draw), draw.of({">", ">", ">", "0", "5", "$"})});
@@ -94,6 +103,24 @@ inline constexpr auto kStreamGenerators = std::to_array<WriteGenerator>({
      [](Draw& draw) {
        if (draw.one_in(2)) return delivery_request(draw);
        return stream_ids(draw, {"XACK", stream_key(draw), stream_group(draw)});
+     }},
+    {"XDELEX",
+     [](Draw& draw) {
+       if (draw.one_in(2)) return delivery_request(draw);
+       return counted_stream_ids(draw, {"XDELEX", stream_key(draw), reference_policy(draw)});
+     }},
+    {"XACKDEL",
+     [](Draw& draw) {
+       if (draw.one_in(2)) return delivery_request(draw);
+       return counted_stream_ids(
+           draw, {"XACKDEL", stream_key(draw), stream_group(draw), reference_policy(draw)});
+     }},
+    {"XNACK",
+     [](Draw& draw) {
+       if (draw.one_in(2)) return delivery_request(draw);
+       const Words words = counted_stream_ids(draw, {"XNACK", stream_key(draw), stream_group(draw),
+                                                     draw.of({"SILENT", "FAIL", "FATAL"})});
+       return draw.one_in(2) ? with(words, {"FORCE"}) : words;
      }},
     {"XCLAIM", xclaim_request},
     {"XAUTOCLAIM",

@@ -65,7 +65,8 @@ inline constexpr auto kValueGenerators = std::to_array<WriteGenerator>({
      }},
     {"BITOP",
      [](Draw& draw) {
-       return Words{"BITOP", draw.of({"AND", "OR", "XOR"}), bits_key(draw), draw.key(), draw.key()};
+       return Words{"BITOP", draw.of({"AND", "OR", "XOR", "DIFF", "DIFF1", "ANDOR", "ONE"}),
+                    bits_key(draw), draw.key(), draw.key()};
      }},
     {"BITFIELD", bitfield_request},
     {"PFADD", pfadd_request},

@@ -1,0 +1,103 @@
+#include "command/source_commands.h"
+
+#include <utility>
+
+#include "command/args.h"
+#include "command/streams/references.h"
+#include "rdb/left_out.h"
+
+namespace quoris::command {
+
+namespace {
+
+using SourceWords = std::span<const std::string_view>;
+
+// Returns the number of words of the option of XADD or XTRIM that `rest` begins with, or 0 if it
+// begins with none.
+size_t stream_option_size(SourceWords rest) {
+  const std::string_view word = rest.front();
+  size_t size = 0;
+  if (is(word, "MAXLEN") || is(word, "MINID")) {
+    size = rest.size() > 2 && (rest[1] == "=" || rest[1] == "~") ? 3 : 2;
+  } else if (is(word, "IDMP")) {
+    size = 3;
+  } else if (is(word, "LIMIT") || is(word, "IDMPAUTO")) {
+    size = 2;
+  } else if (is(word, "NOMKSTREAM") || reference_policy_of(word)) {
+    size = 1;
+  }
+  return size <= rest.size() ? size : 0;
+}
+
+std::optional<Translation> translate_stream_write(SourceWords words) {
+  constexpr size_t kFirstOption = 2;
+  size_t end = kFirstOption;
+  bool has_limit = false;
+  bool has_idmp = false;
+  bool is_approximate = false;
+  const auto is_idmp = [](std::string_view word) {
+    return is(word, "IDMP") || is(word, "IDMPAUTO");
+  };
+  while (end < words.size()) {
+    const size_t size = stream_option_size(words.subspan(end));
+    if (size == 0) break;
+    if (is_idmp(words[end])) {
+      has_idmp = true;
+    } else if (is(words[end], "LIMIT")) {
+      has_limit = true;
+    } else if (size > 1 && words[end + 1] == "~") {
+      is_approximate = true;
+    }
+    end += size;
+  }
+  if (!has_idmp && (!has_limit || is_approximate)) return std::nullopt;
+  if (has_idmp && end < words.size() && words[end] == "*") return Translation{};
+
+  std::vector<std::string_view> kept = {words[0], words[1]};
+  for (size_t at = kFirstOption; at < end;) {
+    const SourceWords option = words.subspan(at, stream_option_size(words.subspan(at)));
+    const bool is_dropped = is_idmp(option[0]) || (is(option[0], "LIMIT") && !is_approximate);
+    if (!is_dropped) kept.insert(kept.end(), option.begin(), option.end());
+    at += option.size();
+  }
+  const SourceWords rest = words.subspan(end);
+  kept.insert(kept.end(), rest.begin(), rest.end());
+  Translation translation;
+  translation.commands.push_back(std::move(kept));
+  if (has_idmp) translation.left_out = rdb::kProducerIds;
+  return translation;
+}
+
+std::optional<Translation> translate_msetex(SourceWords words) {
+  const SourceWords rest = words.subspan(2);
+  const auto pairs = parse_uint64(words[1]);
+  if (!pairs || *pairs == 0 || *pairs > rest.size() / 2) return std::nullopt;
+  SourceWords expiry;
+  for (size_t at = *pairs * 2; at < rest.size(); ++at) {
+    if (expiry_word(rest[at]) && at + 1 < rest.size()) {
+      expiry = rest.subspan(at++, 2);
+    } else if (is(rest[at], "KEEPTTL")) {
+      expiry = rest.subspan(at, 1);
+    } else if (!is(rest[at], "NX") && !is(rest[at], "XX")) {
+      return std::nullopt;
+    }
+  }
+  Translation translation;
+  for (size_t i = 0; i < *pairs; ++i) {
+    std::vector<std::string_view> set = {"SET", rest[2 * i], rest[2 * i + 1]};
+    set.insert(set.end(), expiry.begin(), expiry.end());
+    translation.commands.push_back(std::move(set));
+  }
+  return translation;
+}
+
+}  // namespace
+
+std::optional<Translation> translate_source_command(std::span<const std::string_view> words) {
+  if (words.size() < 2) return std::nullopt;
+  if (is(words[0], "XADD") || is(words[0], "XTRIM")) return translate_stream_write(words);
+  if (is(words[0], "MSETEX")) return translate_msetex(words);
+  return std::nullopt;
+}
+
+}  // namespace quoris::command
