@@ -1,11 +1,13 @@
 """What scripts/cluster says and obeys. Its build is left out: it runs the binary under test."""
 
+import json
 import os
 import shutil
 import subprocess
 import tempfile
 import threading
 import unittest
+import urllib.request
 
 import harness
 from cluster import steady_port
@@ -26,7 +28,7 @@ class ClusterScript(unittest.TestCase):
             shutil.copy(os.path.join(harness.ROOT, "scripts", name), scripts)
         os.symlink("/bin/true", os.path.join(scripts, "build"))
         os.symlink(harness.QUORIS, os.path.join(self.folder, "build/release/quoris"))
-        # The nodes' own ports lie a thousand higher: below those that the system gives to callers.
+        # The nodes' own ports lie up to 2000 higher: below those that the system gives to callers.
         self.port = str(next(port for port in iter(steady_port, None) if port < 31_000))
 
     def start(self, count):
@@ -76,6 +78,11 @@ class ClusterScript(unittest.TestCase):
     def test_nodes_are_killed_stopped_and_started_by_typed_lines(self):
         script = self.start(3)
         self.hear(script, "ready: 3 nodes")
+        http_port = int(self.port) + 2000
+        self.hear(script, f"Console: http://127.0.0.1:{http_port}/")
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with direct.open(f"http://127.0.0.1:{http_port + 2}/admin/status") as answer:
+            self.assertEqual(json.load(answer)["node"], "node3")
         self.assertEqual(self.ask(1, "SET", "greeting", "hello"), b"OK")
         self.tell(script, "kill 4", "the number of a node: 1 to 3")
         self.tell(script, "start 2", "node2 runs already")
