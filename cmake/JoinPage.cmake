@@ -1,13 +1,18 @@
-# join_page(<folder> <variable>): the folder's index.html with its style sheet and its scripts, in
-# their order, in place of the links to them. A change of a file configures the build again.
+# join_page(<folder> <libraries> <variable>): the folder's index.html with its style sheets and its
+# scripts, in their order, in place of the links to them. A changed file configures the build again.
 # A script that the folder lacks is taken from `libraries`, another folder.
 function(join_page folder libraries variable)
   file(READ ${folder}/index.html page)
   file(GLOB parts ${folder}/*.html ${folder}/*.css ${folder}/*.js)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${parts})
-  file(READ ${folder}/page.css style)
-  string(REPLACE "<link rel=\"stylesheet\" href=\"page.css\">" "<style>\n${style}</style>" page
-                 "${page}")
+  string(REGEX MATCHALL "<link rel=\"stylesheet\" href=\"[a-z]+.css\">\n" links "${page}")
+  foreach(link ${links})
+    string(REGEX REPLACE ".*\"(.*)\".*\n" "\\1" name "${link}")
+    file(READ ${folder}/${name} text)
+    string(APPEND style "${text}\n")
+    string(REPLACE "${link}" "" page "${page}")
+  endforeach()
+  string(REPLACE "</head>" "<style>\n${style}</style>\n</head>" page "${page}")
   string(REGEX MATCHALL "<script src=\"[a-z_.]+\"></script>\n" links "${page}")
   foreach(link ${links})
     string(REGEX REPLACE ".*\"(.*)\".*\n" "\\1" name "${link}")

@@ -2,13 +2,14 @@
 
 import json
 import os
+import re
 import sys
 import threading
 import unittest
 
 from browser import Browser, find_browser
 from cluster import DOWN_S, Cluster, steady_port
-from harness import ROOT, quoris_is_oracle, wait_until
+from harness import ROOT, quoris_is_oracle, start_quoris, wait_until
 
 sys.path.insert(0, os.path.join(ROOT, "tests/http/page"))
 
@@ -20,20 +21,20 @@ MARKUP = "<img src=x onerror=\"document.title='harmed'\">"
 # The first line, by made-up cluster: what somebody reads who has ten seconds.
 FIRST_LINES = {
     "alone": "quoris is up. It runs alone: there is no other copy of its data.",
-    "healthy": "All 3 nodes are up. One may fail.",
+    "healthy": "All 3 nodes are up. Tolerates 1 failure.",
     "two": "Both nodes are up. If one fails, the cluster stops.",
     "two_dead": "node1 reaches no majority of the nodes: "
                 "its clients can read and write at level ANY only.",
     "split": "node1 reaches no majority of the nodes: "
              "its clients can read and write at level ANY only.",
-    "moving": "All 4 nodes are up. One may fail.",
-    "paused": "Moves are paused: 260 partitions wait for CLUSTER MOVES RESUME.",
+    "moving": "All 4 nodes are up. Tolerates 1 failure.",
+    "paused": "Rebalancing is paused: 260 partitions wait for CLUSTER MOVES RESUME.",
     "twelve": "node5 is out of service: its clock is off, or its disk fails.",
     "names": "'\"&amp;</td><script>document.title='har… is down: "
-             "its partitions have other primaries. One more may fail.",
+             "its partitions have other primaries. Tolerates 1 more failure.",
     "nulls": "No leader is known. The nodes elect one.",
-    "fault": "The copies on node3 are 1.4 s behind.",
-    "test_cluster": "All 3 nodes are up. One may fail.",
+    "fault": "The replicas on node3 are 1.4 s behind.",
+    "test_cluster": "All 3 nodes are up. Tolerates 1 failure.",
     "full": "node1 can't write its log: look at its disk.",
     "outside": "node1 has not been let into the cluster yet, and serves no data.",
     "simulation": "node2 is down: its partitions have other primaries. "
@@ -67,6 +68,18 @@ class BrowserTest(unittest.TestCase):
         page.run(f"document.querySelector('#key').value = {json.dumps(key)}")
         page.run("document.querySelector('#search button').click()")
 
+    def submit(self, page, form, **fields):
+        """Fills in the fields with the ids FORM-NAME, and submits the form."""
+        for name, value in fields.items():
+            page.run(f"$('{form}-{name}').value = {json.dumps(value)}")
+        page.run(f"$('{form}-form').requestSubmit()")
+
+    def enter(self, page, line, **fields):
+        """What the command line answers."""
+        self.submit(page, "cli", line=line, **fields)
+        page.run("terminal.last")
+        return page.text("#cli-entries li:last-child pre")
+
 
 class MadeUp(BrowserTest):
     @classmethod
@@ -95,8 +108,21 @@ class MadeUp(BrowserTest):
                 wider = "document.documentElement.scrollWidth - innerWidth"
                 self.assertLessEqual(page.run(wider), 0, "it has to be scrolled sideways")
 
+    def test_an_hour_of_history_is_there_when_the_page_opens(self):
+        page = self.open("healthy", dark=True)
+        self.wait_for(page, "#chart-latency", "p99 340 µs")
+        self.assertRegex(page.text("#event-rows"), r":\d\d:\d\d\s+node3 is up[^$]*node3 is down")
+        points = "[...recorded.graphs.values()].map((graph) => graph.numRows())"
+        self.assertEqual(page.run(points), [720] * 5)
+        page.run("$('history-span').value = 300")
+        page.run("$('history-span').dispatchEvent(new Event('change'))")
+        self.assertEqual(page.run(points), [61] * 5)
+        self.assertIn("Keys: 1.2 M", page.text("#totals"))
+        self.assertEqual(page.complaints(), [])
+
     def test_names_stay_text(self):
         page = self.open("names")
+        self.wait_for(page, "#event-rows", "is down")
         self.wait_for(page, "#node-rows", MARKUP)
         for section in ("#hot", "#slow"):
             self.assertIn(MARKUP, page.text(section))
@@ -136,7 +162,7 @@ class MadeUp(BrowserTest):
         page = self.open("healthy")
         self.wait_for(page, "#headline", "All 3")
         self.find(page, "old")  # one of its copies lags by one in the last digit of its version
-        self.wait_for(page, "#found", "The copies differ.")
+        self.wait_for(page, "#found", "The replicas differ.")
         self.assertRegex(page.text("#copy-rows"), r"newest[^$]*newest[^$]*node3\s+replica\s+older")
 
     def test_an_address_with_a_login_finds_keys_too(self):
@@ -145,7 +171,7 @@ class MadeUp(BrowserTest):
         self.addCleanup(page.close)
         self.wait_for(page, "#headline", "All 3")
         self.find(page, "old")
-        self.wait_for(page, "#found", "The copies differ.")
+        self.wait_for(page, "#found", "The replicas differ.")
 
     def test_faults_have_a_red_frame_until_they_are_off(self):
         page = self.open("test_cluster")
@@ -158,6 +184,120 @@ class MadeUp(BrowserTest):
         page.run("document.querySelector('#clear').click()")
         wait_until(lambda: not page.text("#alarm"), "the alarm is over", HEARD_S)
         self.assertEqual(self.open("healthy").text("#fault"), "")
+
+
+class OneNode(BrowserTest):
+    """The key browser and the command line."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.port = steady_port()
+        cls.server = start_quoris("--http-port", str(cls.port))
+        cls.addClassCleanup(cls.server.stop)
+        cls.client = cls.server.client(2)
+        cls.addClassCleanup(cls.client.close)
+
+    def open(self, view, host="127.0.0.1"):
+        self.client.call("FLUSHALL")
+        page = self.browser.open(f"http://{host}:{self.port}/#{view}", width=390)
+        self.addCleanup(page.close)
+        self.wait_for(page, *{"keys": ("#key-list", "No keys"), "cli": ("#terminal", "Run")}[view])
+        return page
+
+    def open_key(self, page, pattern, caption):
+        self.submit(page, "keys", pattern=pattern)
+        self.wait_for(page, "#key-list .caption", "Keys 1–1")
+        page.run("document.querySelector('#key-rows button').click()")
+        self.wait_for(page, "#key-value .caption", caption)
+
+    def turn(self, page, panel, button, caption):
+        page.run(f"document.querySelector('{panel} .pager button:{button}-of-type').click()")
+        self.wait_for(page, f"{panel} .caption", caption)
+
+    def test_keys_are_listed_by_database_pattern_and_type(self):
+        page = self.open("keys")
+        self.client.call("MSET", *(word for i in range(60) for word in (f"user:{i}", "v")))
+        self.client.call("SADD", "user:set", "m")
+        self.client.call("SET", "other", "v", "EX", 7200 * 5)
+        self.submit(page, "keys", pattern="user:*")
+        self.wait_for(page, "#key-list .caption", "Keys 1–50")
+        self.turn(page, "#key-list", "last", "Keys 51–61")
+        self.turn(page, "#key-list", "first", "Keys 1–50")
+        self.submit(page, "keys", type="set")
+        self.wait_for(page, "#key-rows", "user:set")
+        self.assertRegex(page.text("#key-rows"), r"^user:set\s+set\s+none\s+\d+ B$")
+        self.client.call("MOVE", "other", 3)
+        self.submit(page, "keys", pattern="", type="", database="3")
+        self.wait_for(page, "#key-rows", "other")
+        self.assertRegex(page.text("#key-rows"), r"^other\s+string\s+10 h\s")
+        self.submit(page, "keys", database="99")
+        self.wait_for(page, "#key-list .caption", "DB index is out of range")
+
+    def test_each_type_of_value_comes_in_pages(self):
+        page = self.open("keys")
+        self.client.call("SET", "string", "a" * 4096 + "item59")
+        for i in range(60):
+            item = f"item{i}"
+            for words in (("HSET", "hash", i, item), ("RPUSH", "list", item), ("SADD", "set", item),
+                          ("ZADD", "zset", i, item), ("XADD", "stream", "*", "field", item)):
+                self.client.call(*words)
+        for key in ("hash", "list", "set", "zset", "stream", "string"):
+            with self.subTest(key):
+                is_string = key == "string"
+                self.open_key(page, key, "1–4,096 of 4,102" if is_string else "1–50 of 60")
+                shown = page.text("#value-rows")
+                self.turn(page, "#key-value", "last", "4,097–4,102" if is_string else "51–60 of 60")
+                items = re.findall(r"item(\d+)", f"{shown} {page.text('#value-rows')}")
+                self.assertEqual(sorted(map(int, items)), [59] if is_string else list(range(60)))
+        self.assertEqual(page.complaints(), [])
+
+    def test_markup_and_binary_bytes_stay_text(self):
+        page = self.open("keys")
+        self.client.call("HSET", MARKUP.encode() + b"\xff\x00", b"\xc3", MARKUP + "é\u202e\\n")
+        self.open_key(page, "*", "Fields 1–1 of 1")
+        self.assertEqual(page.text("#value-name"), MARKUP + r"\xff\x00")
+        self.assertEqual(page.text("#value-rows").split("\t"),
+                         [r"\xc3", MARKUP + r"é\xe2\x80\xae\\n"])
+        self.assertEqual(page.run("document.images.length"), 0)
+        self.assertLessEqual(page.run("document.documentElement.scrollWidth - innerWidth"), 0)
+
+    def test_the_command_line_reads_and_writes_as_redis_cli_does(self):
+        page = self.open("cli")
+        for line, reply in (
+                (r"""SET 'a \'b' "\xff\n<b>é\"" """, "OK"),
+                (r"""GET "a 'b" """, r'"\xff\n<b>é\""'),
+                ("GET none", "(nil)"),
+                ("HSET h base64 aGk=", "(integer) 1"),
+                ("HGETALL h", '1# "base64" => "aGk="'),
+                ("SELECT 99", "(error) ERR DB index is out of range"),
+                ('GET "a', "(error) Unbalanced quotes, or no space after a closing quote."),
+                ("SELECT 2", "OK"), ("MULTI", "OK"), ("INCR n", "QUEUED"), ("KEYS *", "QUEUED"),
+                ("EXEC", '1) (integer) 1\n2) 1) "n"')):
+            self.assertEqual(self.enter(page, line), reply, line)
+        self.assertEqual(self.client.call("GET", "a 'b"), b'\xff\n<b>\xc3\xa9"')
+        self.assertIn("\ndb2:keys=1,", self.enter(page, "INFO keyspace"))
+        self.assertIn("out of range", self.enter(page, "SET astray v", database="99"))
+        self.assertEqual(self.client.call("EXISTS", "astray"), 0)
+
+    def test_both_have_the_rights_of_the_user(self):
+        self.client.call("ACL", "SETUSER", "ann", "on", ">secret", "~ann:*", "+@read", "+incr")
+        self.client.call("CONFIG", "SET", "requirepass", "other")  # else no login is asked for
+        self.addCleanup(self.client.call, "CONFIG", "SET", "requirepass", "")
+        # The browser remembers a login by host, so the other tests use another name.
+        page = self.open("keys", "ann:secret@localhost")
+        self.client.call("MSET", "ann:1", "mine", "bob:1", "hidden")
+        self.open_key(page, "ann:*", "Bytes 1–4 of 4")
+        self.open_key(page, "bob:*", "NOPERM")
+        self.assertIn("no access", page.text("#key-rows"))
+        self.assertNotIn("hidden", page.text())
+        page.run("location.hash = '#cli'")
+        self.wait_for(page, "#terminal", "Command")
+        self.assertIn("NOPERM", self.enter(page, "DEL ann:1"))
+        # Without the right to MULTI, a transaction must not run as single commands.
+        replies = [self.enter(page, line) for line in ("MULTI", "INCR ann:n", "EXEC")]
+        self.assertIn("NOPERM", replies[-1])
+        self.assertEqual(self.client.call("EXISTS", "ann:1", "ann:n"), 1)
 
 
 class ThreeNodes(BrowserTest):
@@ -173,17 +313,31 @@ class ThreeNodes(BrowserTest):
         self.assertEqual(first.ask("SET", MARKUP, "v"), "OK")
 
         page = self.browser.open(f"http://127.0.0.1:{ports[0]}/")
-        self.wait_for(page, "#headline", "All 3 nodes are up. One may fail.")
+        self.wait_for(page, "#headline", "All 3 nodes are up. Tolerates 1 failure.")
         for node in cluster.nodes:
             self.assertIn(node.address, page.text("#node-rows"))
         self.find(page, MARKUP)
-        self.wait_for(page, "#found", f"{MARKUP}: All 3 copies are equal.")
+        self.wait_for(page, "#found", f"{MARKUP}: All 3 replicas are equal.")
+        self.wait_for(page, "#totals", "Keys: 1 ")
+        offsets = [node.port - first.port for node in cluster.nodes[1:]]
+        self.assertEqual(page.run("[...$('node-rows').querySelectorAll('a')].map((a) => a.port)"),
+                         ["", *(str(ports[0] + offset) for offset in offsets)])
         self.assertEqual(page.complaints(), [])
 
         last.kill()
         cluster.wait(lambda: "n3 is down" in page.text("#headline"), "the page shows it",
                      DOWN_S + 2)
         self.assertRegex(page.text("#node-rows"), r"n3[^$]*DOWN")
+        self.wait_for(page, "#event-rows", "n3 is down.")
+        self.wait_for(page, "#event-rows", "partitions of n3 got a new primary.")
+        self.assertIn("Rebalancing started.", page.text("#event-rows"))
+        page.run("location.hash = '#cli'")
+        self.wait_for(page, "#terminal", "Consistency level")
+        self.assertEqual(self.enter(page, "SET a b", level="QUORUM"), "OK")
+        self.assertIn("(error) UNAVAILABLE", self.enter(page, "SET a b", level="ALL"))
+        page.run("location.hash = '#keys'")
+        self.wait_for(page, "#key-list .caption", "Keys 1–2")
+        self.assertRegex(page.text("#key-rows"), r"\na\s+string\s+none\s+\d+ B")
         self.assertEqual(page.complaints(), [])
         first.kill()
         self.wait_for(page, "#headline", "n1 doesn't answer")

@@ -170,7 +170,7 @@ class Renamed(ServerTest):
         self.assertEqual(hashed, {"type": "hash", "value": {"f": "1"}})
         self.assertEqual(sorted(json.loads(web.ask("GET", "/keys")[1])["keys"]), ["a", "h"])
         for path in ("/keys/a?explain=1", "/keys?explain=a", "/metrics", "/admin/status",
-                     "/admin/nodes"):
+                     "/admin/history", "/admin/nodes"):
             self.assertEqual(web.ask("GET", path)[0], 200, path)
         self.assertEqual(web.ask("DELETE", "/keys/a")[0], 204)
 

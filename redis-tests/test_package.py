@@ -81,10 +81,10 @@ class TestContents(unittest.TestCase):
         depends = run("dpkg-deb", "-f", package(), "Depends")
         self.assertIn("procps", depends)  # the unit's ExecReload runs /bin/kill
         notices = (self.documents / "copyright").read_text(encoding="utf-8")
-        embedded = set(re.findall(r"^==== .* \((\S+-dev)\) ====$", notices, re.MULTILINE))
+        embedded = set(re.findall(r"^==== .* \((\S+-dev|libjs-\S+)\) ====$", notices, re.MULTILINE))
         built_with = run("bash", "-c", '. "$0"; echo "${build_packages[@]}"',
                          os.path.join(ROOT, "scripts/lib.sh")).split()
-        libraries = {name for name in built_with if name.endswith("-dev")}
+        libraries = {name for name in built_with if re.search(r"-dev$|^libjs-", name)}
         shared = {name for name in libraries if name.removesuffix("-dev") in depends}
         self.assertEqual(libraries - shared - embedded, set())
         self.assertEqual(embedded - libraries, set())

@@ -7,9 +7,10 @@ const SILENCE = "The node doesn't answer.";
  * What a request brings; throws an Error with words that can be shown.
  * @param {string} path
  * @param {RequestInit} [request]
+ * @param {number} [timeout_ms]
  */
-async function ask(path, request = {}) {
-  const signal = AbortSignal.timeout(ANSWER_MS);
+async function ask(path, request = {}, timeout_ms = ANSWER_MS) {
+  const signal = AbortSignal.timeout(timeout_ms);
   // Browsers refuse an address that has a login, as that of the page itself may have.
   const address = new URL(path, location.origin + location.pathname);
   const answer = await fetch(address, { ...request, signal }).catch(() => null);
@@ -22,11 +23,14 @@ async function ask(path, request = {}) {
   return told;
 }
 
-/** @param {string[]} words of a command */
-async function run(words) {
+/** @param {unknown[]} body a command, or a pipeline @param {number} [timeout_ms] */
+function post(body, timeout_ms) {
   const headers = { "Content-Type": "application/json" };
-  return (await ask("commands", { method: "POST", headers, body: JSON.stringify(words) })).result;
+  return ask("commands", { method: "POST", headers, body: JSON.stringify(body) }, timeout_ms);
 }
+
+/** @param {string[]} words of a command */
+const run = async (words) => (await post(words)).result;
 
 // --- the copies of a key ------------------------------------------------------------------------
 
@@ -35,13 +39,13 @@ function verdictOn(told) {
   const copies = told.copies.filter((copy) => copy.part !== "coming");
   const heard = copies.filter((copy) => copy.answered);
   const versions = new Set(heard.map((copy) => copy.version));
-  const all = heard.length === 1 ? "One copy" : `All ${heard.length} copies`;
+  const all = heard.length === 1 ? "One replica" : `All ${heard.length} replicas`;
   const isWhole = heard.length === copies.length;
   const are = heard.length === 1 ? "has it" : "are equal";
   let text = `${all}${isWhole ? "" : " that answered"} ${are}.`;
   if (versions.has(null)) text = "There is no such key.";
-  if (versions.size > 1) text = "The copies differ.";
-  if (heard.length === 0) text = "No copy answered.";
+  if (versions.size > 1) text = "The replicas differ.";
+  if (heard.length === 0) text = "No replica answered.";
   else if (!isWhole) text += ` ${copies.length - heard.length} of ${copies.length} didn't answer.`;
   if (!told.serving) text += " Its primary doesn't serve it at the moment.";
   if (told.owed) text += " A newer write waits here for the primary.";

@@ -13,6 +13,7 @@
 const MEMORY_WARNS = 0.9;
 const CLOCK_WARNS_US = 100_000;
 const LAG_WARNS_MS = 1000;
+const RESUME = "CLUSTER MOVES RESUME";
 
 /** @type {Grade[]} */
 const ORDER = ["bad", "warn", "good", "note"];
@@ -58,7 +59,7 @@ function risk(status) {
     return ` If ${names(needed, "or")} fails too, ${effect}.`;
   }
   // Null says that nothing stops; a program that doesn't know the field says nothing.
-  return left.every((node) => node.if_it_fails === null) ? " One more may fail." : "";
+  return left.every((node) => node.if_it_fails === null) ? " Tolerates 1 more failure." : "";
 }
 
 /** @param {Status} status @param {Past} past */
@@ -103,14 +104,14 @@ function moves({ cluster, nodes }) {
   const { under_way: running = 0, waiting = 0, paused, seconds_left: left } = cluster.moves ?? {};
   const open = running + waiting;
   if (paused && open > 0) {
-    return [warn(`Moves are paused: ${count(open)} partitions wait for CLUSTER MOVES RESUME.`)];
+    return [warn(`Rebalancing is paused: ${count(open)} partitions wait for ${RESUME}.`)];
   }
   if (open > 0) {
     const end = Number.isFinite(left) ? `, for about ${seconds(left)} more` : "";
-    return [note(`Data is moving: ${count(open)} partitions to go${end}.`)];
+    return [note(`Rebalancing: ${count(open)} partitions to go${end}.`)];
   }
   const isWell = cluster.in_touch && nodes.every((node) => node.state === "alive");
-  return isWell && cluster.settled === false ? [note("Some copies are still catching up.")] : [];
+  return isWell && cluster.settled === false ? [note("Some replicas are still catching up.")] : [];
 }
 
 /** Trouble that a node can have in a cluster or alone. @param {Status} status */
@@ -135,7 +136,7 @@ function* health(status) {
   const alive = new Set(inState(status, "alive").map((node) => node.id));
   for (const { node, ms } of lag ?? []) {
     if (ms > LAG_WARNS_MS && alive.has(node)) {
-      yield warn(`The copies on ${named(node)} are ${time(ms * 1000)} behind.`);
+      yield warn(`The replicas on ${named(node)} are ${time(ms * 1000)} behind.`);
     }
   }
   const versions = [...new Set(status.nodes.map((node) => node.version).filter(Boolean))];
@@ -149,7 +150,7 @@ function answers(status, { earlier }) {
   if (!earlier?.figures || !status.figures) return [];
   const passed = seconds(Math.round((status.time_ms - earlier.time_ms) / 1000));
   return [
-    ["refused", "commands were refused, because too few copies answered"],
+    ["refused", "commands were refused, because too few replicas answered"],
     ["uncertain", "commands ended as -UNCERTAIN"],
     ["conflicts", "writes lost against newer ones (see CONFLICTS)"],
   ].flatMap(([field, what]) => {
@@ -169,8 +170,8 @@ function summary({ cluster, nodes, node }) {
     ["", "The only node is", "Both nodes are"][nodes.length] ?? `All ${nodes.length} nodes are`;
   const bears = cluster.failures_tolerated;
   if (bears === 0 && nodes.length > 1) return [good(`${all} up. If one fails, the cluster stops.`)];
-  const words = ["", " One may fail.", " Two may fail at a time.", " Three may fail at a time."];
-  return [good(`${all} up.${words[bears] ?? ""}`)];
+  const tolerance = bears > 0 ? ` Tolerates ${bears} failure${bears > 1 ? "s" : ""}.` : "";
+  return [good(`${all} up.${tolerance}`)];
 }
 
 /**

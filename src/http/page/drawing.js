@@ -1,5 +1,5 @@
-// The ring of partitions and the line of requests, as SVG. Text and numbers stand in the tables;
-// drawings add what is seen at a glance.
+// The ring of partitions, as SVG. Text and numbers stand in the tables; the drawing
+// adds what is seen at a glance.
 
 const SVG = "http://www.w3.org/2000/svg";
 
@@ -93,7 +93,7 @@ function drawRing(svg, partitions, nodes) {
         class: isLost ? "lost" : "part",
       });
       if (!isLost) paint(part, place(number));
-      const what = band === 0 ? "is primary of" : "has copies of";
+      const what = band === 0 ? "is primary of" : "has replicas of";
       part.append(
         shape("title", {}, `${visible(node?.id)} ${what} ${end - begin} of these partitions`),
       );
@@ -117,35 +117,4 @@ function drawRing(svg, partitions, nodes) {
     outer = inner - GAP;
   }
   svg.querySelector("g").replaceChildren(...shapes);
-}
-
-const WIDTH = 600;
-const HEIGHT = 100;
-
-/** The next number that is round. @param {number} value */
-function roundedUp(value) {
-  const power = 10 ** Math.floor(Math.log10(Math.max(value, 10)));
-  return [1, 1.5, 2, 3, 4, 5, 6, 8, 10].find((step) => step * power >= value) * power;
-}
-
-/**
- * Values over time, with gaps where nothing was heard; returns what the upper edge stands for.
- * @param {SVGSVGElement} svg
- * @param {{time_ms: number, value: number}[]} samples the oldest first
- * @param {number} span_ms of the whole width
- * @param {number} gap_ms nothing was heard in between
- */
-function drawLine(svg, samples, span_ms, gap_ms) {
-  const top = roundedUp(Math.max(0, ...samples.map((sample) => sample.value)));
-  const end = samples.at(-1)?.time_ms ?? 0;
-  let line = "";
-  let before = -Infinity;
-  for (const { time_ms, value } of samples) {
-    const x = (WIDTH * (1 - (end - time_ms) / span_ms)).toFixed(1);
-    const y = (HEIGHT * (1 - value / top)).toFixed(1);
-    line += `${time_ms - before > gap_ms ? "M" : "L"}${x} ${y}`;
-    before = time_ms;
-  }
-  svg.querySelector("path").setAttribute("d", line);
-  return top;
 }

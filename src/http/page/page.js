@@ -5,7 +5,6 @@
 const OLD_MS = 3500; // a status comes once a second
 const SILENT_MS = 10_000; // then the connection is given up for another one
 const RETRY_MS = 1000;
-const CHART_MS = 120_000;
 const PAST_MS = 10_000;
 const HIDDEN_MS = 10_000; // between two questions while nobody looks
 
@@ -17,8 +16,6 @@ const known = {
   isSilent: false, // the simulation answers, and the node in it doesn't
   /** @type {Status[]} those of the last PAST_MS, the oldest first */
   past: [],
-  /** @type {{time_ms: number, value: number}[]} */
-  requests: [],
   /** @type {Map<number, number>} */
   primaries: new Map(),
 };
@@ -38,18 +35,16 @@ function showVerdict([first, ...others]) {
   document.title = `${sign} ${text}`;
 }
 
-/** Pages of other nodes, if they have the same port as this one on hosts of their own. */
+/** Links to the consoles of the other nodes. */
 function pagesElsewhere() {
   if (simulation) return []; // all its nodes are behind this page
-  const hostOf = (node) => /^([\w.-]+|\[[\da-f:.]+\]):\d+$/i.exec(node.address ?? "")?.[1];
   const nodes = known.status?.nodes ?? [];
-  const hosts = nodes.map(hostOf);
-  if (!hosts.every(Boolean) || new Set(hosts).size < hosts.length) return [];
+  const addresses = consoleAddresses(nodes);
   return nodes
-    .filter((node) => !node.is_self && node.state !== "down")
+    .filter((node) => addresses.has(node.number))
     .map((node) => {
       const link = document.createElement("a");
-      link.href = `${location.protocol}//${hostOf(node)}:${location.port}${location.pathname}`;
+      link.href = addresses.get(node.number);
       link.textContent = visible(node.id, 40);
       return link;
     });
@@ -96,7 +91,11 @@ function showAge() {
 
 /** @param {Status} status */
 function showNodes({ cluster, nodes }) {
+  const addresses = consoleAddresses(simulation ? [] : nodes);
   fill($("node-rows"), "node-row", nodes, (node, row, index) => {
+    const link = row.querySelector("a");
+    if (addresses.has(node.number)) link.href = addresses.get(node.number);
+    else link.removeAttribute("href");
     row.dataset.state = node.state;
     paint(row.querySelector(".mark"), index);
     const meter = row.querySelector("meter");
@@ -108,7 +107,7 @@ function showNodes({ cluster, nodes }) {
       name: visible(node.id),
       where: where.map((part) => visible(part)).join(" · "),
       state: visible(node.state).toUpperCase(),
-      role: cluster && node.state !== "down" && node.role === "leader" ? "leads" : "",
+      role: cluster && node.state !== "down" && node.role === "leader" ? "leader" : "",
       pace: count(node.ops_per_s),
       memory: bytes(node.memory) + (meter.hidden ? "" : ` of ${bytes(node.maxmemory)}`),
       keys: count(node.keys),
@@ -129,7 +128,7 @@ function showRing({ cluster, nodes, partitions }) {
   drawn = wanted;
   put($("ring-leader"), cluster?.leader ? visible(cluster.leader, 12) : "none");
   const most = Math.max(...partitions.map((copies) => copies.length));
-  const inner = most > 1 ? " Inner bands: their other copies." : "";
+  const inner = most > 1 ? " Inner bands: their other replicas." : "";
   put(
     $("ring-text"),
     `${count(partitions.length)} partitions, side by side by their primary.${inner}`,
@@ -137,17 +136,10 @@ function showRing({ cluster, nodes, partitions }) {
 }
 
 /** @param {Status} status */
-function showTraffic({ time_ms, nodes, figures }) {
-  const paces = nodes.map((node) => node.ops_per_s).filter(Number.isFinite);
-  const value = paces.length > 0 ? paces.reduce((sum, pace) => sum + pace, 0) : figures?.ops_per_s;
-  put($("requests"), count(value));
-  const isOfChart = (sample) =>
-    sample.time_ms > time_ms - CHART_MS && sample.time_ms !== time_ms; // time may stand still
-  known.requests = known.requests.filter(isOfChart);
-  if (Number.isFinite(value)) known.requests.push({ time_ms, value });
-  const svg = $("traffic").querySelector("svg");
-  const gap_ms = simulation ? CHART_MS : OLD_MS; // simulated time may fly
-  put($("chart-top"), count(drawLine(svg, known.requests, CHART_MS, gap_ms)));
+function showTotals(status) {
+  const paces = status.nodes.map((node) => node.ops_per_s).filter(Number.isFinite);
+  const requests = paces.length > 0 ? paces.reduce((sum, pace) => sum + pace, 0) : null;
+  put($("totals"), `Keys: ${totalKeys(status)} · Requests / s: ${count(requests)}`);
 }
 
 /** How much a total grows in a second. @param {(status: Status) => any} read */
@@ -162,9 +154,9 @@ function showClients({ figures }) {
   const { p50, p99, p999 } = figures?.latency_us ?? {};
   fillPairs("answers", [
     ["Connected", count(figures?.clients)],
-    ["Half are answered within", time(p50)],
-    ["99 % within", time(p99)],
-    ["99.9 % within", time(p999)],
+    ["Latency p50", time(p50)],
+    ["Latency p99", time(p99)],
+    ["Latency p99.9", time(p999)],
     ["Refused", count(figures?.refused)],
     ["Uncertain", count(figures?.uncertain)],
   ]);
@@ -181,9 +173,9 @@ function showClients({ figures }) {
 }
 
 const SYNCED = {
-  always: "synced at each write",
-  everysec: "synced every second",
-  no: "synced by the system",
+  always: "fsync always",
+  everysec: "fsync every second",
+  no: "no fsync",
 };
 
 /** @param {Status} status */
@@ -202,16 +194,16 @@ function showData({ cluster, figures }) {
       : "off";
   /** @type {[string, string][]} */
   const pairs = [
-    ["Log", log?.last_write_ok === false ? "can't be written" : written],
+    ["Append-only log", log?.last_write_ok === false ? "can't be written" : written],
     ["Evicted keys", count(figures?.evicted_keys)],
   ];
   if (cluster) {
     pairs.unshift(
-      ["Copies elsewhere", !lag ? UNKNOWN : behind.length > 0 ? behind.join("; ") : "all in line"],
-      ["Writes owed to primaries", count(figures?.owed_writes)],
-      ["Writes that lost (CONFLICTS)", count(figures?.conflicts)],
+      ["Replicas", !lag ? UNKNOWN : behind.length > 0 ? behind.join("; ") : "in sync"],
+      ["Pending hints", count(figures?.owed_writes)],
+      ["Conflicts", count(figures?.conflicts)],
       [
-        "Copies repaired",
+        "Replicas repaired",
         count(figures?.repairs) +
           (figures?.keys_repaired > 0 ? `, ${count(figures.keys_repaired)} keys` : ""),
       ],
@@ -276,7 +268,7 @@ function show(status) {
   for (const part of [
     showNodes,
     showRing,
-    showTraffic,
+    showTotals,
     showClients,
     showData,
     showLists,
@@ -286,6 +278,7 @@ function show(status) {
   }
   $("find").hidden = Boolean(simulation); // the question would become part of the run
   $("body").hidden = false;
+  followHistory(status);
 }
 
 // --- the connection -----------------------------------------------------------------------------

@@ -58,11 +58,13 @@ function showMachine(machine, row) {
 /** @param {Record<string, any>} told */
 function showSimulation(told) {
   if (simulation?.run !== told.run) {
-    Object.assign(known, { past: [], requests: [], primaries: new Map() });
+    Object.assign(known, { past: [], primaries: new Map() });
   }
   simulation = told;
   told_ms = Date.now();
   $("simulation").hidden = false;
+  $("views").hidden = true; // a command would become part of the run
+  showView();
   put($("sim-time"), moment(told.time_us));
   put($("sim-mode"), modeInWords(told));
   put($("sim-run"), told.mode === "still" || told.result ? "Run" : "Pause");

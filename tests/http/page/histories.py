@@ -68,7 +68,7 @@ def cluster(second: float, nodes: list[Status], partitions: int = 512, leader: i
     leaders = [each["id"] for each in nodes if each["number"] == leader]
     return {
         "version": "0.1.0", "node": nodes[0]["id"], "time_ms": EPOCH_MS + int(second * 1000),
-        "uptime_s": 273_600 + int(second),
+        "uptime_s": 273_600 + int(second), "history_revision": int(second / 5),
         "cluster": {"name": "", "leader": leaders[0] if leaders else None, "in_touch": True,
                     "map_version": 12, "replication_factor": 3, "partitions": len(places),
                     "failures_tolerated": failures, "settled": True,
@@ -83,6 +83,26 @@ def cluster(second: float, nodes: list[Status], partitions: int = 512, leader: i
         "hot": [{"key": "user:1", "per_s": 820.5}, {"key": "session:ab12", "per_s": 96.25},
                 {"key": "rate:10.0.0.9", "per_s": 41}],
     }
+
+
+def recorded(status: Status) -> Status:
+    """STATUS HISTORY: a full hour, in which the last node failed half an hour ago."""
+    now_ms, name = status["time_ms"], status["nodes"][-1]["id"]
+    waves = [1 + math.sin(step / 40) / 5 + math.sin(step * 1.7) / 30 for step in range(720)]
+    failure = [float(358 <= step < 361) for step in range(720)]
+    samples = {"time_ms": [now_ms - 5000 * (719 - step) for step in range(720)],
+               "ops_per_s": [8200 * wave for wave in waves],
+               "cluster_ops_per_s": [24_600 * wave for wave in waves],
+               "errors_per_s": [40 * failed for failed in failure],
+               "p50_us": [61] * 720, "p99_us": [340 + 2000 * failed for failed in failure],
+               "memory": [(740 + step / 10) * MB for step in range(720)],
+               "lag_ms": [2 + 500 * failed for failed in failure]}
+    events = [{"time_ms": now_ms - 1_800_000, "kind": "node_down", "severity": "error",
+               "node": name, "text": f"{name} is down."},
+              {"time_ms": now_ms - 1_700_000, "kind": "node_up", "severity": "info",
+               "node": name, "text": f"{name} is up."}]
+    return {"node": status["node"], "time_ms": now_ms, "interval_s": 5, "samples": samples,
+            "events": events}
 
 
 def alone(second: float) -> Status:

@@ -14,9 +14,10 @@ from typing import Any
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
-from histories import HISTORIES, Status  # noqa: E402
+from histories import HISTORIES, Status, recorded  # noqa: E402
 
 PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../src/http/page")
+CHARTS = "/usr/share/javascript/dygraphs/dygraph.min.js"
 TYPES = {".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8",
          ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml"}
 POLICY = ("default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; "
@@ -80,6 +81,11 @@ class Mock(BaseHTTPRequestHandler):
             file = rest or "index.html"
             with open(os.path.join(PAGE, file), "rb") as source:
                 self.answer(200, TYPES[os.path.splitext(file)[1]], source.read())
+        elif name in HISTORIES and rest == os.path.basename(CHARTS):
+            with open(CHARTS, "rb") as source:
+                self.answer(200, TYPES[".js"], source.read())
+        elif name in HISTORIES and rest == "admin/history":
+            self.answer(200, "application/json", json.dumps(recorded(self.status(name))))
         elif name in HISTORIES and rest == "admin/status":
             self.answer(200, "application/json", json.dumps(self.status(name)))
         elif name in HISTORIES and rest == "admin/events":

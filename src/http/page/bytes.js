@@ -1,0 +1,90 @@
+// Keys and values are bytes. This file shows them as text, and reads bytes from a typed line. Pure.
+//
+// The escapes are those of redis-cli, so a quoted string can be pasted into a command.
+
+/** @typedef {string | {base64: string}} Bytes as in the HTTP API: UTF-8 text, or else base64 */
+
+/** One well-formed UTF-8 sequence of several bytes (RFC 3629), or any byte above ASCII. */
+const NON_ASCII = new RegExp(
+  "[\\xc2-\\xdf][\\x80-\\xbf]|" +
+    "(?:\\xe0[\\xa0-\\xbf]|[\\xe1-\\xec\\xee\\xef][\\x80-\\xbf]|\\xed[\\x80-\\x9f])[\\x80-\\xbf]|" +
+    "(?:\\xf0[\\x90-\\xbf]|[\\xf1-\\xf3][\\x80-\\xbf]|\\xf4[\\x80-\\x8f])[\\x80-\\xbf]{2}|" +
+    "[\\x80-\\xff]",
+  "g",
+);
+
+/** @type {Record<string, string>} */
+const UNESCAPED = { n: "\n", r: "\r", t: "\t", b: "\b", a: "\x07" };
+
+// A "binary string" has one character per byte, as atob() and btoa() use.
+
+/** @param {string} text */
+const binaryOfText = (text) =>
+  Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join("");
+
+/** @param {string} binary well-formed UTF-8 */
+const textOfBinary = (binary) =>
+  new TextDecoder("utf-8", { ignoreBOM: true }).decode(
+    Uint8Array.from(binary, (byte) => byte.charCodeAt(0)),
+  );
+
+/** @param {string} binary */
+const hexEscapes = (binary) =>
+  Array.from(binary, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, "0")}`).join("");
+
+/**
+ * True for {"base64": ...} as the API sends it. A hash with only a field of that name has the same
+ * shape, but the API never uses base64 for UTF-8.
+ * @param {any} value
+ */
+function isBinary(value) {
+  if (!value || typeof value.base64 !== "string" || Object.keys(value).length > 1) return false;
+  try {
+    return (atob(value.base64).match(NON_ASCII) || []).some((sequence) => sequence.length === 1);
+  } catch (notBase64) {
+    return false;
+  }
+}
+
+/**
+ * Text in which every byte can be seen: what is invisible or not UTF-8 becomes an escape.
+ * @param {Bytes} value
+ * @param {number} most bytes; the size of the rest is stated
+ * @param {{quoted?: boolean, multiline?: boolean}} style
+ */
+function escaped(value, most, { quoted = false, multiline = false } = {}) {
+  const isText = typeof value === "string";
+  const whole = isText ? value : atob(value.base64);
+  const start = (isText ? binaryOfText(whole.slice(0, most)) : whole).slice(0, most);
+  const text = start
+    .replace(quoted ? /[\\"]/g : /\\/g, "\\$&")
+    .replace(NON_ASCII, (part) => (part.length > 1 ? textOfBinary(part) : hexEscapes(part)))
+    .replace(INVISIBLE, (character) => {
+      if (multiline && character === "\n") return character;
+      const short = /** @type {Record<string, string>} */ (ESCAPES)[character];
+      return short || hexEscapes(binaryOfText(character));
+    });
+  const rest = (isText ? new TextEncoder().encode(whole).length : whole.length) - start.length;
+  return (quoted ? `"${text}"` : text) + (rest > 0 ? ` … (${bytes(rest)} more)` : "");
+}
+
+/**
+ * Splits a line into words as redis-cli does. Throws an Error if the quotes are unbalanced.
+ * @param {string} line
+ * @returns {Bytes[]}
+ */
+function splitWords(line) {
+  const word = /([^ \t"']*)(?:"((?:\\.|[^\\"])*)"|'((?:\\'|\\(?!')|[^\\'])*)')?(?:[ \t]+|$)/y;
+  const binary = binaryOfText(line).replace(/^[ \t]+/, "");
+  const words = [];
+  while (word.lastIndex < binary.length) {
+    const match = word.exec(binary);
+    if (!match) throw new Error("Unbalanced quotes, or no space after a closing quote.");
+    const [, bare, doubleQuoted = "", singleQuoted = ""] = match;
+    const unescaped = doubleQuoted.replace(/\\x([\da-fA-F]{2})|\\(.)/g, (_, hex, character) =>
+      hex ? String.fromCharCode(parseInt(hex, 16)) : UNESCAPED[character] || character,
+    );
+    words.push(bare + unescaped + singleQuoted.replace(/\\'/g, "'"));
+  }
+  return words.map((each) => (/[\x80-\xff]/.test(each) ? { base64: btoa(each) } : each));
+}

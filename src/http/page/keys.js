@@ -1,0 +1,256 @@
+// The key browser: keys by pattern and type, and the value of one key in pages. It only reads.
+
+const PAGE_ROWS = 50;
+const PAGE_BYTES = 4096; // of a string
+const SCAN_COUNT = 1000;
+const KEY_BYTES = 200; // shown in the list
+const CELL_BYTES = 2000;
+
+/** @typedef {(command: Command) => Promise<any>} Query */
+
+/**
+ * @param {any[]} flat
+ * @returns {any[][]}
+ */
+const inPairs = (flat) => flat.flatMap((item, i) => (i % 2 === 0 ? [[item, flat[i + 1]]] : []));
+
+/**
+ * A reply of SCAN or its like, as a Pager takes it.
+ * @param {[string, any[]]} reply
+ */
+const scanned = ([cursor, items]) => ({ items, cursor: cursor === "0" ? null : cursor });
+
+/**
+ * A page by index.
+ * @param {any[]} items
+ * @param {number} from
+ */
+const ranged = (items, from) => ({
+  items,
+  cursor: items.length < PAGE_ROWS ? null : from + PAGE_ROWS,
+});
+
+/** @param {Bytes | number} value */
+const cellText = (value) =>
+  typeof value === "number" ? String(value) : escaped(value, CELL_BYTES);
+
+/**
+ * How to read each type: the command for its length, its columns, and a page from a cursor on.
+ * @type {Record<string, {
+ *   length: string, unit: string, columns: string[],
+ *   load: (read: Query, key: Bytes, cursor: any) => Promise<{items: any[], cursor: any}>,
+ *   cells: (item: any, index: number) => string[],
+ * }>}
+ */
+const VALUE_TYPES = {
+  string: {
+    length: "STRLEN",
+    unit: "Bytes",
+    columns: ["Value"],
+    async load(read, key, cursor) {
+      const end = cursor + PAGE_BYTES;
+      const part = await read(["GETRANGE", key, cursor || 0, end - 1]);
+      const hasMore = (await read(["STRLEN", key])) > end;
+      return { items: part === "" ? [] : [part], cursor: hasMore ? end : null };
+    },
+    cells: (part) => [escaped(part, PAGE_BYTES, { multiline: true })],
+  },
+  hash: {
+    length: "HLEN",
+    unit: "Fields",
+    columns: ["Field", "Value"],
+    async load(read, key, cursor) {
+      const page = scanned(await read(["HSCAN", key, cursor || 0, "COUNT", PAGE_ROWS]));
+      return { ...page, items: inPairs(page.items) };
+    },
+    cells: (pair) => pair.map(cellText),
+  },
+  list: {
+    length: "LLEN",
+    unit: "Elements",
+    columns: ["Index", "Element"],
+    load: async (read, key, cursor) =>
+      ranged(await read(["LRANGE", key, cursor || 0, cursor + PAGE_ROWS - 1]), cursor),
+    cells: (element, index) => [String(index), cellText(element)],
+  },
+  set: {
+    length: "SCARD",
+    unit: "Members",
+    columns: ["Member"],
+    load: async (read, key, cursor) =>
+      scanned(await read(["SSCAN", key, cursor || 0, "COUNT", PAGE_ROWS])),
+    cells: (member) => [cellText(member)],
+  },
+  zset: {
+    length: "ZCARD",
+    unit: "Members",
+    columns: ["Score", "Member"],
+    async load(read, key, cursor) {
+      const last = cursor + PAGE_ROWS - 1;
+      return ranged(await read(["ZRANGE", key, cursor || 0, last, "WITHSCORES"]), cursor);
+    },
+    cells: ([member, score]) => [cellText(score), cellText(member)],
+  },
+  stream: {
+    length: "XLEN",
+    unit: "Entries",
+    columns: ["ID", "Fields"],
+    async load(read, key, cursor) {
+      const items = await read(["XRANGE", key, cursor || "-", "+", "COUNT", PAGE_ROWS]);
+      return { items, cursor: items.length < PAGE_ROWS ? null : `(${items[PAGE_ROWS - 1][0]}` };
+    },
+    cells: ([id, fields]) => [
+      cellText(id),
+      inPairs(fields)
+        .map((pair) => pair.map(cellText).join(": "))
+        .join("\n"),
+    ],
+  },
+};
+
+const keyPager = new Pager($("key-list"));
+const valuePager = new Pager($("key-value"));
+const byKeyName = new Intl.Collator("en", { numeric: true });
+
+/** @param {Bytes} key */
+const keyText = (key) => escaped(key, KEY_BYTES, { quoted: key === "" });
+
+/**
+ * @param {Bytes} key
+ * @returns {Command[]}
+ */
+const factCommands = (key) => [
+  ["TYPE", key],
+  ["PTTL", key],
+  ["MEMORY", "USAGE", key],
+];
+
+/**
+ * What the user may not see is a dash.
+ * @param {Reply[]} replies to factCommands()
+ */
+function factsOf([type, ttl, size]) {
+  const refusal = type.error && (type.error.code === "NOPERM" ? "no access" : type.error.code);
+  return {
+    type: visible(refusal || (type.result === "none" ? "deleted" : type.result)),
+    ttl: ttl.result === -1 ? "none" : time(ttl.result >= 0 ? ttl.result * 1000 : null),
+    size: bytes(size.result),
+  };
+}
+
+/**
+ * @param {string} unit
+ * @param {number} first counted from 0
+ * @param {number} shown
+ */
+const rangeText = (unit, first, shown) =>
+  shown === 0
+    ? `No ${first > 0 ? "more " : ""}${unit.toLowerCase()}`
+    : `${unit} ${plain.format(first + 1)}–${plain.format(first + shown)}`;
+
+/**
+ * @param {string} tag
+ * @param {string[]} texts
+ */
+function tableRow(tag, texts) {
+  const row = document.createElement("tr");
+  for (const text of texts) row.appendChild(document.createElement(tag)).textContent = text;
+  return row;
+}
+
+/**
+ * @param {Bytes} key
+ * @param {string} typeName
+ * @param {Connection} connection
+ * @returns {Listing}
+ */
+function valueListing(key, typeName, connection) {
+  const type = VALUE_TYPES[typeName];
+  const isString = typeName === "string";
+  /** @type {Query} */
+  const read = (command) => query(command, connection);
+  return {
+    size: isString ? 1 : PAGE_ROWS,
+    load: (cursor) => type.load(read, key, cursor),
+    async prepare(items, first) {
+      const length = await read([type.length, key]);
+      const from = isString ? first * PAGE_BYTES : first;
+      const shown = isString ? Math.max(Math.min(PAGE_BYTES, length - from), 0) : items.length;
+      return () => {
+        $("value-head").replaceChildren(tableRow("th", type.columns));
+        $("value-rows").replaceChildren(
+          ...items.map((item, i) => tableRow("td", type.cells(item, first + i))),
+        );
+        return rangeText(type.unit, from, shown) + (shown ? ` of ${plain.format(length)}` : "");
+      };
+    },
+  };
+}
+
+let keysOpened = 0;
+
+/**
+ * @param {Bytes} key
+ * @param {Connection} connection
+ */
+async function openKey(key, connection) {
+  const turn = (keysOpened += 1);
+  $("key-value").hidden = false;
+  put($("value-name"), escaped(key, CELL_BYTES, { quoted: key === "" }));
+  put($("value-facts"), "");
+  valuePager.clear("Loading …");
+  try {
+    const replies = await runPipeline(factCommands(key), connection);
+    if (turn !== keysOpened) return;
+    const type = resultOf(replies[0]);
+    if (type === "none") throw new Error("This key no longer exists.");
+    const facts = factsOf(replies);
+    put($("value-facts"), `${facts.type} · TTL ${facts.ttl} · ${facts.size} in memory`);
+    if (!VALUE_TYPES[type]) throw new Error("Use the command line to read a value of this type.");
+    await valuePager.open(valueListing(key, type, connection));
+  } catch (error) {
+    if (turn === keysOpened) valuePager.clear(messageOf(error));
+  }
+  if (turn === keysOpened) $("value-name").scrollIntoView({ block: "nearest" });
+}
+
+/**
+ * @param {Bytes[]} keys
+ * @param {Reply[]} replies three per key
+ * @param {Connection} connection
+ */
+function showKeys(keys, replies, connection) {
+  $("key-rows").replaceChildren();
+  fill($("key-rows"), "key-row", keys, (key, row, i) => {
+    row.querySelector("button").addEventListener("click", () => {
+      for (const other of $("key-rows").children) other.ariaCurrent = String(other === row);
+      openKey(key, connection);
+    });
+    return { key: keyText(key), ...factsOf(replies.slice(3 * i, 3 * i + 3)) };
+  });
+}
+
+function listKeys() {
+  const connection = { database: $("keys-database").value };
+  const options = ["MATCH", $("keys-pattern").value || "*", "COUNT", SCAN_COUNT];
+  if ($("keys-type").value) options.push("TYPE", $("keys-type").value);
+  $("key-value").hidden = true;
+  keyPager.open({
+    size: PAGE_ROWS,
+    load: async (cursor) => scanned(await query(["SCAN", cursor || 0, ...options], connection)),
+    order: (one, other) => byKeyName.compare(one.base64 || one, other.base64 || other),
+    async prepare(keys, first) {
+      const replies = await runPipeline(keys.flatMap(factCommands), connection);
+      return () => {
+        showKeys(keys, replies, connection);
+        return rangeText("Keys", first, keys.length);
+      };
+    },
+  });
+}
+
+$("keys-type").append(...Object.keys(VALUE_TYPES).map((name) => new Option(name)));
+$("keys-form").addEventListener("submit", (/** @type {Event} */ event) => {
+  event.preventDefault();
+  listKeys();
+});

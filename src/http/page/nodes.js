@@ -1,0 +1,46 @@
+// What the page derives from the list of nodes: the total of keys, and links to their consoles.
+
+/** @typedef {Record<string, any>} NodeStatus an element of `nodes` in STATUS */
+
+/**
+ * Keys of the whole database, each counted once. A node reports the keys of all its replicas.
+ * @param {Status} status
+ */
+function totalKeys({ nodes, partitions }) {
+  /** @type {NodeStatus[]} */
+  const heard = nodes.filter((/** @type {NodeStatus} */ node) => Number.isFinite(node.keys));
+  const self = heard.find((node) => node.is_self);
+  if (!partitions || (self && self.copies === partitions.length)) return count(self && self.keys);
+  /** @param {string} field */
+  const sum = (field) => heard.reduce((total, node) => total + node[field], 0);
+  if (!(sum("copies") > 0)) return UNKNOWN;
+  const keys = Math.round((sum("keys") * partitions.length) / sum("copies"));
+  return `about ${count(keys)}`; // the other nodes' counts are some seconds old
+}
+
+/**
+ * The address of each other node's console, by its number.
+ *
+ * Nodes don't know each other's HTTP ports. Nodes on different hosts are taken to use the same
+ * port. Where they share hosts, each is taken to have it at the same distance from its client port.
+ * @param {NodeStatus[]} nodes
+ * @returns {Map<number, string>}
+ */
+function consoleAddresses(nodes) {
+  const located = nodes.flatMap((node) => {
+    const match = /^([\w.-]+|\[[\da-f:.]+\]):(\d+)$/i.exec(node.address || "");
+    return match ? [{ node, host: match[1], port: Number(match[2]) }] : [];
+  });
+  const self = located.find(({ node }) => node.is_self);
+  const addresses = new Map();
+  if (!self) return addresses;
+  const sharesHosts = new Set(located.map(({ host }) => host)).size < located.length;
+  const ownPort = Number(location.port) || (location.protocol === "https:" ? 443 : 80);
+  for (const { node, host, port } of located) {
+    const httpPort = ownPort + (sharesHosts ? port - self.port : 0);
+    if (node.is_self || node.state === "down" || httpPort < 1 || httpPort > 65535) continue;
+    const name = host === self.host ? location.hostname : host;
+    addresses.set(node.number, `${location.protocol}//${name}:${httpPort}${location.pathname}`);
+  }
+  return addresses;
+}

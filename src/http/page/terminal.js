@@ -1,0 +1,174 @@
+// The command line: any command, in a chosen database and at a chosen consistency level.
+//
+// No connection outlives a request. So SELECT and CONSISTENCY set the form's fields, and the
+// commands between MULTI and EXEC wait here and are sent together.
+
+const ENTRIES_MAX = 100;
+const REPLY_LINES_MAX = 1000;
+const REPLY_BYTES_MAX = 64 * 1024; // of one string
+
+/** Commands whose multi-line text is a report for people, which is shown without quotes. */
+const REPORTS = new Set(["CLIENT", "CLUSTER", "INFO", "LATENCY", "LOLWUT", "MEMORY", "METRICS"]);
+
+const terminal = {
+  typed: /** @type {string[]} */ ([]),
+  recalled: 0, // index into `typed`
+  transaction: /** @type {Command[] | null} */ (null), // from MULTI on
+  last: Promise.resolve(), // lines run one after the other
+};
+
+/**
+ * A reply in the notation of redis-cli.
+ * @param {any} value
+ * @returns {Generator<string>}
+ */
+function* replyLines(value) {
+  if (value === null) yield "(nil)";
+  else if (typeof value === "boolean") yield `(${value})`;
+  else if (typeof value === "number") {
+    yield `(${Number.isInteger(value) ? "integer" : "double"}) ${value}`;
+  } else if (typeof value === "string" || isBinary(value)) {
+    yield escaped(value, REPLY_BYTES_MAX, { quoted: true });
+  } else if (value.error && value.error.code) yield `(error) ${errorText(value.error)}`;
+  else yield* aggregateLines(value);
+}
+
+/**
+ * @param {any[] | Record<string, any>} aggregate
+ * @returns {Generator<string>}
+ */
+function* aggregateLines(aggregate) {
+  const isMap = !Array.isArray(aggregate);
+  const entries = Object.entries(aggregate);
+  if (entries.length === 0) yield isMap ? "(empty hash)" : "(empty array)";
+  for (const [index, [name, item]] of entries.entries()) {
+    const number = String(index + 1).padStart(String(entries.length).length);
+    let prefix = isMap ? `${number}# ${escaped(name, 200, { quoted: true })} => ` : `${number}) `;
+    for (const line of replyLines(item)) {
+      yield prefix + line;
+      prefix = " ".repeat(prefix.length);
+    }
+  }
+}
+
+/**
+ * @param {any} result
+ * @param {string} name of the command, in upper case
+ */
+function replyText(result, name) {
+  if (result === "OK" || result === "PONG") return result;
+  if (REPORTS.has(name) && typeof result === "string" && result.includes("\n")) {
+    return escaped(result.replace(/\r\n/g, "\n").trimEnd(), REPLY_BYTES_MAX, { multiline: true });
+  }
+  const lines = [];
+  for (const line of replyLines(result)) {
+    if (lines.length === REPLY_LINES_MAX) return `${lines.join("\n")}\n… (the rest is not shown)`;
+    lines.push(line);
+  }
+  return lines.join("\n");
+}
+
+/** @returns {Connection} */
+const chosenConnection = () => ({ database: $("cli-database").value, level: $("cli-level").value });
+
+/**
+ * Returns the reply to the last command.
+ * @param {Command[]} commands
+ */
+async function runTyped(commands) {
+  const connection = chosenConnection();
+  // A pipeline goes on after an error: a refused SELECT would send a write to database 0.
+  await runPipeline([], connection);
+  const replies = await runPipeline(commands, connection).catch((error) => {
+    throw error.message === SILENCE ? new Error(`${SILENCE} The command may have run.`) : error;
+  });
+  // If MULTI or a queued command was refused, that is the error to show.
+  replies.forEach(resultOf);
+  return replies[replies.length - 1].result;
+}
+
+/**
+ * @param {Command[]} queued
+ * @param {Command} words
+ * @param {string} name
+ */
+async function continueTransaction(queued, words, name) {
+  if (name === "MULTI") throw new Error("ERR MULTI calls can not be nested");
+  queued.push(words);
+  if (name !== "EXEC" && name !== "DISCARD") return "QUEUED";
+  terminal.transaction = null;
+  if (name === "DISCARD") return "OK";
+  // If the user may not run MULTI, the queued commands would run one by one.
+  await runTyped([["MULTI"]]);
+  return replyText(await runTyped(queued), name);
+}
+
+/**
+ * Returns the text of the reply, and throws errors.
+ * @param {Command} words
+ */
+async function execute(words) {
+  const name = String(words[0]).toUpperCase();
+  if (name === "AUTH") throw new Error("The console uses the login of the browser.");
+  if (name === "WATCH") throw new Error("WATCH needs a connection of the Redis protocol.");
+  if (terminal.transaction) return continueTransaction(terminal.transaction, words, name);
+  if (name === "MULTI" && words.length === 1) {
+    terminal.transaction = [words];
+    return "OK";
+  }
+  if (name === "SELECT" && words.length === 2) {
+    await query(words, {});
+    $("cli-database").value = words[1];
+    return "OK";
+  }
+  if (name === "CONSISTENCY" && /^(READ|WRITE)$/i.test(String(words[1]))) {
+    throw new Error("The console has one level for reads and writes: use CONSISTENCY level.");
+  }
+  if (name === "CONSISTENCY" && words.length === 2) {
+    await query(words, {});
+    $("cli-level").value = String(words[1]).toUpperCase();
+    return "OK";
+  }
+  return replyText(await runTyped([words]), name);
+}
+
+/**
+ * @param {string} line
+ * @param {any} entry its place in the transcript
+ */
+async function answerLine(line, entry) {
+  const { database, level } = chosenConnection();
+  const context = [Number(database) > 0 && `db ${database}`, level, terminal.transaction && "TX"];
+  put(entry.querySelector("small"), context.filter(Boolean).join(" · "));
+  const output = entry.querySelector("pre");
+  try {
+    put(output, await execute(splitWords(line)));
+  } catch (error) {
+    entry.setAttribute("data-grade", "bad");
+    put(output, `(error) ${messageOf(error)}`);
+  }
+  $("cli-entries").scrollTop = $("cli-entries").scrollHeight;
+}
+
+$("cli-form").addEventListener("submit", (/** @type {Event} */ event) => {
+  event.preventDefault();
+  const line = $("cli-line").value;
+  if (line.trim() === "") return;
+  $("cli-line").value = "";
+  terminal.typed = [...terminal.typed, line].slice(-ENTRIES_MAX);
+  terminal.recalled = terminal.typed.length;
+  const entries = $("cli-entries");
+  const entry = entries.appendChild($("cli-entry").content.firstElementChild.cloneNode(true));
+  if (entries.children.length > ENTRIES_MAX) entries.firstElementChild.remove();
+  put(entry.querySelector("code"), visible(line, 2000));
+  entries.scrollTop = entries.scrollHeight;
+  terminal.last = terminal.last.then(() => answerLine(line, entry));
+});
+
+$("cli-line").addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => {
+  if (event.key !== "ArrowUp" && event.key !== "ArrowDown") return;
+  event.preventDefault();
+  const wanted = terminal.recalled + (event.key === "ArrowUp" ? -1 : 1);
+  terminal.recalled = Math.min(Math.max(wanted, 0), terminal.typed.length);
+  $("cli-line").value = terminal.typed[terminal.recalled] || "";
+});

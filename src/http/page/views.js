@@ -1,0 +1,21 @@
+// The three views, chosen by the fragment of the address: #overview, #keys and #cli.
+
+let hasListedKeys = false;
+
+function showView() {
+  const links = [...$("views").querySelectorAll("a")];
+  const wanted = $("views").hidden ? "" : location.hash;
+  const chosen = links.find(({ hash }) => hash === wanted) || links[0];
+  for (const link of links) {
+    link.ariaCurrent = link === chosen ? "page" : null;
+    $(link.dataset.view).hidden = link !== chosen;
+  }
+  if (chosen.hash === "#cli") $("cli-line").focus();
+  if (chosen.hash === "#keys" && !hasListedKeys) {
+    hasListedKeys = true;
+    listKeys();
+  }
+}
+
+window.addEventListener("hashchange", showView);
+showView();
