@@ -18,7 +18,7 @@ size_t intset_members_max(const CollectionLimits& limits) {
   return std::min(limits.set_max_intset_members, kPackedBytesMax / sizeof(int64_t));
 }
 
-size_t packed_members_max(const CollectionLimits& limits) {
+size_t set_members_max(const CollectionLimits& limits) {
   return std::min(limits.set_max_packed_members, kPackedElementsMax);
 }
 
@@ -70,10 +70,10 @@ std::string SetValue::empty_block(Encoding encoding) {
 std::optional<SetValue::Block> SetValue::block_of(const SetTable& members,
                                                   const CollectionLimits& limits) {
   const size_t integers_max = intset_members_max(limits);
-  if (members.size() > std::max(integers_max, packed_members_max(limits))) return std::nullopt;
+  if (members.size() > std::max(integers_max, set_members_max(limits))) return std::nullopt;
   std::vector<int64_t> integers;
   std::string elements;
-  bool fits_packed = members.size() <= packed_members_max(limits);
+  bool fits_packed = members.size() <= set_members_max(limits);
   members.for_each([&](const SetTable::Item& item) {
     const StringView element = packed::best_element(item.member());
     if (element.is_integer) integers.push_back(element.integer);
@@ -113,7 +113,7 @@ bool SetValue::add_packed(std::string_view member) {
   const PackedView view(entry_->block());
   const StringView element = packed::best_element(member);
   if (view.find(packed::Wanted(element), 1) != PackedView::kNone) return false;
-  if (member.size() > limits_.set_max_packed_bytes || view.count() >= packed_members_max(limits_) ||
+  if (member.size() > limits_.set_max_packed_bytes || view.count() >= set_members_max(limits_) ||
       view.end() + packed::encoded_size(element) > kPackedBytesMax) {
     make_large();
     return add_large(member);
@@ -159,7 +159,7 @@ bool SetValue::remove(std::string_view member) {
 // An intset meets a member that is no integer.
 void SetValue::make_packed() {
   const IntsetView view(entry_->block());
-  if (view.size() > packed_members_max(limits_)) return make_large();
+  if (view.size() > set_members_max(limits_)) return make_large();
   std::string elements;
   for (size_t i = 0; i < view.size(); ++i) {
     packed::append(elements, {.is_integer = true, .integer = view.at(i), .bytes = {}});
