@@ -3,7 +3,7 @@
 import random
 import unittest
 
-from cluster import ClusterTest
+from cluster import RETURN_S, ClusterTest
 from compare import Pair, compare
 from harness import ServerTest, quoris_is_oracle, start_quoris, wait_until
 from peers import newest
@@ -160,7 +160,7 @@ class InCluster(ClusterTest):
         primary.kill()
         script = "return server.call('HGET', KEYS[1], 'by')"
         cluster.wait(lambda: not other.reply("EVAL", script, 1, fields).startswith("-"),
-                     "a replica has taken over")
+                     "a replica has taken over", RETURN_S)
         self.assertEqual(other.ask("EVAL", script, 1, fields), asked.name)
         self.assertEqual(other.ask("ZSCAN", stored, 0, "NOSCORES"), ["0", ["inside"]])
 

@@ -230,8 +230,10 @@ std::vector<ScoreRange> squares_over(const Edges& bounds, const Place& centre) {
       radius = std::max(radius, distance(centre, {longitude, latitude}));
     }
   }
-  // The estimate is too fine for boxes that are very wide or near a pole.
+  // The size of the squares decides the order of an unsorted reply, so choose it as for a circle.
   unsigned steps = steps_for(radius, centre.latitude);
+  if (steps > 1 && !covers(square_on_map(centre, steps), bounds)) --steps;
+  // That size is still too small for boxes that are very wide or near a pole.
   while (steps > 1 && !spans(square_on_map(centre, steps), bounds)) --steps;
   return neighbourhood(square_on_map(centre, steps), bounds);
 }
