@@ -228,6 +228,8 @@ constexpr auto kBox = std::to_array<Argument>({
 
 constexpr auto kPolygon = std::to_array<Argument>({
     {.name = "num-vertices", .type = ArgumentType::integer, .token = "BYPOLYGON"},
+    {.name = "first-vertex", .type = ArgumentType::block, .arguments = kLongitudeLatitude},
+    {.name = "second-vertex", .type = ArgumentType::block, .arguments = kLongitudeLatitude},
     {.name = "vertices",
      .type = ArgumentType::block,
      .flags = Argument::multiple,
@@ -237,16 +239,21 @@ constexpr auto kPolygon = std::to_array<Argument>({
 constexpr auto kGeoBy = std::to_array<Argument>({
     {.name = "circle", .type = ArgumentType::block, .arguments = kCircle},
     {.name = "box", .type = ArgumentType::block, .arguments = kBox},
+});
+
+constexpr auto kGeoAroundCentre = std::to_array<Argument>({
+    {.name = "from", .type = ArgumentType::oneof, .arguments = kGeoFrom},
+    {.name = "by", .type = ArgumentType::oneof, .arguments = kGeoBy},
+});
+
+constexpr auto kGeoArea = std::to_array<Argument>({
+    {.name = "around-center", .type = ArgumentType::block, .arguments = kGeoAroundCentre},
     {.name = "polygon", .type = ArgumentType::block, .arguments = kPolygon},
 });
 
 constexpr auto kGeosearchArguments = std::to_array<Argument>({
     key_argument(),
-    {.name = "from",
-     .type = ArgumentType::oneof,
-     .flags = Argument::optional,
-     .arguments = kGeoFrom},
-    {.name = "by", .type = ArgumentType::oneof, .arguments = kGeoBy},
+    {.name = "area", .type = ArgumentType::oneof, .arguments = kGeoArea},
     {.name = "order",
      .type = ArgumentType::oneof,
      .flags = Argument::optional,
@@ -268,11 +275,7 @@ constexpr auto kGeosearchstoreKeys = std::to_array<KeySpec>({
 constexpr auto kGeosearchstoreArguments = std::to_array<Argument>({
     key_argument("destination"),
     key_argument("source", 1),
-    {.name = "from",
-     .type = ArgumentType::oneof,
-     .flags = Argument::optional,
-     .arguments = kGeoFrom},
-    {.name = "by", .type = ArgumentType::oneof, .arguments = kGeoBy},
+    {.name = "area", .type = ArgumentType::oneof, .arguments = kGeoArea},
     {.name = "order",
      .type = ArgumentType::oneof,
      .flags = Argument::optional,
