@@ -54,7 +54,7 @@ class Replies(ServerTest):
     def test_every_file_has_a_test(self):
         names = {os.path.basename(path)[:-4] for path in glob.glob(os.path.join(FOLDER, "*.txt"))}
         self.assertEqual(names, {"redis_8_fields", "redis_8_stream_lag", "redis_8_strings",
-                                 "valkey_9"})
+                                 "redis_8_counters", "redis_8_streams", "valkey_9"})
 
     def test_fields_that_expire(self):
         self.check("redis_8_fields.txt")
@@ -64,6 +64,12 @@ class Replies(ServerTest):
 
     def test_lag_of_a_stream_group_after_trimming_and_deleting(self):
         self.check("redis_8_stream_lag.txt")
+
+    def test_msetex_increx_and_bitop(self):
+        self.check("redis_8_counters.txt")
+
+    def test_deleting_releasing_and_claiming_stream_entries(self):
+        self.check("redis_8_streams.txt")
 
     def test_what_valkey_has(self):
         self.check("valkey_9.txt")

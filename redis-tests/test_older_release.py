@@ -13,6 +13,7 @@ from cluster import DOWN_S, JOIN_S, KNOWN_S
 from harness import QUORIS, quoris_is_oracle, start_quoris
 from stored_data import fill_with_types
 from test_cluster_ends import Ends
+from test_redis_8 import STREAM_WRITES
 from test_restart import contents
 
 OLDER = os.environ.get("QUORIS_OLDER")
@@ -115,6 +116,31 @@ class TwoReleases(Ends):
             node.begin(bare=True)
             self.wait_in_service(cluster, node)
             self.check_same(cluster, wanted)
+
+    def test_an_older_replica_applies_the_stream_commands_of_redis_8(self):
+        cluster = self.older_cluster(3)
+        if "unknown command" in cluster.nodes[0].reply("XLEN", "s"):
+            self.skipTest("the older program has no streams")
+        older, _, newer = cluster.nodes
+        self.assertEqual(newer.terminate(), 0)
+        newer.binary = QUORIS
+        newer.begin()
+        self.wait_in_service(cluster, newer)
+        with newer.client() as client:
+            def find_key():
+                """Only a key whose primary is the newer node takes the commands."""
+                return next((key for key in map(str, range(100))
+                             if not client.ask("XDELEX", key, "IDS", 1, 1).is_error), None)
+
+            cluster.wait(find_key, "it is the primary of a key", JOIN_S)
+            key = find_key()
+            for command in STREAM_WRITES:
+                client.call(*[key if word == "s" else word for word in command])
+        entries = newer.ask("XRANGE", key, "-", "+")
+        newer.kill()
+        cluster.wait(lambda: older.ask("XRANGE", key, "-", "+") == entries, "it takes over", JOIN_S)
+        self.assertEqual(older.ask("XAUTOCLAIM", key, "g", "carl", 1_000_000, 0, "JUSTID")[1],
+                         ["4-0", "6-0"])
 
     def test_one_of_this_release_joins_and_leaves(self):
         cluster = self.older_cluster(3)

@@ -1,0 +1,259 @@
+"""The string, bitmap and stream commands of Redis 8: compared with that server, taken from its
+replication stream and its log, and kept across restarts and failovers.
+
+Fixed replies are in newer/redis_8_counters.txt and newer/redis_8_streams.txt (test_newer.py).
+"""
+
+import os
+import random
+import subprocess
+import unittest
+
+from cluster import KNOWN_S, RETURN_S, ClusterTest
+from compare import Pair
+from harness import QUORIS, quoris_is_oracle, start_quoris, wait_until
+from peers import newest
+from random_redis_8 import LONG_IDLE_MS, Redis8Words, stream_setup, without_idle_times
+from test_replicaof import MovingTest, info_of
+from test_restart import saves_nothing
+
+ROUNDS = int(os.environ.get("RANDOM_ROUNDS", "4"))
+AT_ONCE = 250
+SOME_LEFT_OUT = 3  # exit status of `quoris import`
+IDMP = "a stream's ids of producers (IDMP)"
+
+STRING_WRITES = [line.split() for line in """
+MSETEX 2 {k}a 1 {k}b 2 NX EXAT 4000000000
+MSETEX 2 {k}a 3 {k}c 4 KEEPTTL
+INCREX {k}b BYINT 50 UBOUND 9 SATURATE PERSIST
+INCREX {k}c BYFLOAT 0.5 EXAT 4000000001 ENX
+BITOP ONE {k}d {k}a {k}b {k}c
+""".strip().splitlines()]
+STREAM_WRITES = [line.split() for line in """
+XGROUP CREATE s g 0 MKSTREAM
+XADD s 1 f v
+XADD s 2 f v
+XADD s 3 f v
+XADD s 4 f v
+XADD s 5 f v
+XADD s 6 f v
+XADD s 7 f v
+XADD s 8 f v
+XADD s MAXLEN ~ 100 LIMIT 10 9 f v
+XREADGROUP GROUP g ann COUNT 8 STREAMS s >
+XADD s DELREF MAXLEN 9 10 f v
+XACKDEL s g ACKED IDS 1 8
+XDELEX s DELREF IDS 1 7
+XACK s g 3
+XTRIM s ACKED MINID 5
+XNACK s g FAIL IDS 1 2
+XREADGROUP GROUP g bob COUNT 1 CLAIM 1000000 STREAMS s >
+XNACK s g FATAL IDS 1 6
+XNACK s g SILENT IDS 1 4
+""".strip().splitlines()]
+READS = [line.split() for line in (
+    "MGET {k}a {k}b {k}c {k}d", "EXPIRETIME {k}a", "EXPIRETIME {k}b", "EXPIRETIME {k}c",
+    "XRANGE s - +", "XPENDING s g - + 100", "XPENDING s g", "XINFO GROUPS s")]
+
+
+def setUpModule():
+    if quoris_is_oracle():
+        raise unittest.SkipTest("the oracle lacks these commands")
+
+
+def comparable(command, reply):
+    if reply.is_error or command[0] not in ("XPENDING", "XREADGROUP"):
+        return reply.raw
+    return without_idle_times(reply.plain())
+
+
+def write(server):
+    with server.client() as client:
+        for command in STRING_WRITES + STREAM_WRITES:
+            client.call(*command)
+
+
+def state_of(server):
+    with server.client() as client:
+        return [comparable(command, client.ask(*command)) for command in READS]
+
+
+class Redis8Test(unittest.TestCase):
+    def stopped_later(self, server):
+        self.addCleanup(server.stop)
+        return server
+
+    def redis_8(self, *arguments):
+        peer = newest("redis")
+        if peer.version < (8, 8):
+            self.skipTest("no redis-server 8.8: run scripts/peers others")
+        return self.stopped_later(peer.start(*arguments))
+
+    def check_order_of_release(self, server):
+        """STREAM_WRITES release entry 6 before entry 4."""
+        with server.client() as client:
+            (_, entries), = client.call("XREADGROUP", "GROUP", "g", "carl", "COUNT", 2, "CLAIM",
+                                        LONG_IDLE_MS, "STREAMS", "s", ">")
+        self.assertEqual([(entry[0], entry[3]) for entry in entries],
+                         [(b"6-0", 2 ** 63 - 1), (b"4-0", 0)])
+
+    def check_blocking_claims(self, server):
+        """A waiting CLAIM is served by XNACK and by time, also behind waiters that are not."""
+        def wait(client, name, *options):
+            before = info_of(server, "clients")["blocked_clients"]
+            client.send("XREADGROUP", "GROUP", "g", name, *options, "BLOCK", 0, "STREAMS", "q", ">")
+            wait_until(lambda: info_of(server, "clients")["blocked_clients"] != before, "it waits")
+
+        with server.client() as admin, server.client() as plain, server.client() as patient, \
+                server.client() as eager:
+            admin.call("XGROUP", "CREATE", "q", "g", 0, "MKSTREAM")
+            admin.call("XADD", "q", 1, "f", "v")
+            admin.call("XREADGROUP", "GROUP", "g", "ann", "STREAMS", "q", ">")
+            wait(plain, "plain")
+            wait(patient, "patient", "CLAIM", LONG_IDLE_MS)
+            admin.call("XCLAIM", "q", "g", "ann", 0, 1, "JUSTID")
+            (_, (entry,)), = eager.call("XREADGROUP", "GROUP", "g", "eager", "CLAIM", 150, "BLOCK",
+                                        0, "STREAMS", "q", ">")
+            self.assertEqual((entry[0], entry[3]), (b"1-0", 1))
+            self.assertGreaterEqual(entry[2], 150)
+            admin.call("XNACK", "q", "g", "FAIL", "IDS", 1, 1)
+            (_, (entry,)), = patient.read().plain()
+            self.assertEqual((entry[0], entry[3]), (b"1-0", 2))
+            self.assertTrue(plain.silent())
+
+
+class BesideRedis8(Redis8Test):
+    def events(self, listener):
+        listener.send("PING")
+        return list(iter(lambda: listener.read().plain(), [b"pong", b""]))
+
+    def compare_round(self, pair, listeners, commands):
+        pair.ask("FLUSHALL")
+        replies = [client.pipeline(commands) for client in (pair.ours, pair.theirs)]
+        for count, (command, *both) in enumerate(zip(commands, *replies), 1):
+            ours, theirs = (comparable(command, reply) for reply in both)
+            if ours != theirs:
+                lines = "\n".join(" ".join(map(str, words)) for words in commands[:count])
+                self.fail(f"{lines}\n  quoris {ours}\n  redis  {theirs}")
+        self.assertEqual(self.events(listeners.ours), self.events(listeners.theirs))
+
+    def test_replies_and_events_of_random_commands(self):
+        settings = "--stream-node-max-entries", "4", "--notify-keyspace-events", "EAn"
+        theirs = self.redis_8(*settings)
+        servers = self.stopped_later(start_quoris(*settings)), theirs
+        listeners = Pair(*servers, 2)
+        self.addCleanup(listeners.close)
+        listeners.ask("PSUBSCRIBE", "*")
+        rng = random.Random(int(os.environ.get("RANDOM_SEED", "1")))
+        for protocol in (2, 3):
+            pair = Pair(*servers, protocol)
+            self.addCleanup(pair.close)
+            for _ in range(ROUNDS):
+                words = Redis8Words(rng)
+                self.compare_round(pair, listeners,
+                                   [words.string_command() for _ in range(AT_ONCE)])
+                self.compare_round(pair, listeners, stream_setup() +
+                                   [words.stream_command() for _ in range(AT_ONCE)])
+
+
+class OneNode(Redis8Test):
+    def test_effects_survive_a_restart_a_snapshot_and_dump(self):
+        server = self.stopped_later(start_quoris("--appendonly", "yes", "--appendfsync", "always"))
+        write(server)
+        wanted = state_of(server)
+        for _ in ("from the log", "from the snapshot"):
+            server.kill()
+            server.start()
+            wait_until(lambda: state_of(server) == wanted, "the data is loaded")
+            with server.client() as client:
+                client.call("BGSAVE")
+                wait_until(lambda client=client: saves_nothing(client), "it is saved")
+        with server.client() as client:
+            client.call("RESTORE", "s", 0, client.call("DUMP", "s"), "REPLACE")
+        self.assertEqual(state_of(server), wanted)
+        self.check_order_of_release(server)
+
+    def test_blocking_claims(self):
+        self.check_blocking_claims(self.stopped_later(start_quoris()))
+
+    def test_idmp_is_refused(self):
+        with self.stopped_later(start_quoris()).client() as client:
+            for option in (("IDMP", "producer", "id"), ("IDMPAUTO", "producer")):
+                self.assertIn(b"not supported", client.ask("XADD", "s", *option, "*", 1, 2).value)
+            self.assertEqual(client.call("EXISTS", "s"), 0)
+
+
+class InCluster(Redis8Test, ClusterTest):
+    def test_effects_survive_a_failover(self):
+        cluster = self.cluster(3)
+        first = cluster.nodes[0]
+        cluster.wait(lambda: first.ask("XGROUP", "CREATE", "x", "g", 0, "MKSTREAM") == "OK",
+                     "streams are accepted", KNOWN_S)
+        self.assertIn("CROSSSLOT", first.reply("MSETEX", 2, "a", 1, "b", 2))
+        write(first)
+        wanted = state_of(first)
+        self.check_blocking_claims(first)
+        name = dict(first.ask("RING", "KEY", "s"))["primary"].split()[0]
+        primary = next(node for node in cluster.nodes if node.name == name)
+        primary.kill()
+        survivor = cluster.others(primary)[0]
+        cluster.wait(lambda: state_of(survivor) == wanted, "the next primary has it", RETURN_S)
+        self.check_order_of_release(survivor)
+
+
+class FromRedis8(Redis8Test, MovingTest, ClusterTest):
+    def write_with_extras(self, source):
+        """Adds commands that Quoris translates. The second XADD of each pair is a duplicate."""
+        write(source)
+        with source.client() as client:
+            client.call("MSETEX", 3, "x", 1, "y", 2, "z", 3, "NX", "EX", 1000)
+            client.pipeline([["MULTI"], ["MSETEX", 2, "x", 4, "y", 5, "XX", "KEEPTTL"],
+                             ["INCREX", "x"], ["EXEC"]])
+            for option in 2 * [("IDMP", "producer", "id")] + 2 * [("IDMPAUTO", "producer")]:
+                client.call("XADD", "once", *option, "MAXLEN", "~", 9, "LIMIT", 5, "*", "f", "v")
+
+    def check_same(self, source, target):
+        self.assertEqual(state_of(target), state_of(source))
+        with source.client() as theirs, target.client() as ours:
+            for command in ("MGET x y z", "PEXPIRETIME y", "XRANGE once - +"):
+                self.assertEqual(ours.call(*command.split()), theirs.call(*command.split()))
+
+    def check_import(self, path, source):
+        target = self.stopped_later(start_quoris())
+        done = subprocess.run([QUORIS, "import", path, "--to", f"127.0.0.1:{target.port}"],
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
+                              text=True)
+        self.assertEqual(done.returncode, SOME_LEFT_OUT, done.stdout)
+        self.assertEqual(done.stdout.count("NOT TAKEN"), 1, done.stdout)
+        self.assertIn(f"NOT TAKEN: {IDMP}", done.stdout)
+        self.check_same(source, target)
+        self.check_order_of_release(target)
+
+    def test_import_of_the_log_and_of_the_dump(self):
+        source = self.redis_8("--appendonly", "yes", "--appendfsync", "always")
+        self.write_with_extras(source)
+        self.check_import(os.path.join(source.folder, "appendonlydir"), source)
+        with source.client() as client:
+            client.call("SAVE")
+        self.check_import(os.path.join(source.folder, "dump.rdb"), source)
+
+    def test_replicaof_on_one_node_and_in_a_cluster(self):
+        source = self.redis_8("--repl-diskless-sync-delay", "0")
+        cluster = self.cluster(3)
+        cluster.wait_settled()
+        targets = self.stopped_later(start_quoris()), cluster.nodes[0]
+        for target in targets:
+            self.follow(target, source)
+        self.write_with_extras(source)
+        for target in targets:
+            self.wait_in_line(target, source)
+            self.assertEqual(info_of(target)["master_not_taken_kinds"], f"{IDMP}=2")
+            self.switch(target)
+            self.check_same(source, target)
+            self.check_order_of_release(target)
+
+
+del Redis8Test, MovingTest, ClusterTest
+
+if __name__ == "__main__":
+    unittest.main()
