@@ -17,6 +17,14 @@ namespace quoris::command {
   return false;
 }
 
+// Repeats a find_for_read() of this command without counting it. The keyspace itself may still hold
+// a key that has expired, or a hash whose fields all have.
+[[nodiscard]] inline const store::Entry* find_again(DataContext& context,
+                                                    const store::HashedKey& key) {
+  using enum store::LookupFlags;
+  return context.writer().find_for_read(key, no_touch | no_stats | no_event);
+}
+
 // A member, a field, an item, a string's value: as a bulk.
 inline void reply_element(DataContext& context, const store::StringView& element) {
   if (element.is_integer) {

@@ -35,7 +35,7 @@ std::optional<Sets> find_sets(DataContext& context, size_t first, size_t last) {
   // Looked up again, now that what has expired is gone: a lookup that removes one may move others.
   Sets sets;
   for (size_t i = first; i <= last; ++i) {
-    const store::Entry* entry = context.keyspace().find(context.key(i));
+    const store::Entry* entry = find_again(context, context.key(i));
     if (entry != nullptr) {
       sets.present.emplace_back(*entry);
       continue;

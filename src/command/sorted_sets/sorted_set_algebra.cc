@@ -192,7 +192,7 @@ std::vector<Input> inputs_of(DataContext& context, const Request& request, Sourc
 
   std::vector<Source> sources;
   for (size_t i = 0; i < request.keys; ++i) {
-    const store::Entry* entry = context.keyspace().find(context.key(request.first_key + i));
+    const store::Entry* entry = find_again(context, context.key(request.first_key + i));
     sources.push_back({.entry = entry,
                        .weight = request.weights.empty() ? 1 : request.weights[i],
                        .size = entry == nullptr ? 0 : store::collection_size(*entry)});

@@ -161,7 +161,7 @@ void handle_lcs(DataContext& context) {
   // Both lookups may remove an expired key, which would leave the other's entry dangling.
   static_cast<void>(context.find_for_read(key_a));
   const store::Entry* entry_b = context.find_for_read(key_b);
-  const store::Entry* entry_a = context.keyspace().find(key_a);
+  const store::Entry* entry_a = find_again(context, key_a);
   if (!is_string_or_none(entry_a) || !is_string_or_none(entry_b)) {
     return reply.error(errors::kLcsNotStrings);
   }

@@ -180,6 +180,16 @@ TEST_CASE("commands for fields: events tell what became of them", "[command]") {
   CHECK(hears("HGETDEL h FIELDS 2 d f") == "hdel del");
 }
 
+TEST_CASE("a hash whose fields have all expired is absent for commands on several keys",
+          "[command]") {
+  Bench at;
+  at("HSETEX h PX 10 FIELDS 1 a 1");
+  at.now_ms += 20;
+  CHECK(at("SUNION h absent") == "*0");
+  CHECK(at("ZUNION 2 h absent") == "*0");
+  CHECK(at("LCS h absent LEN") == ":0");
+}
+
 TEST_CASE("RESTORE: fields come with their times, and not at all when these are over",
           "[command]") {
   Benches benches;
