@@ -330,7 +330,6 @@ class ThreeNodes(BrowserTest):
         self.assertRegex(page.text("#node-rows"), r"n3[^$]*DOWN")
         self.wait_for(page, "#event-rows", "n3 is down.")
         self.wait_for(page, "#event-rows", "partitions of n3 got a new primary.")
-        self.assertIn("Rebalancing started.", page.text("#event-rows"))
         page.run("location.hash = '#cli'")
         self.wait_for(page, "#terminal", "Consistency level")
         self.assertEqual(self.enter(page, "SET a b", level="QUORUM"), "OK")

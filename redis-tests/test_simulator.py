@@ -225,7 +225,7 @@ class InTheBrowser(ShowTest):
         wait_for("#sim-time", r"^6\.000 s$")
         wait_for("#headline", "All 3 nodes are up. Tolerates 1 failure.")
         wait_for("#event-rows", "n1 started")
-        wait_for("#chart-memory figcaption", r"\d k?B")
+        wait_for("#chart-memory figcaption", r"\d [kM]B")
         self.assertEqual(page.text("#views"), "")
         click("#sim-nodes button[value=kill]")
         wait_for("#sim-nodes", r"n1\s+down\s+Start")

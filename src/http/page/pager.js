@@ -7,7 +7,7 @@
  * @property {(items: any[], first: number) => Promise<() => string>} prepare fetches what else a
  *   page needs. The function that it returns shows the page, and returns its caption
  * @property {number} size items per page
- * @property {(one: any, other: any) => number} [order] sorts the items that are loaded together
+ * @property {(one: any, other: any) => number} [order] sorts a listing that is loaded at once
  */
 
 /** A scan for a rare pattern pauses after this long, so that it doesn't run on unattended. */
@@ -78,14 +78,15 @@ class Pager {
   async loadBeyond(wanted) {
     const walk = this.walk;
     const deadline = Date.now() + SCAN_MS;
-    const known = walk.items.length;
+    const isFirst = walk.items.length === 0;
     while (walk === this.walk && !walk.isComplete && walk.items.length <= wanted) {
       const { items, cursor } = await walk.listing.load(walk.cursor);
       Object.assign(walk, { items: walk.items.concat(items), cursor, isComplete: cursor === null });
       if (Date.now() > deadline) break;
     }
     const { order } = walk.listing;
-    if (order) walk.items = walk.items.slice(0, known).concat(walk.items.slice(known).sort(order));
+    // A sorted part of a scan would look as if the items between its own did not exist.
+    if (order && isFirst && walk.isComplete) walk.items.sort(order);
   }
 
   /** @param {number[]} starts */

@@ -29,6 +29,8 @@ TEST_CASE("values: one that changed without a write is found and mended", "[serv
   CHECK(has(members.ask(sick, {"INFO", "consistency"}), "consistency_values_differed:1\r\n"));
   const std::string info = members.ask(sick, {"INFO", "replication"});
   CHECK(has(info, "\r\nrepairs:1\r\nread_repairs:1\r\nkeys_repaired:1\r\n"));
+  members.run(1'100);
+  CHECK(has(members.ask(sick, {"STATUS", "HISTORY"}), "Repaired 1 replica on "));
   for (const size_t index : {0, 1, 2}) {
     CHECK(members.ask(index, {"GET", "foo"}) == "$4\r\ngood\r\n");
   }
