@@ -6,6 +6,7 @@ its options say what may differ where Redis leaves it open.
 
 import harness
 from harness import need_oracle, start_oracle, start_quoris
+from reply_changes import comparable
 
 
 def shape(reply):
@@ -78,8 +79,14 @@ FORMS = {"unordered": unordered, "shape": shape, "outline": outline, "code": err
 
 def compare(ours, theirs, how="exact", distance=0):
     """None if the replies agree, else a text that shows both."""
-    if how == "skip":
+    if agree(ours, theirs, how, distance) or agree(*comparable(ours, theirs), how, distance):
         return None
+    return f"quoris {shorten(ours.raw)}\n    redis  {shorten(theirs.raw)}"
+
+
+def agree(ours, theirs, how, distance):
+    if how == "skip":
+        return True
     if how == "exact":
         same = ours.raw == theirs.raw
     elif how == "fields":
@@ -89,7 +96,7 @@ def compare(ours, theirs, how="exact", distance=0):
         same = near(ours, theirs, distance)
     else:
         same = FORMS[how](ours) == FORMS[how](theirs)
-    return None if same else f"quoris {shorten(ours.raw)}\n    redis  {shorten(theirs.raw)}"
+    return same
 
 
 def shorten(raw, limit=2000):
@@ -149,13 +156,14 @@ class PairTest(harness.unittest.TestCase):
     """
 
     ARGUMENTS = ()
+    start_oracle = staticmethod(start_oracle)
 
     @classmethod
     def setUpClass(cls):
         need_oracle()
         cls.quoris = start_quoris(*cls.ARGUMENTS)
         cls.addClassCleanup(cls.quoris.stop)
-        cls.oracle = start_oracle(*cls.ARGUMENTS)
+        cls.oracle = cls.start_oracle(*cls.ARGUMENTS)
         cls.addClassCleanup(cls.oracle.stop)
 
     def setUp(self):

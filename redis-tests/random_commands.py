@@ -416,6 +416,8 @@ class Words(CollectionWords, ValueWords):
             words.insert(place + 1, self.pick(NASTY))
         else:
             words.append(self.pick(NASTY))
+        if words[0].upper() in (b"ZRANK", b"ZREVRANK"):
+            del words[3:]  # Redis 7.0 has no WITHSCORE, and refuses a further word by its arity
 
     def exact_command(self):
         while True:

@@ -59,11 +59,20 @@ def clients(reply, fields):
                         if name in fields]
 
 
+def is_newer_encoding(command, ours, theirs):
+    """Redis 7.0 has no listpacks for lists and sets."""
+    asks = [word.upper() for word in command.words[:2] if isinstance(word, bytes)]
+    return (asks == [b"OBJECT", b"ENCODING"] and ours.value == b"listpack"
+            and theirs.value in (b"quicklist", b"hashtable"))
+
+
 def differ(command, ours, theirs, apart_ms, client_fields=CLIENT_FIELDS):
     """None, or how the replies to the command differ; times left may be `apart_ms` apart."""
     if command.how == "sorted" and theirs.raw.startswith(b"-ERR One or more scores can't be") \
             and not ours.is_error:
         raise Accepted  # Redis looks at the errno that some other conversion has left
+    if is_newer_encoding(command, ours, theirs):
+        return None
     if command.how in ("exact", "sorted") or ours.is_error or theirs.is_error:
         return compare(ours, theirs)
     if command.how in ("loose", "kind"):

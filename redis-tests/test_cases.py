@@ -5,13 +5,19 @@ import os
 import re
 
 from compare import PairTest
+from harness import start_oracle
+from oracles import FALLBACK, has_newer_oracle, start_newest_oracle
+from peers import newest
 from transcript import CaseFile, Player
 
 CASES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "cases")
+ALSO_WITH_VALKEY = {"redis_7_4.txt"}
 
 
 def make_test(section, protocol):
     def test(self):
+        if section.needs == "newer" and not has_newer_oracle():
+            self.skipTest(FALLBACK)
         for server in (self.quoris, self.oracle):
             if not server.running:
                 self.fail(f"{server.binary} has died:\n{server.output()[-4000:]}")
@@ -23,20 +29,31 @@ def make_test(section, protocol):
     return test
 
 
-def make_class(path):
-    """A PairTest with a method per section and protocol."""
-    cases = CaseFile(path)
+def make_class(name, cases, start, is_played):
+    """A PairTest with a method per protocol and section for which `is_played` holds."""
     members = {"ARGUMENTS": ("--enable-debug-command", "yes", *cases.arguments),
-               "setUp": lambda self: None, "__module__": __name__}
+               "start_oracle": staticmethod(start), "setUp": lambda self: None,
+               "__module__": __name__}
     for place, section in enumerate(cases.sections):
         title = re.sub(r"\W+", "_", section.title).strip("_")
-        for protocol in cases.protocols:
-            name = f"test_{place:02}_{title}_RESP{protocol}"
-            members[name] = make_test(section, protocol)
-    return type(f"Cases_{os.path.basename(path)[:-4]}", (PairTest,), members)
+        for protocol in cases.protocols if is_played(section) else ():
+            members[f"test_{place:02}_{title}_RESP{protocol}"] = make_test(section, protocol)
+    globals()[name] = type(name, (PairTest,), members)
+
+
+def start_valkey(*arguments):
+    return newest("valkey").start(*arguments)
+
+
+def make_classes(path):
+    name, cases = f"Cases_{os.path.basename(path)[:-4]}", CaseFile(path)
+    make_class(name, cases, start_newest_oracle, lambda section: section.needs != "baseline")
+    make_class(f"{name}_baseline", cases, start_oracle, lambda section: section.needs == "baseline")
+    if os.path.basename(path) in ALSO_WITH_VALKEY and has_newer_oracle():
+        make_class(f"{name}_valkey", cases, start_valkey,
+                   lambda section: "(Redis only)" not in section.title)
 
 
 for case_path in sorted(glob.glob(os.path.join(CASES, "*.txt"))):
-    case_class = make_class(case_path)
-    globals()[case_class.__name__] = case_class
-del case_class, PairTest
+    make_classes(case_path)
+del PairTest

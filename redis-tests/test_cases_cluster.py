@@ -1,5 +1,5 @@
 """The transcripts in cases/ once more, with three nodes in Quoris's place: a test per section and
-protocol. The oracle stays a single redis-server.
+protocol. The oracle stays a single redis-server: Redis 7.0, except for `!newer` sections.
 
 The cluster has one partition, so any keys go together. Its data is asked by way of a node that has
 to pass each command on; what a node tells of itself, by way of the one that runs them.
@@ -14,6 +14,7 @@ import unittest
 
 from cluster import Cluster
 from harness import need_oracle, start_oracle
+from oracles import FALLBACK, has_newer_oracle, start_newest_oracle
 from resp import as_bytes
 from test_cases import CASES
 from transcript import CaseFile, Player
@@ -23,8 +24,8 @@ NODES = int(os.environ.get("CASES_NODES", "3"))
 # What a cluster doesn't have, or has otherwise: other databases, its mode, copies, a log that can't
 # be turned off, scripts that a node forgets and others know.
 NOT_IN_A_CLUSTER = re.compile(
-    r"\b(SELECT|MOVE|SWAPDB|HELLO|WAIT|databases|appendonly|no-cluster|SCRIPT FLUSH)\b"
-    r"|\bCOPY\b.*\bDB\b", re.IGNORECASE)
+    r"\b(SELECT|MOVE|SWAPDB|HELLO|WAIT|WAITAOF|databases|appendonly|no-cluster|SCRIPT FLUSH)\b"
+    r"|cluster-enabled|\bCOPY\b.*\bDB\b", re.IGNORECASE)
 
 # In these files and sections it counts where a command runs: in settings, figures, pauses, what a
 # script was refused, and events of one's own commands, which come before the reply only there.
@@ -78,6 +79,8 @@ class ClusterCases(unittest.TestCase):
         cls.nodes.start(NODES)
         cls.oracle = start_oracle("--enable-debug-command", "yes")
         cls.addClassCleanup(cls.oracle.stop)
+        cls.newer_oracle = start_newest_oracle("--enable-debug-command", "yes")
+        cls.addClassCleanup(cls.newer_oracle.stop)
 
     def entrance(self, is_primary):
         """Asked each time, for another node may have taken over."""
@@ -87,11 +90,14 @@ class ClusterCases(unittest.TestCase):
         return Entrance(node, [other for other in nodes if other is not node])
 
     def play(self, section, protocol, by_primary):
+        if section.needs == "newer" and not has_newer_oracle():
+            self.skipTest(FALLBACK)
+        oracle = self.newer_oracle if section.needs == "newer" else self.oracle
         entrance = self.entrance(by_primary)
         self.addCleanup(entrance.close)
-        player = Player(entrance, self.oracle, protocol)
+        player = Player(entrance, oracle, protocol)
         player.play(section)
-        for server in (entrance, self.oracle):  # the section may have ended before it did so itself
+        for server in (entrance, oracle):  # the section may have ended before it did so itself
             with server.client() as client:
                 client.ask("CLIENT", "UNPAUSE")
         if player.differences:

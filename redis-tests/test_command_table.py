@@ -7,12 +7,13 @@ from harness import quoris_is_oracle
 
 # Redis has these, Quoris does not yet: the list is exact, so whoever adds a command takes it off.
 NOT_YET = set("""
-    failover module psync
+    failover psync module|load module|loadex module|unload
 """.split())
 
 # Quoris has these, redis-server 7.0.15 does not.
 # Later ones of Redis and Valkey come last.
-OURS_ALONE = {"nodes", "ring", "fault", "conflicts", "repair", "cluster|cancel", "cluster|join",
+OURS_ALONE = {"waitaof", "cluster|myshardid",
+              "nodes", "ring", "fault", "conflicts", "repair", "cluster|cancel", "cluster|join",
               "cluster|leave", "cluster|moves", "cluster|plan", "cluster|remove", "consistency",
               "client|setinfo", "client|no-touch", "explain", "latency|loop", "waitconverged",
               "increx", "msetex", "xackdel", "xdelex", "xnack",
@@ -25,6 +26,11 @@ OURS_ALONE = {"nodes", "ring", "fault", "conflicts", "repair", "cluster|cancel",
 # versions.
 OTHER_ARGUMENTS = {"cluster|failover", "client|kill", "set", "client|list", "geosearch",
                    "geosearchstore", "zscan", "xadd", "xreadgroup", "xtrim"}
+
+# Their rows are those of Redis 7.2: other flags or arity, and for some more arguments.
+CHANGED_ROWS = {"blpop", "brpop", "blmove", "brpoplpush", "bzpopmin", "bzpopmax", "wait", "zrank",
+                "zrevrank"}
+CHANGED_DOCS = {"zrank", "zrevrank", "hscan"}
 
 SUBCOMMANDS = 9  # place of the subcommands in a row of COMMAND INFO
 
@@ -95,7 +101,7 @@ class CommandTable(PairTest):
         pair = self.pairs[protocol]
         ours, theirs = info_of(pair.ours), info_of(pair.theirs)
         differences = []
-        for name in sorted(ours.keys() & theirs.keys()):
+        for name in sorted(ours.keys() & theirs.keys() - CHANGED_ROWS):
             if [unordered(item) for item in ours[name]] != [unordered(i) for i in theirs[name]]:
                 differences.append(f"{name}\n  quoris {[item.plain() for item in ours[name]]}"
                                    f"\n  redis  {[item.plain() for item in theirs[name]]}")
@@ -111,7 +117,7 @@ class CommandTable(PairTest):
     def test_docs_are_the_oracle_s_but_for_our_words(self):
         ours, theirs = docs_of(self.ours), docs_of(self.theirs)
         differences = []
-        for name in sorted(ours.keys() & theirs.keys()):
+        for name in sorted(ours.keys() & theirs.keys() - CHANGED_DOCS):
             mine, other = comparable_docs(ours[name]), comparable_docs(theirs[name])
             for field in sorted(mine.keys() | other.keys()):
                 if field == "arguments" and name in OTHER_ARGUMENTS:

@@ -6,7 +6,7 @@ import unittest
 from compare import PairTest
 from harness import quoris_is_oracle
 from resp import as_bytes
-from test_restart import stream_contents, without_seen_times
+from test_restart import scored_members, stream_contents, without_seen_times
 
 # Long enough for each of the ways in which Redis writes a type.
 SIZES = (1, 5, 600, 5000)
@@ -85,6 +85,8 @@ def value_of(client, key):
     kind = client.call("TYPE", key)
     if kind == b"stream":
         return without_seen_times(stream_without_lag(client, key))
+    if kind == b"zset":
+        return scored_members(client, key)
     name, *rest = READ[kind]
     value = client.ask(name, key, *rest).plain()
     if kind == b"set":
@@ -108,8 +110,10 @@ class DumpTest(PairTest):
                 payload = source.call("DUMP", key)
                 self.assertEqual(target.ask("RESTORE", key, 0, payload).value, b"OK")
                 self.assertEqual(value_of(source, key), value_of(target, key))
-                self.assertEqual(source.call("OBJECT", "ENCODING", key),
-                                 target.call("OBJECT", "ENCODING", key))
+                encodings = {one.call("OBJECT", "ENCODING", key) for one in (source, target)}
+                if source.call("TYPE", key) in (b"list", b"set") and b"intset" not in encodings:
+                    continue  # Redis 7.0 has no listpacks for them
+                self.assertEqual(len(encodings), 1, encodings)
 
     def test_what_redis_dumps_is_restored(self):
         self.copied(self.pairs[2].theirs, self.pairs[2].ours)

@@ -583,7 +583,10 @@ class Play:
             kind = self._same("TYPE", key)[0].value
             encoding = Command([b"OBJECT", b"ENCODING", key],
                                "encoding" if self.session.sorts else "exact")
-            self._judge(encoding, *self._both(*encoding.words))
+            if kind == b"hash":  # _judge() accepts a listpack for a hashtable, as sets need it
+                self._same(*encoding.words)
+            else:
+                self._judge(encoding, *self._both(*encoding.words))
             words, how = READERS[kind]
             self._same(words[0], key, *words[1:], how=how)
             self.started = time.monotonic()

@@ -22,7 +22,7 @@ READ = {
     b"list": lambda client, key: client.call("LRANGE", key, 0, -1),
     b"hash": lambda client, key: fields_with_times(client, key),
     b"set": lambda client, key: sorted(client.call("SMEMBERS", key)),
-    b"zset": lambda client, key: client.call("ZRANGE", key, 0, -1, "WITHSCORES"),
+    b"zset": lambda client, key: scored_members(client, key),
     b"stream": lambda client, key: stream_contents(client, key),
 }
 
@@ -32,9 +32,20 @@ NO_FIELD_TIMES = (b"unknown command", b"does not know this command")
 SHAPES = (b"radix-tree-keys", b"radix-tree-nodes")  # of memory: not kept
 
 
+def scored_members(client, key):
+    """With scores of 17 digits, as Redis 7.0, release 0.1.0 and tests/data have them."""
+    items = client.call("ZRANGE", key, 0, -1, "WITHSCORES")
+    items[1::2] = [b"%.17g" % float(score) for score in items[1::2]]
+    return items
+
+
 def stream_contents(client, key):
     """Entries, ids, groups, and what is pending in them for whom and since when."""
     info = client.call("XINFO", "STREAM", key, "FULL", "COUNT", 0)
+    for group in info[info.index(b"groups") + 1]:
+        for consumer in group[-1]:
+            if consumer[4] == b"active-time":  # repeats seen-time; older servers lack it
+                del consumer[4:6]
     return [(name, value) for name, value in zip(info[::2], info[1::2]) if name not in SHAPES]
 
 
@@ -45,9 +56,8 @@ def without_seen_times(found):
     if isinstance(found, dict):
         return {name: without_seen_times(value) for name, value in found.items()}
     items = [without_seen_times(item) for item in found]
-    for name in (b"seen-time", b"active-time"):
-        if name in items:
-            del items[items.index(name):items.index(name) + 2]
+    if b"seen-time" in items:
+        items[items.index(b"seen-time") + 1] = None
     return items
 
 

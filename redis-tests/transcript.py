@@ -16,6 +16,7 @@ servers empty and fresh connections:
     !code FOO                         the first word of an error alone
     !outline CONFIG HELP              the lines of a HELP text that are not indented
     !skip DEBUG JMAP                  any reply
+    !changed OBJECT ENCODING set      the reply has changed since Redis 7.0: any reply of that one
     !scan SCAN 0 MATCH a*             whole iterations, the elements in any order
     !send @2 GET key                  sends without reading ...
     !read @2                          ... and reads it here (forms as above: !read-approx 5 @2)
@@ -32,12 +33,19 @@ section has taken so far.
 
 Lines before the first section are options of the file: `!server --requirepass x` starts servers of
 their own with these arguments, `!protocols 2` leaves out the others.
+
+A section is played against the oracle (oracles.py), unless it or its file has one of these lines:
+
+    !baseline                         against Redis 7.0, because Quoris keeps one of its replies
+    !newer                            skipped if the oracle is Redis 7.0, which lacks a command
 """
 
 import re
 import time
 
 from compare import Pair, compare, shorten
+from harness import ORACLE
+from reply_changes import shortest_score
 from resp import Closed, Reply
 
 ESCAPES = {"n": "\n", "r": "\r", "t": "\t", "b": "\b", "a": "\a"}
@@ -77,18 +85,22 @@ def split_line(line):
 class Section:
     """Title, first line's number, and the lines with their numbers."""
 
-    def __init__(self, title):
+    def __init__(self, title, needs):
         self.title, self.lines = title, []
+        self.needs = needs  # "baseline", "newer" or None
 
 
 class CaseFile:
     def __init__(self, path):
         self.arguments, self.protocols, self.sections = [], (2, 3), []
+        self.needs = None
         with open(path, encoding="utf-8") as file:
             for number, line in enumerate(file, 1):
                 line = line.strip()
                 if line.startswith("== "):
-                    self.sections.append(Section(line[3:]))
+                    self.sections.append(Section(line[3:], self.needs))
+                elif line in ("!baseline", "!newer"):
+                    (self.sections[-1] if self.sections else self).needs = line[1:]
                 elif line and not line.startswith("#"):
                     self._add(number, line)
 
@@ -194,6 +206,9 @@ class Player:
     def _do_skip(self, words):
         self._ask_in_form(words, "skip")
 
+    def _do_changed(self, words):
+        self._ask_in_form(words, "skip" if self.servers[1].binary == ORACLE else "exact")
+
     def _do_approx(self, words):
         self._ask_in_form(words[1:], "approx", int(words[0]))
 
@@ -201,7 +216,8 @@ class Player:
         ours, theirs = self._pair(words).scan([word.decode("latin-1") for word in words])
         if isinstance(ours, Reply) and isinstance(theirs, Reply):
             self._check((ours, theirs))
-        elif ours != theirs:
+        elif ours != theirs and not (words[0].upper() == b"ZSCAN" and isinstance(theirs, list)
+                                     and ours == sorted(set(map(shortest_score, theirs)))):
             self._differ(f"quoris {ours}\n    redis  {theirs}")
 
     def _do_send(self, words):
