@@ -85,6 +85,9 @@ APART_MS = 600_000  # no two relative expiries of a session end closer together
 ODD = [b'"', b"'", b"\\", b" ", b"\t"]  # what may spoil an inline command
 # Not among commands whose replies are compared as bytes and not counted.
 NOT_COUNTED = [b"QUIT", b"CLIENT", b"WATCH", b"MULTI", b"WAIT", *BLOCKING]
+# Commands with these words reply with scores or encodings, whose bytes differ from Redis 7.0's.
+CHANGED_SINCE_7_0 = {b"ENCODING", b"WITHSCORES", b"ZADD", b"ZINCRBY", b"ZSCORE", b"ZMSCORE",
+                     b"ZPOPMIN", b"ZPOPMAX", b"ZMPOP", b"ZSCAN"}
 
 
 @dataclass
@@ -423,7 +426,9 @@ class Words(CollectionWords, ValueWords):
         while True:
             command = self.command()
             if command.how == "exact" and command.name not in NOT_COUNTED \
-                    and command.words[1:] != [b"RESETSTAT"]:
+                    and command.words[1:] != [b"RESETSTAT"] \
+                    and CHANGED_SINCE_7_0.isdisjoint(
+                        word.upper() for word in command.words if isinstance(word, bytes)):
                 return command
 
 
