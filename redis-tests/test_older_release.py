@@ -142,6 +142,16 @@ class TwoReleases(Ends):
         self.assertEqual(older.ask("XAUTOCLAIM", key, "g", "carl", 1_000_000, 0, "JUSTID")[1],
                          ["4-0", "6-0"])
 
+    def test_waitaof_sends_older_nodes_nothing_that_they_cannot_read(self):
+        cluster = self.older_cluster(2)
+        newer = cluster.add()
+        newer.begin()
+        self.wait_in_service(cluster, newer)
+        newer.call("SET", "a", "1")
+        self.assertLess(newer.call("WAITAOF", 1, 3, 500)[1], 3)
+        for older in cluster.others(newer):
+            self.assertNotIn("malformed message", older.output())
+
     def test_one_of_this_release_joins_and_leaves(self):
         cluster = self.older_cluster(3)
         joined = cluster.add()

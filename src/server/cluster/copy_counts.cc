@@ -89,7 +89,12 @@ void CopyCounts::ask_for_fsync(const std::shared_ptr<Waiter>& waiter) {
                                                   [this, waiter] { ask_for_fsync(waiter); }));
   };
   Inquiries& inquiries = node_.shared_data()->inquiries();
-  inquiries.ask(member::Word::Kind::fsync, {}, inquiries.answering_nodes(), on_reports,
+  // Release 0.1.0 treats this question as a malformed message and closes the link.
+  std::vector<NodeNumber> nodes = inquiries.answering_nodes();
+  for (const NodeNumber older : node_.cluster()->members_of_first_release()) {
+    std::erase(nodes, older);
+  }
+  inquiries.ask(member::Word::Kind::fsync, {}, nodes, on_reports,
                 Inquiries::kAnswerTimeUs << doublings);
 }
 
