@@ -10,7 +10,7 @@
 namespace quoris::member {
 
 struct Word {
-  // Ordinals are on the wire: append only. One that is not known is passed over.
+  // Ordinals are on the wire: append only. A node closes the link on one that it doesn't know.
   enum class Kind : uint8_t {
     message = 1,        // `text` was published on the channel `subject`
     shard_message = 2,  // ... the shard channel

@@ -36,7 +36,9 @@ std::vector<NodeNumber> Inquiries::answering_nodes() const {
 
 void Inquiries::ask(Word::Kind kind, std::string_view subject, const std::vector<NodeNumber>& nodes,
                     Ended ended, uint64_t answer_time_us) {
-  const uint64_t number = ++last_;
+  // A late answer to an earlier process of this node must not match.
+  constexpr unsigned kBootShift = 40;
+  const uint64_t number = (uint64_t{raw(node_.cluster()->boot())} << kBootShift) | ++last_;
   open_[number] = {.nodes = nodes.size(), .heard = {}, .answers = {}, .ended = std::move(ended)};
   const Question question{.number = number, .from = node_.cluster()->number()};
   for (const NodeNumber node : nodes) {

@@ -28,7 +28,7 @@ class Inquiries {
   // Longer: a slow node is shown with what it has. Shorter: less waiting for one that is gone.
   static constexpr uint64_t kAnswerTimeUs = 500'000;
 
-  // The members that can answer: those that are not down and not of the first release.
+  // The members that can answer: those that are not down and know of inquiries.
   [[nodiscard]] std::vector<NodeNumber> answering_nodes() const;
 
   // `subject`: the word's. `ended` is never called from within this.
