@@ -90,6 +90,30 @@ class OfAMember(ClusterTest):
         recovered = subprocess.run([QUORIS, "recover", "--new-cluster", target],
                                    capture_output=True, text=True)
         self.assertEqual(recovered.returncode, 0, recovered.stdout + recovered.stderr)
+        self.assertNotIn("quoris.backup", os.listdir(target))
+
+    def replace_by_backup(self, member):
+        self.assertEqual(member.call("SET", "key", "value"), b"OK")
+        target = os.path.join(member.folder, "copy")
+        subprocess.run([BACKUP, member.data, target], check=True, capture_output=True)
+        member.kill()
+        member.wipe()
+        os.rename(target, member.data)
+
+    def test_a_member_does_not_start_on_its_backup(self):
+        member = self.cluster(3).nodes[1]
+        self.replace_by_backup(member)
+        status, output = member.run_to_the_end(bare=True)
+        self.assertNotEqual(status, 0)
+        self.assertIn("is a backup of a member", output)
+
+    def test_the_only_member_starts_on_its_backup(self):
+        cluster = self.cluster(1)
+        member = cluster.nodes[0]
+        self.replace_by_backup(member)
+        member.begin(bare=True)
+        cluster.wait(lambda: "value" in member.reply("GET", "key"), "it serves the key", 20)
+        self.assertNotIn("quoris.backup", os.listdir(member.data))
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/control/backup_marker.h"
 #include "cluster/control/departure_marker.h"
 #include "cluster/control/kept_map.h"
 #include "cluster/control/node_file.h"
@@ -247,6 +248,7 @@ Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory
   tell_losses(before, *kept, holdings, print);
   if (Status cleared = clear_departure_markers(disk, directory); !cleared) return cleared;
   if (Status written = write_all(disk, directory, file, snapshot); !written) return written;
+  if (Status cleared = clear_backup_marker(disk, directory); !cleared) return cleared;
   print(fmt::format("Done: the cluster {} has a new id, {}. Nodes of the old one are refused.",
                     map->name, map->id));
   print("Recover ONE node only: two of them would be two clusters. Start it as usual, then the");

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "cluster/bus/mac.h"
+#include "cluster/control/backup_marker.h"
 #include "cluster/control/control.h"
 #include "cluster/raft/raft_files.h"
 #include "cluster/topology/map_check.h"
@@ -82,6 +83,10 @@ Status Control::decide(const StartConfig& config) {
   const std::string kept_secret = file_.secret;
   take_config(config);
   if (Status usable = check_secret(file_.secret); !usable) return usable;
+  const bool has_others = peers_.known_map().members.size() > 1;
+  if (Status status = check_backup_marker(parts_.env.disk, parts_.directory, has_others); !status) {
+    return status;
+  }
   if (is_member) asked_seeds_ = called_seeds_ = config.seeds;
   wants_shared_data_ = config.shares_data;
   file_.boot = BootNumber{raw(file_.boot) + 1};
