@@ -55,8 +55,40 @@ class MovingTest(unittest.TestCase):
             self.assertEqual(client.call("SET", "is it ours", "yes"), b"OK")
             client.call("DEL", "is it ours")
 
+    def check_nothing_is_evicted(self, nodes):
+        """A full node pauses the link. The policy applies again after the switch."""
+        def limit(maxmemory):
+            for node in nodes:
+                with node.client() as client:
+                    client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru",
+                                "maxmemory", maxmemory)
+
+        source, target = self.source(), nodes[0]
+        self.follow(target, source)
+        for node in nodes:
+            wait_until(lambda node=node: info_of(node)["role"] == "slave", "all nodes know")
+        tight = int(info_of(target, "memory")["used_memory"]) + 1_000_000
+        limit(tight)
+        with source.client() as client:
+            client.call("SET", "counter", 1000)
+            client.pipeline([("SET", f"key:{n}", "x" * 20_000) for n in range(400)])
+            client.call("INCR", "counter")
+        wait_until(lambda: "OOM" in info_of(target)["master_link_problem"], "the link pauses")
+        limit(0)
+        self.wait_in_line(target, source)
+        self.switch(target)
+        with target.client() as client:
+            self.assertEqual((client.call("DBSIZE"), client.call("GET", "counter")), (401, b"1001"))
+            limit(tight)
+            wait_until(lambda: client.call("DBSIZE") < 401, "keys are evicted")
+
 
 class ReplicaofTest(MovingTest):
+    def test_nothing_is_evicted(self):
+        target = start_quoris()
+        self.addCleanup(target.stop)
+        self.check_nothing_is_evicted([target])
+
     def move(self, *arguments):
         source = self.source(*arguments)
         target = start_quoris()
@@ -174,6 +206,11 @@ class ReplicaofTest(MovingTest):
 
 
 class ReplicaofClusterTest(MovingTest, ClusterTest):
+    def test_nothing_is_evicted(self):
+        cluster = self.cluster(3)
+        cluster.wait_settled()
+        self.check_nothing_is_evicted(cluster.nodes)
+
     def test_into_a_cluster(self):
         source = self.source()
         cluster = self.cluster(3)

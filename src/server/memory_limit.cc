@@ -4,6 +4,7 @@
 
 #include "server/cluster/shared_data.h"
 #include "server/node.h"
+#include "server/replica/replica.h"
 
 namespace quoris::server {
 
@@ -53,7 +54,10 @@ std::optional<store::EvictionRule> rule_of(EvictionPolicy policy) {
 }
 
 // Nothing: no key may go.
-std::optional<store::EvictionRule> rule_of(const SettingValues& values) {
+std::optional<store::EvictionRule> rule_of(Node& node) {
+  // The source's next INCR would recreate an evicted key with a wrong value.
+  if (node.replica().is_active()) return std::nullopt;
+  const SettingValues& values = node.values();
   auto rule = rule_of(values.maxmemory_policy);
   if (rule) rule->samples = static_cast<size_t>(values.maxmemory_samples);
   return rule;
@@ -103,7 +107,7 @@ MemoryLimit::Outcome MemoryLimit::free_some() {
   if (node_.store().free_some(kFreeStep) > 0) return Outcome::running;
   member::Relief* const others = relief();
   if (others != nullptr) others->note_excess(node_.memory_excess());
-  auto rule = rule_of(node_.values());
+  auto rule = rule_of(node_);
   if (!rule) return Outcome::stuck;
   if (others != nullptr && others->own_share() == 0) return Outcome::shared;
   rule->may_evict = [this](DbIndex db) { return node_.owns(db); };
@@ -156,7 +160,7 @@ void MemoryLimit::evict_for_copies() {
 }
 
 bool MemoryLimit::evict_for(NodeNumber node) {
-  auto rule = rule_of(node_.values());
+  auto rule = rule_of(node_);
   if (!rule) return false;
   rule->may_evict = [this, node](DbIndex db) {
     return node_.owns(db) && relief()->is_copied_at(node, PartitionIndex{raw(db)});

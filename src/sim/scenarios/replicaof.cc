@@ -333,7 +333,7 @@ class Replicaof final : public Scenario {
 };
 
 void configure_replicaof(SimRng& rng, SimOptions& options) {
-  // Eviction would make the copy incomplete.
+  // A full node would pause the link for good.
   options.settings.emplace_back("maxmemory", "0");
   // With several primaries, some learn of a change of the link before its holder does.
   if (options.is_search && !options.is_given("partitions") && rng.chance(700)) {
