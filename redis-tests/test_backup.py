@@ -112,6 +112,7 @@ class OfAMember(ClusterTest):
         member = cluster.nodes[0]
         self.replace_by_backup(member)
         member.begin(bare=True)
+        cluster.wait_agreed(1)
         cluster.wait(lambda: "value" in member.reply("GET", "key"), "it serves the key", 20)
         self.assertNotIn("quoris.backup", os.listdir(member.data))
 
