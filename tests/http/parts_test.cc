@@ -245,7 +245,11 @@ TEST_CASE("http guard: who logs in by which header", "[http]") {
 TEST_CASE("http page: nothing in it needs more than its policy allows", "[http]") {
   CHECK(page().find("<script>") == page().rfind("<script"));
   CHECK(page().find("<style>") == page().rfind("<style"));
-  CHECK(page().find(" style=") == std::string_view::npos);
+  // The chart library, one minified line, has inline styles for a legend that the page doesn't use.
+  const size_t legend = page().find("dygraph-legend-line\" style=");
+  REQUIRE(legend != std::string_view::npos);
+  CHECK(page().find(" style=") > page().rfind('\n', legend));
+  CHECK(page().rfind(" style=") < page().find('\n', legend));
   CHECK(page().find(" onclick=") == std::string_view::npos);
   CHECK(page_policy().find("script-src 'sha256-") != std::string_view::npos);
 }
