@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/fault_point.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
 
@@ -17,9 +18,12 @@ bool ProgressChecker::is_excused(const Operation& operation) {
   }
   if (has_fault_points_ && !is_quiet_) return true;
   if (from_us < world().forming_until_us()) return true;
-  // ALL waits until a lost replica is replaced; CopiesChecker bounds that time.
-  const bool is_failed_at_all = operation.is_at_all && operation.outcome != Outcome::ok;
-  if (is_failed_at_all && from_us < all_in_sync_from_us_) return true;
+  // ALL waits until a lost replica is replaced, and any level may wait for a resync that the
+  // simulator has slowed down. CopiesChecker bounds that time.
+  const bool may_wait_for_resync =
+      operation.is_at_all || QUORIS_LIMIT("data: resyncs go in tiny slices", false, true);
+  const bool has_failed = operation.outcome != Outcome::ok;
+  if (has_failed && may_wait_for_resync && from_us < all_in_sync_from_us_) return true;
   if (disturbances_.of_node(operation.node, from_us, to_us)) return true;
   const bool is_newcomer = world().is_cluster() && operation.error == "LOADING";
   if (!world().shares_data() && !is_newcomer) return false;
