@@ -212,6 +212,22 @@ bool is_sound(const Value& value, Breath& breath) {
   return true;
 }
 
+void read_hash(ValueType type, ByteReader& reader, CollectionReader& collection) {
+  if (type == ValueType::hash) {
+    collection.strings(2);
+  } else if (type == ValueType::hash_zipmap) {
+    collection.block(&visit_zipmap);
+  } else if (type == ValueType::hash_valkey || type == ValueType::hash_timed) {
+    collection.timed_fields(type == ValueType::hash_valkey);
+  } else if (type == ValueType::hash_timed_listpack) {
+    reader.little<int64_t>();  // the earliest time
+    collection.block(&visit_listpack);
+    collection.split_times();
+  } else {
+    collection.block(type == ValueType::hash_ziplist ? &visit_ziplist : &visit_listpack);
+  }
+}
+
 // False: there is no such type here.
 bool read_as(ValueType type, ByteReader& reader, Value& value, Breath& breath) {
   using store::Type;
@@ -240,36 +256,19 @@ bool read_as(ValueType type, ByteReader& reader, Value& value, Breath& breath) {
       collection.strings();
       return true;
     case ValueType::set_intset:
-      is(Type::set);
-      collection.block(&visit_intset);
-      return true;
     case ValueType::set_listpack:
       is(Type::set);
-      collection.block(&visit_listpack);
+      collection.block(type == ValueType::set_intset ? &visit_intset : &visit_listpack);
       return true;
     case ValueType::hash:
-      is(Type::hash);
-      collection.strings(2);
-      return true;
     case ValueType::hash_zipmap:
-      is(Type::hash);
-      collection.block(&visit_zipmap);
-      return true;
     case ValueType::hash_ziplist:
     case ValueType::hash_listpack:
-      is(Type::hash);
-      collection.block(type == ValueType::hash_ziplist ? &visit_ziplist : &visit_listpack);
-      return true;
     case ValueType::hash_valkey:
     case ValueType::hash_timed:
-      is(Type::hash);
-      collection.timed_fields(type == ValueType::hash_valkey);
-      return true;
     case ValueType::hash_timed_listpack:
       is(Type::hash);
-      reader.little<int64_t>();  // the earliest time
-      collection.block(&visit_listpack);
-      collection.split_times();
+      read_hash(type, reader, collection);
       return true;
     case ValueType::zset:
     case ValueType::zset_2:

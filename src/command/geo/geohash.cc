@@ -89,7 +89,10 @@ Square square_at(const Place& place, unsigned steps, double latitude_max) {
 unsigned steps_for(double radius, double latitude) {
   if (radius == 0) return kStepsMax;
   int steps = 1;
-  for (; radius < kMapHalf; radius *= 2) ++steps;
+  while (radius < kMapHalf) {
+    radius *= 2;
+    ++steps;
+  }
   steps -= 2;
   // Squares are narrower towards the poles.
   if (std::abs(latitude) > 66) --steps;

@@ -127,7 +127,7 @@ Parsed<int64_t> field_time(const ExpiryRequest& request, int64_t now_ms,
   if (*number < 0) return std::string(errors::kNegativeExpireTime);
   ExpiryRequest any = request;
   any.must_be_positive = false;
-  const auto at_ms = expiry_argument(any, now_ms, command_name);
+  auto at_ms = expiry_argument(any, now_ms, command_name);
   if (at_ms && *at_ms > store::kLatestFieldMs) return errors::invalid_expire_time(command_name);
   return at_ms;
 }

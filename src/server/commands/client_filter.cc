@@ -21,7 +21,7 @@ constexpr std::string_view kFlags = "ABEIMNOPRSTUbcdeirtux";
 
 }  // namespace
 
-const ClientFilter::Word ClientFilter::kWords[] = {
+const ClientFilter::Word ClientFilter::known_words[] = {
     {"ID", Part::id, true},
     {"TYPE", Part::type, true},
     {"ADDR", Part::address, true},
@@ -57,7 +57,7 @@ std::optional<ClientFilter::Condition> ClientFilter::condition_named(std::string
   constexpr std::string_view kNot = "NOT-";
   const bool is_negated = is(word.substr(0, kNot.size()), kNot);
   if (is_negated) word.remove_prefix(kNot.size());
-  for (const Word& known : kWords) {
+  for (const Word& known : known_words) {
     if (is(word, known.word) && (known.has_negation || !is_negated)) {
       return Condition{.part = known.part, .is_negated = is_negated};
     }

@@ -77,7 +77,7 @@ class ClientFilter {
     bool has_negation;
   };
 
-  static const Word kWords[];
+  static const Word known_words[];
 
   // The condition that a word names, without its value.
   [[nodiscard]] static std::optional<Condition> condition_named(std::string_view word);
