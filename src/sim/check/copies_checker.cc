@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/fault_point.h"
 #include "base/hash.h"
 #include "server/cluster/shared_data.h"
 #include "sim/check/contents.h"
@@ -25,6 +26,12 @@ uint64_t hash_of_entries(store::Keyspace& keyspace) {
   return sum;
 }
 
+// In slices of 256 bytes, a resync of the largest partition (5 MB) alone takes about 12 s.
+uint64_t in_sync_limit_us() {
+  constexpr uint64_t kUsualUs = CopiesChecker::kInLineUs;
+  return QUORIS_LIMIT("data: resyncs go in tiny slices", kUsualUs, 2 * kUsualUs);
+}
+
 }  // namespace
 
 void CopiesChecker::on_turn(Machine& machine) {
@@ -39,7 +46,7 @@ void CopiesChecker::on_turn(Machine& machine) {
   const uint64_t since_us = world().now_us() - quiet_at_us_;
   if (missing.empty()) {
     settled_after_us_ = std::max<uint64_t>(since_us, 1);
-  } else if (since_us > kInLineUs) {
+  } else if (since_us > in_sync_limit_us()) {
     has_complained_ = true;
     complain(fmt::format("{} us: faults have been over for {} ms, and {}", world().now_us(),
                          since_us / 1'000, missing));
