@@ -56,6 +56,13 @@ class Copy {
   // A walk with another copy is under way, to bring this one into line.
   [[nodiscard]] bool is_walking() const { return walk_ != nullptr || installation_ != nullptr; }
 
+  // The primary's changes take effect here as they arrive: the replica is in sync, or a resync
+  // writes straight into it.
+  [[nodiscard]] bool applies_changes() const {
+    if (walk_ != nullptr) return walk_->aside == nullptr;
+    return is_in_line_ && installation_ == nullptr && later_.empty();
+  }
+
   // --- epochs -----------------------------------------------------------------------------------
   void leave_stream(Epoch epoch);
   // Tells `primary` where the copy stands.

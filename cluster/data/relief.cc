@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cluster/data/partition.h"
+
 namespace quoris::data {
 
 namespace {
@@ -53,6 +55,11 @@ void Relief::begin_round(uint64_t excess) {
     const NodeNumber primary = partitions[i].primary.node;
     if (!has_copy(partitions[i], self) || (primary != self && !can_ask(primary))) continue;
     const uint64_t bytes = around_.copies().memory(PartitionIndex{i});
+    if (primary != self && !partitions_[i]->copy().applies_changes()) {
+      // Evictions would free nothing here, and the resync may free all of it.
+      excess -= std::min(excess, bytes);
+      continue;
+    }
     led[primary] += bytes;
     all += bytes;
   }
@@ -60,6 +67,7 @@ void Relief::begin_round(uint64_t excess) {
   next_round_us_ = around_.now_us() + kBetweenRoundsUs;
   has_eased_ = false;
   own_share_ = 0;
+  if (excess == 0) return;
   // Clients' buffers or the program itself take more than the limit: it would cost all data.
   const bool is_in_vain = excess >= all;
   const uint64_t wanted = std::min(excess, kRoundBytesMax);

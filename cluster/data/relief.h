@@ -19,16 +19,21 @@
 #include <cstdint>
 #include <limits>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
+#include <vector>
 
 #include "cluster/data/surroundings.h"
 
 namespace quoris::data {
 
+class Partition;
+
 class Relief {
  public:
-  explicit Relief(Surroundings& around) : around_(around) {}
+  Relief(Surroundings& around, const std::vector<std::unique_ptr<Partition>>& partitions)
+      : around_(around), partitions_(partitions) {}
 
   // --- for the server, which measures memory and evicts: cluster/member/relief.h says what each is
   void note_excess(uint64_t bytes);
@@ -70,6 +75,7 @@ class Relief {
   [[nodiscard]] bool can_ask(NodeNumber node) const;
 
   Surroundings& around_;
+  const std::vector<std::unique_ptr<Partition>>& partitions_;
 
   // Nodes that take this one for full, and the round in which each was told last.
   std::map<NodeNumber, uint64_t> told_;

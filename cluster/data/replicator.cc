@@ -65,7 +65,7 @@ Replicator::Replicator(const Parts& parts, uint16_t partitions)
                .outbox = parts.outbox,
                .partitions = partitions,
                .partition_of = parts.partition_of ? parts.partition_of : by_slot(partitions)}),
-      relief_(*this),
+      relief_(*this, partitions_),
       kept_values_(*this),
       review_(*this, partitions_),
       access_sync_(*this, parts.store, partitions_, partitions),

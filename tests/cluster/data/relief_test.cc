@@ -51,6 +51,24 @@ TEST_CASE("relief: no key goes where that would not help", "[data]") {
   CHECK(asked[0].bytes == 0);
 }
 
+TEST_CASE("relief: nothing is evicted for a replica that is out of sync", "[data]") {
+  Bench bench;
+  follow(bench);
+  const Where where = bench.where();
+  bench.say(kSecond, Change{.where = where, .count = 1, .batch = bench.put("a", "x")});
+  bench.say(kSecond, Change{.where = where, .count = 3, .batch = bench.put("c", "x")});
+  REQUIRE_FALSE(bench.copy().is_in_line());
+  CHECK(ask_for(bench, 10).empty());
+  CHECK(bench.replicator->relief().own_share() == 0);
+
+  const uint64_t request = bench.heard<Standing>(kSecond).at(0).request;
+  bench.say(kSecond, InLine{.where = where, .request = request, .mark = mark_at(where.epoch, 1)});
+  REQUIRE(bench.copy().is_in_line());
+  const std::vector<Full> asked = ask_for(bench, 100);
+  REQUIRE(asked.size() == 1);
+  CHECK(asked[0].bytes == 100);
+}
+
 TEST_CASE("relief: nodes of an earlier program are told nothing", "[data]") {
   Bench bench;
   bench.others_know_upkeep = false;
