@@ -137,10 +137,14 @@ class MemoryScenario final : public Scenario {
   void on_turn(Machine& machine) override {
     server::Node* const node = machine.node();
     if (node == nullptr) return;
-    if (is_limit_lifted() && node->values().maxmemory != 0) lift_limit(*node);
     // The turn may have evicted what it had added.
     was_full_ =
         was_full_ || kEmptyProcessBytes + node->store().memory() + 8 * kValueBytes > kMaxmemory;
+    // The large values of other workloads can fill memory too, and their keys must not be evicted.
+    const bool may_evict_others =
+        fill_ == Fill::never && was_full_ &&
+        node->values().maxmemory_policy != server::EvictionPolicy::noeviction;
+    if ((is_limit_lifted() || may_evict_others) && node->values().maxmemory != 0) lift_limit(*node);
     if (node->stats().keyspace.evicted > 0) QUORIS_REACHED("sim: keys have been evicted");
     if (node->stats().keyspace.evicted > 0 && !was_full_) {
       complain_once(fmt::format("{} has evicted keys, though those of no node fill its memory",
