@@ -108,7 +108,7 @@ groups:
         annotations:
           summary: "The clocks of the nodes differ by more than 0.1 s. Check NTP."
       - alert: QuorisReplicasDiffered
-        expr: increase(quoris_copies_differed_total[1h]) > 0
+        expr: increase(quoris_replicas_differed_total[1h]) > 0
         labels: {severity: warning}
         annotations:
           summary: "Anti-entropy found differing replicas on {{ $labels.instance }}. Check disks and memory."

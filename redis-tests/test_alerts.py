@@ -24,7 +24,7 @@ HEALTHY = {
     "redis_cluster_slots_fail": 0, "quoris_cluster_in_touch": 1, "redis_cluster_known_nodes": 3,
     'quoris_cluster_nodes{state="alive"}': 3, "quoris_cluster_failures_tolerated": 1,
     "quoris_cluster_settled": 1, "quoris_replica_lag_seconds": 0, "quoris_clock_offset_seconds": 0,
-    'quoris_requests_total{end="answered"}': GROWING, "quoris_copies_differed_total": 1,
+    'quoris_requests_total{end="answered"}': GROWING, "quoris_replicas_differed_total": 1,
     "quoris_conflicts_total": 1, "quoris_possible_losses_total": 1,
     "quoris_tls_certificate_expiry_timestamp_seconds": 15 * 86400,
 }
@@ -45,7 +45,7 @@ FAULTS = {
     "QuorisReplicaLagging": {"quoris_replica_lag_seconds": 2},
     "QuorisRequestsFailing": {'quoris_requests_total{end="uncertain"}': GROWING},
     "QuorisClockSkew": {"quoris_clock_offset_seconds": -0.2},
-    "QuorisReplicasDiffered": {"quoris_copies_differed_total": GROWING},
+    "QuorisReplicasDiffered": {"quoris_replicas_differed_total": GROWING},
     "QuorisWriteConflicts": {"quoris_conflicts_total": GROWING},
     "QuorisPossibleDataLoss": {"quoris_possible_losses_total": GROWING},
 }

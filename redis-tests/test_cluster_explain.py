@@ -51,7 +51,7 @@ class Explained(ClusterTest):
         with first.client() as client:
             flat = client.call("EXPLAIN", "greeting")
         self.assertEqual(flat[::2], [b"slot", b"partition", b"epoch", b"primary", b"serving",
-                                     b"owed", b"copies"])
+                                     b"owed", b"copies", b"hint-pending", b"replicas"])
 
     def test_a_node_that_is_held_still_is_shown_and_lags(self):
         node, held = self.shared.nodes[0], self.shared.nodes[2]

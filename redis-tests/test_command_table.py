@@ -14,7 +14,8 @@ NOT_YET = set("""
 # Later ones of Redis and Valkey come last.
 OURS_ALONE = {"waitaof", "cluster|myshardid",
               "nodes", "ring", "fault", "conflicts", "repair", "cluster|cancel", "cluster|join",
-              "cluster|leave", "cluster|moves", "cluster|plan", "cluster|remove", "consistency",
+              "cluster|leave", "cluster|moves", "cluster|plan", "cluster|rebalance",
+              "cluster|remove", "consistency",
               "client|setinfo", "client|no-touch", "explain", "latency|loop", "waitconverged",
               "increx", "msetex", "xackdel", "xdelex", "xnack",
               "delex", "delifeq", "digest", "hexpire", "hpexpire", "hexpireat", "hpexpireat",

@@ -109,6 +109,7 @@ class ReplicaofTest(MovingTest):
         self.wait_in_line(target, source)
         self.assertEqual(info_of(target)["master_not_taken"], "0")
         self.assertEqual(info_of(target)["master_full_copies"], "1")
+        self.assertEqual(info_of(target)["master_full_syncs"], "1")
         self.switch(target)
         self.assertGreater(check_same(self, source, target, databases=3), 6 * KEYS)
 

@@ -255,7 +255,7 @@ def main():
     parser.add_argument("--partitions", type=int, default=0,
                         help="of back, equal, join and churn (as by default)")
     parser.add_argument("--moves", type=int, default=0,
-                        help="moves-per-second of join (as many as can)")
+                        help="rebalance-rate of join (as many as can)")
     options = parser.parse_args()
     names = options.parts.split(",")
     if not set(names) <= set(PARTS):

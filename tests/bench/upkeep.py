@@ -179,7 +179,7 @@ def join(options):
         first, ports = cluster.nodes[0], [node.port for node in cluster.nodes]
         set_keys(first.port, options.keys)
         come_to_rest(cluster.nodes)
-        first.ask("CONFIG", "SET", "moves-per-second", str(options.moves))
+        first.ask("CONFIG", "SET", "rebalance-rate", str(options.moves))
         rate = int(Rounds(ports, LOAD_S, 1, READ, WRITE).result().rate / 4)
         before = Rounds(ports, BEFORE_S, 1, READ, WRITE, rate=rate).result()
         places = copies_of(first)

@@ -36,7 +36,7 @@ const run = async (words) => (await post(words)).result;
 
 /** In words. @param {any} told what EXPLAIN says */
 function verdictOn(told) {
-  const copies = told.copies.filter((copy) => copy.part !== "coming");
+  const copies = told.replicas.filter((copy) => copy.role !== "coming");
   const heard = copies.filter((copy) => copy.answered);
   const versions = new Set(heard.map((copy) => copy.version));
   const all = heard.length === 1 ? "One replica" : `All ${heard.length} replicas`;
@@ -48,7 +48,7 @@ function verdictOn(told) {
   if (heard.length === 0) text = "No replica answered.";
   else if (!isWhole) text += ` ${copies.length - heard.length} of ${copies.length} didn't answer.`;
   if (!told.serving) text += " Its primary doesn't serve it at the moment.";
-  if (told.owed) text += " A newer write waits here for the primary.";
+  if (told["hint-pending"]) text += " A newer write waits here for the primary.";
   return text;
 }
 
@@ -62,13 +62,13 @@ function valueOf(copy, newest) {
 /** @param {any} told what EXPLAIN says */
 function showCopies(told) {
   // They don't fit into a number, and come as text.
-  const versions = told.copies.map((copy) => BigInt(copy.version ?? 0));
+  const versions = told.replicas.map((copy) => BigInt(copy.version ?? 0));
   const newest = versions.reduce((most, version) => (version > most ? version : most), 0n);
-  fill($("copy-rows"), "copy-row", told.copies, (copy, row) => {
+  fill($("copy-rows"), "copy-row", told.replicas, (copy, row) => {
     row.dataset.value = valueOf(copy, newest);
     return {
       name: visible(copy.name, 40),
-      part: visible(copy.part),
+      part: visible(copy.role),
       value: valueOf(copy, newest),
       written: copy["age-ms"] === null ? UNKNOWN : `${time(copy["age-ms"] * 1000)} ago`,
     };

@@ -13,7 +13,7 @@
 const MEMORY_WARNS = 0.9;
 const CLOCK_WARNS_US = 100_000;
 const LAG_WARNS_MS = 1000;
-const RESUME = "CLUSTER MOVES RESUME";
+const RESUME = "CLUSTER REBALANCE RESUME";
 
 /** @type {Grade[]} */
 const ORDER = ["bad", "warn", "good", "note"];
@@ -101,7 +101,8 @@ function otherStates(status) {
 
 /** @param {Status} status */
 function moves({ cluster, nodes }) {
-  const { under_way: running = 0, waiting = 0, paused, seconds_left: left } = cluster.moves ?? {};
+  const { under_way: running = 0, waiting = 0, paused, seconds_left: left } =
+    cluster.rebalancing ?? {};
   const open = running + waiting;
   if (paused && open > 0) {
     return [warn(`Rebalancing is paused: ${count(open)} partitions wait for ${RESUME}.`)];
@@ -116,7 +117,7 @@ function moves({ cluster, nodes }) {
 
 /** Trouble that a node can have in a cluster or alone. @param {Status} status */
 function* health(status) {
-  const { log, lag } = status.figures ?? {};
+  const { log, lag } = status.stats ?? {};
   const disk = "look at its disk.";
   if (log?.last_write_ok === false) yield bad(`${named(status.node)} can't write its log: ${disk}`);
   if (log?.last_snapshot_ok === false) {
@@ -147,14 +148,14 @@ function* health(status) {
 
 /** What clients were told in the last seconds. @param {Status} status @param {Past} past */
 function answers(status, { earlier }) {
-  if (!earlier?.figures || !status.figures) return [];
+  if (!earlier?.stats || !status.stats) return [];
   const passed = seconds(Math.round((status.time_ms - earlier.time_ms) / 1000));
   return [
     ["refused", "commands were refused, because too few replicas answered"],
     ["uncertain", "commands ended as -UNCERTAIN"],
     ["conflicts", "writes lost against newer ones (see CONFLICTS)"],
   ].flatMap(([field, what]) => {
-    const more = status.figures[field] - earlier.figures[field];
+    const more = status.stats[field] - earlier.stats[field];
     return more > 0 ? [warn(`${count(more)} ${what} in the last ${passed}.`)] : [];
   });
 }

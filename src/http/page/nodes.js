@@ -10,11 +10,11 @@ function totalKeys({ nodes, partitions }) {
   /** @type {NodeStatus[]} */
   const heard = nodes.filter((/** @type {NodeStatus} */ node) => Number.isFinite(node.keys));
   const self = heard.find((node) => node.is_self);
-  if (!partitions || (self && self.copies === partitions.length)) return count(self && self.keys);
+  if (!partitions || (self && self.replicas === partitions.length)) return count(self && self.keys);
   /** @param {string} field */
   const sum = (field) => heard.reduce((total, node) => total + node[field], 0);
-  if (!(sum("copies") > 0)) return UNKNOWN;
-  const keys = Math.round((sum("keys") * partitions.length) / sum("copies"));
+  if (!(sum("replicas") > 0)) return UNKNOWN;
+  const keys = Math.round((sum("keys") * partitions.length) / sum("replicas"));
   return `about ${count(keys)}`; // the other nodes' counts are some seconds old
 }
 

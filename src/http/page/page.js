@@ -112,7 +112,7 @@ function showNodes({ cluster, nodes }) {
       memory: bytes(node.memory) + (meter.hidden ? "" : ` of ${bytes(node.maxmemory)}`),
       keys: count(node.keys),
       primaries: count(node.primaries),
-      copies: count(node.copies) + (node.arriving > 0 ? ` + ${count(node.arriving)}` : ""),
+      copies: count(node.replicas) + (node.arriving > 0 ? ` + ${count(node.arriving)}` : ""),
     };
   });
 }
@@ -150,23 +150,23 @@ function pace(read) {
 }
 
 /** @param {Status} status */
-function showClients({ figures }) {
-  const { p50, p99, p999 } = figures?.latency_us ?? {};
+function showClients({ stats }) {
+  const { p50, p99, p999 } = stats?.latency_us ?? {};
   fillPairs("answers", [
-    ["Connected", count(figures?.clients)],
+    ["Connected", count(stats?.clients)],
     ["Latency p50", time(p50)],
     ["Latency p99", time(p99)],
     ["Latency p99.9", time(p999)],
-    ["Refused", count(figures?.refused)],
-    ["Uncertain", count(figures?.uncertain)],
+    ["Refused", count(stats?.refused)],
+    ["Uncertain", count(stats?.uncertain)],
   ]);
-  const used = Object.entries(figures?.levels ?? {}).filter(
+  const used = Object.entries(stats?.levels ?? {}).filter(
     ([, totals]) => totals?.reads > 0 || totals?.writes > 0,
   );
   fill($("level-rows"), "level-row", used, ([level]) => ({
     level: visible(level).toUpperCase(),
-    reads: count(pace((status) => status.figures?.levels?.[level]?.reads)),
-    writes: count(pace((status) => status.figures?.levels?.[level]?.writes)),
+    reads: count(pace((status) => status.stats?.levels?.[level]?.reads)),
+    writes: count(pace((status) => status.stats?.levels?.[level]?.writes)),
   }));
   $("levels").querySelector("table").hidden = used.length === 0;
   $("no-levels").hidden = used.length > 0;
@@ -179,8 +179,8 @@ const SYNCED = {
 };
 
 /** @param {Status} status */
-function showData({ cluster, figures }) {
-  const { lag, log } = figures ?? {};
+function showData({ cluster, stats }) {
+  const { lag, log } = stats ?? {};
   const behind = (lag ?? [])
     .filter((copy) => copy.changes > 0)
     .map((copy) => {
@@ -195,17 +195,17 @@ function showData({ cluster, figures }) {
   /** @type {[string, string][]} */
   const pairs = [
     ["Append-only log", log?.last_write_ok === false ? "can't be written" : written],
-    ["Evicted keys", count(figures?.evicted_keys)],
+    ["Evicted keys", count(stats?.evicted_keys)],
   ];
   if (cluster) {
     pairs.unshift(
       ["Replicas", !lag ? UNKNOWN : behind.length > 0 ? behind.join("; ") : "in sync"],
-      ["Pending hints", count(figures?.owed_writes)],
-      ["Conflicts", count(figures?.conflicts)],
+      ["Pending hints", count(stats?.hints_pending)],
+      ["Conflicts", count(stats?.conflicts)],
       [
         "Replicas repaired",
-        count(figures?.repairs) +
-          (figures?.keys_repaired > 0 ? `, ${count(figures.keys_repaired)} keys` : ""),
+        count(stats?.repairs) +
+          (stats?.keys_repaired > 0 ? `, ${count(stats.keys_repaired)} keys` : ""),
       ],
     );
   }

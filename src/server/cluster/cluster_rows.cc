@@ -267,6 +267,27 @@ constexpr CommandSpec slots() {
   return row;
 }
 
+constexpr CommandSpec rebalance() {
+  return {.name = "REBALANCE",
+          .arity = 3,
+          .flags = kChanges | noscript | no_multi,
+          .group = CommandGroup::cluster,
+          .since = "0.2.0",
+          .complexity = "O(1); the answer comes once the map says so",
+          .summary = "Pauses or resumes the rebalancing of partitions.",
+          .arguments = kMovesArguments,
+          .node_handler = &handle_cluster_moves};
+}
+
+constexpr CommandSpec moves_alias() {
+  CommandSpec row = rebalance();
+  row.name = "MOVES";
+  row.since = "0.1.0";
+  row.deprecated_since = "0.2.0";
+  row.replaced_by = "`CLUSTER REBALANCE`";
+  return row;
+}
+
 constexpr CommandSpec plan() {
   CommandSpec row =
       report("PLAN", "Tells what the cluster moves, or would move, and how long that takes.",
@@ -366,15 +387,7 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .node_handler = &handle_cluster_leave},
     since_7(report("LINKS", "Lists the open connections with other nodes.", &handle_cluster_links)),
     meet(),
-    {.name = "MOVES",
-     .arity = 3,
-     .flags = kChanges | noscript | no_multi,
-     .group = CommandGroup::cluster,
-     .since = "0.1.0",
-     .complexity = "O(1); the answer comes once the map says so",
-     .summary = "Lets no partition move until RESUME.",
-     .arguments = kMovesArguments,
-     .node_handler = &handle_cluster_moves},
+    moves_alias(),
     {.name = "MYID",
      .arity = 2,
      .flags = stale,
@@ -394,6 +407,7 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .node_handler = &handle_cluster_myshardid},
     report("NODES", "Lists the nodes with their slots, a line each.", &handle_cluster_nodes),
     plan(),
+    rebalance(),
     {.name = "REMOVE",
      .arity = -3,
      .flags = kChanges | noscript | no_multi,

@@ -52,8 +52,10 @@ void write_consistency_section(Node& node, InfoWriter& out) {
   SharedData* const shared = node.shared_data();
   if (shared == nullptr) return;
   const member::Figures total = shared->replication().shown().total;
-  out.add("consistency_copies_compared", total.copies_compared);
-  out.add("consistency_copies_differed", total.copies_differed);
+  out.add(Aliased{"consistency_replicas_compared", "consistency_copies_compared"},
+          total.copies_compared);
+  out.add(Aliased{"consistency_replicas_differed", "consistency_copies_differed"},
+          total.copies_differed);
   out.add("consistency_values_compared", total.values_compared);
   out.add("consistency_values_differed", total.leaves_differed);
 }
@@ -105,10 +107,12 @@ void write_cluster_section(Node& node, InfoWriter& out) {
   out.add("cluster_partitions_moving", moving);
   if (cluster->is_member()) {
     const topology::MoveFigures moves = node.map_watch()->moves.figures();
-    out.add("cluster_moves", moves.is_paused ? "paused" : "running");
-    out.add("cluster_copies_made", moves.done);
-    out.add("cluster_copies_to_make", moves.left);
-    out.add("cluster_moves_seconds_left", moves.seconds_left);
+    out.add(Aliased{"cluster_rebalancing", "cluster_moves"},
+            moves.is_paused ? "paused" : "running");
+    out.add(Aliased{"cluster_replicas_created", "cluster_copies_made"}, moves.done);
+    out.add(Aliased{"cluster_replicas_to_create", "cluster_copies_to_make"}, moves.left);
+    out.add(Aliased{"cluster_rebalancing_seconds_left", "cluster_moves_seconds_left"},
+            moves.seconds_left);
   }
   out.add("cluster_replication_wanted", map.replication_wanted);
   out.add("cluster_replication_in_force", map.replication_in_force);
@@ -118,39 +122,55 @@ void write_cluster_section(Node& node, InfoWriter& out) {
   out.add("cluster_links_silent", channel.troubles.silent);
 }
 
+namespace {
+
+// These lines contain field names of their own, so an alias changes more than the line's name.
+void write_replica_lines(const member::Replication& replication, const topology::ClusterMap& map,
+                         const CopiesHere& local, InfoWriter& out) {
+  constexpr Aliased kReplicas{"replicas", "copies"};
+  constexpr Aliased kInSync{"in_sync", "in_line"};
+  const std::vector<member::Followers> peers = replication.followers();
+  for (const auto spelling : {&Aliased::name, &Aliased::alias}) {
+    const std::string_view replicas = kReplicas.*spelling;
+    const std::string_view in_sync = kInSync.*spelling;
+    out.line("{0}_here:{0}={1},{2}={3}", replicas, local.held, in_sync, local.in_line);
+    // Named by a number that never changes, as Redis names its slaves.
+    for (const member::Followers& peer : peers) {
+      const topology::Member* const member = map.find(peer.node);
+      out.line("{}_at{}:name={},state={},full={},{}={},{}={},lag={},lag_bytes={},lag_ms={}",
+               replicas, raw(peer.node), member != nullptr ? member->name : std::string(),
+               state_of(peer), peer.is_full ? 1 : 0, replicas, peer.copies, in_sync, peer.in_line,
+               peer.lag, peer.lag_bytes, peer.lag_us / kUsPerMs);
+    }
+  }
+}
+
+}  // namespace
+
 void write_copies(Node& node, InfoWriter& out) {
   if (node.shared_data() == nullptr) return;
   const member::Replication& replication = node.shared_data()->replication();
   const topology::ClusterMap& map = node.cluster()->map();
   const CopiesHere copies = copies_here(node);
-  out.add("copies_led", copies.led);
-  out.line("copies_here:copies={},in_line={}", copies.held, copies.in_line);
-  // Named by a number that never changes, as Redis names its slaves.
-  for (const member::Followers& followers : replication.followers()) {
-    const topology::Member* const member = map.find(followers.node);
-    out.line(
-        "copies_at{}:name={},state={},full={},copies={},in_line={},lag={},lag_bytes={},lag_ms={}",
-        raw(followers.node), member != nullptr ? member->name : std::string(), state_of(followers),
-        followers.is_full ? 1 : 0, followers.copies, followers.in_line, followers.lag,
-        followers.lag_bytes, followers.lag_us / kUsPerMs);
-  }
-  out.add("copies_routes", format_routes(map, replication.routes()));
+  out.add(Aliased{"partitions_led", "copies_led"}, copies.led);
+  write_replica_lines(replication, map, copies, out);
+  out.add(Aliased{"relay_routes", "copies_routes"}, format_routes(map, replication.routes()));
   const member::ShownCopies shown = replication.shown();
-  out.add("copies_walks_given", shown.walks.given);
-  out.add("copies_walks_waiting", shown.walks.waiting);
-  out.add("copies_walks_taken", shown.walks.taken);
+  out.add(Aliased{"resyncs_sending", "copies_walks_given"}, shown.walks.given);
+  out.add(Aliased{"resyncs_waiting", "copies_walks_waiting"}, shown.walks.waiting);
+  out.add(Aliased{"resyncs_receiving", "copies_walks_taken"}, shown.walks.taken);
   const member::Figures& total = shown.total;
-  out.add("copies_changes_resent", total.tail_changes);
-  out.add("copies_keys_sent", total.walk_keys);
-  out.add("copies_keys_taken", total.walk_keys_taken);
-  out.add("copies_possible_losses", total.losses);
-  out.add("copies_compared", total.copies_compared);
-  out.add("copies_differed", total.copies_differed);
+  out.add(Aliased{"backlog_changes_resent", "copies_changes_resent"}, total.tail_changes);
+  out.add(Aliased{"resync_keys_sent", "copies_keys_sent"}, total.walk_keys);
+  out.add(Aliased{"resync_keys_received", "copies_keys_taken"}, total.walk_keys_taken);
+  out.add(Aliased{"possible_losses", "copies_possible_losses"}, total.losses);
+  out.add(Aliased{"replicas_compared", "copies_compared"}, total.copies_compared);
+  out.add(Aliased{"replicas_differed", "copies_differed"}, total.copies_differed);
   out.add("repairs", total.repairs);
   out.add("read_repairs", total.read_repairs);
   out.add("keys_repaired", total.keys_repaired);
-  out.add("copies_reads_agreed", shown.reads_agreed);
-  out.add("copies_memory", shown.memory);
+  out.add(Aliased{"replica_quorum_reads", "copies_reads_agreed"}, shown.reads_agreed);
+  out.add(Aliased{"replication_memory", "copies_memory"}, shown.memory);
 }
 
 void write_raft_section(Node& node, InfoWriter& out) {

@@ -61,9 +61,9 @@ void write_copy(resp::ReplyWriter& reply, const topology::ClusterMap& map,
   Fields fields(reply);
   fields.number("number", raw(node));
   fields.text("name", member == nullptr ? std::string() : member->name);
-  fields.text("part", part_of(explanation.entry, node));
+  fields.text(Aliased{"role", "part"}, part_of(explanation.entry, node));
   fields.number("answered", copy == nullptr ? 0 : 1);
-  fields.number("in-line", shown.in_line);
+  fields.number(Aliased{"in-sync", "in-line"}, shown.in_line);
   fields.number("epoch", shown.epoch);
   fields.number("position", shown.position);
   fields.number("lag", shown.lag);
@@ -95,10 +95,12 @@ void write_explanation(resp::ReplyWriter& reply, const topology::ClusterMap& map
   fields.number("epoch", raw(explanation.entry.epoch));
   fields.text("primary", name_and_address(map, primary));
   fields.number("serving", leading != nullptr && leading->is_serving ? 1 : 0);
-  fields.number("owed", explanation.is_owed ? 1 : 0);
-  fields.begin("copies");
-  reply.array(nodes.size());
-  for (const NodeNumber node : nodes) write_copy(reply, map, explanation, node, now_ms);
+  fields.number(Aliased{"hint-pending", "owed"}, explanation.is_owed ? 1 : 0);
+  fields.aliased(Aliased{"replicas", "copies"}, [&](std::string_view name) {
+    fields.begin(name);
+    reply.array(nodes.size());
+    for (const NodeNumber node : nodes) write_copy(reply, map, explanation, node, now_ms);
+  });
 }
 
 }  // namespace quoris::server

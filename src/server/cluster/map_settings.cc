@@ -29,6 +29,11 @@ std::optional<Wish> wish_of(const SettingRow& row, NodeNumber self) {
   return std::nullopt;
 }
 
+// The map keeps a renamed setting under the name that nodes of older versions read.
+std::string_view name_in_map(const SettingRow& row) {
+  return row.alias == topology::kMoveRateSetting ? row.alias : row.name;
+}
+
 std::string default_value(const SettingRow& row) {
   static const SettingValues defaults;
   return format_setting(row, defaults);
@@ -38,9 +43,9 @@ std::string default_value(const SettingRow& row) {
 std::optional<std::string> value_in_map(const ClusterMap& map, const SettingRow& row,
                                         NodeNumber self) {
   if (const std::optional<Wish> wish = wish_of(row, self)) return present_value(map, *wish);
-  if (const std::string* value = map.find_setting(row.name)) return *value;
+  if (const std::string* value = map.find_setting(name_in_map(row))) return *value;
   // The leader acts on what the map says, and on nothing else.
-  if (row.name == topology::kMoveRateSetting ||
+  if (name_in_map(row) == topology::kMoveRateSetting ||
       (row.name == topology::kBootstrapExpectSetting && topology::is_forming(map))) {
     return default_value(row);
   }
@@ -124,7 +129,7 @@ bool set_in_map(NodeContext& context, std::span<const Settings::Change> changes)
     wish->value = *value;
     change_map(context, steps_to(*wish));
   } else {
-    const topology::SetSetting change{.name = std::string(row.name), .value = *value};
+    const topology::SetSetting change{.name = std::string(name_in_map(row)), .value = *value};
     change_map(context,
                {[change](const ClusterMap& /*map*/) { return topology::MapChange(change); }});
   }
@@ -137,7 +142,7 @@ std::vector<topology::Setting> settings_to_found_with(const Settings& settings) 
     const bool is_of_all = row.has(in_map) && !wish_of(row, topology::kNoNode);
     if (!is_of_all || !settings.is_given(row.name)) continue;
     found.push_back(
-        {.name = std::string(row.name), .value = format_setting(row, settings.values())});
+        {.name = std::string(name_in_map(row)), .value = format_setting(row, settings.values())});
   }
   for (topology::Setting& user : users_to_found_with(settings.values())) {
     found.push_back(std::move(user));

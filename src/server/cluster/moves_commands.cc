@@ -1,4 +1,4 @@
-// CLUSTER PLAN, CANCEL and MOVES: what moves, and how operators stop it.
+// CLUSTER PLAN, CANCEL and REBALANCE: what moves, and how operators stop it.
 #include <fmt/format.h>
 
 #include <algorithm>

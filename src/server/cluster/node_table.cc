@@ -155,11 +155,11 @@ void write_nodes_full(resp::ReplyWriter& reply, const ClusterView& view,
     fields.number("map-version", details[i].map_version);
     fields.number("keys", details[i].keys);
     fields.number("partitions-behind", details[i].behind);
-    fields.text("program", member.program);
+    fields.text(Aliased{"version", "program"}, member.program);
     fields.text("raft", details[i].raft);
     fields.number("failures-tolerated", tolerated);
-    fields.number("copies-moved", copies_of(moves, i).done);
-    fields.number("copies-to-move", copies_of(moves, i).left);
+    fields.number(Aliased{"replicas-moved", "copies-moved"}, copies_of(moves, i).done);
+    fields.number(Aliased{"replicas-to-move", "copies-to-move"}, copies_of(moves, i).left);
   }
 }
 
@@ -214,17 +214,17 @@ void write_plan(resp::ReplyWriter& reply, const ClusterMap& map, const ShownPlan
   Fields fields(reply);
   fields.text("state", state.is_settled ? "settled" : "unsettled");
   fields.number("partitions", map.partitions.size());
-  fields.number("copies-of-each", map.replication_in_force);
+  fields.number(Aliased{"replication-factor", "copies-of-each"}, map.replication_in_force);
   fields.number("failures-tolerated", shown.failures_tolerated);
   fields.number("moving", plan.moving);
   fields.number("to-move", plan.moves.size());
   fields.number("to-hand-over", plan.handovers.size());
   fields.number("blocked", plan.blocked);
   fields.number("behind", state.behind);
-  fields.number("copies-down", state.down);
-  fields.text("moves", shown.moves.is_paused ? "paused" : "running");
-  fields.number("copies-made", shown.moves.done);
-  fields.number("copies-to-make", shown.moves.left);
+  fields.number(Aliased{"replicas-down", "copies-down"}, state.down);
+  fields.text(Aliased{"rebalancing", "moves"}, shown.moves.is_paused ? "paused" : "running");
+  fields.number(Aliased{"replicas-created", "copies-made"}, shown.moves.done);
+  fields.number(Aliased{"replicas-to-create", "copies-to-make"}, shown.moves.left);
   fields.number("seconds-left", shown.moves.seconds_left);
   fields.begin("nodes");
   write_changes(reply, map, plan);

@@ -327,10 +327,10 @@ void write_replication(Node& node, InfoWriter& out) {
   SharedData* const shared = node.shared_data();
   if (shared == nullptr || !shared->has_begun()) return;
   const member::ShownCopies copies = shared->replication().shown();
-  out.add("may_owe_writes", copies.may_owe ? 1 : 0);
-  out.add("owed_writes", copies.owed_writes);
-  out.add("owed_writes_lost", copies.lost_writes);
-  out.add("remembered_removals", copies.removals);
+  out.add(Aliased{"may_store_hints", "may_owe_writes"}, copies.may_owe ? 1 : 0);
+  out.add(Aliased{"hints_pending", "owed_writes"}, copies.owed_writes);
+  out.add(Aliased{"write_conflicts", "owed_writes_lost"}, copies.lost_writes);
+  out.add(Aliased{"tombstones", "remembered_removals"}, copies.removals);
 }
 
 void write_cpu(Node& node, InfoWriter& out) {

@@ -13,6 +13,8 @@
 #include <string>
 #include <string_view>
 
+#include "server/aliased_name.h"
+
 namespace quoris::server {
 
 class Node;
@@ -27,6 +29,12 @@ class InfoWriter {
   template <class T>
   void add(std::string_view name, const T& value) {
     fmt::format_to(std::back_inserter(out_), "{}:{}\r\n", name, value);
+  }
+
+  template <class T>
+  void add(const Aliased& field, const T& value) {
+    add(field.name, value);
+    add(field.alias, value);
   }
 
   // Adds a number with as many decimals as Redis shows there.

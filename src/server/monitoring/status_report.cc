@@ -85,13 +85,14 @@ std::string member_name(const topology::ClusterMap& map, NodeNumber node) {
 
 void write_moves(const Look& look, JsonWriter& out) {
   const topology::Plan& plan = look.plan.plan;
-  out.name("moves");
+  out.name("rebalancing");
   out.begin_object();
   out.number("under_way", plan.moving);
   out.number("waiting", plan.moves.size() + plan.handovers.size());
   out.boolean("paused", look.plan.moves.is_paused);
   out.number("seconds_left", look.plan.moves.seconds_left);
   out.end_object();
+  out.alias("moves");
 }
 
 void write_cluster(const Look& look, JsonWriter& out) {
@@ -136,7 +137,8 @@ void write_member(const Look& look, size_t index, const topology::Holding& holdi
   out.number("weight", topology::weight_of(look.map(), member));
   out.text("version", member.program);
   out.number("primaries", holding.primary);
-  out.number("copies", holding.replica);
+  out.number("replicas", holding.replica);
+  out.alias("copies");
   out.number("arriving", holding.coming);
   optional_number(out, "keys", details.keys);
   optional_number(out, "memory", load(&member::ShownLoad::memory));
@@ -229,7 +231,8 @@ void write_upkeep(const Look& look, JsonWriter& out) {
   write_lag(look, replication, out);
   const member::ShownCopies copies =
       replication == nullptr ? member::ShownCopies() : replication->shown();
-  out.number("owed_writes", copies.owed_writes);
+  out.number("hints_pending", copies.owed_writes);
+  out.alias("owed_writes");
   out.number("conflicts", copies.lost_writes);
   out.number("repairs", copies.total.repairs);
   out.number("keys_repaired", copies.total.keys_repaired);
@@ -250,7 +253,7 @@ void write_log(Node& node, JsonWriter& out) {
 void write_figures(const Look& look, JsonWriter& out) {
   Node& node = look.node;
   const NodeStats& stats = node.stats();
-  out.name("figures");
+  out.name("stats");
   out.begin_object();
   out.number("ops_per_s", stats.ops_rate.per_second());
   out.number("clients", node.clients().count());
@@ -262,6 +265,7 @@ void write_figures(const Look& look, JsonWriter& out) {
   write_upkeep(look, out);
   write_log(node, out);
   out.end_object();
+  out.alias("figures");
 }
 
 std::string one_line(const std::vector<std::string>& arguments) {

@@ -410,7 +410,7 @@ void Replica::write_more_info(InfoWriter& out) const {
   }
   out.add("master_link_problem",
           applier_ && !applier_->problem().empty() ? applier_->problem() : problem_);
-  out.add("master_full_copies", full_copies_);
+  out.add(Aliased{"master_full_syncs", "master_full_copies"}, full_copies_);
   out.add("master_not_taken", left_out_.total());
   out.add("master_not_taken_kinds", left_out_.counts());
 }

@@ -647,7 +647,8 @@ constexpr SettingRow kRows[] = {
          "what it should have, and the log tells. It costs some bytes for each partition. Values "
          "in memory are read again and compared as well, as many as a few milliseconds a second "
          "allow. 0: never."},
-    {.name = "moves-per-second",
+    {.name = "rebalance-rate",
+     .alias = "moves-per-second",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,
      .kind = Integer{.field = &V::moves_per_second, .low = 0, .high = int64_t{topology::kSlots}},

@@ -27,7 +27,7 @@ def node(number: int, **more: Any) -> Status:
     """One that is well, but for `more`."""
     return {"id": f"node{number}", "number": number, "address": f"10.0.0.{number}:7001",
             "role": "follower", "state": "alive", "is_self": number == 1, "rack": "", "weight": 1,
-            "version": "0.1.0", "primaries": 0, "copies": 0, "arriving": 0, "keys": 1_204_000,
+            "version": "0.1.0", "primaries": 0, "replicas": 0, "arriving": 0, "keys": 1_204_000,
             "memory": 812 * MB, "maxmemory": 2048 * MB, "ops_per_s": 0, "clock_offset_us": 10,
             "if_it_fails": None, **more}
 
@@ -47,7 +47,7 @@ def figures(second: float, nodes: list[Status]) -> Status:
             "evicted_keys": 0, "levels": levels(second, pace), "refused": 0, "uncertain": 0,
             "latency_us": {"p50": 61, "p99": 340, "p999": 1900},
             "lag": [{"node": each["id"], "changes": 0, "bytes": 0, "ms": 0} for each in others],
-            "owed_writes": 0, "conflicts": 0, "repairs": 0, "keys_repaired": 0,
+            "hints_pending": 0, "conflicts": 0, "repairs": 0, "keys_repaired": 0,
             "log": {"appendonly": True, "fsync": "everysec", "last_write_ok": True,
                     "last_snapshot_ok": True}}
 
@@ -61,7 +61,7 @@ def cluster(second: float, nodes: list[Status], partitions: int = 512, leader: i
         if each["number"] == leader:
             each["role"] = "leader"
         each["primaries"] = sum(place[0] == each["number"] for place in places)
-        each["copies"] = sum(each["number"] in place for place in places)
+        each["replicas"] = sum(each["number"] in place for place in places)
         if each["state"] != "down":
             wave = math.sin(second / 9 + each["number"]) + math.sin(second * 1.7 + each["number"])
             each["ops_per_s"] = int(8200 + 900 * wave)
@@ -72,9 +72,10 @@ def cluster(second: float, nodes: list[Status], partitions: int = 512, leader: i
         "cluster": {"name": "", "leader": leaders[0] if leaders else None, "in_touch": True,
                     "map_version": 12, "replication_factor": 3, "partitions": len(places),
                     "failures_tolerated": failures, "settled": True,
-                    "moves": {"under_way": 0, "waiting": 0, "paused": False, "seconds_left": None},
+                    "rebalancing": {"under_way": 0, "waiting": 0, "paused": False,
+                                    "seconds_left": None},
                     "faults": [], "may_fault": False},
-        "nodes": nodes, "partitions": places, "figures": figures(second, nodes),
+        "nodes": nodes, "partitions": places, "stats": figures(second, nodes),
         "slow": [
             {"time_s": 1_789_999_940, "us": 48_200, "command": "KEYS user:*",
              "client": "10.0.0.9:50112"},
@@ -108,7 +109,7 @@ def recorded(status: Status) -> Status:
 def alone(second: float) -> Status:
     status = cluster(second, [node(1, id="quoris", address="127.0.0.1:6379")], leader=1,
                      places=[[1]])
-    status["nodes"][0].update(primaries=None, copies=None)
+    status["nodes"][0].update(primaries=None, replicas=None)
     return {**status, "cluster": None, "partitions": None}
 
 
@@ -136,8 +137,8 @@ def dead(second: float) -> Status:
     nodes[1]["ops_per_s"] = None
     status["cluster"]["settled"] = False
     behind = int((second - 4) * 900)
-    status["figures"]["lag"][0] = {"node": "node2", "changes": behind, "bytes": behind * 64,
-                                   "ms": int((second - 4) * 1000)}
+    status["stats"]["lag"][0] = {"node": "node2", "changes": behind, "bytes": behind * 64,
+                                 "ms": int((second - 4) * 1000)}
     return status
 
 
@@ -157,7 +158,7 @@ def split(second: float) -> Status:
                      leader=0)
     status["cluster"].update(in_touch=False, settled=False, may_fault=True,
                              faults=["PARTITION WITH node2 node3"])
-    status["figures"].update(owed_writes=37, refused=5120, uncertain=3)
+    status["stats"].update(hints_pending=37, refused=5120, uncertain=3)
     return status
 
 
@@ -165,7 +166,7 @@ def moving(second: float) -> Status:
     left = max(400 - int(second * 9), 3)
     nodes = [node(1), node(2), node(3), node(4, arriving=left, keys=310_000, memory=200 * MB)]
     status = cluster(second, nodes)
-    status["cluster"].update(settled=False, moves={
+    status["cluster"].update(settled=False, rebalancing={
         "under_way": min(left, 64), "waiting": max(left - 64, 0), "paused": False,
         "seconds_left": left // 9})
     return status
@@ -174,7 +175,8 @@ def moving(second: float) -> Status:
 def paused(second: float) -> Status:
     status = moving(second)
     status["nodes"][2]["state"] = "leaving"
-    status["cluster"]["moves"].update(paused=True, under_way=0, waiting=260, seconds_left=None)
+    status["cluster"]["rebalancing"].update(paused=True, under_way=0, waiting=260,
+                                            seconds_left=None)
     return status
 
 
@@ -206,22 +208,23 @@ def names(second: float) -> Status:
 
 def nulls(second: float) -> Status:
     """Everything unknown that may be."""
-    blank = {name: None for name in ("rack", "weight", "version", "primaries", "copies", "arriving",
-                                     "keys", "memory", "maxmemory", "ops_per_s", "clock_offset_us")}
+    blank = {name: None for name in ("rack", "weight", "version", "primaries", "replicas",
+                                     "arriving", "keys", "memory", "maxmemory", "ops_per_s",
+                                     "clock_offset_us")}
     status = cluster(second, [node(1), node(2), node(3)])
     for each in status["nodes"]:
         each.update(blank)
     status["cluster"].update(name=None, leader=None, failures_tolerated=None, settled=None,
-                             moves=None, faults=None, may_fault=None, replication_factor=None)
-    for name in status["figures"]:
-        status["figures"][name] = None
+                             rebalancing=None, faults=None, may_fault=None, replication_factor=None)
+    for name in status["stats"]:
+        status["stats"][name] = None
     return {**status, "partitions": None, "slow": None, "hot": None, "uptime_s": None}
 
 
 def fault(second: float) -> Status:
     status = healthy(second)
     status["cluster"].update(may_fault=True, faults=["DELAY 200 50 WITH node3", "DROP 20 TO node2"])
-    status["figures"]["lag"][1].update(changes=412, bytes=61_000, ms=1400)
+    status["stats"]["lag"][1].update(changes=412, bytes=61_000, ms=1400)
     return status
 
 
@@ -235,8 +238,8 @@ def full(second: float) -> Status:
     """A disk that takes no writes, and a node without memory."""
     status = healthy(second)
     status["nodes"][2]["memory"] = 2040 * MB
-    status["figures"]["log"]["last_write_ok"] = False
-    status["figures"].update(refused=910, conflicts=2, repairs=1, keys_repaired=4)
+    status["stats"]["log"]["last_write_ok"] = False
+    status["stats"].update(refused=910, conflicts=2, repairs=1, keys_repaired=4)
     return status
 
 

@@ -34,14 +34,14 @@ def explained(status: Status, key: str) -> Any:
         is_old = "old" in key and index == 2
         copies.append({
             "number": member["number"], "name": member["id"],
-            "part": "replica" if index else "primary", "answered": int(answered),
-            "in-line": int(not is_old) if answered else None, "epoch": 3 if answered else None,
+            "role": "replica" if index else "primary", "answered": int(answered),
+            "in-sync": int(not is_old) if answered else None, "epoch": 3 if answered else None,
             "position": 90 if answered else None, "lag": 7 * is_old if answered else None,
             "version": str(VERSION - is_old) if answered and is_there else None,
             "age-ms": 3_500 + 60_000 * is_old if answered and is_there else None})
-    return {"slot": 11_321, "partition": 353, "epoch": 3, "serving": 1, "owed": 0,
+    return {"slot": 11_321, "partition": 353, "epoch": 3, "serving": 1, "hint-pending": 0,
             "primary": f"{status['nodes'][0]['id']} {status['nodes'][0]['address']}",
-            "copies": copies}
+            "replicas": copies}
 
 
 class Mock(BaseHTTPRequestHandler):

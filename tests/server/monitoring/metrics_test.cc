@@ -57,6 +57,7 @@ TEST_CASE("metrics: rows of the table", "[metrics]") {
     for (const Metric& metric : metrics) {
       INFO(metric.name);
       CHECK(names.insert(metric.name).second);
+      CHECK((metric.alias.empty() || names.insert(metric.alias).second));
       CHECK(is_prefixed(metric.name));
       CHECK(metric.name.ends_with("_total") == (metric.kind == MetricKind::counter));
       CHECK(metric.help.ends_with('.'));
