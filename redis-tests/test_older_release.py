@@ -1,4 +1,4 @@
-"""Nodes of this program and of an earlier one, which may not know streams, in one cluster.
+"""Nodes of this program and of an earlier one (0.1.0 or later) in one cluster.
 
     redis-tests/run --older v0.1.0 test_older_release.py
     redis-tests/run --older path/to/quoris test_older_release.py
@@ -60,22 +60,8 @@ class TwoReleases(Ends):
             node.begin(bare=True)
             self.wait_in_service(cluster, node)
             self.check_same(cluster, wanted)
-            if node is cluster.nodes[0]:
-                self.check_no_users_yet(cluster)
         self.check_users(cluster)
         self.end_count(cluster, counters)
-
-    def check_no_users_yet(self, cluster):
-        """While an earlier release is there that would ask nobody for a right, or that can't read
-        all that is said of users."""
-        newer, older, _ = cluster.nodes
-        if "unknown command" in older.reply("ACL", "WHOAMI"):
-            self.assertIn("runs an earlier release, which knows no users",
-                          newer.reply("ACL", "SETUSER", "bob", "on"))
-        elif "Syntax error" in older.reply("ACL", "SETUSER", "bob", "rate=0"):
-            self.assertIn("runs an earlier release, which knows no rate",
-                          newer.reply("ACL", "SETUSER", "bob", "rate=5"))
-            self.assertEqual(newer.ask("ACL", "USERS"), ["default"])
 
     def check_users(self, cluster):
         """All know them as soon as the last one has been replaced."""
@@ -119,8 +105,6 @@ class TwoReleases(Ends):
 
     def test_an_older_replica_applies_the_stream_commands_of_redis_8(self):
         cluster = self.older_cluster(3)
-        if "unknown command" in cluster.nodes[0].reply("XLEN", "s"):
-            self.skipTest("the older program has no streams")
         older, _, newer = cluster.nodes
         self.assertEqual(newer.terminate(), 0)
         newer.binary = QUORIS
@@ -157,9 +141,7 @@ class TwoReleases(Ends):
         joined = cluster.add()
         joined.begin()
         self.wait_in_service(cluster, joined)
-        # A leader that knows no owed writes doesn't wait until who leaves has answered its clients.
-        waits = "unknown command" not in cluster.nodes[0].reply("CONFLICTS", "LEN")
-        counters = self.count(cluster, cluster.nodes if waits else cluster.others(joined))
+        counters = self.count(cluster, cluster.nodes)
         self.leave(cluster, joined)
         self.end_count(cluster, counters)
 
@@ -172,23 +154,16 @@ class Back(unittest.TestCase):
         self.server.binary = program
         return self.server._start_on_port()
 
-    def test_the_earlier_one_opens_what_it_knows_and_refuses_the_rest(self):
+    def test_the_earlier_one_opens_what_this_one_wrote(self):
         self.server = start_quoris("--appendonly", "yes")
         self.addCleanup(self.server.stop)
         with self.server.client() as client:
             fill_with_types(client, 0, KEYS, "this release", kinds=6)
             wanted = contents(client)
-        self.assertTrue(self.start(OLDER), self.server.output())
-        with self.server.client() as client:
-            self.assertEqual(contents(client), wanted)
-            knows_times = client.call("COMMAND", "INFO", "HSETEX") != [None]
-        self.assertTrue(self.start(QUORIS), self.server.output())
-        with self.server.client() as client:
-            client.call("HSETEX", "hash", "EX", 1000, "FIELDS", 1, "a", "b")
-        self.assertEqual(self.start(OLDER), knows_times, self.server.output())
-        if not knows_times:
-            self.assertIn("written by a later version (format 3", self.server.output())
-            self.assertTrue(self.start(QUORIS), self.server.output())
+        for program in (OLDER, QUORIS):
+            self.assertTrue(self.start(program), self.server.output())
+            with self.server.client() as client:
+                self.assertEqual(contents(client), wanted)
 
 
 if __name__ == "__main__":

@@ -33,52 +33,7 @@ struct ProtocolVersions {
 
 // What this build speaks. A new field or message raises max; min rises once nobody needs the old
 // form.
-inline constexpr ProtocolVersions kProtocolVersions{.min = 1, .max = 10};
-
-// The first version with which a node can take part in a cluster that shares data, or is about to
-// (topology/merge.h).
-inline constexpr uint16_t kSharedDataVersion = 3;
-static_assert(kSharedDataVersion <= kProtocolVersions.max);
-
-// From this one on a node knows of owed writes (cluster/data/messages.h).
-inline constexpr uint16_t kOwedVersion = 4;
-static_assert(kOwedVersion <= kProtocolVersions.max);
-
-// From this one on a node acts on what operators wish by way of the map (topology/wishes.h).
-inline constexpr uint16_t kWishesVersion = 5;
-static_assert(kWishesVersion <= kProtocolVersions.max);
-// From this one on a node says that its memory is full, and compares what its copies hold value by
-// value.
-inline constexpr uint16_t kUpkeepVersion = 6;
-static_assert(kUpkeepVersion <= kProtocolVersions.max);
-// From this one on a node can hold streams, and take changes of them.
-inline constexpr uint16_t kStreamVersion = 7;
-static_assert(kStreamVersion <= kProtocolVersions.max);
-
-// From this one on a node tells others what changes, for clients that keep values (CLIENT
-// TRACKING).
-inline constexpr uint16_t kTrackingVersion = 7;
-static_assert(kTrackingVersion <= kProtocolVersions.max);
-
-// From this one on a node goes by the users that the map has, and runs what others send it with the
-// rights of the user who asked.
-inline constexpr uint16_t kUsersVersion = 8;
-static_assert(kUsersVersion <= kProtocolVersions.max);
-// From this one on a node can hold hashes with fields that expire.
-inline constexpr uint16_t kFieldTimesVersion = 8;
-static_assert(kFieldTimesVersion <= kProtocolVersions.max);
-
-// From this one on a node tells how much it has to do (membership::Load).
-inline constexpr uint16_t kLoadVersion = 8;
-static_assert(kLoadVersion <= kProtocolVersions.max);
-
-// From this one on a node can read users who have a rate or consistency levels.
-inline constexpr uint16_t kUserRatesVersion = 9;
-static_assert(kUserRatesVersion <= kProtocolVersions.max);
-
-// From this one on a node takes large values of a walk in parts (cluster/data/leaf_in_parts.h).
-inline constexpr uint16_t kPartsVersion = 9;
-static_assert(kPartsVersion <= kProtocolVersions.max);
+inline constexpr ProtocolVersions kProtocolVersions{.min = 9, .max = 10};
 
 // The version of the release after 0.1.0, which speaks 9. Every message, field and map change that
 // 0.1.0 does not know is sent only to peers that speak at least this version.

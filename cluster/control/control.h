@@ -174,12 +174,6 @@ class Control final : private raft::StorageOwner {
   // By gossip another member answers, has its data, and is neither about to go nor ill.
   [[nodiscard]] bool is_well(NodeNumber member) const;
 
-  // Members whose program doesn't act on what operators wish by way of the map
-  // (topology/wishes.h), as far as this node has met them.
-  [[nodiscard]] std::vector<NodeNumber> outdated_members() const {
-    return members_before(bus::kWishesVersion);
-  }
-
   // Those that speak an earlier version of the protocol, as far as this node has met them.
   [[nodiscard]] std::vector<NodeNumber> members_before(uint16_t protocol) const;
   // A member spoke an older version when it was last connected, even if it is down now.

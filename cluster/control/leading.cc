@@ -214,9 +214,7 @@ void Control::add_merge(std::vector<topology::MapChange>& changes) {
   if (!wants_shared_data_) return;
   const auto can_merge = [this](const Member& member) {
     const bool is_there = member.state == MemberState::up || member.state == MemberState::leaving;
-    const auto version = versions_.find(member.number);
-    const bool knows_how = version != versions_.end() && version->second >= bus::kSharedDataVersion;
-    return is_there && (knows_how || member.number == number_);
+    return is_there && (versions_.contains(member.number) || member.number == number_);
   };
   topology::MergeStep step = topology::next_merge_step(map_, can_merge);
   std::ranges::move(step.changes, std::back_inserter(changes));
@@ -305,12 +303,8 @@ namespace {
 
 // The version of the protocol since which programs can read what the change says.
 uint16_t version_for(const topology::MapChange& change) {
-  if (std::holds_alternative<topology::ReplaceSetting>(change)) return bus::kUsersVersion;
-  if (std::holds_alternative<topology::GuardedSetting>(change))
-    return bus::kVersionAfterFirstRelease;
-  const auto* const set = std::get_if<topology::SetSetting>(&change);
-  const bool begins_rates = set != nullptr && set->name == topology::kUserRatesSetting;
-  return begins_rates ? bus::kUserRatesVersion : 0;
+  const bool is_guarded = std::holds_alternative<topology::GuardedSetting>(change);
+  return is_guarded ? bus::kVersionAfterFirstRelease : bus::kProtocolVersions.min;
 }
 
 }  // namespace

@@ -74,20 +74,9 @@ std::optional<Notice> Control::admit(const bus::PeerFacts& peer) {
             file_.cluster_name, file_.cluster_id, peer.node.name, peer.cluster_id)};
   }
   if (!map_.is_founded()) return std::nullopt;
-  if (map_.shares_data() && peer.version < bus::kSharedDataVersion) {
-    return refuse_older(peer,
-                        "can't keep copies of other nodes' data, as the nodes of this cluster do");
-  }
   if (peer.version < needed_version_) {
     return refuse_older(
         peer, fmt::format("doesn't know {}, which the nodes of this cluster hold", held_));
-  }
-  if (peer.version < bus::kUsersVersion && map_.find_setting(topology::kUsersSetting) != nullptr) {
-    return refuse_older(peer, "would let everybody do what the users of this cluster may not");
-  }
-  if (peer.version < bus::kUserRatesVersion &&
-      map_.find_setting(topology::kUserRatesSetting) != nullptr) {
-    return refuse_older(peer, "can't read the rates and levels that users of this cluster have");
   }
   if (std::optional<Notice> refusal = refuse_first_release(map_, peer)) return refusal;
   if (const Member* member = peers_.known_map().find_identity(peer.node.identity)) {

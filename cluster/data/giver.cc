@@ -1,7 +1,6 @@
 #include "cluster/data/giver.h"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "base/fault_point.h"
@@ -266,8 +265,7 @@ size_t Giver::send_values(NodeNumber to, Walk& walk) {
 Giver::Filled Giver::fill_values(NodeNumber to, Walk& walk, Values& values) {
   const Differing& differing = walk.differing.front();
   const size_t bytes = around_.slice_bytes();
-  const size_t value_bytes = around_.knows_parts(to) ? around_.walk_sizes().bytes_at_once
-                                                     : std::numeric_limits<size_t>::max();
+  const size_t value_bytes = around_.walk_sizes().bytes_at_once;
   if (walk.leaf == nullptr) {
     const size_t before = walk.next;
     const size_t keys = around_.copies().compare(index_, walk.bits, differing, walk.next, bytes,

@@ -37,18 +37,12 @@ void KeptValues::lose_track() {
 }
 
 bool KeptValues::is_told_by(NodeNumber node) const {
-  return node == around_.self() || around_.knows_tracking(node).value_or(false);
+  return node == around_.self() || around_.has_heard(node);
 }
 
 bool KeptValues::is_told_by_all() const {
   return std::ranges::all_of(around_.map().members, [this](const topology::Member& member) {
     return is_told_by(member.number);
-  });
-}
-
-bool KeptValues::has_silent_member() const {
-  return std::ranges::any_of(around_.map().members, [this](const topology::Member& member) {
-    return member.number != around_.self() && !around_.knows_tracking(member.number).value_or(true);
   });
 }
 

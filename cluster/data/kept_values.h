@@ -41,8 +41,6 @@ class KeptValues {
   // The node tells what it changes. False: not all do, or it isn't known yet.
   [[nodiscard]] bool is_told_by(NodeNumber node) const;
   [[nodiscard]] bool is_told_by_all() const;
-  // A member runs an earlier release, which tells nothing.
-  [[nodiscard]] bool has_silent_member() const;
 
   // --- clients of others ------------------------------------------------------------------------
   void on_following(NodeNumber from, const Following& message);

@@ -584,7 +584,7 @@ size_t Leadership::compare_copies() {
                       .digest = around_.copies().digest(index_)};
   size_t asked = 0;
   for (const NodeNumber node : followed_by()) {
-    if (!around_.knows_owed(node).value_or(false)) continue;
+    if (!around_.has_heard(node)) continue;
     around_.send(node, digest);
     ++asked;
   }

@@ -17,7 +17,6 @@
 #include "base/ids.h"
 #include "cluster/data/place.h"
 #include "cluster/member/contract/executor.h"
-#include "store/data_format.h"
 
 namespace quoris::data {
 
@@ -143,7 +142,7 @@ struct Differing {
 // All that the receiver needs for the leaves from the last one's `until` up to this one's, as they
 // are at `count`: which of the keys that it named have to go, then mutations that put what it
 // lacks. The leaf at `until` may begin here as well: which keys have to go in it, and parts of
-// large values. Only for nodes that know it (bus::kPartsVersion).
+// large values.
 struct Values {
   Where where;
   uint64_t request = 0;
@@ -207,7 +206,6 @@ struct Confirmation {
 };
 
 // --- owed writes ------------------------------------------------------------------------------
-// Sent only to nodes that know them (bus::kOwedVersion).
 
 // What the sender owes of one key, for the key's primary: a batch as take_writes() takes it. It is
 // answered like a request with the number `stamp`, which is the write's version; "1": the key was
@@ -259,7 +257,6 @@ struct Floor {
 };
 
 // --- reads while the primary is silent ----------------------------------------------------------
-// Sent only to nodes that know them (bus::kOwedVersion).
 
 // What does your copy say to a read of one key? `content` is the executor's.
 struct CopyQuestion {
@@ -304,7 +301,6 @@ struct Newest {
 };
 
 // --- upkeep -------------------------------------------------------------------------------------
-// Sent only to nodes that know it (bus::kUpkeepVersion).
 
 // The sender's memory is above its limit. Of what it copies of the receiver's partitions so many
 // bytes are to be evicted; 0: that would not bring it below, so nothing is. Until it says that it
@@ -343,7 +339,6 @@ struct Contents {
 };
 
 // --- values that clients keep --------------------------------------------------------------------
-// Sent only to nodes that know it (bus::kTrackingVersion).
 
 // The sender has clients that keep values: it wants to hear of each key that the receiver changes.
 struct Following {
@@ -411,14 +406,8 @@ struct Turn {
   uint64_t acknowledged = 0;  // the parts of the receiver's that were handled
   uint64_t first = 0;         // number of the first part here
   std::string parts;          // Pipe's
-  // Not on the wire: the sender's program knows of owed writes, of upkeep, of clients that keep
-  // values, of values in parts, and what data may hold.
-  bool knows_owed = true;
-  bool knows_upkeep = true;
-  bool knows_tracking = true;
-  bool knows_parts = true;
+  // Not on the wire: the sender speaks bus::kVersionAfterFirstRelease.
   bool is_after_first_release = true;
-  store::DataFormat format = store::kNewestFormat;
 
   static constexpr FieldList<&Turn::from, &Turn::to, &Turn::map, &Turn::acknowledged, &Turn::first,
                              &Turn::parts>

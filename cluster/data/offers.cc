@@ -97,7 +97,7 @@ bool Offers::offer(uint64_t stamp, bool is_first) {
   const NodeNumber to = entry->primary.node;
   const bool is_here = to == around_.self();
   if (!is_here) {
-    if (!around_.knows_owed(to).value_or(false)) return false;
+    if (!around_.has_heard(to)) return false;
     // The first offer goes in front of what its connection asks next, so it doesn't wait for room.
     const bool may_crowd = is_first && around_.is_linked(to);
     if (!may_crowd && !around_.has_room(to)) return false;
@@ -128,10 +128,6 @@ void Offers::offer_waiting() {
 bool Offers::offer_for(PartitionIndex partition) {
   for (uint64_t next = owed_.waiting_for(partition); next != 0;
        next = owed_.waiting_for(partition)) {
-    const topology::Partition* const entry = way_.entry(partition);
-    const bool never_takes = entry != nullptr && entry->primary.node != around_.self() &&
-                             !around_.knows_owed(entry->primary.node).value_or(true);
-    if (never_takes) return true;
     if (offers_left_ == 0 || !offer(next, true)) return false;
     --offers_left_;
   }
@@ -315,7 +311,7 @@ void Offers::note_given_up(const store::Entry& entry, const ConflictSide& kept) 
 // --- removals ------------------------------------------------------------------------------------
 
 void Offers::tell_removals(NodeNumber to, const Where& where, uint64_t request) {
-  if (!around_.knows_owed(to).value_or(false)) return;
+  if (!around_.has_heard(to)) return;
   if (QUORIS_PLANTED("data: a walk brings no memory of removals")) return;
   around_.send(
       to, WalkRemovals{
@@ -374,11 +370,10 @@ void Offers::tell_floors() {
   wants_sync_ = wants || !asking_.empty();
   for (const NodeNumber member : members) {
     if (member == around_.self() || !around_.is_linked(member)) continue;
-    const std::optional<bool> knows = around_.knows_owed(member);
-    if (!knows) {
-      // Whatever it answers tells what its program knows.
+    if (!around_.has_heard(member)) {
+      // Any answer will do.
       around_.send(member, Question{});
-    } else if (*knows && (wants || asking_.contains(member))) {
+    } else if (wants || asking_.contains(member)) {
       around_.send(member, Floor{.version = own, .asks = wants});
     }
   }

@@ -27,7 +27,7 @@ bool has_copy(const topology::Partition& entry, NodeNumber node) {
 // --- this node is full ---------------------------------------------------------------------------
 
 bool Relief::can_ask(NodeNumber node) const {
-  return around_.is_linked(node) && around_.knows_upkeep(node);
+  return around_.is_linked(node) && around_.has_heard(node);
 }
 
 void Relief::note_excess(uint64_t bytes) {

@@ -130,15 +130,11 @@ void Replicator::note_boot(NodeNumber node, BootNumber boot) {
   peer.held.clear();
   peer.round = 0;
   peer.told_newest = 0;
-  peer.knows_owed.reset();  // it may be another program
-  peer.knows_upkeep = false;
-  peer.knows_tracking.reset();
-  peer.knows_parts = false;
+  peer.is_heard = false;
   peer.is_after_first_release = false;
   access_sync_.on_restart(node);
   drop_deferred_of(node);
   relief_.on_restart(node);
-  peer.format = store::DataFormat::first;
   kept_values_.on_restart(node);
   for (const auto& partition : partitions_) partition->on_restart(node);
   coordinator_.on_restart(node, boot);
@@ -238,11 +234,7 @@ bool Replicator::on_turn(NodeNumber from, Turn turn) {
   const bool is_for_this =
       turn.to == parts_.boot || QUORIS_PLANTED("data: frames to an earlier process are handled");
   if (turn.from != peer_of(from).boot || !is_for_this) return true;
-  peer_of(from).knows_owed = turn.knows_owed;
-  peer_of(from).knows_upkeep = turn.knows_upkeep;
-  peer_of(from).format = turn.format;
-  peer_of(from).knows_tracking = turn.knows_tracking;
-  peer_of(from).knows_parts = turn.knows_parts;
+  peer_of(from).is_heard = true;
   peer_of(from).is_after_first_release = turn.is_after_first_release;
   peer_of(from).well_us = parts_.now_us();
   // A link that came up brings again what waits here.
@@ -413,21 +405,9 @@ bool Replicator::fits(NodeNumber to, size_t bytes) const {
          peer->second.pipe.waiting_bytes() + bytes <= parts_.waiting_bytes_max / 2;
 }
 
-std::optional<bool> Replicator::knows_owed(NodeNumber to) const {
-  const auto peer = peers_.find(to);
-  return peer == peers_.end() ? std::nullopt : peer->second.knows_owed;
-}
-
-bool Replicator::all_know(store::DataFormat format) const {
-  return std::ranges::all_of(map().members, [&](const topology::Member& member) {
-    const auto peer = peers_.find(member.number);
-    return member.number == parts_.self || (peer != peers_.end() && peer->second.format >= format);
-  });
-}
-
-std::optional<bool> Replicator::knows_tracking(NodeNumber to) const {
-  const auto peer = peers_.find(to);
-  return peer == peers_.end() ? std::nullopt : peer->second.knows_tracking;
+bool Replicator::has_heard(NodeNumber node) const {
+  const auto peer = peers_.find(node);
+  return peer != peers_.end() && peer->second.is_heard;
 }
 
 void Replicator::offer_here(Offer offer) {
@@ -597,7 +577,7 @@ void Replicator::ask_copies(CopyQuestion question) {
     }
     if (node == parts_.self) {
       requests_.emplace_back(question);
-    } else if (is_linked(node) && knows_owed(node).value_or(false)) {
+    } else if (is_linked(node) && has_heard(node)) {
       send(node, Item(question));
     }
   }
@@ -753,7 +733,7 @@ void Replicator::on_turn_end() {
 }
 
 void Replicator::tell_newest(Peer& peer) {
-  if (!peer.knows_owed.value_or(false)) return;
+  if (!peer.is_heard) return;
   const uint64_t newest = raw(parts_.store.versions().last());
   if (std::exchange(peer.told_newest, newest) == newest) return;
   peer.pipe.add(encoded(Newest{.version = newest}));

@@ -188,13 +188,7 @@ class Replicator final : public store::BatchListener,
     coordinator_.give_up_reads(partition, connection);
   }
 
-  // The node's program has all that came with owed writes (bus::kOwedVersion).
-  [[nodiscard]] bool is_up_to_date(NodeNumber node) const {
-    return node == parts_.self || knows_owed(node).value_or(false);
-  }
-
-  // Every member has been heard since this node started, and its program can hold such values.
-  [[nodiscard]] bool all_know(store::DataFormat format) const;
+  [[nodiscard]] bool has_heard(NodeNumber node) const override;
 
   // The partition's primary can't be reached, or has not answered for a while.
   [[nodiscard]] bool is_silent(PartitionIndex partition) const {
@@ -302,11 +296,7 @@ class Replicator final : public store::BatchListener,
     Pipe pipe;
     BootNumber boot{0};
     bool is_up = false;
-    std::optional<bool> knows_owed;
-    bool knows_upkeep = false;
-    store::DataFormat format = store::DataFormat::first;  // that it knows
-    std::optional<bool> knows_tracking;
-    bool knows_parts = false;
+    bool is_heard = false;  // a frame of this boot has arrived
     bool is_after_first_release = false;
     uint64_t told_newest = 0;
     uint64_t well_us = 0;       // when it last said something, or had nothing to say
@@ -394,18 +384,6 @@ class Replicator final : public store::BatchListener,
   [[nodiscard]] bool has_room(NodeNumber to) const override;
   [[nodiscard]] bool is_receiving(NodeNumber from) const override;
   [[nodiscard]] bool fits(NodeNumber to, size_t bytes) const override;
-  [[nodiscard]] std::optional<bool> knows_owed(NodeNumber to) const override;
-  [[nodiscard]] std::optional<bool> knows_tracking(NodeNumber to) const override;
-
-  [[nodiscard]] bool knows_upkeep(NodeNumber to) const override {
-    const auto peer = peers_.find(to);
-    return peer != peers_.end() && peer->second.knows_upkeep;
-  }
-
-  [[nodiscard]] bool knows_parts(NodeNumber to) const override {
-    const auto peer = peers_.find(to);
-    return peer != peers_.end() && peer->second.knows_parts;
-  }
 
   [[nodiscard]] bool is_after_first_release(NodeNumber to) const override {
     const auto peer = peers_.find(to);

@@ -15,9 +15,8 @@ namespace quoris::data {
 using member::Activity;
 
 uint64_t Replicator::send(NodeNumber to, Request request) {
-  // No request overtakes a hint. A node of an earlier release is offered none.
-  QUORIS_PEER_INVARIANT(!knows_owed(to).value_or(true) ||
-                        offers_.owed().are_offered(request.where.partition, request.where.epoch));
+  // No request overtakes a hint.
+  QUORIS_PEER_INVARIANT(offers_.owed().are_offered(request.where.partition, request.where.epoch));
   tell(LogTopic::replication, "partition {}: request {} goes to node {}, epoch {}",
        raw(request.where.partition), request.id, raw(to), raw(request.where.epoch));
   if (to == parts_.self) {

@@ -47,7 +47,7 @@ size_t Review::read_some(PartitionIndex index) {
   Partition& partition = *partitions_[raw(index)];
   std::vector<NodeNumber> nodes;
   if (partition.is_led_here()) nodes = partition.leadership().followed_by();
-  std::erase_if(nodes, [this](NodeNumber node) { return !around_.knows_upkeep(node); });
+  std::erase_if(nodes, [this](NodeNumber node) { return !around_.has_heard(node); });
   Copies& copies = around_.copies();
   if (nodes.empty() || copies.is_empty(index)) {
     next_partition();

@@ -89,14 +89,8 @@ class Surroundings {
   [[nodiscard]] virtual bool is_receiving(NodeNumber from) const = 0;
   // So many bytes of changes may go there, and there is room for as many new ones.
   [[nodiscard]] virtual bool fits(NodeNumber to, size_t bytes) const = 0;
-  // Its program knows of owed writes. Nothing: it has not said anything yet.
-  [[nodiscard]] virtual std::optional<bool> knows_owed(NodeNumber to) const = 0;
-  // Its program has said that it knows of full memory and of the comparison of values.
-  [[nodiscard]] virtual bool knows_upkeep(NodeNumber to) const = 0;
-  // Its program knows of clients that keep values. Nothing: it has not said anything yet.
-  [[nodiscard]] virtual std::optional<bool> knows_tracking(NodeNumber to) const = 0;
-  // Its program takes large values in parts.
-  [[nodiscard]] virtual bool knows_parts(NodeNumber to) const = 0;
+  // A frame from the node's current process has arrived here.
+  [[nodiscard]] virtual bool has_heard(NodeNumber node) const = 0;
   // Its program speaks bus::kVersionAfterFirstRelease.
   [[nodiscard]] virtual bool is_after_first_release(NodeNumber to) const = 0;
   // To this node itself, in order with the requests of its clients.

@@ -94,16 +94,6 @@ std::optional<int64_t> Member::time_us() const { return control_->cluster_time_u
 
 bool Member::is_held_back() const { return control_->is_held_back(); }
 
-std::vector<NodeNumber> Member::outdated_members() const { return control_->outdated_members(); }
-
-std::vector<NodeNumber> Member::members_without_users() const {
-  return control_->members_before(bus::kUsersVersion);
-}
-
-std::vector<NodeNumber> Member::members_without_user_rates() const {
-  return control_->members_before(bus::kUserRatesVersion);
-}
-
 std::vector<NodeNumber> Member::members_of_first_release() const {
   return control_->members_before(bus::kVersionAfterFirstRelease);
 }
@@ -113,7 +103,7 @@ bool Member::has_seen_first_release() const {
 }
 
 void Member::exclude_first_release(std::string_view what) {
-  need_version(bus::kVersionAfterFirstRelease, what);
+  control_->need_version(bus::kVersionAfterFirstRelease, what);
 }
 
 bool Member::is_from_before(LogIndex version) const {
@@ -146,10 +136,6 @@ Status Member::hand_over(NodeNumber to) { return control_->hand_over(to); }
 void Member::decline_partitions(bool declines) { control_->decline_partitions(declines); }
 
 void Member::set_owes_writes(bool owes) { control_->set_owes_writes(owes); }
-
-void Member::need_version(uint16_t version, std::string_view what) {
-  control_->need_version(version, what);
-}
 
 void Member::set_tls_port(uint16_t port) { control_->set_tls_port(port); }
 

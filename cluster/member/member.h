@@ -122,15 +122,9 @@ class Member final : public TurnHandler {
   [[nodiscard]] std::optional<int64_t> time_us() const;
   // It has no lease for a reason of its own (its clock, its disk), and hears a majority.
   [[nodiscard]] bool is_held_back() const;
-  // Members whose program doesn't act on wishes in the map (topology/wishes.h).
-  [[nodiscard]] std::vector<NodeNumber> outdated_members() const;
-  // Members whose program knows no users.
-  [[nodiscard]] std::vector<NodeNumber> members_without_users() const;
-  // Members whose program can't read users who have a rate or consistency levels.
-  [[nodiscard]] std::vector<NodeNumber> members_without_user_rates() const;
-  // Members that run release 0.1.0 or earlier.
+  // Members that run release 0.1.0.
   [[nodiscard]] std::vector<NodeNumber> members_of_first_release() const;
-  // A member ran release 0.1.0 or older when it was last connected, even if it is down now.
+  // A member ran release 0.1.0 when it was last connected, even if it is down now.
   [[nodiscard]] bool has_seen_first_release() const;
   // Members of that release are not let in any more, because this node holds `what`.
   void exclude_first_release(std::string_view what);
@@ -172,9 +166,6 @@ class Member final : public TurnHandler {
   void decline_partitions(bool declines);
   // It has writes that others' partitions lack, and is not removed with them.
   void set_owes_writes(bool owes);
-
-  // This node holds what programs don't know that speak an older version: none of them is let in.
-  void need_version(uint16_t version, std::string_view what);
 
   // How many keys this node holds, for the others to show. Called by the node's own timer.
   void set_keys(uint64_t keys);

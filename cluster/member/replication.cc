@@ -56,30 +56,9 @@ constexpr size_t kEarlyBytesMax = size_t{16} << 20;
 constexpr data::WalkSizes kTinySlices = {
     .keys_of_leaf = 2, .leaves_at_once = 4, .bytes_at_once = 256, .looks_of_turn = 100};
 
-// Values that not all programs can hold, in the order in which they came.
-struct LaterKind {
-  store::DataFormat format;
-  uint16_t since;  // version of the protocol
-  std::string_view name;
-};
-
-constexpr auto kLaterKinds = std::to_array<LaterKind>({
-    {store::DataFormat::streams, bus::kStreamVersion, "streams"},
-    {store::DataFormat::field_times, bus::kFieldTimesVersion, "fields of hashes that expire"},
-});
-static_assert(kLaterKinds.back().format == store::kNewestFormat);
-
 // `speaks`: the newest protocol version that the sender and this node know.
 void note_program(data::Turn& turn, uint16_t speaks) {
-  turn.knows_owed = speaks >= bus::kOwedVersion;
-  turn.knows_upkeep = speaks >= bus::kUpkeepVersion;
-  turn.knows_tracking = speaks >= bus::kTrackingVersion;
-  turn.knows_parts = speaks >= bus::kPartsVersion;
   turn.is_after_first_release = speaks >= bus::kVersionAfterFirstRelease;
-  turn.format = store::DataFormat::first;
-  for (const LaterKind& kind : kLaterKinds) {
-    if (speaks >= kind.since) turn.format = kind.format;
-  }
 }
 
 }  // namespace
@@ -281,9 +260,6 @@ void Replication::receive() {
       if (parts_.member.has_lease()) {
         readiness_.update(parts_.member.map(), parts_.member.number(), *replicator_,
                           parts_.env.clock.monotonic_ns() / kNsPerUs);
-      }
-      for (const LaterKind& kind : kLaterKinds) {
-        if (parts_.store.format() >= kind.format) parts_.member.need_version(kind.since, kind.name);
       }
     }
   }

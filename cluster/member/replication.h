@@ -146,10 +146,8 @@ class Replication final : public DataPath, public store::BatchListener {
   [[nodiscard]] size_t good_replicas(PartitionIndex partition, uint64_t lag_max_us) const;
   // This node has a lease and its replicas are in sync, short gaps aside (readiness.h).
   [[nodiscard]] bool is_ready() const;
-  // The node's program has all that came with owed writes.
-  [[nodiscard]] bool is_up_to_date(NodeNumber node) const;
-  // Every member has been heard since this node started, and its program can hold such values.
-  [[nodiscard]] bool all_know(store::DataFormat format) const;
+  // A frame from the node's current process has arrived here.
+  [[nodiscard]] bool has_heard(NodeNumber node) const;
 
   [[nodiscard]] ShownCopies shown() const;
   [[nodiscard]] std::vector<Followers> followers() const;

@@ -75,6 +75,4 @@ bool Requests::is_told_by(NodeNumber node) const {
 
 bool Requests::is_told_by_all() const { return replicator_.kept_values().is_told_by_all(); }
 
-bool Requests::has_silent_member() const { return replicator_.kept_values().has_silent_member(); }
-
 }  // namespace quoris::member

@@ -76,8 +76,6 @@ class Requests {
   // The node tells what it changes. False: not all do, or it isn't known yet.
   [[nodiscard]] bool is_told_by(NodeNumber node) const;
   [[nodiscard]] bool is_told_by_all() const;
-  // A member runs an earlier release, which tells nothing.
-  [[nodiscard]] bool has_silent_member() const;
 
  private:
   data::Replicator& replicator_;

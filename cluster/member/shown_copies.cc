@@ -31,9 +31,7 @@ bool Replication::is_ready() const {
   return readiness_.is_ready(parts_.env.clock.monotonic_ns() / kNsPerUs);
 }
 
-bool Replication::is_up_to_date(NodeNumber node) const { return replicator_->is_up_to_date(node); }
-
-bool Replication::all_know(store::DataFormat format) const { return replicator_->all_know(format); }
+bool Replication::has_heard(NodeNumber node) const { return replicator_->has_heard(node); }
 
 ShownCopies Replication::shown() const {
   data::Offers& offers = replicator_->offers();

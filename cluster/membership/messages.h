@@ -174,7 +174,7 @@ struct Load {
 struct Ping {
   uint64_t sequence = 0;
   Piggyback piggyback;
-  std::optional<Load> load{};  // programs before bus::kLoadVersion say nothing of it
+  std::optional<Load> load{};
 
   static constexpr FieldList<&Ping::sequence, &Ping::piggyback, &Ping::load> kFields{};
   static constexpr size_t kFieldsAtFirst = 2;

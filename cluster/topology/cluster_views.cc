@@ -59,19 +59,6 @@ std::vector<OwnedRange> owned_ranges(const ClusterMap& map) {
   return ranges;
 }
 
-std::vector<SlotRange> primary_ranges(const ClusterMap& map, NodeNumber node) {
-  std::vector<SlotRange> ranges;
-  for (const OwnedRange& owned : owned_ranges(map)) {
-    if (owned.primary != node) continue;
-    if (!ranges.empty() && raw(ranges.back().last) + 1 == raw(owned.slots.first)) {
-      ranges.back().last = owned.slots.last;
-    } else {
-      ranges.push_back(owned.slots);
-    }
-  }
-  return ranges;
-}
-
 std::string format_ranges(std::span<const SlotRange> ranges) {
   std::string text;
   for (const SlotRange& range : ranges) {

@@ -42,9 +42,6 @@ struct OwnedRange {
 // All slots, ascending. Empty: no cluster was founded.
 [[nodiscard]] std::vector<OwnedRange> owned_ranges(const ClusterMap& map);
 
-// The slots that a node is primary of.
-[[nodiscard]] std::vector<SlotRange> primary_ranges(const ClusterMap& map, NodeNumber node);
-
 // As CLUSTER NODES writes them: "0-5460 5462".
 [[nodiscard]] std::string format_ranges(std::span<const SlotRange> ranges);
 

@@ -137,7 +137,6 @@ struct SetSetting {
 };
 
 // The same for a value that was made of the one there was: refused if it has changed since.
-// Proposed only while all members know it (bus::kUsersVersion).
 struct ReplaceSetting {
   std::string name;
   std::optional<std::string> seen;

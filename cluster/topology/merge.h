@@ -32,7 +32,7 @@ struct MergeStep {
   std::vector<NodeNumber> awaited{};  // if there are none: the members that hinder the next step
 };
 
-// What the leader has to do. `can_merge`: the member is there, and its program knows all this.
+// What the leader has to do. `can_merge`: the member is there, and has been connected.
 [[nodiscard]] MergeStep next_merge_step(const ClusterMap& map,
                                         const std::function<bool(const Member&)>& can_merge);
 

@@ -69,26 +69,6 @@ std::vector<NodeNumber> Ring::order(PartitionIndex partition) const {
   return numbers;
 }
 
-std::vector<NodeNumber> Ring::preference(PartitionIndex partition, size_t count) const {
-  std::vector<NodeNumber> chosen;
-  std::vector<size_t> passed_over;
-  std::vector<std::string_view> racks;
-  for (const size_t node : walk(partition)) {
-    if (chosen.size() == count) break;
-    if (std::ranges::find(racks, nodes_[node].rack) != racks.end()) {
-      passed_over.push_back(node);
-    } else {
-      racks.push_back(nodes_[node].rack);
-      chosen.push_back(nodes_[node].number);
-    }
-  }
-  for (const size_t node : passed_over) {
-    if (chosen.size() == count) break;
-    chosen.push_back(nodes_[node].number);
-  }
-  return chosen;
-}
-
 bool is_placed(const Member& member) {
   return !member.departs && member.state != MemberState::joining;
 }

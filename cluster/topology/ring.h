@@ -46,10 +46,6 @@ class Ring {
   // All nodes clockwise from a partition.
   [[nodiscard]] std::vector<NodeNumber> order(PartitionIndex partition) const;
 
-  // The preference list: the first `count` nodes clockwise of racks that none before is of, as long
-  // as there are such, then the first of the others. Fewer if there are fewer nodes.
-  [[nodiscard]] std::vector<NodeNumber> preference(PartitionIndex partition, size_t count) const;
-
  private:
   // Indices into nodes_, nearest first.
   [[nodiscard]] std::vector<size_t> walk(PartitionIndex partition) const;

@@ -2,8 +2,7 @@
 //
 // The replication factor is a field of the map. All else stands among the map's settings: whether
 // partitions may move and how many a second, what a node's weight and rack are to be since it has
-// joined, and settings that are the same on all nodes. So a node of an earlier program applies and
-// keeps them, though it doesn't act on them.
+// joined, and settings that are the same on all nodes.
 //
 // What can be cancelled has a note of what was before: `before-NAME`. The leader removes it when
 // everything is where it should be. A note that says what is so anyway means nothing, so it may be
@@ -46,12 +45,10 @@ inline constexpr std::string_view kMinReplicasSetting = "min-replicas-to-write";
 
 // --- users --------------------------------------------------------------------------------------
 
-// It is there if the map has the cluster's users (server/cluster/map_users.h). A program that knows
-// none would let everybody do everything, so it is not let in.
+// It is there if the map has the cluster's users (server/cluster/map_users.h).
 inline constexpr std::string_view kUsersSetting = "acl-users";
 
-// It is there since a user of the map has had a rate or consistency levels. A program that knows
-// neither can't read such users and would go by those of its own start, so it is not let in.
+// It is there since a user of the map has had a rate or consistency levels.
 inline constexpr std::string_view kUserRatesSetting = "acl-rates";
 
 // --- wishes that make partitions move -----------------------------------------------------------

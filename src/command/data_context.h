@@ -65,13 +65,6 @@ class Blocker {
   virtual void wait(const WaitRequest& request) = 0;
 };
 
-// Whether a value of a kind that came later may be here: in a cluster all nodes have to know it.
-class FormatGate {
- public:
-  virtual ~FormatGate() = default;
-  [[nodiscard]] virtual bool takes(store::DataFormat format) = 0;
-};
-
 // How a command names its script.
 struct ScriptCall {
   bool by_sha1 = false;
@@ -98,8 +91,7 @@ class DataContext {
     Blocker* blocker = nullptr;  // null where nobody may wait (EXEC): time is up at once
     bool no_touch = false;       // CLIENT NO-TOUCH
     ScriptRunner* scripts = nullptr;
-    FormatGate* formats = nullptr;  // null: all may be here
-    bool is_log = false;            // the command stands in a log, of which the clock knows nothing
+    bool is_log = false;  // the command stands in a log, of which the clock knows nothing
     // The caller may read keys that no argument names (BY and GET of SORT).
     bool may_read_all = true;
   };
@@ -176,10 +168,6 @@ class DataContext {
   // The command has waited: see Blocker.
   [[nodiscard]] bool runs_again() const {
     return parts_.blocker != nullptr && parts_.blocker->runs_again();
-  }
-
-  [[nodiscard]] bool takes(store::DataFormat format) {
-    return parts_.formats == nullptr || parts_.formats->takes(format);
   }
 
   // REQUIRES: the dispatcher has made this context.

@@ -60,9 +60,6 @@ inline constexpr std::string_view kFunctionsTooLarge =
     "ERR nothing was changed: the libraries of a cluster may take 512 KiB together";
 inline constexpr std::string_view kFunctionsNotInMulti =
     "ERR the cluster's map has the functions: not inside MULTI";
-inline constexpr std::string_view kFunctionsNotKnown =
-    "ERR nothing was changed: a node of the cluster runs an earlier release, which knows no "
-    "functions";
 inline constexpr std::string_view kFunctionsChanged =
     "ERR another client has changed the functions at the same time: FUNCTION LIST shows what holds";
 inline constexpr std::string_view kScriptHasWritten =
@@ -404,9 +401,6 @@ inline constexpr std::string_view kOptInAndOut =
 inline constexpr std::string_view kOptModeIsSet =
     "ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then "
     "re-enabling it with a different mode.";
-inline constexpr std::string_view kBroadcastNeedsAll =
-    "ERR a node of the cluster runs an earlier release, which doesn't tell what changes: BCAST has "
-    "to wait until all are updated";
 inline constexpr std::string_view kCachingNeedsTracking =
     "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or "
     "OPTOUT mode enabled";
@@ -574,12 +568,6 @@ inline constexpr std::string_view kSlotFilterTwice =
 
 inline constexpr std::string_view kPatternElsewhere =
     "CROSSSLOT BY and GET of SORT need a hash tag of the sorted key before their '*'";
-inline constexpr std::string_view kStreamsNotKnown =
-    "ERR streams need a program that knows them on every node of the cluster, and not all nodes "
-    "were heard to have one: NODES FULL shows versions";
-inline constexpr std::string_view kFieldTimesNotKnown =
-    "ERR fields that expire need a program that knows them on every node of the cluster, and not "
-    "all nodes were heard to have one: NODES FULL shows versions";
 inline constexpr std::string_view kNotKnownThere =
     "ERR the node that has these keys does not know this command: it has another version";
 
@@ -721,15 +709,6 @@ inline constexpr std::string_view kBadPasswordBits =
     "number up to 4096";
 inline constexpr std::string_view kUsersNotInMulti =
     "ERR the cluster's map has the users: not inside MULTI";
-inline constexpr std::string_view kUsersNotKnown =
-    "ERR nothing was changed: a node of the cluster runs an earlier release, which knows no users";
-inline constexpr std::string_view kUserRatesNotKnown =
-    "ERR nothing was changed: a node of the cluster runs an earlier release, which knows no rate "
-    "and no consistency levels of users";
-inline constexpr std::string_view kRightsNotKnown =
-    "ERR nothing was done: a node of the cluster runs an earlier release, which would run this "
-    "with "
-    "all rights";
 inline constexpr std::string_view kUsersTooLarge =
     "ERR nothing was changed: a cluster takes 500 users, and 4 KiB of rules for each";
 inline constexpr std::string_view kUsersChanged =

@@ -6,7 +6,6 @@
 
 #include "base/text.h"
 #include "command/errors.h"
-#include "command/help.h"
 #include "command/syntax.h"
 
 namespace quoris::command {
@@ -342,26 +341,6 @@ void write_command_keys(resp::ReplyWriter& reply, const CommandTable& table,
     reply.bulk(request[key.position]);
     if (detail == KeyDetail::flags) write_words(reply, key_flag_names(key.flags));
   }
-}
-
-void write_help(resp::ReplyWriter& reply, const Command& container) {
-  std::vector<std::string> lines;
-  const auto describe = [&lines](std::string syntax, std::string_view summary) {
-    lines.push_back(std::move(syntax));
-    lines.push_back("    " + std::string(summary));
-  };
-  const CommandSpec& row = *container.spec;
-  if (row.handler != nullptr || row.node_handler != nullptr) {
-    describe("(no subcommand)", row.summary);
-  }
-  for (const Command* subcommand : container.subcommands) {
-    const CommandSpec& word = *subcommand->spec;
-    if (word.name == "HELP") continue;  // reply_help says it
-    const std::string arguments = arguments_syntax(word.arguments);
-    describe(std::string(word.name) + (arguments.empty() ? "" : " ") + arguments, word.summary);
-  }
-  const std::vector<std::string_view> views(lines.begin(), lines.end());
-  reply_help(reply, row.name, views);
 }
 
 std::vector<std::string_view> command_flag_names(uint32_t flags) {

@@ -36,9 +36,6 @@ enum class KeyDetail : uint8_t { names, flags };
 void write_command_keys(resp::ReplyWriter& reply, const CommandTable& table,
                         std::span<const std::string_view> request, KeyDetail detail);
 
-// A container's HELP: each subcommand's syntax and summary.
-void write_help(resp::ReplyWriter& reply, const Command& container);
-
 // Words of set bits, in the order of COMMAND INFO.
 [[nodiscard]] std::vector<std::string_view> command_flag_names(uint32_t flags);
 [[nodiscard]] std::vector<std::string_view> key_flag_names(uint32_t flags);

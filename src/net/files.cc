@@ -175,18 +175,6 @@ void remove_directories(const std::vector<std::string>& paths) {
   }
 }
 
-Result<std::string> current_directory() {
-  std::error_code error;
-  std::filesystem::path path = std::filesystem::current_path(error);
-  if (error) return os_error("cannot tell the current directory", error.value());
-  return path.string();
-}
-
-Status change_directory(const std::string& path) {
-  if (chdir(path.c_str()) == 0) return ok();
-  return os_error("cannot change to the directory " + path, errno);
-}
-
 Result<std::string> absolute_path(const std::string& path) {
   std::error_code error;
   std::filesystem::path absolute = std::filesystem::absolute(path, error);

@@ -60,9 +60,6 @@ void remove_own_pid_file(const std::string& path);
 // In this order, as far as they are empty.
 void remove_directories(const std::vector<std::string>& paths);
 
-[[nodiscard]] Result<std::string> current_directory();
-[[nodiscard]] Status change_directory(const std::string& path);
-
 // `path` as it is if absolute, else behind the current directory; without "." and empty parts.
 // ".." stays: it means another directory where a symbolic link stands before it.
 [[nodiscard]] Result<std::string> absolute_path(const std::string& path);

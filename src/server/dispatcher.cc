@@ -69,16 +69,6 @@ class KeepingBlocker final : public command::Blocker {
   std::span<const std::string_view> arguments_;
 };
 
-class NodesFormatGate final : public command::FormatGate {
- public:
-  explicit NodesFormatGate(Node& node) : node_(node) {}
-
-  [[nodiscard]] bool takes(store::DataFormat format) override { return node_.may_hold(format); }
-
- private:
-  Node& node_;
-};
-
 // What a waiting command is run again with: it keeps its place.
 struct StayingBlocker final : command::Blocker {
   [[nodiscard]] bool runs_again() const override { return true; }
@@ -229,7 +219,6 @@ bool Dispatcher::run(const Planned& planned) {
     } else {
       const ReplyBehindMessages order(node_.replies(), session);
       const Routed routed = route(session, command, planned.arguments, planned.key, reply);
-      if (routed == Routed::later) return false;
       if (routed == Routed::here) {
         run_batch(session, [&] { call(session, command, planned.arguments, planned.key, reply); });
       }
@@ -616,11 +605,6 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
     return reply.error(errors::not_in_cluster(spec.name));
   }
   if (spec.has(command::write)) has_only_read_ = false;
-  NodesFormatGate formats(node_);
-  if (spec.group == command::CommandGroup::stream && spec.has(command::write) &&
-      !formats.takes(store::DataFormat::streams)) {
-    return reply.error(errors::kStreamsNotKnown);
-  }
   // While CLIENT PAUSE keeps the data as it is, reads don't remove what has expired.
   const bool keeps_expired =
       caller.keeps_expired || node_.client_pause().is_on() || node_.durability().refuses();
@@ -643,7 +627,6 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
                                 .blocker = blocker,
                                 .no_touch = caller.no_touch,
                                 .scripts = &scripts,
-                                .formats = &formats,
                                 .may_read_all = may_read_all(caller, command, arguments)},
                                arguments);
   context.know_hash(key.argument, key.hash);

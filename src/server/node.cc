@@ -235,15 +235,6 @@ void Node::run_turn() {
   in_turn_ = false;
 }
 
-bool Node::may_hold(store::DataFormat format) {
-  if (shared_data() == nullptr || !shared_data()->has_begun() || store_.format() >= format) {
-    return true;
-  }
-  const persistence::DataDirectory* const directory = durability_.directory();
-  return (directory != nullptr && directory->format() >= format) ||
-         shared_data()->replication().all_know(format);
-}
-
 bool Node::wants_turn() const {
   const bool has_requests =
       !command_batches_.is_idle() || (serves_shared_data_ && shared_data_->has_work());

@@ -210,9 +210,6 @@ class Node final : public TurnHandler {
 
   [[nodiscard]] store::Outbox& outbox() { return outbox_; }
 
-  // No copy of a stream can come to a program that doesn't know what it is.
-  [[nodiscard]] bool may_hold(store::DataFormat format);
-
   [[nodiscard]] Durability& durability() { return durability_; }
 
   // The node waits to be let into its cluster, and takes no data until then.

@@ -364,19 +364,6 @@ TEST_CASE("COMMAND GETKEYSANDFLAGS: names and flags in pairs", "[command]") {
         Texts{"RW", "access", "update"});
 }
 
-TEST_CASE("HELP: each subcommand with its syntax and summary", "[command]") {
-  const auto help_of = [](const char* name) {
-    return texts(value_of(Protocol::resp3, [name](resp::ReplyWriter& reply) {
-      write_help(reply, *table().find(name));
-    }));
-  };
-  CHECK(help_of("box") == Texts{"BOX <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-                                "PUT key [key ...] [PICK <ON | n> ...]", "    Puts.", "HELP",
-                                "    Prints this help."});
-  CHECK(help_of("both")[1] == "(no subcommand)");
-  CHECK(help_of("both")[2] == "    Runs and holds.");
-}
-
 TEST_CASE("COMMAND DOCS: every row of this room is documented", "[command]") {
   for (uint32_t i = 0; i < table().size(); ++i) {
     const Value docs = docs_of(table().at(i).full_name);

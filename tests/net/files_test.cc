@@ -62,14 +62,13 @@ TEST_CASE("files: pid file and directories", "[net]") {
   CHECK(*read_file(deep + "/quoris.pid") == std::to_string(getpid()) + "\n");
   CHECK_FALSE(make_directories(deep + "/quoris.pid/d"));
 
-  const std::string before = *current_directory();
-  REQUIRE(change_directory(deep));
-  CHECK(*absolute_path("x") == *current_directory() + "/x");
+  const std::string before = std::filesystem::current_path().string();
+  std::filesystem::current_path(deep);
+  CHECK(*absolute_path("x") == std::filesystem::current_path().string() + "/x");
   CHECK(*absolute_path("/x") == "/x");
-  CHECK(*absolute_path("./x/./y/") == *current_directory() + "/x/y");
+  CHECK(*absolute_path("./x/./y/") == std::filesystem::current_path().string() + "/x/y");
   CHECK(*absolute_path("/x//../y") == "/x/../y");
-  REQUIRE(change_directory(before));
-  CHECK_FALSE(change_directory(deep + "/none"));
+  std::filesystem::current_path(before);
 
   remove_directories(made);
   CHECK(std::filesystem::exists(deep));

@@ -25,13 +25,6 @@ FieldFate fate_at(DataContext& context, int64_t expire_at_ms) {
           .event = expire_at_ms == kNoExpiry ? "hpersist" : "hexpire"};
 }
 
-// False, and an error is the reply, if another node could not hold such fields.
-bool check_known(DataContext& context, const FieldFate& fate) {
-  if (fate.expire_at_ms == kNoExpiry || context.takes(store::DataFormat::field_times)) return true;
-  context.reply().error(errors::kFieldTimesNotKnown);
-  return false;
-}
-
 // Replies once for each field, with what `meets(Timed* or null)` writes; it also says whether the
 // field meets its fate.
 template <class Meets>
@@ -59,7 +52,6 @@ void expire_fields(DataContext& context, ExpiryRequest form, std::string_view co
   const auto request = parse_expire_fields(context.arguments().subspan(3));
   if (!request) return context.reply().error(request.error());
   const FieldFate fate = fate_at(context, *expire_at_ms);
-  if (!check_known(context, fate)) return;
   treat(context, key, entry, request->fields, fate, [&](const Timed* found) {
     constexpr int64_t kNotNow = 0;
     constexpr int64_t kSet = 1;
@@ -152,7 +144,6 @@ void handle_hgetex(DataContext& context) {
       parse_timed_fields(context.arguments().subspan(2), TimedCommand::hgetex, context.now_ms());
   if (!request) return context.reply().error(request.error());
   const FieldFate fate = fate_at(context, request->expire_at_ms);
-  if (!check_known(context, fate)) return;
   const bool persists = request->has_time && request->expire_at_ms == kNoExpiry;
   treat(context, key, entry, request->fields, fate, [&](const Timed* found) {
     reply_value(context, found);
@@ -171,7 +162,6 @@ void handle_hsetex(DataContext& context) {
   if (!do_fit(context, entry, *request)) return context.reply().integer(0);
 
   const FieldFate fate = fate_at(context, request->expire_at_ms);
-  if (!check_known(context, fate)) return;
   std::vector<int64_t> times(request->fields.size() / 2, fate.expire_at_ms);
   std::vector<std::string_view> names;
   for (size_t i = 0; i < times.size(); ++i) {

@@ -93,12 +93,6 @@ void handle_restore(DataContext& context) {
   if (rdb::read_value(reader.byte(), reader, value, context.breath()) != rdb::Verdict::good) {
     return context.reply().error(errors::kBadFormat);
   }
-  if (value.type == store::Type::stream && !context.takes(store::DataFormat::streams)) {
-    return context.reply().error(errors::kStreamsNotKnown);
-  }
-  if (!value.times.empty() && !context.takes(store::DataFormat::field_times)) {
-    return context.reply().error(errors::kFieldTimesNotKnown);
-  }
   constexpr int64_t kLatest = std::numeric_limits<int64_t>::max();
   const int64_t expire_at_ms = options->absolute                   ? *ttl
                                : *ttl > kLatest - context.now_ms() ? kLatest

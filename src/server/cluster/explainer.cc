@@ -15,9 +15,11 @@ void Explainer::explain(Session& session, std::string_view key) {
   const Slot slot = topology::slot_of(key);
   const PartitionIndex partition = map.partition_of(slot);
   const topology::Partition& entry = *map.find(partition);
-  // An earlier program would take the question for nonsense. It is shown as one that said nothing.
+  // A node that has not been heard yet is not asked. It is shown as one that said nothing.
   std::vector<NodeNumber> nodes = holders_of(entry);
-  std::erase_if(nodes, [this](NodeNumber node) { return !replication_.is_up_to_date(node); });
+  std::erase_if(nodes, [this](NodeNumber node) {
+    return node != node_.cluster()->number() && !replication_.has_heard(node);
+  });
   const Explanation known{.slot = slot,
                           .partition = partition,
                           .entry = entry,

@@ -123,9 +123,7 @@ bool FarTransactions::execute(Session& session, resp::ReplyWriter& reply) {
   std::optional<PartitionIndex> partition;
   if (!is_refused) partition = partition_of(session, reply);
   const access::User* const user = user_of_queue(session);
-  const bool may_name = router_.may_name(user);
-  if (partition && !may_name) reply.error(errors::kRightsNotKnown);
-  if (!partition || !may_name) {
+  if (!partition) {
     session.end_transaction();
     session.unwatch();
     return true;

@@ -24,12 +24,9 @@ struct Question {
 }  // namespace
 
 std::vector<NodeNumber> Inquiries::answering_nodes() const {
-  const std::vector<NodeNumber> outdated = node_.cluster()->members_without_users();
   std::vector<NodeNumber> nodes;
   for (const topology::Member& member : node_.cluster()->map().members) {
-    const bool answers = member.state != topology::MemberState::down &&
-                         std::ranges::find(outdated, member.number) == outdated.end();
-    if (answers) nodes.push_back(member.number);
+    if (member.state != topology::MemberState::down) nodes.push_back(member.number);
   }
   return nodes;
 }

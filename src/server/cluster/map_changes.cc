@@ -140,15 +140,4 @@ void change_map(NodeContext& context, std::vector<ChangeStep> steps,
   go_on(waiter);
 }
 
-bool do_all_know_wishes(NodeContext& context) {
-  const member::Member& cluster = *context.node().cluster();
-  const std::vector<NodeNumber> outdated = cluster.outdated_members();
-  if (outdated.empty()) return true;
-  context.reply().error(fmt::format(
-      "ERR nothing was changed: node '{}' runs an earlier version, which takes no notice "
-      "of this; start it with the present one first",
-      cluster.map().find(outdated.front())->name));
-  return false;
-}
-
 }  // namespace quoris::server

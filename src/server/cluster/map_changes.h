@@ -36,7 +36,4 @@ void change_map(NodeContext& context, std::vector<ChangeStep> steps,
                 std::function<void(resp::ReplyWriter&)> reply = {},
                 std::function<void(const ChangeDone&)> then = {});
 
-// False, and the reply is written: some members run a program that would take no notice.
-[[nodiscard]] bool do_all_know_wishes(NodeContext& context);
-
 }  // namespace quoris::server

@@ -86,9 +86,6 @@ void MapFunctions::change(NodeContext& context, const LibrarySet& next,
                           std::function<void(resp::ReplyWriter&)> reply) {
   if (!cluster_.is_member()) return context.reply().error(errors::kNewcomer);
   if (!context.may_block()) return context.reply().error(errors::kFunctionsNotInMulti);
-  if (node_.tracking().has_silent_member()) {
-    return context.reply().error(errors::kFunctionsNotKnown);
-  }
   if (!fits(next)) return context.reply().error(errors::kFunctionsTooLarge);
   const LibrarySet& present = node_.functions().libraries().all();
   const LibrarySet added = without(next, present);

@@ -124,7 +124,6 @@ bool set_in_map(NodeContext& context, std::span<const Settings::Change> changes)
       !cluster->members_of_first_release().empty()) {
     return refuse("a member runs an older version, which would ignore it");
   }
-  if (!do_all_know_wishes(context)) return true;
   if (wish) {
     wish->value = *value;
     change_map(context, steps_to(*wish));

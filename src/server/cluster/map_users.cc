@@ -98,8 +98,6 @@ bool MapUsers::may_change(NodeContext& context) const {
     reply.error(errors::kNewcomer);
   } else if (!context.may_block()) {
     reply.error(errors::kUsersNotInMulti);
-  } else if (!cluster_.members_without_users().empty()) {
-    reply.error(errors::kUsersNotKnown);
   } else {
     return true;
   }
@@ -168,8 +166,6 @@ void MapUsers::apply(NodeContext& context, std::string_view name,
       [this, draft, own_have_rates](const ClusterMap& map) -> std::optional<topology::MapChange> {
         draw_up(*draft, map);
         if (!own_have_rates && !draft->has_rates) return std::nullopt;
-        if (!cluster_.members_without_user_rates().empty())
-          draft->problem = errors::kUserRatesNotKnown;
         return draft->problem.empty() ? begin_rates()(map) : std::nullopt;
       });
   const auto unless_refused = [&draft](ChangeStep step) -> ChangeStep {
@@ -207,12 +203,7 @@ void MapUsers::change(NodeContext& context, std::vector<User> changed,
   for (const User& user : changed) named.push_back(user.name());
   for (User& user : own_users(named)) changed.push_back(std::move(user));
   std::vector<ChangeStep> steps;
-  if (std::ranges::any_of(changed, &User::has_rate_or_levels)) {
-    if (!cluster_.members_without_user_rates().empty()) {
-      return context.reply().error(errors::kUserRatesNotKnown);
-    }
-    steps.push_back(begin_rates());
-  }
+  if (std::ranges::any_of(changed, &User::has_rate_or_levels)) steps.push_back(begin_rates());
   std::vector<std::string> lines;
   std::map<std::string_view, size_t> all;  // sizes of their lines, once it is done
   for (const auto& [name, user] : node_.rights().users()) all[name] = access::line_of(*user).size();

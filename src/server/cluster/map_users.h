@@ -3,8 +3,7 @@
 // One setting of the map for each user, with his line (access/user_lines.h) under a name that comes
 // from his, and one that says that the map has the users. Until somebody has changed one for all,
 // each node goes by those of its own start. A default user who isn't in the map is as `requirepass`
-// of each node says. Another setting says that a user has had a rate or consistency levels, which
-// programs before bus::kUserRatesVersion can't read.
+// of each node says. Another setting says that a user has had a rate or consistency levels.
 // Limits: kUsersMax, a line has to fit into a setting, and all lines into kBytesMax.
 #pragma once
 

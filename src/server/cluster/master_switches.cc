@@ -65,8 +65,6 @@ const topology::Member* MasterSwitches::successor() const {
 void MasterSwitches::resign() {
   const topology::Member* const next = successor();
   if (next == nullptr || topology::client_master(cluster_.map()) != cluster_.number()) return;
-  // Nodes that know no users do not know ReplaceSetting either.
-  if (!cluster_.members_without_users().empty()) return;
   // If this fails, the leader records a successor once this node is down.
   if (const auto record = topology::record_client_master(cluster_.map(), next->number)) {
     cluster_.propose(*record, [](const auto&... /*result*/) {});

@@ -235,7 +235,6 @@ void handle_cluster_moves(NodeContext& context) {
   if (!is_pause && !is(context.argument(2), "RESUME")) {
     return context.reply().error(errors::kSyntax);
   }
-  if (is_pause && !do_all_know_wishes(context)) return;
   change_map(context, {[is_pause](const ClusterMap& map) -> std::optional<topology::MapChange> {
                if (are_moves_paused(map) == is_pause) return std::nullopt;
                return topology::pause_moves(is_pause);

@@ -180,9 +180,6 @@ Routed Router::route(Session& session, const command::Command& command,
   } else if (is_debugged) {
     Debugging::refuse(session, reply, no_debug(session, *partition));
     return Routed::away;
-  } else if (!may_name(user_of(session, command))) {
-    reply.error(errors::kRightsNotKnown);
-    return Routed::away;
   } else {
     send(session, *partition, command, arguments);
   }
@@ -224,10 +221,6 @@ std::optional<PartitionIndex> Router::partition_of(const Session& session,
     return std::nullopt;
   }
   return partition_here(slot);
-}
-
-bool Router::may_name(const access::User* user) const {
-  return user == nullptr || cluster_.members_without_users().empty();
 }
 
 bool Router::lies_apart(const command::Command& command,
@@ -343,7 +336,7 @@ void Router::run_here(Session& session, PartitionIndex partition, const member::
   const access::User* const user = user_of(session, command);
   const bool may_run_again =
       requests.has_changed_nothing(partition, run) && !Scripts::is_debugged(caller, command);
-  if (may_run_again && may_name(user)) {
+  if (may_run_again) {
     FarRequestWriter request(FarKind::command, session, user);
     std::vector<std::string_view> scratch;
     request.words(node_.scripts().for_others(command, arguments, scratch));

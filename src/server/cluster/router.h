@@ -40,9 +40,8 @@ class Session;
 
 // What became of a command.
 enum class Routed : uint8_t {
-  here,   // it is not about shared data: this node runs it
-  away,   // its reply comes by itself, or an error was written
-  later,  // it can't begin before the connection's earlier ones are answered
+  here,  // it is not about shared data: this node runs it
+  away,  // its reply comes by itself, or an error was written
 };
 
 class Router {
@@ -71,10 +70,6 @@ class Router {
 
   // DEBUG OBJECT.
   void debug_object(Session& session, std::string_view key);
-
-  // All members can be told whose rules count. One of an earlier release would run the request of
-  // this user with all rights. `user`: null if nobody's rules do.
-  [[nodiscard]] bool may_name(const access::User* user) const;
 
   // The command has keys in several slots, and the cluster several partitions: no transaction can
   // hold it.

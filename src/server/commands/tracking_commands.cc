@@ -76,7 +76,7 @@ std::string prefix_error(const ClientTracking& present, const Options& options) 
 }
 
 // Why the options don't go together, or not with what the client has; empty: they do.
-std::string error_of(Node& node, const ClientTracking& present, const Options& options) {
+std::string error_of(const ClientTracking& present, const Options& options) {
   if (!options.is_broadcast && !options.prefixes.empty()) {
     return std::string(errors::kPrefixNeedsBroadcast);
   }
@@ -90,9 +90,6 @@ std::string error_of(Node& node, const ClientTracking& present, const Options& o
   const bool is_switch =
       (options.is_opt_in && present.is_opt_out) || (options.is_opt_out && present.is_opt_in);
   if (is_switch) return std::string(errors::kOptModeIsSet);
-  if (options.is_broadcast && node.tracking().has_silent_member()) {
-    return std::string(errors::kBroadcastNeedsAll);
-  }
   return prefix_error(present, options);
 }
 
@@ -103,7 +100,7 @@ void handle_client_tracking(NodeContext& context) {
   const auto options = parse_options(context);
   if (!options) return context.reply().error(options.error());
   if (is(context.argument(2), "ON")) {
-    const std::string error = error_of(context.node(), tracking_of(session), *options);
+    const std::string error = error_of(tracking_of(session), *options);
     if (!error.empty()) return context.reply().error(error);
     context.node().tracking().enable(session, *options);
   } else if (is(context.argument(2), "OFF")) {

@@ -33,10 +33,7 @@ void Tracer::begin(const Session& session) {
   trace.came_ns = node_.turn_began_ns();
   if (node_.shared_data() == nullptr) {
     trace.run = runs_.begin(NodeNumber{0}, current_, std::nullopt);
-    return;
   }
-  // One of an earlier release would not understand the request.
-  trace.awaits_reports = node_.cluster()->members_without_users().empty();
 }
 
 void Tracer::end(SlotId slot) {
@@ -60,7 +57,7 @@ member::Ended Tracer::sent(member::Command& request, member::Ended ended) {
                          .sent_us = since(trace),
                          .steps = {}});
   ++trace.open;
-  if (trace.awaits_reports) add_trace(request.content, current_);
+  add_trace(request.content, current_);
   return [this, number = current_, part, ended = std::move(ended)](member::Outcome outcome,
                                                                    std::string&& reply) {
     note_back(number, part);
@@ -116,9 +113,7 @@ void Tracer::answer_if_complete(uint64_t number) {
   const Trace& trace = traces_.at(number);
   if (!trace.has_slot || trace.open > 0) return;
   const auto has_report = [](const TracePart& part) { return !part.steps.empty(); };
-  if (trace.awaits_reports && !trace.is_late && !std::ranges::all_of(trace.parts, has_report)) {
-    return;
-  }
+  if (!trace.is_late && !std::ranges::all_of(trace.parts, has_report)) return;
   const topology::ClusterMap& map = node_.cluster()->map();
   const auto name_of = [&map](NodeNumber node) {
     const topology::Member* const member = map.find(node);

@@ -54,9 +54,8 @@ class Tracer {
     SlotId slot;
     resp::Protocol protocol = resp::Protocol::resp2;
     uint64_t came_ns = 0;
-    uint64_t ended_us = 0;        // end()
-    uint64_t run = 0;             // of a node that runs alone
-    bool awaits_reports = false;  // all nodes know how to
+    uint64_t ended_us = 0;  // end()
+    uint64_t run = 0;       // of a node that runs alone
     bool has_slot = false;
     bool is_late = false;  // the time for reports is up
     size_t open = 0;       // parts without a reply

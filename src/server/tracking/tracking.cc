@@ -97,11 +97,6 @@ bool Tracking::may_number_clients() const {
   return shared != nullptr && shared->replication().requests().is_told_by_all();
 }
 
-bool Tracking::has_silent_member() const {
-  SharedData* const shared = node_.shared_data();
-  return shared != nullptr && shared->replication().requests().has_silent_member();
-}
-
 // --- commands ------------------------------------------------------------------------------------
 
 void Tracking::begin(Session& session) {

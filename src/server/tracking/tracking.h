@@ -76,8 +76,6 @@ class Tracking final : public store::BatchListener {
 
   // All other nodes understand requests that name their client by a number.
   [[nodiscard]] bool may_number_clients() const;
-  // A member runs an earlier release, which doesn't tell what it changes.
-  [[nodiscard]] bool has_silent_member() const;
 
   // A command of another node's client runs, who may want to hear nothing of its changes.
   void set_far_client(const member::Asker& client) { far_client_ = client; }

@@ -179,13 +179,6 @@ size_t SimNetwork::reset_connections(HostId a, HostId b) {
   return count;
 }
 
-bool SimNetwork::are_connected(HostId a, HostId b) const {
-  return std::ranges::any_of(connections_, [&](const auto& each) {
-    const SimSocket::Place& place = each.second.ends[0]->place();
-    return (place.host == a && place.peer == b) || (place.host == b && place.peer == a);
-  });
-}
-
 bool SimNetwork::was_stalled(HostId a, HostId b, uint64_t since_us) const {
   const auto is_open = [a, b](const std::shared_ptr<SimSocket>& end) {
     return end != nullptr && end->state_ == SimSocket::State::open &&

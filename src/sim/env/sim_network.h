@@ -101,9 +101,6 @@ class SimNetwork {
   // `address` as peers and CLIENT LIST show it. REQUIRES: `loop` outlives this.
   HostId add_host(std::string address, SimLoop& loop);
 
-  // Another name by which connect() finds it.
-  void add_name(const std::string& name, HostId host) { names_[name] = host; }
-
   [[nodiscard]] const std::string& address(HostId host) const {
     return hosts_[index_of(host)]->address;
   }
@@ -143,9 +140,6 @@ class SimNetwork {
 
   // Something in between ends every connection between the two, for both ends; how many.
   size_t reset_connections(HostId a, HostId b);
-
-  // Whether one of them is in the middle of a connection with the other.
-  [[nodiscard]] bool are_connected(HostId a, HostId b) const;
 
   // Whether a connection between the two, open at both ends, has waited for a retransmission after
   // `since_us`. The back-off can outlast a cut by NetworkLimits::last_retry_us.

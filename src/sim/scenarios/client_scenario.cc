@@ -16,8 +16,7 @@ bool is_expected_error(const Reply& reply) {
   static constexpr auto kCodes = std::to_array<std::string_view>(
       {"BUSY", "BUSYGROUP", "CLOSED", "EXECABORT", "LOADING", "MISCONF", "NOGROUP", "NOPRIMARY",
        "NOREPLICAS", "NOTSENT", "OOM", "TIMEOUT", "UNAVAILABLE", "UNCERTAIN"});
-  return std::ranges::find(kCodes, reply.code()) != kCodes.end() ||
-         reply.value.text.starts_with("ERR streams need");
+  return std::ranges::find(kCodes, reply.code()) != kCodes.end();
 }
 
 }  // namespace

@@ -113,11 +113,11 @@ TEST_CASE("transcript: refusals", "[bus]") {
   compare("refusals", transcript.text());
 }
 
-TEST_CASE("transcript: a node of the first version calls and is called", "[bus]") {
+TEST_CASE("transcript: a node of the first release calls and is called", "[bus]") {
   World world;
   Transcript transcript(world);
   LocalNode old = world.local(2);
-  old.versions = {.min = 1, .max = 1};
+  old.versions = {.min = 1, .max = 9};
   world.add(1);
   transcript.say("it calls");
   world.add(2, old).bus.set_seeds({address_of(1)});

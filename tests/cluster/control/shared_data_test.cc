@@ -199,75 +199,32 @@ void start_old(SharedWorld& shared, size_t index, uint16_t version) {
 
 }  // namespace
 
-TEST_CASE("shared data: an older build is not let in, and is told why", "[control]") {
-  const bool shares_data = GENERATE(true, false);
+TEST_CASE("shared data: a build before the first release is refused, and told why", "[control]") {
   SharedWorld shared(3);
-  shared.world.node(0).config.shares_data = shares_data;
   shared.world.start_all();
   shared.world.until([&] { return shared.world.is_settled(); }, 5'000, "settled");
   shared.add_node();
-  start_old(shared, 3, 1);
+  start_old(shared, 3, bus::kProtocolVersions.min - 1);
   shared.world.advance_ms(3'000);
-  CHECK(shared.world.control(3).is_member() == !shares_data);
-  const std::string_view why = "n4 runs an older version of quoris";
-  CHECK(shared.world.node(3).has_logged(why) == shares_data);
-  CHECK(shared.world.node(0).has_logged(why) == shares_data);
-  // Nor a member that was put back to one.
-  shared.kill(1);
-  start_old(shared, 1, 1);
-  shared.world.advance_ms(3'000);
-  CHECK(shared.is_state("n2", MemberState::up) == !shares_data);
-  CHECK(shared.world.node(0).has_logged("n2 runs an older version of quoris") == shares_data);
+  CHECK_FALSE(shared.world.control(3).is_member());
+  CHECK(shared.world.node(3).has_logged("of the cluster protocol, not 1 to 8"));
 }
 
-TEST_CASE("shared data: with streams none is let in that doesn't know them", "[control]") {
+TEST_CASE("shared data: no node is let in that doesn't know what the others hold", "[control]") {
   SharedWorld shared(3);
   shared.world.start_all();
   shared.world.until([&] { return shared.world.is_settled(); }, 5'000, "settled");
-  const bool has_streams = GENERATE(false, true);
-  if (has_streams) {
+  const bool is_needed = GENERATE(false, true);
+  if (is_needed) {
     for (const size_t holder : {0, 2}) {
-      shared.world.control(holder).need_version(bus::kStreamVersion, "streams");
+      shared.world.control(holder).need_version(bus::kVersionAfterFirstRelease, "novelties");
     }
   }
   shared.kill(1);
-  start_old(shared, 1, bus::kStreamVersion - 1);
+  start_old(shared, 1, bus::kVersionAfterFirstRelease - 1);
   shared.world.advance_ms(3'000);
-  CHECK(shared.is_state("n2", MemberState::up) == !has_streams);
-  CHECK(shared.world.node(0).has_logged("which doesn't know streams") == has_streams);
-}
-
-TEST_CASE("shared data: with users none is let in that would ask nobody for a right", "[control]") {
-  SharedWorld shared(3);
-  const bool has_users = GENERATE(false, true);
-  if (has_users) {
-    shared.world.node(0).config.settings.push_back(
-        {.name = std::string(topology::kUsersSetting), .value = "yes"});
-  }
-  shared.world.start_all();
-  shared.world.until([&] { return shared.world.is_settled(); }, 5'000, "settled");
-  shared.kill(1);
-  start_old(shared, 1, bus::kUsersVersion - 1);
-  shared.world.advance_ms(3'000);
-  CHECK(shared.is_state("n2", MemberState::up) == !has_users);
-  CHECK(shared.world.node(0).has_logged("which would let everybody do") == has_users);
-}
-
-TEST_CASE("shared data: with rates of users none is let in that can't read such a user",
-          "[control]") {
-  SharedWorld shared(3);
-  const bool has_rates = GENERATE(false, true);
-  if (has_rates) {
-    shared.world.node(0).config.settings.push_back(
-        {.name = std::string(topology::kUserRatesSetting), .value = "yes"});
-  }
-  shared.world.start_all();
-  shared.world.until([&] { return shared.world.is_settled(); }, 5'000, "settled");
-  shared.kill(1);
-  start_old(shared, 1, bus::kUserRatesVersion - 1);
-  shared.world.advance_ms(3'000);
-  CHECK(shared.is_state("n2", MemberState::up) == !has_rates);
-  CHECK(shared.world.node(0).has_logged("which can't read the rates and levels") == has_rates);
+  CHECK(shared.is_state("n2", MemberState::up) == !is_needed);
+  CHECK(shared.world.node(0).has_logged("which doesn't know novelties") == is_needed);
 }
 
 TEST_CASE("shared data: no change is made that a member's program can't read", "[control]") {
@@ -275,20 +232,20 @@ TEST_CASE("shared data: no change is made that a member's program can't read", "
   shared.world.start_all();
   shared.world.until([&] { return shared.world.is_settled(); }, 5'000, "settled");
   const bool has_older = GENERATE(false, true);
-  const bool is_of_rates = GENERATE(false, true);
-  const std::string name(is_of_rates ? topology::kUserRatesSetting : "a");
-  topology::MapChange change = topology::ReplaceSetting{.name = name, .seen = {}, .value = "1"};
-  if (is_of_rates) change = topology::SetSetting{.name = name, .value = "1"};
+  topology::GuardedSetting change;
+  change.name = "a";
+  change.value = "1";
+  change.guard = "b";
   if (has_older) {
     shared.kill(1);
-    start_old(shared, 1, (is_of_rates ? bus::kUserRatesVersion : bus::kUsersVersion) - 1);
+    start_old(shared, 1, bus::kVersionAfterFirstRelease - 1);
     shared.world.advance_ms(3'000);
   }
   bool has_ended = false;
   shared.world.control(shared.world.leader())
       .propose(change, [&](const ProposalResult& /*result*/) { has_ended = true; });
   shared.world.until([&] { return has_ended; }, 60'000, "an answer");
-  CHECK((shared.map().find_setting(name) == nullptr) == has_older);
+  CHECK((shared.map().find_setting("a") == nullptr) == has_older);
 }
 
 }  // namespace quoris::control::testing

@@ -123,9 +123,6 @@ bool Bench::say(NodeNumber from, const Item& item) {
   Member& member = members_.at(from);
   member.pipe.add(std::make_shared<const std::string>(encode_fields(item)));
   Turn frame{.from = member.boot, .to = addressed, .map = map_.version, .parts = {}};
-  frame.knows_upkeep = others_know_upkeep;
-  frame.knows_tracking = others_know_tracking;
-  frame.knows_parts = others_know_parts;
   bool is_good = true;
   while (member.pipe.next(frame)) is_good = replicator->on_turn(from, frame) && is_good;
   turn();

@@ -90,9 +90,6 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
   uint64_t now_us = 1'000'000;
   uint64_t us_of_look = 0;                 // each look at the clock takes so long
   int64_t clock_off_ms = 0;                // the wall clock is so much ahead
-  bool others_know_upkeep = true;          // their programs do
-  bool others_know_tracking = true;        // ... too
-  bool others_know_parts = true;           // ... too
   std::vector<Changed> changed;            // what this node's clients heard of
   Asker running;                           // whose commands run here
   bool syncs = true;                       // the log does, at once

@@ -86,19 +86,6 @@ TEST_CASE("kept values: a node that follows says so in front of its requests", "
   REQUIRE(bench.heard<Following>(kSecond).size() == 1);
 }
 
-TEST_CASE("kept values: nodes of an earlier program are told nothing, and tell nothing", "[data]") {
-  Bench bench;
-  bench.others_know_tracking = false;
-  follow(bench);
-  KeptValues& kept = bench.replicator->kept_values();
-  kept.follow(true);
-  bench.turn();
-  CHECK(bench.heard<Following>(kSecond).empty());
-  CHECK_FALSE(kept.is_told_by(kSecond));
-  CHECK(kept.has_silent_member());
-  CHECK(kept.is_told_by(kSelf));
-}
-
 TEST_CASE("kept values: another primary, or a lost link to one, may have hidden changes",
           "[data]") {
   Bench bench;

@@ -250,14 +250,5 @@ TEST_CASE("large values: one that leads what has come shows no half of a value",
   CHECK(found.db(DbIndex{0}).find(found.db(DbIndex{0}).hashed("large")) == nullptr);
 }
 
-TEST_CASE("large values: a program that knows no parts gets them whole", "[data]") {
-  Ends ends;
-  ends.giver.others_know_parts = false;
-  begin(ends, Kind::set, true);
-  ends.bring();
-  ends.check_equal();
-  CHECK(ends.longest > 20 * kPart);
-}
-
 }  // namespace
 }  // namespace quoris::data::testing

@@ -69,15 +69,6 @@ TEST_CASE("relief: nothing is evicted for a replica that is out of sync", "[data
   CHECK(asked[0].bytes == 100);
 }
 
-TEST_CASE("relief: nodes of an earlier program are told nothing", "[data]") {
-  Bench bench;
-  bench.others_know_upkeep = false;
-  follow(bench);
-  bench.say(kSecond, Change{.where = bench.where(), .count = 1, .batch = bench.put("a", "x")});
-  CHECK(ask_for(bench, 100).empty());
-  CHECK(ask_for(bench, 0).empty());
-}
-
 TEST_CASE("relief: one key that is evicted counts for all full nodes with a copy", "[data]") {
   Bench bench;
   lead(bench);

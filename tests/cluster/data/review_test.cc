@@ -121,14 +121,4 @@ TEST_CASE("review: a primary goes through all of its values, slowly, and begins 
   CHECK(bench.heard<Contents>(kSecond).empty());
 }
 
-TEST_CASE("review: nodes of an earlier program are told nothing", "[data]") {
-  Bench bench;
-  bench.others_know_upkeep = false;
-  lead(bench);
-  bench.ask(kSecond, 1, "SET a x");
-  bench.replicator->compare_every(1'000'000);
-  bench.pass(3'000);
-  CHECK(bench.heard<Contents>(kSecond).empty());
-}
-
 }  // namespace quoris::data::testing

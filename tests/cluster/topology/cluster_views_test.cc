@@ -39,23 +39,8 @@ TEST_CASE("views: slots with the same owners stand in one range", "[topology]") 
 }
 
 TEST_CASE("views: a node's slots, as CLUSTER NODES writes them", "[topology]") {
-  const TestCluster cluster = sample();
-  REQUIRE(format_ranges(primary_ranges(cluster.map, node(1))) == "4096-12287");
-  REQUIRE(format_ranges(primary_ranges(cluster.map, node(2))) == "0-4095 12288-16383");
-  REQUIRE(format_ranges(primary_ranges(cluster.map, node(3))).empty());
   const std::vector<SlotRange> single = {{Slot{5}, Slot{5}}, {Slot{7}, Slot{8}}};
   REQUIRE(format_ranges(single) == "5 7-8");
-}
-
-TEST_CASE("views: ranges of one primary join, whoever its replicas are", "[topology]") {
-  TestCluster cluster(2, 1);
-  cluster.join();
-  cluster.must(PlaceEmpty{.steps = {{.partition = PartitionIndex{1},
-                                     .epoch = Epoch{1},
-                                     .replicas = nodes({1, 2}),
-                                     .primary = node(1)}}});
-  REQUIRE(owned_ranges(cluster.map).size() == 2);
-  REQUIRE(format_ranges(primary_ranges(cluster.map, node(1))) == "0-16383");
 }
 
 TEST_CASE("views: what each node holds", "[topology]") {

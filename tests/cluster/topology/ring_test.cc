@@ -88,32 +88,4 @@ TEST_CASE("ring: first places go by weight, roughly", "[topology]") {
   REQUIRE(shares.at(NodeNumber{3}) < 1.3 * 3 / 7);
 }
 
-TEST_CASE("ring: the preference list takes other racks first", "[topology]") {
-  std::vector<RingNode> nodes = some_nodes(9);
-  for (size_t i = 0; i < nodes.size(); ++i) nodes[i].rack = i < 5 ? "a" : i < 8 ? "b" : "c";
-  const Ring ring(nodes);
-  for (uint16_t i = 0; i < 200; ++i) {
-    const std::vector<NodeNumber> order = ring.order(PartitionIndex{i});
-    const std::vector<NodeNumber> preferred = ring.preference(PartitionIndex{i}, 4);
-    REQUIRE(preferred.size() == 4);
-    REQUIRE(preferred[0] == order[0]);
-    std::vector<std::string> racks;
-    for (const NodeNumber number : preferred) racks.push_back(nodes[raw(number) - 1U].rack);
-    std::sort(racks.begin(), racks.begin() + 3);
-    REQUIRE(racks[0] == "a");
-    REQUIRE(racks[1] == "b");
-    REQUIRE(racks[2] == "c");
-    // The fourth is the nearest of those passed over.
-    std::vector<NodeNumber> rest = order;
-    for (size_t k = 0; k < 3; ++k) std::erase(rest, preferred[k]);
-    REQUIRE(preferred[3] == rest[0]);
-  }
-}
-
-TEST_CASE("ring: the preference list ends with the nodes", "[topology]") {
-  REQUIRE(Ring(some_nodes(2)).preference(PartitionIndex{7}, 3).size() == 2);
-  REQUIRE(Ring(some_nodes(2)).preference(PartitionIndex{7}, 0).empty());
-  REQUIRE(Ring({}).preference(PartitionIndex{7}, 3).empty());
-}
-
 }  // namespace quoris::topology
