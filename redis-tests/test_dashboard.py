@@ -28,7 +28,7 @@ FIRST_LINES = {
     "split": "node1 reaches no majority of the nodes: "
              "its clients can read and write at level ANY only.",
     "moving": "All 4 nodes are up. Tolerates 1 failure.",
-    "paused": "Rebalancing is paused: 260 partitions wait for CLUSTER MOVES RESUME.",
+    "paused": "Rebalancing is paused: 260 partitions wait for CLUSTER REBALANCE RESUME.",
     "twelve": "node5 is out of service: its clock is off, or its disk fails.",
     "names": "'\"&amp;</td><script>document.title='har… is down: "
              "its partitions have other primaries. Tolerates 1 more failure.",
