@@ -31,14 +31,14 @@
 #include "program/server.h"
 #include "program/sim_edge.h"
 #include "restore/restore.h"
-#include "server/commands/rows.h"
-#include "server/rights/start_users.h"
+#include "server/admin/rows/rows.h"
+#include "server/admin/start_users.h"
 #include "server/settings/command_line.h"
 #include "server/settings/config_file.h"
 #include "server/settings/man_page.h"
 #include "server/settings/settings_page.h"
 #include "server/settings/settings_table.h"
-#include "server/versions.h"
+#include "server/settings/versions.h"
 #include "sim/command.h"
 
 namespace quoris {

@@ -30,8 +30,9 @@ class DeferredRequests {
   // the client learns that nothing was done.
   static constexpr uint64_t kStallMaxUs = member::kRequestUs * 4 / 5;
 
-  // One client's queue. Its coordinator stops reading long before this (server/reply_queue.h),
-  // unless requests time out there and new ones take their place.
+  // One client's queue. Its coordinator stops reading long before this
+  // (server/connection/reply_queue.h), unless requests time out there and new ones take their
+  // place.
   static constexpr size_t kQueueBytesMax = size_t{32} << 20;
 
   struct Deferred {

@@ -12,7 +12,7 @@
 // node that may evict nothing tells all other nodes too, because any of them takes writes at ANY.
 //
 // Invariants: one round of questions at a time. Nodes that don't know of this are asked nothing.
-// The server measures memory and evicts (server/memory_limit.h).
+// The server measures memory and evicts (server/storage/memory_limit.h).
 // docs/protocol.md, "Memory".
 #pragma once
 

@@ -2,7 +2,7 @@
 //
 // They lie aside in a database that no command sees. Slice by slice the server gives them to the
 // primaries of the cluster as whole writes (cluster/data/whole_writes.h) under their own versions,
-// and removes here what was taken (server/cluster/handover.h). What is given twice is taken once.
+// and removes here what was taken (server/routing/handover.h). What is given twice is taken once.
 #pragma once
 
 #include <cstddef>

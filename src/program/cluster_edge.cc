@@ -16,11 +16,11 @@
 #include "persistence/identity.h"
 #include "persistence/other_databases.h"
 #include "persistence/paths.h"
-#include "server/cluster/map_functions.h"
-#include "server/cluster/map_settings.h"
+#include "server/admin/map/map_functions.h"
+#include "server/admin/map/map_settings.h"
 #include "server/settings/client_port.h"
 #include "server/settings/special_settings.h"
-#include "server/versions.h"
+#include "server/settings/versions.h"
 
 namespace quoris::program {
 

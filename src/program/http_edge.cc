@@ -1,6 +1,6 @@
 #include "program/http_edge.h"
 
-#include "server/monitoring/readiness.h"
+#include "server/admin/monitoring/readiness.h"
 
 namespace quoris::program {
 

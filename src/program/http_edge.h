@@ -12,7 +12,7 @@
 #include "net/event_loop.h"
 #include "program/encryption.h"
 #include "program/tcp_port.h"
-#include "server/node.h"
+#include "server/node/node.h"
 
 namespace quoris::program {
 

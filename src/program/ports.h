@@ -15,7 +15,7 @@
 #include "program/encryption.h"
 #include "program/http_edge.h"
 #include "program/tcp_port.h"
-#include "server/node.h"
+#include "server/node/node.h"
 
 namespace quoris::program {
 

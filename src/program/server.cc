@@ -12,10 +12,10 @@
 #include "cluster/control/control.h"
 #include "net/files.h"
 #include "persistence/manifest.h"
-#include "server/rights/start_users.h"
+#include "server/admin/start_users.h"
 #include "server/settings/client_port.h"
 #include "server/settings/special_settings.h"
-#include "server/versions.h"
+#include "server/settings/versions.h"
 
 namespace quoris::program {
 

@@ -29,7 +29,7 @@
 #include "program/cluster_edge.h"
 #include "program/encryption.h"
 #include "program/ports.h"
-#include "server/node.h"
+#include "server/node/node.h"
 #include "server/settings/settings_table.h"
 
 namespace quoris::program {

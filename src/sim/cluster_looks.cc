@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cluster/topology/planner.h"
-#include "server/cluster/shared_data.h"
+#include "server/routing/shared_data.h"
 
 namespace quoris::sim {
 

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/units.h"
-#include "server/versions.h"
+#include "server/settings/versions.h"
 #include "sim/narrator.h"
 #include "sim/search/swarm.h"
 #include "sim/sim_options.h"

@@ -1,7 +1,7 @@
 #include "sim/heap_model.h"
 
 #include "cluster/member/member.h"
-#include "server/cluster/shared_data.h"
+#include "server/routing/shared_data.h"
 
 namespace quoris::sim {
 

@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "server/node.h"
+#include "server/node/node.h"
 
 namespace quoris::sim {
 

@@ -22,7 +22,7 @@
 #include "cluster/control/control.h"
 #include "cluster/member/member.h"
 #include "persistence/data_directory.h"
-#include "server/node.h"
+#include "server/node/node.h"
 #include "sim/env/sim_host.h"
 #include "sim/env/sim_loop.h"
 #include "sim/env/sim_network.h"

@@ -1,5 +1,5 @@
 // The key under which a partition records how far it has followed a REPLICAOF source
-// (server/replica/link_gate.h).
+// (server/exec/link_gate.h).
 //
 // It is an ordinary entry, so the log, snapshots and resyncs carry it atomically with the data. Its
 // expiry time is always in the past, which hides it from clients. No key expires while a source is

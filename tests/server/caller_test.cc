@@ -1,4 +1,4 @@
-#include "server/caller.h"
+#include "server/runtime/caller.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "server/client_memory.h"
+#include "server/connection/client_memory.h"
 
 #include <catch2/catch.hpp>
 #include <string>

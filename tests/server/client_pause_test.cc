@@ -1,4 +1,4 @@
-#include "server/client_pause.h"
+#include "server/connection/client_pause.h"
 
 #include <catch2/catch.hpp>
 

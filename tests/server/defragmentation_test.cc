@@ -1,4 +1,4 @@
-#include "server/defragmentation.h"
+#include "server/storage/defragmentation.h"
 
 #include <catch2/catch.hpp>
 

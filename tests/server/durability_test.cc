@@ -1,6 +1,6 @@
 // Durability of a whole node over a simulated disk: what survives a killed process and a power cut,
 // when replies leave, what a failing disk does to clients.
-#include "server/durability/durability.h"
+#include "server/storage/durability.h"
 
 #include <catch2/catch.hpp>
 

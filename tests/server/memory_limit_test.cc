@@ -1,4 +1,4 @@
-#include "server/memory_limit.h"
+#include "server/storage/memory_limit.h"
 
 #include <catch2/catch.hpp>
 #include <string>

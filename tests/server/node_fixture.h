@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "server/node.h"
+#include "server/node/node.h"
 #include "sim/env/sim_env.h"
 #include "sim/env/sim_host.h"
 

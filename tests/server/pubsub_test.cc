@@ -1,4 +1,4 @@
-#include "server/pubsub.h"
+#include "server/exec/pubsub.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,9 +1,8 @@
 // REPLICAOF: a node that copies another server. The test is that server, and says what that says.
-#include "server/replica/replica.h"
-
 #include <catch2/catch.hpp>
 #include <string>
 
+#include "server/interop/replicaof/replicaof.h"
 #include "tests/server/replica_source.h"
 
 namespace quoris::server::replica_test {

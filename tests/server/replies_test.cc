@@ -1,8 +1,8 @@
-#include "server/replies.h"
+#include "server/connection/replies.h"
 
 #include <catch2/catch.hpp>
 
-#include "server/node_context.h"
+#include "server/exec/node_context.h"
 #include "tests/server/durable_machine.h"
 #include "tests/server/node_fixture.h"
 

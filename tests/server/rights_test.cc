@@ -1,13 +1,13 @@
 // Users on one node: every command of the table by every way in, without the right to it; logging
 // in; what becomes of connections when rules change.
-#include "server/rights/rights.h"
+#include "server/exec/rights/rights.h"
 
 #include <catch2/catch.hpp>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "server/rights/start_users.h"
+#include "server/admin/start_users.h"
 #include "tests/server/node_fixture.h"
 
 namespace quoris::server::rights_test {

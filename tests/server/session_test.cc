@@ -1,4 +1,4 @@
-#include "server/session.h"
+#include "server/connection/session.h"
 
 #include <catch2/catch.hpp>
 

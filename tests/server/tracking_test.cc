@@ -1,5 +1,5 @@
 // CLIENT TRACKING on a node alone: what transcripts against redis-server don't show.
-#include "server/tracking/tracking.h"
+#include "server/exec/tracking/tracking.h"
 
 #include <catch2/catch.hpp>
 

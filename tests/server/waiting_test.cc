@@ -1,4 +1,4 @@
-#include "server/waiting.h"
+#include "server/exec/waiting.h"
 
 #include <catch2/catch.hpp>
 

@@ -19,7 +19,7 @@ class Rooms(unittest.TestCase):
     def setUp(self):
         self.folder = tempfile.TemporaryDirectory()
         self.addCleanup(self.folder.cleanup)
-        for path in ("src/base/ids.h", "src/server/node.h", "resp/reply_writer.h",
+        for path in ("src/base/ids.h", "src/server/node/node.h", "resp/reply_writer.h",
                      "src/store/keyspace.h", "src/sim/env/clock.h",
                      "cluster/topology/slot.h", "cluster/data/copy.h", "cluster/bus/bus.h",
                      "cluster/member/contract/request.h", "cluster/member/member.h"):
@@ -46,7 +46,7 @@ class Rooms(unittest.TestCase):
         self.assertEqual(self.includes("src/store/keyspace.cc", text), [])
 
     def test_upward_include_is_found(self):
-        text = '#include "base/ids.h"\n#include "server/node.h"'
+        text = '#include "base/ids.h"\n#include "server/node/node.h"'
         self.assertEqual(self.includes("src/store/keyspace.cc", text), [2])
 
     def test_sideways_include_is_found(self):
@@ -55,20 +55,20 @@ class Rooms(unittest.TestCase):
     def test_the_server_sees_member_and_topology_of_the_cluster(self):
         text = ('#include "cluster/member/contract/request.h"\n#include "cluster/member/member.h"\n'
                 '#include "cluster/topology/slot.h"')
-        self.assertEqual(self.includes("src/server/node.cc", text), [])
+        self.assertEqual(self.includes("src/server/node/node.cc", text), [])
         text = '#include "cluster/data/copy.h"\n#include "cluster/bus/bus.h"'
-        self.assertEqual(self.includes("src/server/node.cc", text), [1, 2])
+        self.assertEqual(self.includes("src/server/node/node.cc", text), [1, 2])
         seen = [rooms.ROOMS[room][0] for room in rooms.ROOMS["server"][1]]
         self.assertEqual([folder for folder in seen if folder.startswith("cluster/")],
                          ["cluster/topology", "cluster/member/contract", "cluster/member"])
 
     def test_a_hidden_room_that_comes_with_a_header_is_found(self):
         text = '#include "cluster/member/member.h"\n#include "cluster/member/leak.h"'
-        self.assertEqual(self.includes("src/server/node.cc", text), [2])
+        self.assertEqual(self.includes("src/server/node/node.cc", text), [2])
         self.assertEqual(self.includes("src/sim/world.cc", text), [])
 
     def test_main_and_tests_may_include_every_room(self):
-        text = '#include "server/node.h"\n#include "resp/reply_writer.h"'
+        text = '#include "server/node/node.h"\n#include "resp/reply_writer.h"'
         self.assertEqual(self.includes("src/main.cc", text), [])
         self.assertEqual(self.includes("tests/store/keyspace_test.cc", text), [])
 

@@ -5,7 +5,7 @@
 
 #include "access/user.h"
 #include "base/text.h"
-#include "server/commands/rows.h"
+#include "server/admin/rows/rows.h"
 #include "server/settings/settings_table.h"
 #include "server/settings/special_settings.h"
 

@@ -11,7 +11,7 @@
 
 #include "base/text.h"
 #include "server/settings/redis_names.h"
-#include "server/versions.h"
+#include "server/settings/versions.h"
 
 namespace quoris::server {
 namespace {

@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "server/settings/command_line.h"
 #include "server/settings/settings_page.h"
-#include "server/versions.h"
+#include "server/settings/versions.h"
 
 namespace quoris::server {
 namespace {

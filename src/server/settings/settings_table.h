@@ -88,7 +88,7 @@ class Settings {
   // The node belongs to a cluster, where its ports may stand with its data.
   void enter_cluster(uint16_t port, uint16_t cluster_port);
 
-  // Those that the start is given, ready to be taken over (rights/start_users.h).
+  // Those that the start is given, ready to be taken over (admin/start_users.h).
   void set_users(std::vector<std::string> lines) { values_.users = std::move(lines); }
 
   void lower_maxclients(int64_t maxclients) { values_.maxclients = maxclients; }

@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "base/text.h"
-#include "server/notifications.h"
+#include "server/exec/notifications.h"
 
 namespace quoris::server::special {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "server/cluster/shared_data.h"
+#include "server/routing/shared_data.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
 

@@ -7,7 +7,7 @@
 
 #include "base/fault_point.h"
 #include "base/hash.h"
-#include "server/cluster/shared_data.h"
+#include "server/routing/shared_data.h"
 #include "sim/check/contents.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "server/cluster/shared_data.h"
+#include "server/routing/shared_data.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
 

@@ -8,6 +8,8 @@
 //
 // At a primary, each command of the source is one change together with the partition's marker, and
 // none takes effect once that node knows that the link has ended.
+#include "server/interop/replicaof/replicaof.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -19,8 +21,7 @@
 #include <vector>
 
 #include "cluster/control/control.h"
-#include "server/replica/replica.h"
-#include "server/replica/source_setting.h"
+#include "server/runtime/source_setting.h"
 #include "sim/clients/scripted_client.h"
 #include "sim/clients/sim_source.h"
 #include "sim/cluster_looks.h"
@@ -204,7 +205,7 @@ class Replicaof final : public Scenario {
         return is_write && mutation.key.starts_with(prefix) && is_led_by(machine, mutation.db);
       });
     };
-    const server::Replica& replica = machine.node()->replica();
+    const server::Replicaof& replica = machine.node()->replica();
     if (writes(store::kLinkMarkerKey)) {
       if (replica.is_active() || server::source_in(machine.member()->map())) return;
       complain(fmt::format("{} us: {} takes a command of the source after the link has ended",

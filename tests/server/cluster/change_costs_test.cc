@@ -1,9 +1,9 @@
-#include "server/cluster/change_costs.h"
+#include "server/admin/cluster/change_costs.h"
 
 #include <catch2/catch.hpp>
 
 #include "cluster/topology/departures.h"
-#include "server/cluster/failures.h"
+#include "server/admin/cluster/failures.h"
 #include "tests/cluster/topology/test_cluster.h"
 
 namespace quoris::server {

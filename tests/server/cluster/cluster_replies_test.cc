@@ -1,4 +1,4 @@
-#include "server/cluster/cluster_replies.h"
+#include "server/admin/cluster/cluster_replies.h"
 
 #include <fmt/format.h>
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "resp/reply_writer.h"
-#include "server/cluster/cluster_view.h"
+#include "server/admin/cluster/cluster_view.h"
 #include "tests/cluster/topology/test_cluster.h"
 
 namespace quoris::server::testing {

@@ -1,5 +1,5 @@
 // WAITCONVERGED on three nodes, and on one that runs alone.
-#include "server/cluster/convergence.h"
+#include "server/routing/convergence.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "server/cluster/failures.h"
+#include "server/admin/cluster/failures.h"
 
 #include <catch2/catch.hpp>
 

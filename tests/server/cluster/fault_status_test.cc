@@ -1,4 +1,4 @@
-#include "server/cluster/fault_status.h"
+#include "server/admin/cluster/fault_status.h"
 
 #include <catch2/catch.hpp>
 

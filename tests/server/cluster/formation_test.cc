@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "server/monitoring/readiness.h"
+#include "server/admin/monitoring/readiness.h"
 #include "tests/server/cluster/three_members.h"
 
 namespace quoris::server {

@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "server/cluster/shared_data.h"
+#include "server/routing/shared_data.h"
 #include "tests/server/cluster/three_members.h"
 
 namespace quoris::server {

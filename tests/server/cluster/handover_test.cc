@@ -1,15 +1,15 @@
 // Keys that nodes had of their own become the cluster's: of a node that ran alone and founds one,
 // and of members that have kept theirs apart.
-#include "server/cluster/handover.h"
+#include "server/routing/handover.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <catch2/catch.hpp>
 
-#include "server/cluster/map_functions.h"
-#include "server/cluster/shared_data.h"
-#include "server/monitoring/keyspace_figures.h"
+#include "server/admin/map/map_functions.h"
+#include "server/admin/monitoring/keyspace_figures.h"
+#include "server/routing/shared_data.h"
 #include "tests/server/cluster/members.h"
 
 namespace quoris::server::handover_test {

@@ -1,4 +1,4 @@
-#include "server/cluster/sentinel_replies.h"
+#include "server/admin/sentinel/sentinel_replies.h"
 
 #include <fmt/format.h>
 

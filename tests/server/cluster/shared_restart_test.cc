@@ -8,8 +8,8 @@
 
 #include "cluster/data/recount.h"
 #include "cluster/data/replicator.h"
-#include "server/cluster/shared_data.h"
-#include "server/monitoring/keyspace_figures.h"
+#include "server/admin/monitoring/keyspace_figures.h"
+#include "server/routing/shared_data.h"
 #include "tests/server/cluster/members.h"
 
 namespace quoris::server::shared_restart_test {

@@ -1,9 +1,9 @@
-#include "server/cluster/sort_patterns.h"
+#include "server/routing/sort_patterns.h"
 
 #include <catch2/catch.hpp>
 #include <vector>
 
-#include "server/commands/rows.h"
+#include "server/admin/rows/rows.h"
 
 namespace quoris::server::sort_patterns_test {
 namespace {

@@ -1,8 +1,8 @@
-#include "server/commands/admin_commands.h"
+#include "server/admin/commands/admin_commands.h"
 
 #include <catch2/catch.hpp>
 
-#include "server/monitoring/memory_figures.h"
+#include "server/admin/monitoring/memory_figures.h"
 #include "tests/server/node_fixture.h"
 
 namespace quoris::server::admin_commands_test {

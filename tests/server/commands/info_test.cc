@@ -1,7 +1,7 @@
 #include <catch2/catch.hpp>
 
-#include "server/monitoring/info_sections.h"
-#include "server/monitoring/memory_figures.h"
+#include "server/admin/monitoring/info_sections.h"
+#include "server/admin/monitoring/memory_figures.h"
 #include "tests/server/node_fixture.h"
 
 namespace quoris::server::info_test {

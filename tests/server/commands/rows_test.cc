@@ -1,4 +1,4 @@
-#include "server/commands/rows.h"
+#include "server/admin/rows/rows.h"
 
 #include <array>
 #include <catch2/catch.hpp>

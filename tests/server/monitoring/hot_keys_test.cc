@@ -1,4 +1,4 @@
-#include "server/monitoring/hot_keys.h"
+#include "server/stats/hot_keys.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,8 +1,8 @@
-#include "server/monitoring/latency_monitor.h"
+#include "server/stats/latency_monitor.h"
 
 #include <catch2/catch.hpp>
 
-#include "server/monitoring/latency_report.h"
+#include "server/stats/latency_report.h"
 #include "tests/server/node_fixture.h"
 
 namespace quoris::server::latency_monitor_test {

@@ -1,9 +1,9 @@
-#include "server/monitoring/metrics.h"
+#include "server/admin/monitoring/metrics.h"
 
 #include <catch2/catch.hpp>
 #include <set>
 
-#include "server/monitoring/metric_writer.h"
+#include "server/admin/monitoring/metric_writer.h"
 #include "tests/server/cluster/three_members.h"
 #include "tests/server/node_fixture.h"
 

@@ -1,4 +1,4 @@
-#include "server/monitoring/slowlog.h"
+#include "server/stats/slowlog.h"
 
 #include <catch2/catch.hpp>
 #include <string>

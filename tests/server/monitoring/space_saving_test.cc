@@ -1,10 +1,10 @@
-#include "server/monitoring/space_saving.h"
+#include "server/stats/space_saving.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>
 #include <map>
 
-#include "server/monitoring/hot_keys.h"
+#include "server/stats/hot_keys.h"
 #include "tests/server/monitoring/zipf.h"
 
 namespace quoris::server::space_saving_test {

@@ -1,9 +1,9 @@
-#include "server/scripts/debugging.h"
+#include "server/exec/scripts/debugging.h"
 
 #include <catch2/catch.hpp>
 #include <string>
 
-#include "server/scripts/debug_client.h"
+#include "server/exec/scripts/debug_client.h"
 #include "tests/server/node_fixture.h"
 
 namespace quoris::server {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "access/user_lines.h"
-#include "server/commands/rows.h"
-#include "server/rights/start_users.h"
+#include "server/admin/rows/rows.h"
+#include "server/admin/start_users.h"
 #include "server/settings/config_file.h"
 #include "tests/store/test_rng.h"
 

@@ -1,0 +1,287 @@
+#include "server/admin/cluster/cluster_commands.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "base/units.h"
+#include "cluster/member/member.h"
+#include "command/args.h"
+#include "command/data_context.h"
+#include "command/errors.h"
+#include "command/help.h"
+#include "script/sha1.h"
+#include "server/admin/cluster/cluster_replies.h"
+#include "server/admin/sentinel/master_queries.h"
+#include "server/exec/node_context.h"
+#include "server/node/node.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+namespace {
+
+namespace errors = command::errors;
+using command::is;
+
+constexpr std::string_view kNodeIsNoMaster = "ERR The specified node is not a master";
+
+void reply_kept(NodeContext& context, ClusterReplies::Kind kind) {
+  if (clustered(context) == nullptr) return;
+  Node& node = context.node();
+  const auto write = [&node, kind](resp::ReplyWriter& reply, const ClusterView& view) {
+    node.cluster_replies().write(kind, view, reply);
+  };
+  // NODES does not wait: its flags tell the client that the master is failing.
+  if (kind != ClusterReplies::Kind::nodes) return reply_with_living_master(context, write);
+  write(context.reply(), cluster_view_for(node, context.session().stream()));
+}
+
+// --- keys of a slot -----------------------------------------------------------------------------
+
+// This node's own keys in a slot, in the order of the walk, until `visit` answers false. There is
+// no index by slot: all keys, or those of the slot's partition, are walked and hashed, about 60 ns
+// each; the control link is served meanwhile.
+template <class Visit>
+void for_each_in_slot(Node& node, Slot slot, Visit visit) {
+  Breath breath(&node.breather());
+  DbIndex db{0};
+  if (node.shared_data() != nullptr) {
+    db = DbIndex{raw(topology::partition_of(slot, node.shared_data()->partitions()))};
+  }
+  node.store().db(db).for_each([&](store::Entry& entry) {
+    breath.work();
+    if (topology::slot_of(entry.key()) != slot || entry.is_expired(node.now_ms())) return true;
+    return visit(entry.key());
+  });
+}
+
+bool is_slot(int64_t number) { return number >= 0 && number < int64_t{topology::kSlots}; }
+
+// --- what Redis has and we have not -------------------------------------------------------------
+
+struct NotOurs {
+  std::string_view name;
+  std::string_view instead;
+};
+
+constexpr std::string_view kPlacedByPlan =
+    "slots are placed by the cluster itself: see RING, CLUSTER JOIN and CLUSTER LEAVE";
+constexpr std::string_view kNoReplicaNodes =
+    "no node is a replica of another, partitions have replicas: see RING and RING KEY";
+constexpr std::string_view kEpochsOfPartitions =
+    "epochs belong to partitions and are given by the cluster map: see RING KEY";
+
+constexpr auto kNotOurs = std::to_array<NotOurs>({
+    {"ADDSLOTS", kPlacedByPlan},
+    {"ADDSLOTSRANGE", kPlacedByPlan},
+    {"BUMPEPOCH", kEpochsOfPartitions},
+    {"COUNT-FAILURE-REPORTS", "who suspects whom is gossip's: see NODES and INFO gossip"},
+    {"DELSLOTS", kPlacedByPlan},
+    {"DELSLOTSRANGE", kPlacedByPlan},
+    {"FLUSHSLOTS", kPlacedByPlan},
+    {"FORGET", "use CLUSTER LEAVE, or CLUSTER REMOVE for a node that is down"},
+    {"MEET", "use CLUSTER JOIN on the node that is to come in"},
+    {"REPLICAS", kNoReplicaNodes},
+    {"REPLICATE", kNoReplicaNodes},
+    {"RESET", "use CLUSTER LEAVE"},
+    {"SAVECONFIG", "the cluster map is on disk before it counts: see INFO cluster"},
+    {"SET-CONFIG-EPOCH", kEpochsOfPartitions},
+    {"SETSLOT", kPlacedByPlan},
+    {"SLAVES", kNoReplicaNodes},
+});
+
+}  // namespace
+
+member::Member* clustered(NodeContext& context) {
+  member::Member* cluster = context.node().cluster();
+  if (cluster == nullptr) context.reply().error(errors::kNoCluster);
+  return cluster;
+}
+
+member::Member* as_member(NodeContext& context) {
+  member::Member* cluster = clustered(context);
+  if (cluster == nullptr || cluster->is_member()) return cluster;
+  context.reply().error(errors::kNotLetIn);
+  return nullptr;
+}
+
+void handle_cluster_info(NodeContext& context) {
+  const member::Member* cluster = clustered(context);
+  if (cluster == nullptr) return;
+  const ClusterFigures figures =
+      cluster_figures(cluster_view_for(context.node(), context.session().stream()));
+  context.reply().verbatim("txt", cluster_info_text(figures, cluster->channel()));
+}
+
+void handle_cluster_nodes(NodeContext& context) {
+  reply_kept(context, ClusterReplies::Kind::nodes);
+}
+
+void handle_cluster_slots(NodeContext& context) {
+  const bool with_replicas = context.node().values().cluster_client_mode == ClusterClientMode::any;
+  reply_kept(context, with_replicas ? ClusterReplies::Kind::slots
+                                    : ClusterReplies::Kind::slots_of_primaries);
+}
+
+void handle_cluster_shards(NodeContext& context) {
+  reply_kept(context, ClusterReplies::Kind::shards);
+}
+
+void handle_cluster_replicas(NodeContext& context) {
+  if (clustered(context) == nullptr) return;
+  const ClusterView view = cluster_view_for(context.node(), context.session().stream());
+  if (view.master == topology::kNoNode) return handle_cluster_not_ours(context);
+  const topology::Member* const master = view.map().find_identity(context.argument(2));
+  resp::ReplyWriter& reply = context.reply();
+  if (master == nullptr)
+    return reply.error(
+        fmt::format("ERR Unknown node {}", context.argument(2).substr(0, topology::kNameMax)));
+  if (master->number != view.master) return reply.error(kNodeIsNoMaster);
+  const std::vector<std::string> lines = cluster_nodes_lines(view);
+  reply.array(lines.size() - 1);
+  for (const std::string& line : lines) {
+    if (!line.starts_with(master->identity)) reply.bulk(line);
+  }
+}
+
+void handle_cluster_myid(NodeContext& context) {
+  const member::Member* cluster = clustered(context);
+  if (cluster != nullptr) context.reply().bulk(cluster->identity());
+}
+
+// With a sole master all nodes form one shard, whose id survives failovers. Otherwise each node is
+// a shard of its own.
+void handle_cluster_myshardid(NodeContext& context) {
+  const member::Member* cluster = clustered(context);
+  if (cluster == nullptr) return;
+  const bool is_one_shard = sole_master(context.node()) != topology::kNoNode;
+  context.reply().bulk(script::sha1_hex(is_one_shard ? cluster->map().id : cluster->identity()));
+}
+
+void handle_cluster_keyslot(NodeContext& context) {
+  if (clustered(context) == nullptr) return;
+  context.reply().integer(raw(topology::slot_of(context.argument(2))));
+}
+
+void handle_cluster_countkeysinslot(NodeContext& context) {
+  if (clustered(context) == nullptr) return;
+  const auto slot = command::integer_argument(context.argument(2));
+  if (!slot) return context.reply().error(slot.error());
+  if (!is_slot(*slot)) return context.reply().error(errors::kInvalidSlot);
+  int64_t count = 0;
+  for_each_in_slot(context.node(), static_cast<Slot>(*slot), [&count](std::string_view) {
+    ++count;
+    return true;
+  });
+  context.reply().integer(count);
+}
+
+void handle_cluster_getkeysinslot(NodeContext& context) {
+  if (clustered(context) == nullptr) return;
+  const auto slot = command::integer_argument(context.argument(2));
+  if (!slot) return context.reply().error(slot.error());
+  const auto count_max = command::integer_argument(context.argument(3));
+  if (!count_max) return context.reply().error(count_max.error());
+  if (!is_slot(*slot) || *count_max < 0) return context.reply().error(errors::kInvalidSlotOrCount);
+  if (*count_max == 0) return context.reply().array(0);
+  resp::ReplyWriter& reply = context.reply();
+  const auto deferred = reply.open();
+  int64_t count = 0;
+  for_each_in_slot(context.node(), static_cast<Slot>(*slot), [&](std::string_view key) {
+    reply.bulk(key);
+    return ++count < *count_max;
+  });
+  reply.close_array(deferred, static_cast<size_t>(count));
+}
+
+// Each of a peer's links has its own entry, as each of Redis's two connections has.
+void handle_cluster_links(NodeContext& context) {
+  const member::Member* cluster = clustered(context);
+  if (cluster == nullptr) return;
+  resp::ReplyWriter& reply = context.reply();
+  const int64_t now_ms = context.node().env().clock.wall_us() / kUsPerMs;
+  const std::vector<member::ShownLink> links = cluster->open_links();
+  reply.array(links.size());
+  for (const member::ShownLink& link : links) {
+    reply.map(6);
+    reply.bulk("direction");
+    reply.bulk(link.began_here ? "to" : "from");
+    reply.bulk("node");
+    reply.bulk(link.identity);
+    reply.bulk("create-time");
+    reply.integer(now_ms - static_cast<int64_t>(link.open_for_us / kUsPerMs));
+    reply.bulk("events");
+    reply.bulk(link.queued_bytes > 0 ? "rw" : "r");
+    reply.bulk("send-buffer-allocated");
+    reply.integer(static_cast<int64_t>(link.queued_bytes));
+    reply.bulk("send-buffer-used");
+    reply.integer(static_cast<int64_t>(link.queued_bytes));
+  }
+}
+
+void handle_cluster_not_ours(NodeContext& context) {
+  if (clustered(context) == nullptr) return;
+  const auto row = std::ranges::find_if(
+      kNotOurs, [&](const NotOurs& entry) { return entry.name == context.command().spec->name; });
+  QUORIS_ASSERT(row != kNotOurs.end());
+  context.reply().error(errors::cluster_not_ours(row->name, row->instead));
+}
+
+void handle_cluster_mode(NodeContext& context) {
+  if (clustered(context) != nullptr) context.reply().ok();
+}
+
+void handle_asking(NodeContext& context) {
+  if (clustered(context) == nullptr) return;
+  context.session().is_asking = true;
+  context.reply().ok();
+}
+
+void handle_cluster_help(NodeContext& context) {
+  if (clustered(context) == nullptr) return;
+  static constexpr auto kLines = std::to_array<std::string_view>({
+      "CANCEL",
+      "    Takes back LEAVE, and changes of weights, racks and the replication factor under way.",
+      "COUNTKEYSINSLOT <slot>",
+      "    How many keys of a slot this node holds itself. Looks at every key.",
+      "FAILOVER [<node>]",
+      "    Hands Raft's leadership from this node to another voter.",
+      "GETKEYSINSLOT <slot> <count>",
+      "    Up to so many of them. Looks at every key.",
+      "INFO",
+      "    State and figures; INFO cluster, raft and gossip have more.",
+      "JOIN [<host>:<port>|<host> <port>]",
+      "    Come in by a member's cluster port, or stay after all after LEAVE.",
+      "KEYSLOT <key>",
+      "    The slot of a key.",
+      "LEAVE [<node>]",
+      "    This node, or another, goes once it holds nothing any more.",
+      "LINKS",
+      "    The open connections from and to other nodes.",
+      "MYID",
+      "    This node's id.",
+      "MYSHARDID",
+      "    The id of this node's shard.",
+      "NODES",
+      "    A line per node: id, address, flags, epoch, link, slots. Command NODES reads better.",
+      "PLAN [JOIN|LEAVE|REMOVE <node>] [WEIGHT <node> <weight>] [RACK <node> <rack>]",
+      "     [REPLICATION-FACTOR <n>]",
+      "    What the cluster moves and how long that takes, or what it would move.",
+      "REBALANCE PAUSE|RESUME",
+      "    Pauses or resumes the rebalancing of partitions. MOVES is a deprecated alias.",
+      "REMOVE <node> [FORCE]",
+      "    A node that is down won't come back. If that may lose data, it needs FORCE.",
+      "REPLICAS <id>",
+      "    The lines of NODES for the master's replicas, where cluster-client-mode is any.",
+      "SHARDS",
+      "    The shards with their slots and nodes; one shard where cluster-client-mode is any.",
+      "SLOT-STATS SLOTSRANGE <start> <end>|ORDERBY key-count [LIMIT <n>] [ASC|DESC]",
+      "    How many keys the slots have that this node is primary of. Looks at every key.",
+      "SLOTS",
+      "    The slots with their primaries, and replicas where cluster-client-mode is any.",
+  });
+  command::reply_help(context.reply(), "CLUSTER", kLines);
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,88 @@
+#include "server/admin/cluster/cluster_replicaof.h"
+
+#include <fmt/format.h>
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cluster/member/member.h"
+#include "command/errors.h"
+#include "server/admin/map/map_changes.h"
+#include "server/exec/node_context.h"
+#include "server/interop/replicaof/replicaof.h"
+#include "server/node/node.h"
+#include "server/routing/gathering.h"
+#include "server/routing/merging.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+
+namespace {
+
+// Reads from every partition at QUORUM. The requests carry this node's map, so afterwards no
+// primary that can still commit a write takes one from an earlier link.
+void fence_partitions(Node& node, SessionId client, const ChangeDone& done) {
+  const Session* const session = node.clients().find(client);
+  if (session == nullptr) return;
+  Router& router = node.shared_data()->router();
+  const auto gathering =
+      Gathering::of(router.partitions(), [done](std::vector<Gathering::Part>& parts) {
+        done(std::string(error_of(parts, false) ? command::errors::kLinkEndUncertain : ""));
+      });
+  const std::string request = FarRequestWriter(FarKind::in_line, *session).take();
+  for (uint32_t i = 0; i < router.partitions(); ++i) {
+    router.probe(*session, static_cast<PartitionIndex>(i), Level::quorum, request,
+                 gathering->part(i));
+  }
+}
+
+// The change is proposed even if this node's map names no source: the map may be stale.
+void end_cluster_source(NodeContext& context) {
+  Node& node = context.node();
+  const std::string none = fmt::format("none {}", node.env().rng.below(UINT64_MAX));
+  const auto fence = [&node, client = context.session().id()](const ChangeDone& done) {
+    if (node.shared_data() == nullptr) return done({});
+    node.replica().at_next_turn([&node, client, done] { fence_partitions(node, client, done); });
+  };
+  change_map(context, {set_to(std::string(kSourceSetting), none)}, {}, fence);
+}
+
+void begin_cluster_source(NodeContext& context, const HostPort& address) {
+  Node& node = context.node();
+  // Shared by the step and the reply, which both outlive this call.
+  const auto was_followed = std::make_shared<bool>(false);
+  const auto step = [&node, address, was_followed](
+                        const topology::ClusterMap& map) -> std::optional<topology::MapChange> {
+    const member::Member& cluster = *node.cluster();
+    const std::string name(kSourceSetting);
+    const std::optional<SourceSetting> present = source_in(map);
+    *was_followed = present && present->address == address;
+    const SourceSetting wanted{
+        .address = address, .holder = cluster.number(), .home = cluster.number()};
+    if (!can_fence_links(node)) {
+      if (*was_followed) return std::nullopt;
+      return topology::SetSetting{.name = name, .value = format_source(wanted)};
+    }
+    // It changes nothing, but is refused if this node's map is stale.
+    if (*was_followed) return while_source_unchanged(map, name, *map.find_setting(name));
+    return claim_link(map, wanted, cluster.number(), cluster.boot());
+  };
+  change_map(context, {step}, [was_followed](resp::ReplyWriter& reply) {
+    reply.raw(*was_followed ? kAlreadyConnectedReply : "+OK\r\n");
+  });
+}
+
+}  // namespace
+
+void set_cluster_source(NodeContext& context, const std::optional<HostPort>& source) {
+  if (!context.node().cluster()->is_member()) {
+    return context.reply().error(command::errors::kNewcomer);
+  }
+  if (!context.may_block()) return context.reply().error(command::errors::kNotInMulti);
+  if (source) return begin_cluster_source(context, *source);
+  end_cluster_source(context);
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,329 @@
+#include "server/admin/cluster/cluster_replies.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+
+#include "cluster/topology/formation.h"
+#include "cluster/topology/tls_ports.h"
+#include "server/admin/cluster/failures.h"
+
+namespace quoris::server {
+namespace {
+
+using topology::ClusterMap;
+using topology::Member;
+using topology::MemberState;
+using topology::OwnedRange;
+using topology::SlotRange;
+
+bool is_host_name(const std::string& host) { return !host.empty() && !is_ip_address(host); }
+
+// The highest epoch among the partitions of each member's own, in the order of members.
+std::vector<Epoch> epochs_by_member(const ClusterMap& map) {
+  std::vector<Epoch> epochs(map.members.size(), Epoch{0});
+  for (const topology::Partition& partition : map.partitions) {
+    const Member* primary = map.find(partition.primary.node);
+    if (primary == nullptr) continue;
+    Epoch& epoch = epochs[static_cast<size_t>(primary - map.members.data())];
+    epoch = std::max(epoch, partition.epoch);
+  }
+  return epochs;
+}
+
+constexpr SlotRange kAllSlots{.first = Slot{0}, .last = Slot{topology::kSlots - 1}};
+
+// Null unless the view is shown as one shard.
+const Member* shard_master(const ClusterView& view) {
+  return view.master == topology::kNoNode ? nullptr : view.map().find(view.master);
+}
+
+std::string_view failure_flag(const Member& member, const member::ShownMember& shown) {
+  if (member.state == MemberState::down) return ",fail";
+  return shown.state == member::ShownState::suspect ? ",fail?" : "";
+}
+
+// --- SLOTS --------------------------------------------------------------------------------------
+
+void write_slots_node(resp::ReplyWriter& reply, const ClusterView& view, const Member& member) {
+  const std::string& host = topology::client_host(member);
+  reply.array(4);
+  reply.bulk(host);
+  reply.integer(told_port(view, member));
+  reply.bulk(member.identity);
+  // Where else it is known: the address behind a name.
+  const bool has_address = is_host_name(host) && is_ip_address(member.addresses.host);
+  reply.map(has_address ? 1 : 0);
+  if (!has_address) return;
+  reply.bulk("ip");
+  reply.bulk(member.addresses.host);
+}
+
+// As Redis, SLOTS names a replica only while it is not taken for down.
+std::vector<const Member*> shown_replicas(const ClusterMap& map, const OwnedRange& owned) {
+  std::vector<const Member*> shown;
+  for (const NodeNumber number : owned.replicas) {
+    const Member* member = map.find(number);
+    if (member != nullptr && member->state != MemberState::down) shown.push_back(member);
+  }
+  return shown;
+}
+
+void write_slots_row(resp::ReplyWriter& reply, const ClusterView& view, const SlotRange& slots,
+                     const Member& primary, const std::vector<const Member*>& replicas) {
+  reply.array(3 + replicas.size());
+  reply.integer(raw(slots.first));
+  reply.integer(raw(slots.last));
+  write_slots_node(reply, view, primary);
+  for (const Member* replica : replicas) write_slots_node(reply, view, *replica);
+}
+
+void write_primary_slots(resp::ReplyWriter& reply, const ClusterView& view) {
+  struct Row {
+    SlotRange slots;
+    const Member* primary;
+  };
+
+  const ClusterMap& map = view.map();
+  std::vector<Row> rows;
+  const std::vector<std::vector<SlotRange>> slots = slots_by_member(map);
+  for (size_t i = 0; i < map.members.size(); ++i) {
+    for (const SlotRange& range : slots[i]) {
+      rows.push_back({.slots = range, .primary = &map.members[i]});
+    }
+  }
+  std::ranges::sort(rows, {}, [](const Row& row) { return raw(row.slots.first); });
+  reply.array(rows.size());
+  for (const Row& row : rows) write_slots_row(reply, view, row.slots, *row.primary, {});
+}
+
+void write_one_shard_slots(resp::ReplyWriter& reply, const ClusterView& view,
+                           const Member& master) {
+  std::vector<const Member*> replicas;
+  for (const Member& member : view.map().members) {
+    if (member.state == MemberState::up && &member != &master) replicas.push_back(&member);
+  }
+  reply.array(1);
+  write_slots_row(reply, view, kAllSlots, master, replicas);
+}
+
+// --- SHARDS -------------------------------------------------------------------------------------
+
+std::string_view health_of(const Member& member) {
+  switch (member.state) {
+    case MemberState::down:
+      return "fail";
+    case MemberState::joining:
+      return "loading";
+    default:
+      return "online";
+  }
+}
+
+// Every client is told of both ports.
+void write_shards_node(resp::ReplyWriter& reply, const ClusterMap& map, const Member& member,
+                       std::string_view role) {
+  const std::string& host = topology::client_host(member);
+  const bool has_name = is_host_name(host);
+  const uint16_t tls_port = topology::tls_port_of(map, member.number);
+  const bool has_plain_port = member.addresses.client_port != tls_port;
+  const auto field = [&reply](std::string_view name, std::string_view value) {
+    reply.bulk(name);
+    reply.bulk(value);
+  };
+  const auto port = [&reply](std::string_view name, uint16_t number) {
+    reply.bulk(name);
+    reply.integer(number);
+  };
+  reply.map(6U + (has_name ? 1U : 0U) + (has_plain_port ? 1U : 0U) + (tls_port != 0 ? 1U : 0U));
+  field("id", member.identity);
+  if (has_plain_port) port("port", member.addresses.client_port);
+  if (tls_port != 0) port("tls-port", tls_port);
+  field("ip", has_name && is_ip_address(member.addresses.host) ? member.addresses.host : host);
+  field("endpoint", host);
+  if (has_name) field("hostname", host);
+  field("role", role);
+  reply.bulk("replication-offset");
+  reply.integer(0);
+  field("health", health_of(member));
+}
+
+// The caller adds the array of the shard's nodes.
+void begin_shard(resp::ReplyWriter& reply, const std::vector<SlotRange>& slots) {
+  reply.map(2);
+  reply.bulk("slots");
+  reply.array(2 * slots.size());
+  for (const SlotRange& range : slots) {
+    reply.integer(raw(range.first));
+    reply.integer(raw(range.last));
+  }
+  reply.bulk("nodes");
+}
+
+void write_one_shard(resp::ReplyWriter& reply, const ClusterMap& map, const Member& master) {
+  reply.array(1);
+  begin_shard(reply, {kAllSlots});
+  reply.array(map.members.size());
+  write_shards_node(reply, map, master, "master");
+  for (const Member& member : map.members) {
+    if (&member != &master) write_shards_node(reply, map, member, "replica");
+  }
+}
+
+}  // namespace
+
+// --- NODES --------------------------------------------------------------------------------------
+
+std::vector<std::string> cluster_nodes_lines(const ClusterView& view) {
+  const ClusterMap& map = view.map();
+  const Member* const master = shard_master(view);
+  std::vector<std::vector<SlotRange>> slots = slots_by_member(map);
+  std::vector<Epoch> epochs = epochs_by_member(map);
+  if (master != nullptr) {
+    std::ranges::fill(epochs, std::ranges::max(epochs));
+    std::ranges::fill(slots, std::vector<SlotRange>());
+    slots[static_cast<size_t>(master - map.members.data())] = {kAllSlots};
+  }
+  std::vector<std::string> lines(map.members.size());
+  for (size_t i = 0; i < map.members.size(); ++i) {
+    const Member& member = map.members[i];
+    const std::string& host = topology::client_host(member);
+    const bool is_replica = master != nullptr && master != &member;
+    const auto out = std::back_inserter(lines[i]);
+    fmt::format_to(out, "{} {}:{}@{}", member.identity, host, told_port(view, member),
+                   member.addresses.cluster_port);
+    if (is_host_name(host)) fmt::format_to(out, ",{}", host);
+    fmt::format_to(out, " {}{}{} {} 0 0 {} {}", member.number == view.self ? "myself," : "",
+                   is_replica ? "slave" : "master", failure_flag(member, view.shown[i]),
+                   is_replica ? master->identity : "-", raw(epochs[i]),
+                   view.shown[i].is_linked ? "connected" : "disconnected");
+    if (!slots[i].empty()) fmt::format_to(out, " {}", topology::format_ranges(slots[i]));
+  }
+  return lines;
+}
+
+std::string cluster_nodes_text(const ClusterView& view) {
+  std::string text;
+  for (const std::string& line : cluster_nodes_lines(view)) text += line + '\n';
+  return text;
+}
+
+void write_cluster_slots(resp::ReplyWriter& reply, const ClusterView& view, bool with_replicas) {
+  const ClusterMap& map = view.map();
+  if (const Member* master = shard_master(view)) return write_one_shard_slots(reply, view, *master);
+  if (!with_replicas) return write_primary_slots(reply, view);
+  const auto deferred = reply.open();
+  size_t rows = 0;
+  for (const OwnedRange& owned : topology::owned_ranges(map)) {
+    const Member* primary = map.find(owned.primary);
+    if (primary == nullptr) continue;
+    write_slots_row(reply, view, owned.slots, *primary, shown_replicas(map, owned));
+    ++rows;
+  }
+  reply.close_array(deferred, rows);
+}
+
+void write_cluster_shards(resp::ReplyWriter& reply, const ClusterView& view) {
+  const ClusterMap& map = view.map();
+  if (const Member* master = shard_master(view)) return write_one_shard(reply, map, *master);
+  const std::vector<std::vector<SlotRange>> slots = slots_by_member(map);
+  reply.array(map.members.size());
+  for (size_t i = 0; i < map.members.size(); ++i) {
+    begin_shard(reply, slots[i]);
+    reply.array(1);
+    write_shards_node(reply, map, map.members[i], "master");
+  }
+}
+
+// --- INFO ---------------------------------------------------------------------------------------
+
+ClusterFigures cluster_figures(const ClusterView& view) {
+  const ClusterMap& map = view.map();
+  ClusterFigures figures;
+  const std::vector<topology::Holding> holdings = topology::holdings(map);
+  const std::vector<Epoch> epochs = epochs_by_member(map);
+  figures.known_nodes = map.members.size();
+  for (size_t i = 0; i < map.members.size(); ++i) {
+    figures.nodes_with_slots += holdings[i].primary > 0 ? 1 : 0;
+    figures.current_epoch = std::max(figures.current_epoch, epochs[i]);
+    if (map.members[i].number == view.self) figures.own_epoch = epochs[i];
+  }
+  if (shard_master(view) != nullptr) {
+    figures.nodes_with_slots = 1;
+    figures.own_epoch = figures.current_epoch;
+  }
+  for (const topology::Partition& partition : map.partitions) {
+    const Member* const primary = map.find(partition.primary.node);
+    if (primary == nullptr) continue;
+    const uint32_t count = topology::kSlots / static_cast<uint32_t>(map.partitions.size());
+    const auto index = static_cast<size_t>(primary - map.members.data());
+    const bool lacks_copies = map.shares_data() && !has_majority(map, partition);
+    figures.slots_assigned += count;
+    if (primary->state == MemberState::down || lacks_copies) {
+      figures.slots_down += count;
+    } else if (view.shown[index].state == member::ShownState::suspect) {
+      figures.slots_suspect += count;
+    } else {
+      figures.slots_ok += count;
+    }
+  }
+  const bool awaits_members =
+      topology::is_forming(view.map()) && topology::expected_members(view.map()) > 1;
+  figures.is_ok = !awaits_members && view.leader != topology::kNoNode && figures.slots_down == 0 &&
+                  figures.slots_assigned == topology::kSlots;
+  return figures;
+}
+
+std::string cluster_info_text(const ClusterFigures& figures, const member::ShownChannel& channel) {
+  return fmt::format(
+      "cluster_state:{}\r\ncluster_slots_assigned:{}\r\ncluster_slots_ok:{}\r\n"
+      "cluster_slots_pfail:{}\r\ncluster_slots_fail:{}\r\ncluster_known_nodes:{}\r\n"
+      "cluster_size:{}\r\ncluster_current_epoch:{}\r\ncluster_my_epoch:{}\r\n"
+      "cluster_stats_messages_sent:{}\r\ncluster_stats_messages_received:{}\r\n"
+      "total_cluster_links_buffer_limit_exceeded:{}\r\n",
+      figures.is_ok ? "ok" : "fail", figures.slots_assigned, figures.slots_ok,
+      figures.slots_suspect, figures.slots_down, figures.known_nodes, figures.nodes_with_slots,
+      raw(figures.current_epoch), raw(figures.own_epoch), channel.sent, channel.received,
+      channel.queue_full);
+}
+
+// --- kept replies -------------------------------------------------------------------------------
+
+void ClusterReplies::write(Kind kind, const ClusterView& view, resp::ReplyWriter& reply) {
+  const size_t protocol = reply.protocol() == resp::Protocol::resp2 ? 0 : 1;
+  Kept& kept = kept_[static_cast<size_t>(kind)][protocol][view.is_for_tls ? 1 : 0];
+  const std::vector<Member>& members = view.map().members;
+  Key key{.version = view.map().version,
+          .self = view.self,
+          .master = view.master,
+          .host = members.empty() ? std::string() : members[0].addresses.host,
+          .shown = view.shown};
+  if (kept.bytes.empty() || kept.key != key) {
+    ByteChain bytes;
+    resp::ReplyWriter writer(bytes, reply.protocol());
+    switch (kind) {
+      case Kind::nodes:
+        writer.verbatim("txt", cluster_nodes_text(view));
+        break;
+      case Kind::slots:
+        write_cluster_slots(writer, view, true);
+        break;
+      case Kind::slots_of_primaries:
+        write_cluster_slots(writer, view, false);
+        break;
+      case Kind::shards:
+        write_cluster_shards(writer, view);
+        break;
+    }
+    std::vector<std::string_view> pieces;
+    bytes.pieces(pieces, SIZE_MAX);
+    kept.bytes.clear();
+    for (const std::string_view piece : pieces) kept.bytes += piece;
+    kept.key = std::move(key);
+    ++made_;
+  }
+  reply.raw(kept.bytes);
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,132 @@
+#include "server/admin/cluster/cluster_view.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/host_port.h"
+#include "cluster/member/member.h"
+#include "cluster/topology/client_master.h"
+#include "cluster/topology/tls_ports.h"
+#include "server/admin/monitoring/keyspace_figures.h"
+#include "server/node/node.h"
+#include "server/settings/client_port.h"
+#include "server/settings/versions.h"
+
+namespace quoris::server {
+
+ClusterView cluster_view(Node& node) {
+  if (node.cluster() != nullptr) return node.cluster()->view();
+  // Its host stays empty, as Redis shows a node that has not met another: clients take the address
+  // at which they have reached it.
+  topology::Member self;
+  self.name = node.node_id();
+  self.addresses.client_port = static_cast<uint16_t>(client_port(node.values()));
+  self.program = kQuorisVersion;
+  self.state = topology::MemberState::up;
+  const persistence::DataDirectory* directory = node.durability().directory();
+  self.identity = directory != nullptr ? directory->identity().node_id : node.run_id();
+  ClusterView view;
+  view.lone.members.push_back(std::move(self));
+  view.shown.emplace_back();
+  return view;
+}
+
+ClusterView cluster_view_for(Node& node, const Stream& client) {
+  ClusterView view = cluster_view(node);
+  view.is_for_tls = client.is_encrypted();
+  view.master = sole_master(node);
+  const std::vector<topology::Member>& members = view.map().members;
+  const bool is_guess = members.size() == 1 && topology::client_host(members[0]) == "127.0.0.1" &&
+                        node.values().announce_host.empty();
+  if (!is_guess || client.is_unix()) return view;
+  std::string address = client.local_address();
+  address.resize(std::min(address.rfind(':'), address.size()));
+  if (address.starts_with('[')) address = address.substr(1, address.size() - 2);
+  if (address == "127.0.0.1") return view;
+  view.lone = view.map();
+  view.shared = nullptr;
+  view.lone.members[0].addresses.host = std::move(address);
+  return view;
+}
+
+void fill_own_address(const Stream& client, ClusterView& view) {
+  if (view.shared != nullptr || view.lone.members.empty()) return;
+  std::string host = "127.0.0.1";
+  if (!client.is_unix()) {
+    const std::string local = client.local_address();
+    const std::string text = local.substr(0, local.rfind(':'));
+    host = text.starts_with('[') ? text.substr(1, text.size() - 2) : text;
+  }
+  view.lone.members.front().addresses.announce_host = host;
+}
+
+std::vector<member::MemberDetails> details_of_members(Node& node, const ClusterView& view) {
+  std::vector<member::MemberDetails> all;
+  for (const topology::Member& member : view.map().members) {
+    member::MemberDetails& details = all.emplace_back();
+    if (view.shared != nullptr) details = node.cluster()->details(member.number);
+    if (member.number != view.self) continue;
+    details.keys = held_keys(node);
+    details.load = member::ShownLoad{.memory = node.counted_memory(),
+                                     .maxmemory = node.values().maxmemory,
+                                     .ops_per_s = node.stats().ops_rate.per_second()};
+  }
+  return all;
+}
+
+NodeNumber sole_master(Node& node) {
+  const member::Member* const cluster = node.cluster();
+  const bool serves_all_keys = cluster != nullptr && cluster->is_member() &&
+                               cluster->map().shares_data() &&
+                               node.values().cluster_client_mode == ClusterClientMode::any;
+  return serves_all_keys ? topology::client_master(cluster->map()) : topology::kNoNode;
+}
+
+bool has_current_map(const member::Member& cluster) {
+  return cluster.map().members.size() == 1 || !cluster.is_from_before(cluster.map().version) ||
+         cluster.is_held_back();
+}
+
+uint16_t told_port(const ClusterView& view, const topology::Member& member) {
+  return topology::client_port(view.map(), member, view.is_for_tls);
+}
+
+std::string client_address(const topology::Member& member) {
+  return client_address(member, member.addresses.client_port);
+}
+
+std::string client_address(const topology::Member& member, uint16_t port) {
+  return format_host_port({.host = topology::client_host(member), .port = port});
+}
+
+std::string name_and_address(const topology::ClusterMap& map, NodeNumber node) {
+  const topology::Member* const member = map.find(node);
+  if (member == nullptr) return std::to_string(raw(node));
+  return member->name + ' ' + client_address(*member);
+}
+
+bool is_ip_address(std::string_view host) {
+  if (host.find(':') != std::string_view::npos) return true;
+  const bool is_dotted =
+      std::ranges::all_of(host, [](char c) { return c == '.' || (c >= '0' && c <= '9'); });
+  return is_dotted && std::ranges::count(host, '.') == 3;
+}
+
+std::vector<std::vector<topology::SlotRange>> slots_by_member(const topology::ClusterMap& map) {
+  std::vector<std::vector<topology::SlotRange>> all(map.members.size());
+  for (const topology::OwnedRange& owned : topology::owned_ranges(map)) {
+    const auto member =
+        std::ranges::lower_bound(map.members, owned.primary, {}, &topology::Member::number);
+    if (member == map.members.end() || member->number != owned.primary) continue;
+    auto& ranges = all[static_cast<size_t>(member - map.members.begin())];
+    if (!ranges.empty() && raw(ranges.back().last) + 1 == raw(owned.slots.first)) {
+      ranges.back().last = owned.slots.last;
+    } else {
+      ranges.push_back(owned.slots);
+    }
+  }
+  return all;
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,59 @@
+#include "server/admin/cluster/explainer.h"
+
+#include <string>
+#include <utility>
+
+#include "base/field_codec.h"
+#include "cluster/member/member.h"
+#include "server/node/node.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+
+void Explainer::explain(Session& session, std::string_view key) {
+  const topology::ClusterMap& map = node_.cluster()->map();
+  const Slot slot = topology::slot_of(key);
+  const PartitionIndex partition = map.partition_of(slot);
+  const topology::Partition& entry = *map.find(partition);
+  // A node that has not been heard yet is not asked. It is shown as one that said nothing.
+  std::vector<NodeNumber> nodes = holders_of(entry);
+  std::erase_if(nodes, [this](NodeNumber node) {
+    return node != node_.cluster()->number() && !replication_.has_heard(node);
+  });
+  const Explanation known{.slot = slot,
+                          .partition = partition,
+                          .entry = entry,
+                          .is_owed = replication_.requests().is_owed(key),
+                          .reports = {}};
+  const SlotId place = node_.replies().open_slot(session);
+  inquiries_.ask(
+      member::Word::Kind::question, key, nodes,
+      [this, place, known, protocol = session.protocol](const std::vector<std::string>& answers) {
+        Explanation explanation = known;
+        for (const std::string& answer : answers) {
+          const auto report = decode_fields<CopyReport>(answer);
+          if (report) explanation.reports.push_back(*report);
+        }
+        ByteChain bytes;
+        resp::ReplyWriter reply(bytes, protocol);
+        write_explanation(reply, node_.cluster()->map(), explanation, node_.now_ms());
+        node_.replies().fill(place, std::move(bytes));
+      });
+}
+
+CopyReport Explainer::report_on(std::string_view key) {
+  const DbIndex db = node_.shared_data()->database_of(key);
+  const member::CopyHere copy = replication_.copy(PartitionIndex{raw(db)});
+  return {.node = node_.cluster()->number(),
+          .epoch = copy.entry.epoch,
+          .is_serving = copy.is_led,
+          .is_in_line = copy.is_in_line,
+          .place = copy.place,
+          .version = raw(version_now(node_, db, node_.store().db(db).hashed(key)))};
+}
+
+void Explainer::on_question(const member::Word& word) {
+  inquiries_.answer(word, encode_fields(report_on(word.subject)));
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,34 @@
+// Explainer: EXPLAIN in a cluster: asks each node that holds a copy of a key what it has there.
+#pragma once
+
+#include <string_view>
+
+#include "cluster/member/replication.h"
+#include "server/admin/cluster/explanation.h"
+#include "server/routing/inquiries.h"
+
+namespace quoris::server {
+
+class Node;
+class Session;
+
+class Explainer {
+ public:
+  Explainer(Node& node, member::Replication& replication, Inquiries& inquiries)
+      : node_(node), replication_(replication), inquiries_(inquiries) {}
+
+  // Replies to the session once the copies are known.
+  void explain(Session& session, std::string_view key);
+
+  // Another node asks, or this one.
+  void on_question(const member::Word& word);
+
+ private:
+  [[nodiscard]] CopyReport report_on(std::string_view key);
+
+  Node& node_;
+  member::Replication& replication_;
+  Inquiries& inquiries_;
+};
+
+}  // namespace quoris::server

@@ -1,0 +1,244 @@
+// CLUSTER PLAN, CANCEL and REBALANCE: what moves, and how operators stop it.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/text.h"
+#include "cluster/member/member.h"
+#include "cluster/topology/departures.h"
+#include "cluster/topology/map_check.h"
+#include "cluster/topology/wishes.h"
+#include "command/args.h"
+#include "command/errors.h"
+#include "command/help.h"
+#include "server/admin/cluster/cluster_commands.h"
+#include "server/admin/cluster/failures.h"
+#include "server/admin/cluster/node_table.h"
+#include "server/admin/map/map_changes.h"
+#include "server/admin/map/map_watch.h"
+#include "server/admin/monitoring/node_figures.h"
+#include "server/exec/node_context.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+namespace {
+
+namespace errors = command::errors;
+using command::is;
+using topology::ClusterMap;
+using topology::MemberState;
+using topology::Wish;
+
+constexpr std::string_view kNothingToCancel =
+    "ERR there is nothing to cancel: no node is to leave, and no change of a weight, a rack or the "
+    "replication factor is under way";
+constexpr std::string_view kBadRack = "ERR a rack is named by letters, digits, '.', '_' and '-'";
+constexpr std::string_view kBadName =
+    "ERR a node is named by letters, digits, '.', '_' and '-', and not by digits alone";
+
+std::string not_planned(std::string_view word) {
+  return fmt::format(
+      "ERR no change is called '{}': there are JOIN, LEAVE, REMOVE, WEIGHT, RACK and "
+      "REPLICATION-FACTOR. Try CLUSTER PLAN HELP.",
+      word.substr(0, 128));
+}
+
+void plan_help(resp::ReplyWriter& reply) {
+  static constexpr auto kLines = std::to_array<std::string_view>({
+      "JOIN <node>",
+      "    A node of that name comes, or takes the place of the one that is down.",
+      "LEAVE <node>",
+      "    The node goes once others hold what it holds.",
+      "RACK <node> <rack>",
+      "    The node stands in that rack.",
+      "REMOVE <node>",
+      "    The node is lost for good.",
+      "REPLICATION-FACTOR <copies>",
+      "    So many copies of each key are kept.",
+      "WEIGHT <node> <weight>",
+      "    The node holds so much, compared with others.",
+      "Several may follow each other: CLUSTER PLAN JOIN node4 WEIGHT node4 2",
+      "    Nothing is changed. Without any the reply tells what moves as things are.",
+  });
+  command::reply_help(reply, "CLUSTER PLAN", kLines);
+}
+
+// Words behind CLUSTER PLAN: wishes that are looked at and not carried out.
+class Supposition {
+ public:
+  Supposition(const ClusterMap& map, std::span<const std::string_view> words)
+      : map_(map), words_(words) {}
+
+  // The map with all of them. Errors: texts for the client.
+  [[nodiscard]] command::Parsed<ClusterMap> read() {
+    const LogIndex version = map_.version;
+    while (next_ < words_.size()) {
+      if (std::string error = suppose_next(); !error.empty()) return error;
+    }
+    map_.version = version;
+    return std::move(map_);
+  }
+
+ private:
+  // The functions below answer with an error, or nothing.
+  [[nodiscard]] std::string suppose_next() {
+    const std::string_view kind = words_[next_++];
+    const bool is_factor = is(kind, "REPLICATION-FACTOR");
+    const bool is_join = is(kind, "JOIN");
+    const bool is_leave = is(kind, "LEAVE");
+    const bool is_remove = is(kind, "REMOVE");
+    const bool is_weight = is(kind, "WEIGHT");
+    const bool is_known =
+        is_factor || is_join || is_leave || is_remove || is_weight || is(kind, "RACK");
+    if (!is_known) return not_planned(kind);
+    if (next_ == words_.size()) return std::string(errors::kSyntax);
+    if (is_factor) {
+      return take_number({.kind = Wish::Kind::replication_factor}, topology::kReplicationFactorMax);
+    }
+    const std::string_view word = words_[next_++];
+    if (is_join) return join(word);
+    const topology::Member* member = topology::find_member(map_, word);
+    if (member == nullptr) return errors::no_such_node(word);
+    if (is_leave) return leave(*member);
+    if (is_remove) return lose(*member);
+    if (next_ == words_.size()) return std::string(errors::kSyntax);
+    if (is_weight) {
+      return take_number({.kind = Wish::Kind::weight, .node = member->number},
+                         topology::kWeightMax);
+    }
+    const std::string_view rack = words_[next_++];
+    if (!rack.empty() && !topology::is_name(rack)) return std::string(kBadRack);
+    return apply(topology::change_to(
+        {.kind = Wish::Kind::rack, .node = member->number, .value = std::string(rack)}));
+  }
+
+  // A newcomer of weight 1 and without a rack, until further words say otherwise. It takes the
+  // place of a member of that name that is down.
+  [[nodiscard]] std::string join(std::string_view name) {
+    if (!topology::is_name(name) || parse_uint64(name)) return std::string(kBadName);
+    const NodeNumber number = map_.next_number;
+    std::string error = apply(topology::AddMember{
+        .newcomer = {.identity = fmt::format("{:0{}x}", raw(number), topology::kIdSize),
+                     .name = std::string(name),
+                     .addresses = {.host = "newcomer",
+                                   .client_port = 0,
+                                   .cluster_port = 1,
+                                   .announce_host = {}},
+                     .rack = {},
+                     .boot = BootNumber{1},
+                     .program = {}}});
+    return error.empty() ? change_state(*map_.find(number), MemberState::up) : error;
+  }
+
+  [[nodiscard]] std::string depart(const topology::Member& member) {
+    return apply(topology::SetDeparting{.member = seen(member)});
+  }
+
+  [[nodiscard]] std::string leave(const topology::Member& member) {
+    if (member.departs) return {};
+    const auto mark = topology::mark_leaving(map_, member.number);
+    const std::string error = mark ? apply(*mark) : std::string();
+    return error.empty() ? depart(member) : error;
+  }
+
+  // As if it had failed, whether it has or not.
+  [[nodiscard]] std::string lose(const topology::Member& member) {
+    if (member.state != MemberState::down) {
+      std::string error = change_state(member, MemberState::down);
+      if (!error.empty()) return error;
+    }
+    const auto mark = topology::mark_removed(map_, member.number);
+    const std::string error = mark ? apply(*mark) : std::string();
+    return error.empty() ? depart(member) : error;
+  }
+
+  [[nodiscard]] std::string take_number(Wish wish, int64_t most) {
+    const auto number =
+        command::integer_argument(words_[next_++], 1, most, errors::not_between(1, most));
+    if (!number) return number.error();
+    wish.value = fmt::to_string(*number);
+    return apply(change_to(wish));
+  }
+
+  [[nodiscard]] topology::SeenMember seen(const topology::Member& member) const {
+    return {.number = member.number, .boot = member.boot, .version = map_.version};
+  }
+
+  [[nodiscard]] std::string change_state(const topology::Member& member, MemberState to) {
+    return apply(topology::ChangeState{
+        .member = seen(member), .from = member.state, .to = to, .incarnation = member.incarnation});
+  }
+
+  [[nodiscard]] std::string apply(const topology::MapChange& change) {
+    const auto version = static_cast<LogIndex>(raw(map_.version) + 1);
+    const auto applied = topology::apply(map_, version, change);
+    return applied ? std::string() : errors::change_refused(applied.error().message);
+  }
+
+  ClusterMap map_;
+  std::span<const std::string_view> words_;
+  size_t next_ = 0;
+};
+
+}  // namespace
+
+void handle_cluster_plan(NodeContext& context) {
+  if (context.count() == 3 && is(context.argument(2), "HELP")) {
+    if (clustered(context) != nullptr) plan_help(context.reply());
+    return;
+  }
+  const member::Member* cluster = as_member(context);
+  if (cluster == nullptr) return;
+  const ClusterView view = cluster->view();
+  ShownPlan shown = present_plan(context.node(), view);
+  if (context.count() == 2) return write_plan(context.reply(), view.map(), shown);
+  const auto supposed = Supposition(view.map(), context.arguments().subspan(2)).read();
+  if (!supposed) return context.reply().error(supposed.error());
+  shown.details.resize(supposed->members.size());  // newcomers are the last ones
+  shown.failures_tolerated = failures_tolerated_then(*supposed);
+  shown.plan = topology::make_plan(*supposed);
+  shown.moves = context.node().map_watch()->moves.forecast(*supposed, shown.plan);
+  write_plan(context.reply(), *supposed, shown);
+}
+
+void handle_cluster_cancel(NodeContext& context) {
+  const member::Member* cluster = as_member(context);
+  if (cluster == nullptr) return;
+  std::vector<ChangeStep> steps;
+  for (const NodeNumber member : topology::going_members(cluster->map())) {
+    steps.push_back(depart(member, false));
+  }
+  for (const Wish& wish : topology::wishes_before(cluster->map())) {
+    steps.emplace_back([wish](const ClusterMap& map) -> std::optional<topology::MapChange> {
+      if (present_value(map, wish) == wish.value) return std::nullopt;
+      return change_to(wish);
+    });
+  }
+  if (steps.empty()) return context.reply().error(kNothingToCancel);
+  // What is still wanted begins anew, and nothing goes on for a wish that is gone.
+  steps.emplace_back([](const ClusterMap& map) -> std::optional<topology::MapChange> {
+    topology::CancelMoves moves = topology::cancel_all_moves(map);
+    if (moves.steps.empty()) return std::nullopt;
+    return moves;
+  });
+  change_map(context, std::move(steps));
+}
+
+void handle_cluster_moves(NodeContext& context) {
+  const member::Member* cluster = as_member(context);
+  if (cluster == nullptr) return;
+  const bool is_pause = is(context.argument(2), "PAUSE");
+  if (!is_pause && !is(context.argument(2), "RESUME")) {
+    return context.reply().error(errors::kSyntax);
+  }
+  change_map(context, {[is_pause](const ClusterMap& map) -> std::optional<topology::MapChange> {
+               if (are_moves_paused(map) == is_pause) return std::nullopt;
+               return topology::pause_moves(is_pause);
+             }});
+}
+
+}  // namespace quoris::server

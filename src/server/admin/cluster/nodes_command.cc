@@ -1,0 +1,83 @@
+// NODES, RING and EXPLAIN: who is there, who holds what, and what is there of a key.
+#include "cluster/member/member.h"
+#include "command/args.h"
+#include "command/errors.h"
+#include "server/admin/cluster/cluster_commands.h"
+#include "server/admin/cluster/failures.h"
+#include "server/admin/cluster/node_table.h"
+#include "server/admin/map/map_watch.h"
+#include "server/exec/node_context.h"
+#include "server/node/node.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+namespace {
+
+namespace errors = command::errors;
+using command::is;
+
+// None of a node that runs alone, or is not let in yet.
+topology::MoveFigures moves_of(Node& node) {
+  const bool is_member = node.cluster() != nullptr && node.cluster()->is_member();
+  return is_member ? node.map_watch()->moves.figures() : topology::MoveFigures();
+}
+
+}  // namespace
+
+void handle_nodes(NodeContext& context) {
+  ClusterView view = cluster_view(context.node());
+  fill_own_address(context.session().stream(), view);
+  Node& node = context.node();
+  const topology::MoveFigures moves = moves_of(node);
+  const std::vector<member::MemberDetails> details = details_of_members(node, view);
+  if (context.count() == 1) {
+    const auto effects = effects_of_failures(view, details);
+    return write_lines(context.reply(), node_table(view, moves, effects));
+  }
+  if (context.count() > 2 || !is(context.argument(1), "FULL")) {
+    return context.reply().error(errors::kSyntax);
+  }
+  write_nodes_full(context.reply(), view, details, moves);
+}
+
+void handle_ring(NodeContext& context) {
+  Node& node = context.node();
+  const ClusterView view = cluster_view(node);
+  if (context.count() == 1) {
+    if (!view.map().is_founded()) return context.reply().error(errors::kNoRing);
+    std::vector<std::optional<uint64_t>> keys;
+    for (const member::MemberDetails& details : details_of_members(node, view)) {
+      keys.push_back(details.keys);
+    }
+    return write_lines(context.reply(), ring_table(view, keys));
+  }
+  if (context.count() != 3 || !is(context.argument(1), "KEY")) {
+    return context.reply().error(errors::kSyntax);
+  }
+  if (!view.map().is_founded()) return context.reply().error(errors::kNoRing);
+  write_ring_key(context.reply(), view.map(), context.argument(2));
+}
+
+void handle_explain(NodeContext& context) {
+  Node& node = context.node();
+  const std::string_view key = context.argument(1);
+  if (SharedData* const shared = node.shared_data(); shared != nullptr) {
+    return shared->explainer().explain(context.session(), key);
+  }
+  // The only copy is here.
+  ClusterView view = cluster_view(node);
+  fill_own_address(context.session().stream(), view);
+  const DbIndex db = context.session().db;
+  Explanation explanation{.slot = topology::slot_of(key), .entry = {}, .reports = {}};
+  explanation.entry.primary.node = view.self;
+  explanation.entry.replicas = {view.self};
+  explanation.reports.push_back(
+      {.node = view.self,
+       .is_serving = true,
+       .is_in_line = true,
+       .place = {},
+       .version = raw(version_now(node, db, node.store().db(db).hashed(key)))});
+  write_explanation(context.reply(), view.map(), explanation, node.now_ms());
+}
+
+}  // namespace quoris::server

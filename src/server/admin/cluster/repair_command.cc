@@ -1,0 +1,107 @@
+// REPAIR: the comparison of copies with their primaries'.
+#include <fmt/format.h>
+
+#include <array>
+#include <string>
+#include <string_view>
+
+#include "cluster/member/member.h"
+#include "command/args.h"
+#include "command/errors.h"
+#include "command/help.h"
+#include "server/admin/cluster/cluster_commands.h"
+#include "server/admin/cluster/cluster_view.h"
+#include "server/exec/node_context.h"
+#include "server/node/node.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+namespace {
+
+constexpr std::string_view kNoCopies = "ERR this node keeps no data for a cluster";
+constexpr std::string_view kNoSuchPartition = "ERR there is no such partition";
+
+std::string led_elsewhere(const topology::ClusterMap& map, PartitionIndex partition) {
+  return fmt::format("ERR nothing is compared: the primary of partition {} is {}, ask there",
+                     raw(partition), name_and_address(map, map.find(partition)->primary.node));
+}
+
+// Null, and the reply is written: this node shares no data (yet).
+member::Replication* replication_of(NodeContext& context) {
+  SharedData* const shared = context.node().shared_data();
+  if (shared != nullptr && shared->has_begun()) return &shared->replication();
+  context.reply().error(kNoCopies);
+  return nullptr;
+}
+
+void pause(NodeContext& context, bool is_paused) {
+  member::Replication* const replication = replication_of(context);
+  if (replication == nullptr) return;
+  replication->pause_comparing(is_paused);
+  context.reply().ok();
+}
+
+}  // namespace
+
+void handle_repair_now(NodeContext& context) {
+  if (context.count() > 3) return context.reply().error(command::errors::kSyntax);
+  member::Replication* const replication = replication_of(context);
+  if (replication == nullptr) return;
+  const uint16_t partitions = context.node().shared_data()->partitions();
+  uint64_t first = 0;
+  uint64_t last = partitions - uint64_t{1};
+  if (context.count() == 3) {
+    const auto given = parse_uint64(context.argument(2));
+    if (!given || *given > last) return context.reply().error(kNoSuchPartition);
+    first = last = *given;
+    const PartitionIndex partition{static_cast<uint16_t>(first)};
+    const member::Member& cluster = *context.node().cluster();
+    if (cluster.map().find(partition)->primary.node != cluster.number()) {
+      return context.reply().error(led_elsewhere(cluster.map(), partition));
+    }
+  }
+  size_t copies = 0;
+  for (uint64_t i = first; i <= last; ++i) {
+    copies += replication->compare_copies(PartitionIndex{static_cast<uint16_t>(i)});
+  }
+  context.reply().integer(static_cast<int64_t>(copies));
+}
+
+void handle_repair_pause(NodeContext& context) { pause(context, true); }
+
+void handle_repair_resume(NodeContext& context) { pause(context, false); }
+
+void handle_repair_status(NodeContext& context) {
+  const member::Replication* const replication = replication_of(context);
+  if (replication == nullptr) return;
+  const member::ShownCopies copies = replication->shown();
+  const int64_t interval = context.node().values().repair_interval_s;
+  resp::ReplyWriter& reply = context.reply();
+  reply.map(4);
+  reply.bulk("state");
+  reply.bulk(copies.is_comparing_paused ? "paused" : interval == 0 ? "off" : "running");
+  reply.bulk("interval");
+  reply.integer(interval);
+  reply.bulk("compared");
+  reply.integer(static_cast<int64_t>(copies.total.copies_compared));
+  reply.bulk("differed");
+  reply.integer(static_cast<int64_t>(copies.total.copies_differed));
+}
+
+void handle_repair_help(NodeContext& context) {
+  static constexpr auto kLines = std::to_array<std::string_view>({
+      "NOW [<partition>]",
+      "    Has the copies of this node's partitions compared with its own, on the nodes that hold",
+      "    them. Returns how many copies that are.",
+      "PAUSE",
+      "    Ends the regular comparison of the partitions that this node leads, until RESUME.",
+      "RESUME",
+      "    Takes it up again.",
+      "STATUS",
+      "    Shows how many copies of this node were compared since its start, and how many of them",
+      "    differed and were brought into line.",
+  });
+  command::reply_help(context.reply(), "REPAIR", kLines);
+}
+
+}  // namespace quoris::server

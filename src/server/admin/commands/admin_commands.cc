@@ -1,0 +1,203 @@
+#include "server/admin/commands/admin_commands.h"
+
+#include <limits>
+#include <memory>
+
+#include "command/args.h"
+#include "command/errors.h"
+#include "server/exec/node_context.h"
+#include "server/interop/replicaof/replicaof.h"
+#include "server/node/node.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+namespace {
+
+namespace errors = command::errors;
+using command::is;
+
+constexpr std::string_view kNumlocalOutOfRange =
+    "ERR value is out of range, value must between 0 and 1";
+constexpr std::string_view kNumreplicasOutOfRange = "ERR value is out of range, must be positive";
+constexpr std::string_view kWaitaofWithoutLog =
+    "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.";
+
+struct ShutdownOptions {
+  bool save = false;
+  bool nosave = false;
+  bool abort = false;
+  bool now = false;  // neither clients nor other nodes are waited for
+  bool force = false;
+};
+
+command::Parsed<ShutdownOptions> parse_shutdown(const NodeContext& context) {
+  ShutdownOptions options;
+  for (const std::string_view word : context.arguments().subspan(1)) {
+    if (is(word, "SAVE")) {
+      options.save = true;
+    } else if (is(word, "NOSAVE")) {
+      options.nosave = true;
+    } else if (is(word, "ABORT")) {
+      options.abort = true;
+    } else if (is(word, "NOW")) {
+      options.now = true;
+    } else if (is(word, "FORCE")) {
+      options.force = true;
+    } else {
+      return std::string(errors::kSyntax);
+    }
+  }
+  const bool stops = options.save || options.nosave || options.now || options.force;
+  if ((options.abort && stops) || (options.save && options.nosave)) {
+    return std::string(errors::kSyntax);
+  }
+  return options;
+}
+
+// Milliseconds to wait, 0: for ever. Nothing, and an error is written: they make no sense.
+std::optional<int64_t> time_to_wait(NodeContext& context, std::string_view word) {
+  // A time that no client sees the end of; keeps sums in range.
+  constexpr int64_t kLongestMs = int64_t{100} * 365 * 24 * 3600 * 1000;
+  const auto timeout_ms = parse_int64(word);
+  if (timeout_ms && *timeout_ms >= 0) return std::min(*timeout_ms, kLongestMs);
+  context.reply().error(timeout_ms ? errors::kTimeoutNegative : errors::kTimeoutNotInteger);
+  return std::nullopt;
+}
+
+// A single node has no replicas: a client that wants some waits until its time is up.
+void wait_on_single_node(NodeContext& context, const CopyWait& request) {
+  Node& node = context.node();
+
+  struct Waiter {
+    SessionId session;
+    CopyCount known;
+  };
+
+  // Lives as long as the client waits for this command.
+  const auto waiter = std::make_shared<Waiter>(Waiter{context.session().id(), {}});
+  node.clients().block(context.session(), request.timeout_ms,
+                       [&node, request, waiter](resp::ReplyWriter& reply, UnblockReason reason) {
+                         if (reason == UnblockReason::client_unblock)
+                           return reply.error(errors::kUnblocked);
+                         if (reason != UnblockReason::ready || request.is_met_by(waiter->known)) {
+                           return request.write_reply(reply, waiter->known);
+                         }
+                         const Durability& durability = node.durability();
+                         reply.error(durability.log_fails() ? durability.refusal()
+                                                            : std::string(kWaitaofWithoutLog));
+                       });
+  if (!request.needs_fsync) return;
+  node.durability().sync([&node, request, weak = std::weak_ptr(waiter)](bool is_durable) {
+    const std::shared_ptr<Waiter> waits = weak.lock();
+    Session* const session = waits == nullptr ? nullptr : node.clients().find(waits->session);
+    if (session == nullptr || !session->is_blocked()) return;
+    waits->known.primaries = is_durable ? 1 : 0;
+    const bool has_failed = waits->known.primaries < request.wanted.primaries;
+    if (has_failed || request.is_met_by(waits->known)) {
+      node.clients().unblock(*session, UnblockReason::ready);
+    }
+  });
+}
+
+// WAIT and WAITAOF. A command that does not wait reports only what this node knows for certain.
+void wait_for_copies(NodeContext& context, const CopyWait& request) {
+  SharedData* const shared = context.node().shared_data();
+  const bool is_single = context.node().cluster() == nullptr;
+  const CopyCount known{.primaries = is_single && context.node().durability().is_synced() ? 1 : 0};
+  if (request.is_met_by(known) || !context.may_block()) {
+    return request.write_reply(context.reply(), known);
+  }
+  if (shared != nullptr) return shared->router().copy_counts().wait(context.session(), request);
+  wait_on_single_node(context, request);
+}
+
+}  // namespace
+
+void handle_time(NodeContext& context) {
+  const int64_t now_us = context.node().read_time_us();
+  context.reply().array(2);
+  context.reply().bulk_integer(now_us / 1'000'000);
+  context.reply().bulk_integer(now_us % 1'000'000);
+}
+
+void handle_role(NodeContext& context) {
+  const Replicaof& replica = context.node().replica();
+  if (replica.is_active()) return replica.write_role(context.reply());
+  context.reply().array(3);
+  context.reply().bulk("master");
+  context.reply().integer(0);
+  context.reply().array(0);
+}
+
+void handle_wait(NodeContext& context) {
+  const auto replicas = command::integer_argument(context.argument(1));
+  if (!replicas) return context.reply().error(replicas.error());
+  const std::optional<int64_t> timeout_ms = time_to_wait(context, context.argument(2));
+  if (!timeout_ms) return;
+  wait_for_copies(context, {.wanted = {.replicas = *replicas}, .timeout_ms = *timeout_ms});
+}
+
+void handle_waitaof(NodeContext& context) {
+  const auto local = command::integer_argument(context.argument(1));
+  if (!local) return context.reply().error(local.error());
+  if (*local != 0 && *local != 1) return context.reply().error(kNumlocalOutOfRange);
+  const auto replicas = command::integer_argument(
+      context.argument(2), 0, std::numeric_limits<int64_t>::max(), kNumreplicasOutOfRange);
+  if (!replicas) return context.reply().error(replicas.error());
+  const std::optional<int64_t> timeout_ms = time_to_wait(context, context.argument(3));
+  if (!timeout_ms) return;
+  if (*local == 1 && !context.node().values().appendonly) {
+    return context.reply().error(kWaitaofWithoutLog);
+  }
+  wait_for_copies(context, {.needs_fsync = true,
+                            .wanted = {.primaries = *local, .replicas = *replicas},
+                            .timeout_ms = *timeout_ms});
+}
+
+// The copy of a node that runs alone is the only one.
+void handle_waitconverged(NodeContext& context) {
+  const std::optional<int64_t> timeout_ms = time_to_wait(context, context.argument(1));
+  if (!timeout_ms) return;
+  SharedData* const shared = context.node().shared_data();
+  if (shared == nullptr) return context.reply().integer(1);
+  shared->router().convergence().wait(context.session(), *timeout_ms);
+}
+
+// Answers nothing: the connection's end is the answer.
+void handle_shutdown(NodeContext& context) {
+  const auto options = parse_shutdown(context);
+  if (!options) return context.reply().error(options.error());
+  Node& node = context.node();
+  if (options->abort) {
+    if (!node.abort_shutdown()) return context.reply().error(errors::kNoShutdown);
+    return context.reply().ok();
+  }
+  if (node.scripts().is_running()) {
+    if (!options->nosave) return context.reply().error(node.scripts().busy_error());
+    node.log().write(LogLevel::warning, "SHUTDOWN NOSAVE ends the process while a script runs");
+    return node.edge().end_at_once();
+  }
+  if (options->save && node.durability().directory() == nullptr) {
+    return context.reply().error(errors::kShutdownFailed);
+  }
+  node.log().write(LogLevel::notice, "shutdown requested by client {}",
+                   context.session().stream().peer_address());
+  std::optional<bool> save;
+  if (options->save || options->nosave) save = options->save;
+  // Lives as long as the client waits for this: it may be unblocked, and wait for something else.
+  const auto waiter = std::make_shared<SessionId>(context.session().id());
+  Clients& clients = node.clients();
+  clients.block(context.session(), 0, [waiter](resp::ReplyWriter& reply, UnblockReason reason) {
+    reply.error(reason == UnblockReason::client_unblock ? errors::kUnblocked
+                                                        : errors::kShutdownFailed);
+  });
+  context.session().blocked().is_for_work = true;
+  node.shutdown({.save = save, .force = options->force, .now = options->now},
+                [&clients, weak = std::weak_ptr(waiter)] {
+                  const std::shared_ptr<SessionId> waits = weak.lock();
+                  if (waits == nullptr) return;
+                  clients.unblock(*clients.find(*waits), UnblockReason::ready);
+                });
+}
+
+}  // namespace quoris::server

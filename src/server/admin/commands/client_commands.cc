@@ -1,0 +1,291 @@
+#include "server/admin/commands/client_commands.h"
+
+#include <algorithm>
+#include <array>
+#include <limits>
+
+#include "command/args.h"
+#include "command/errors.h"
+#include "command/help.h"
+#include "server/admin/commands/client_filter.h"
+#include "server/exec/client_list.h"
+#include "server/exec/node_context.h"
+#include "server/node/node.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+namespace {
+
+namespace errors = command::errors;
+using command::is;
+
+// ON or OFF at `index`; nothing for another word.
+std::optional<bool> on_off(const NodeContext& context, size_t index) {
+  if (is(context.argument(index), "ON")) return true;
+  if (is(context.argument(index), "OFF")) return false;
+  return std::nullopt;
+}
+
+// Sets a flag of the session from CLIENT <word> ON|OFF.
+void set_flag(NodeContext& context, bool Session::*flag) {
+  const std::optional<bool> on = on_off(context, 2);
+  if (!on) return context.reply().error(errors::kSyntax);
+  context.session().*flag = *on;
+  context.reply().ok();
+}
+
+// A client that was killed is gone for the others at once.
+bool is_listed(NodeContext& context, const Session& session) {
+  return !session.closes_now() || &session == &context.session();
+}
+
+// CLIENT LIST ID without other filters keeps Redis's form: it takes any integer, and lists the
+// connections in the order of the arguments.
+bool is_list_by_id(const NodeContext& context) {
+  return context.count() > 3 && is(context.argument(2), "ID") &&
+         std::ranges::none_of(context.arguments().subspan(3), ClientFilter::is_keyword);
+}
+
+void list_by_id(NodeContext& context) {
+  std::string lines;
+  for (size_t index = 3; index < context.count(); ++index) {
+    const auto id = parse_int64(context.argument(index));
+    if (!id) return context.reply().error(errors::kInvalidClientId);
+    Session* session =
+        *id > 0 ? context.node().clients().find(SessionId{static_cast<uint64_t>(*id)}) : nullptr;
+    if (session != nullptr && is_listed(context, *session)) lines += client_line(context, *session);
+  }
+  context.reply().verbatim("txt", lines);
+}
+
+void kill(NodeContext& context, Session& session) {
+  if (&session == &context.session()) {
+    session.close_after_reply();  // it is to read the answer
+  } else {
+    session.close_now();
+  }
+}
+
+}  // namespace
+
+// --- the caller's own connection ----------------------------------------------------------------
+
+void handle_client_id(NodeContext& context) {
+  context.reply().integer(static_cast<int64_t>(raw(context.session().id())));
+}
+
+void handle_client_info(NodeContext& context) {
+  context.reply().verbatim("txt", client_line(context, context.session()));
+}
+
+void handle_client_getname(NodeContext& context) {
+  const std::string_view name = context.session().name();
+  if (name.empty()) return context.reply().null();
+  context.reply().bulk(name);
+}
+
+void handle_client_setname(NodeContext& context) {
+  const std::string_view name = context.argument(2);
+  if (!is_valid_client_name(name)) return context.reply().error(errors::kBadClientName);
+  context.session().set_name(name);
+  context.reply().ok();
+}
+
+void handle_client_setinfo(NodeContext& context) {
+  const std::string_view option = context.argument(2);
+  const std::string_view value = context.argument(3);
+  const bool is_name = is(option, "LIB-NAME");
+  if (!is_name && !is(option, "LIB-VER")) {
+    return context.reply().error(errors::unrecognized_option(option));
+  }
+  if (!is_valid_client_name(value)) {
+    return context.reply().error(errors::bad_client_attribute(option));
+  }
+  Session& session = context.session();
+  const std::string name(is_name ? value : session.library_name());
+  const std::string version(is_name ? session.library_version() : value);
+  session.set_library(name, version);
+  context.reply().ok();
+}
+
+// Unknown capabilities are ignored, so that a client can declare the same ones to every server.
+void handle_client_capa(NodeContext& context) {
+  for (const std::string_view capability : context.arguments().subspan(2)) {
+    if (is(capability, "REDIRECT")) context.session().follows_redirects = true;
+  }
+  context.reply().ok();
+}
+
+void handle_client_reply(NodeContext& context) {
+  Session& session = context.session();
+  const std::string_view mode = context.argument(2);
+  if (is(mode, "ON")) {
+    session.reply_mode = ReplyMode::on;
+    context.reply().ok();
+  } else if (is(mode, "OFF")) {
+    session.reply_mode = ReplyMode::off;
+  } else if (is(mode, "SKIP")) {
+    if (session.reply_mode != ReplyMode::off) session.reply_mode = ReplyMode::skip_next;
+  } else {
+    context.reply().error(errors::kSyntax);
+  }
+}
+
+void handle_client_no_evict(NodeContext& context) { set_flag(context, &Session::no_evict); }
+
+void handle_client_no_touch(NodeContext& context) { set_flag(context, &Session::no_touch); }
+
+// --- other connections --------------------------------------------------------------------------
+
+void handle_client_list(NodeContext& context) {
+  if (is_list_by_id(context)) return list_by_id(context);
+  const auto filter =
+      ClientFilter::parse(context.arguments().subspan(2), ClientFilter::Use::list, context.node());
+  if (!filter) return context.reply().error(filter.error());
+  std::string lines;
+  for (Session* session : context.node().clients().all()) {
+    if (is_listed(context, *session) &&
+        filter->matches(context.node(), *session, context.session())) {
+      lines += client_line(context, *session);
+    }
+  }
+  context.reply().verbatim("txt", lines);
+}
+
+void handle_client_kill(NodeContext& context) {
+  const bool old_form = context.count() == 3;
+  const auto filter = old_form ? ClientFilter::of_address(context.argument(2))
+                               : ClientFilter::parse(context.arguments().subspan(2),
+                                                     ClientFilter::Use::kill, context.node());
+  if (!filter) return context.reply().error(filter.error());
+  int64_t killed = 0;
+  for (Session* session : context.node().clients().all()) {
+    if (session->closes_now()) continue;
+    if (!filter->matches(context.node(), *session, context.session())) continue;
+    kill(context, *session);
+    ++killed;
+  }
+  if (!old_form) return context.reply().integer(killed);
+  if (killed == 0) return context.reply().error(errors::kNoSuchClient);
+  context.reply().ok();
+}
+
+void handle_client_pause(NodeContext& context) {
+  ClientPause::Kind kind = ClientPause::Kind::all;
+  if (context.count() > 4) {
+    return context.reply().error(errors::bad_subcommand_call(context.argument(1), "CLIENT"));
+  }
+  if (context.count() == 4) {
+    if (is(context.argument(3), "WRITE")) {
+      kind = ClientPause::Kind::write;
+    } else if (!is(context.argument(3), "ALL")) {
+      return context.reply().error(errors::kBadPauseMode);
+    }
+  }
+  const auto timeout_ms = parse_int64(context.argument(2));
+  if (!timeout_ms) return context.reply().error(errors::kTimeoutNotInteger);
+  if (*timeout_ms < 0) return context.reply().error(errors::kTimeoutNegative);
+  // A pause this long ends with UNPAUSE or the process; the bound keeps sums in range.
+  constexpr int64_t kLongestMs = int64_t{100} * 365 * 24 * 3600 * 1000;
+  Node& node = context.node();
+  node.client_pause().begin(kind, node.now_ms() + std::min(*timeout_ms, kLongestMs));
+  context.reply().ok();
+}
+
+void handle_client_unpause(NodeContext& context) {
+  context.node().client_pause().end();
+  context.reply().ok();
+}
+
+void handle_client_unblock(NodeContext& context) {
+  UnblockReason reason = UnblockReason::client_timeout;
+  if (context.count() > 4) {
+    return context.reply().error(errors::bad_subcommand_call(context.argument(1), "CLIENT"));
+  }
+  if (context.count() == 4) {
+    if (is(context.argument(3), "ERROR")) {
+      reason = UnblockReason::client_unblock;
+    } else if (!is(context.argument(3), "TIMEOUT")) {
+      return context.reply().error(errors::kBadUnblockReason);
+    }
+  }
+  const auto id = command::integer_argument(context.argument(2));
+  if (!id) return context.reply().error(id.error());
+  Session* session =
+      *id > 0 ? context.node().clients().find(SessionId{static_cast<uint64_t>(*id)}) : nullptr;
+  if (session == nullptr || !session->is_blocked()) return context.reply().integer(0);
+  // In either way it has not got what it waited for: for INFO commandstats that is a failure.
+  ++context.node().stats().commands[session->blocked_command().index].failed;
+  SharedData* const shared = context.node().shared_data();
+  if (shared == nullptr || !shared->router().waits().end_when_answered(session->id(), reason)) {
+    context.node().clients().unblock(*session, reason);
+  }
+  context.reply().integer(1);
+}
+
+void handle_client_help(NodeContext& context) {
+  static constexpr auto kLines = std::to_array<std::string_view>({
+      "CACHING (YES|NO)",
+      "    Whether the keys of the next command are tracked, after OPTIN or OPTOUT.",
+      "CAPA <capability> [<capability> ...]",
+      "    Declare what this client can handle. REDIRECT: while the server follows another one,",
+      "    writes get -REDIRECT <host>:<port> instead of -READONLY.",
+      "GETREDIR",
+      "    Which connection gets the invalidation messages of this one; -1: none.",
+      "GETNAME",
+      "    The name of this connection.",
+      "ID",
+      "    The number of this connection.",
+      "INFO",
+      "    The line of CLIENT LIST that is about this connection.",
+      "KILL <ip:port>",
+      "    Close the connection that comes from this address.",
+      "KILL <option> <value> [<option> <value> [...]]",
+      "    Close all connections to which every option applies:",
+      "    * ADDR (<ip:port>|<unixsocket>:0)",
+      "      where it comes from",
+      "    * LADDR (<ip:port>|<unixsocket>:0)",
+      "      the address of the server that it came to",
+      "    * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)",
+      "      its kind",
+      "    * ID <client-id>",
+      "      its number",
+      "    * USER <username>",
+      "      who it is authenticated as",
+      "    * SKIPME (YES|NO)",
+      "      whether the caller is spared (it is by default)",
+      "    * NAME <name>, LIB-NAME <name>, LIB-VER <version>, DB <db>, IP <ip>",
+      "      its name, client library, database or IP address",
+      "    * FLAGS <flags>, CAPA <capabilities>",
+      "      it has all of these letters in CLIENT LIST",
+      "    * MAXAGE <seconds>, IDLE <seconds>",
+      "      it has been open, or idle, for at least this long",
+      "    The prefix NOT- negates any option but SKIPME, MAXAGE and IDLE.",
+      "LIST [<option> <value> [...]]",
+      "    One line per connection. Takes the options of KILL; SKIPME is NO by default.",
+      "UNPAUSE",
+      "    End a pause before its time.",
+      "PAUSE <timeout> [WRITE|ALL]",
+      "    Let all commands, or only writes, wait for this many milliseconds.",
+      "REPLY (ON|OFF|SKIP)",
+      "    Send replies to this connection, or none, or all but the next.",
+      "SETNAME <name>",
+      "    Name this connection.",
+      "SETINFO (LIB-NAME|LIB-VER) <value>",
+      "    Tell which client library this is.",
+      "TRACKING (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix> [...]]",
+      "         [OPTIN] [OPTOUT] [NOLOOP]",
+      "    Tell this connection, or another one, when keys change that it has read.",
+      "TRACKINGINFO",
+      "    What CLIENT TRACKING has set for this connection.",
+      "UNBLOCK <clientid> [TIMEOUT|ERROR]",
+      "    End the wait of a blocked connection, as if its time were up or with an error.",
+      "NO-EVICT (ON|OFF)",
+      "    Exempt this connection from being closed when clients take too much memory.",
+      "NO-TOUCH (ON|OFF)",
+      "    Leave the access clocks of keys alone when this connection reads them.",
+  });
+  command::reply_help(context.reply(), "CLIENT", kLines);
+}
+
+}  // namespace quoris::server

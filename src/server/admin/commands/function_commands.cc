@@ -1,0 +1,221 @@
+#include "server/admin/commands/function_commands.h"
+
+#include <fmt/format.h>
+
+#include <array>
+
+#include "base/text.h"
+#include "base/units.h"
+#include "command/args.h"
+#include "command/errors.h"
+#include "command/help.h"
+#include "script/shebang.h"
+#include "server/admin/cluster/remote_kill.h"
+#include "server/exec/node_context.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+
+namespace errors = command::errors;
+
+namespace {
+
+using command::is;
+using script::LibrarySet;
+
+struct ListOptions {
+  bool with_code = false;
+  std::optional<std::string_view> pattern;
+};
+
+command::Parsed<ListOptions> parse_list(const NodeContext& context) {
+  ListOptions options;
+  for (size_t i = 2; i < context.count(); ++i) {
+    const std::string_view word = context.argument(i);
+    if (!options.with_code && is(word, "WITHCODE")) {
+      options.with_code = true;
+    } else if (!options.pattern && is(word, "LIBRARYNAME")) {
+      if (++i == context.count()) return std::string(errors::kNoLibraryName);
+      options.pattern = context.argument(i);
+    } else {
+      return fmt::format("ERR Unknown argument {}", word);
+    }
+  }
+  return options;
+}
+
+void write_function(resp::ReplyWriter& reply, const script::Function& function) {
+  reply.map(3);
+  reply.bulk("name");
+  reply.bulk(function.name);
+  reply.bulk("description");
+  if (function.description) {
+    reply.bulk(*function.description);
+  } else {
+    reply.null();
+  }
+  reply.bulk("flags");
+  const std::vector<std::string_view> flags = script::names_of_flags(function.flags);
+  reply.set(flags.size());
+  for (const std::string_view flag : flags) reply.simple(flag);
+}
+
+void write_library(resp::ReplyWriter& reply, const script::Library& library, bool with_code) {
+  reply.map(with_code ? 4 : 3);
+  reply.bulk("library_name");
+  reply.bulk(library.name);
+  reply.bulk("engine");
+  reply.bulk("LUA");
+  reply.bulk("functions");
+  reply.array(library.functions.size());
+  for (const auto& [name, function] : library.functions) write_function(reply, function);
+  if (!with_code) return;
+  reply.bulk("library_code");
+  reply.bulk(library.code);
+}
+
+}  // namespace
+
+void handle_fcall(command::DataContext& context) { context.run_script({.is_function = true}); }
+
+void handle_fcall_ro(command::DataContext& context) {
+  context.run_script({.is_function = true, .is_readonly = true});
+}
+
+void handle_function_load(NodeContext& context) {
+  const size_t last = context.count() - 1;
+  bool replaces = false;
+  for (size_t i = 2; i < last; ++i) {
+    if (!is(context.argument(i), "REPLACE")) {
+      return context.reply().error(
+          fmt::format("ERR Unknown option given: {}", context.argument(i)));
+    }
+    replaces = true;
+  }
+  Functions& functions = context.node().functions();
+  LibrarySet next = functions.libraries().all();
+  const auto added = functions.add(next, context.argument(last), replaces);
+  if (!added) return context.reply().error(added.error());
+  functions.change(context, std::move(next),
+                   [name = (*added)->name](resp::ReplyWriter& reply) { reply.bulk(name); });
+}
+
+void handle_function_delete(NodeContext& context) {
+  Functions& functions = context.node().functions();
+  LibrarySet next = functions.libraries().all();
+  const auto found = next.find(context.argument(2));
+  if (found == next.end()) return context.reply().error(errors::kNoLibrary);
+  next.erase(found);
+  functions.change(context, std::move(next));
+}
+
+void handle_function_flush(NodeContext& context) {
+  if (context.count() > 3) {
+    return context.reply().error(errors::bad_subcommand_call(context.argument(1), "FUNCTION"));
+  }
+  // Libraries take little memory: both modes free it at once.
+  const bool is_mode =
+      context.count() == 2 || is(context.argument(2), "SYNC") || is(context.argument(2), "ASYNC");
+  if (!is_mode) return context.reply().error(errors::kBadFunctionFlush);
+  context.node().functions().change(context, {});
+}
+
+void handle_function_list(NodeContext& context) {
+  const auto options = parse_list(context);
+  if (!options) return context.reply().error(options.error());
+  resp::ReplyWriter& reply = context.reply();
+  const auto deferred = reply.open();
+  size_t count = 0;
+  for (const auto& [name, library] : context.node().functions().libraries().all()) {
+    if (options->pattern && !glob_match(*options->pattern, name, true)) continue;
+    write_library(reply, *library, options->with_code);
+    ++count;
+  }
+  reply.close_array(deferred, count);
+}
+
+void handle_function_dump(NodeContext& context) {
+  context.reply().bulk(Functions::dump(context.node().functions().libraries().all()));
+}
+
+void handle_function_restore(NodeContext& context) {
+  if (context.count() > 4) {
+    return context.reply().error(errors::bad_subcommand_call(context.argument(1), "FUNCTION"));
+  }
+  const std::string_view policy = context.count() == 4 ? context.argument(3) : "APPEND";
+  const bool flushes = is(policy, "FLUSH");
+  const bool replaces = is(policy, "REPLACE");
+  if (!flushes && !replaces && !is(policy, "APPEND")) {
+    return context.reply().error(errors::kBadRestorePolicy);
+  }
+  Functions& functions = context.node().functions();
+  LibrarySet more;
+  std::string error = functions.read(context.argument(2), more);
+  LibrarySet next;
+  if (!flushes) next = functions.libraries().all();
+  if (error.empty()) error = script::Libraries::join(next, more, replaces);
+  if (!error.empty()) return context.reply().error(error);
+  functions.change(context, std::move(next));
+}
+
+void handle_function_kill(NodeContext& context) { kill_script(context, true); }
+
+void handle_function_stats(NodeContext& context) {
+  Node& node = context.node();
+  const Scripts::Running* const running = node.scripts().running_function();
+  if (node.scripts().is_running() && running == nullptr) {
+    return context.reply().error(errors::kBusy);
+  }
+  resp::ReplyWriter& reply = context.reply();
+  reply.map(2);
+  reply.bulk("running_script");
+  if (running == nullptr) {
+    reply.null();
+  } else {
+    const uint64_t took_ns = node.env().clock.monotonic_ns() - running->began_ns;
+    reply.map(3);
+    reply.bulk("name");
+    reply.bulk(running->name);
+    reply.bulk("command");
+    reply.array(running->arguments.size());
+    for (const std::string_view argument : running->arguments) reply.bulk(argument);
+    reply.bulk("duration_ms");
+    reply.integer(static_cast<int64_t>(took_ns / kNsPerMs));
+  }
+  const script::Libraries* const libraries = node.functions().libraries_if_any();
+  reply.bulk("engines");
+  reply.map(1);
+  reply.bulk("LUA");
+  reply.map(2);
+  reply.bulk("libraries_count");
+  reply.integer(libraries == nullptr ? 0 : static_cast<int64_t>(libraries->all().size()));
+  reply.bulk("functions_count");
+  reply.integer(libraries == nullptr ? 0 : static_cast<int64_t>(libraries->functions()));
+}
+
+void handle_function_help(NodeContext& context) {
+  static constexpr auto kLines = std::to_array<std::string_view>({
+      "LOAD [REPLACE] <FUNCTION CODE>",
+      "    Keep a library of functions under the name that its first line gives.",
+      "DELETE <LIBRARY NAME>",
+      "    Forget a library.",
+      "LIST [LIBRARYNAME PATTERN] [WITHCODE]",
+      "    The libraries and their functions.",
+      "STATS",
+      "    The function that runs, and how many there are.",
+      "KILL",
+      "    End the function that runs, if it has written nothing.",
+      "FLUSH [ASYNC|SYNC]",
+      "    Forget all libraries.",
+      "DUMP",
+      "    All libraries as one value, for RESTORE.",
+      "RESTORE <PAYLOAD> [FLUSH|APPEND|REPLACE]",
+      "    Add the libraries of a payload:",
+      "    * FLUSH: in the place of all that are there.",
+      "    * APPEND: if none of them is there yet (default).",
+      "    * REPLACE: in the place of those with the same names.",
+  });
+  command::reply_help(context.reply(), "FUNCTION", kLines);
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,34 @@
+// INFO, METRICS and STATUS: what a node tells of itself, for people and for programs.
+#include "server/admin/commands/info_command.h"
+
+#include "command/args.h"
+#include "command/errors.h"
+#include "server/admin/commands/monitoring_commands.h"
+#include "server/admin/monitoring/info_sections.h"
+#include "server/admin/monitoring/metrics.h"
+#include "server/admin/monitoring/recorder.h"
+#include "server/admin/monitoring/status_report.h"
+#include "server/exec/node_context.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+
+void handle_info(NodeContext& context) {
+  context.reply().verbatim("txt", info_text(context.node(), context.arguments().subspan(1)));
+}
+
+void handle_metrics(NodeContext& context) {
+  context.reply().verbatim("txt", metrics_text(context.node()));
+}
+
+void handle_status(NodeContext& context) {
+  if (context.count() == 1) {
+    return context.reply().verbatim("txt", status_text(context.node(), &context.session()));
+  }
+  if (context.count() > 2 || !command::is(context.argument(1), "HISTORY")) {
+    return context.reply().error(command::errors::kSyntax);
+  }
+  context.reply().verbatim("txt", context.node().recorder().text());
+}
+
+}  // namespace quoris::server

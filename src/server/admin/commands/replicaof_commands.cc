@@ -1,0 +1,142 @@
+#include "server/admin/commands/replicaof_commands.h"
+
+#include <fmt/format.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "cluster/member/member.h"
+#include "command/args.h"
+#include "command/errors.h"
+#include "server/admin/cluster/cluster_replicaof.h"
+#include "server/exec/node_context.h"
+#include "server/interop/jobs/job.h"
+#include "server/interop/jobs/migration.h"
+#include "server/interop/jobs/snapshot_sender.h"
+#include "server/interop/replicaof/replicaof.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+
+namespace {
+
+namespace errors = command::errors;
+
+}  // namespace
+
+void handle_replicaof(NodeContext& context) {
+  Node& node = context.node();
+  const SettingRow& row = *find_setting("replicaof");
+  const bool ends =
+      command::is(context.argument(1), "NO") && command::is(context.argument(2), "ONE");
+  const std::string source = fmt::format("{} {}", context.argument(1), context.argument(2));
+  SettingValues wanted;
+  const std::vector<std::string> words{std::string(context.argument(1)),
+                                       std::string(context.argument(2))};
+  const auto parsed = parse_setting(row, wanted, words, false);
+  if (!parsed) return context.reply().error("ERR " + parsed.error());
+  Replicaof& replica = node.replica();
+  const bool is_followed = !ends && replica.is_active() && replica.source() == wanted.replicaof;
+  if (is_followed && node.cluster() == nullptr) {
+    return context.reply().raw(kAlreadyConnectedReply);
+  }
+  node.log().write(LogLevel::warning, "REPLICAOF {} by client {}", ends ? "NO ONE" : source,
+                   context.session().stream().peer_address());
+  if (node.cluster() != nullptr) {
+    return set_cluster_source(context, ends ? std::nullopt : std::optional(wanted.replicaof));
+  }
+  static_cast<void>(node.settings().take_over(row, ends ? std::string() : source));
+  replica.look();
+  context.reply().ok();
+}
+
+// What clients say before SYNC. Redis's own replicas say more than redis-cli does, by which they
+// are told apart.
+void handle_replconf(NodeContext& context) {
+  if (context.count() % 2 == 0) return context.reply().error(errors::kSyntax);
+  Session& session = context.session();
+  for (size_t i = 1; i + 1 < context.count(); i += 2) {
+    const std::string_view name = context.argument(i);
+    const std::string_view value = context.argument(i + 1);
+    if (command::is(name, "ack")) return;
+    if (command::is(name, "capa")) {
+      session.takes_unknown_lengths = session.takes_unknown_lengths || command::is(value, "eof");
+    } else if (command::is(name, "listening-port")) {
+      session.wants_to_follow = true;
+    } else if (!command::is(name, "rdb-only") && !command::is(name, "ip-address")) {
+      return context.reply().error(errors::unknown_replconf(name));
+    }
+  }
+  context.reply().ok();
+}
+
+void handle_sync(NodeContext& context) {
+  Session& session = context.session();
+  if (session.wants_to_follow) return context.reply().error(errors::kNoReplicas);
+  if (!session.takes_unknown_lengths) return context.reply().error(errors::kNeedsEof);
+  Node& node = context.node();
+  node.jobs().add(std::make_unique<SnapshotSender>(node, session));
+}
+
+namespace {
+
+// MIGRATE host port key|"" db timeout [COPY] [REPLACE] [AUTH ...|AUTH2 ...] [KEYS key ...].
+// Nothing: an error was written.
+std::optional<Migration::Options> parse_migrate(NodeContext& context) {
+  constexpr size_t kOptionsAt = 6;
+  const auto refuse = [&context](std::string_view error) {
+    context.reply().error(error);
+    return std::nullopt;
+  };
+  Migration::Options options;
+  const std::string_view key = context.argument(3);
+  if (!key.empty()) options.keys.emplace_back(key);
+  for (size_t i = kOptionsAt; i < context.count(); ++i) {
+    const std::string_view word = context.argument(i);
+    const size_t left = context.count() - 1 - i;
+    if (command::is(word, "COPY")) {
+      options.copies = true;
+    } else if (command::is(word, "REPLACE")) {
+      options.replaces = true;
+    } else if (command::is(word, "AUTH") || command::is(word, "AUTH2")) {
+      const size_t words = command::is(word, "AUTH") ? 1 : 2;
+      if (left < words) return refuse(errors::kSyntax);
+      options.login = {"AUTH"};
+      for (size_t n = 0; n < words; ++n) {
+        options.login.emplace_back(context.argument(++i));
+        context.redact(i);
+      }
+    } else if (command::is(word, "KEYS")) {
+      if (!key.empty()) return refuse(errors::kMigrateKeys);
+      while (++i < context.count()) options.keys.emplace_back(context.argument(i));
+    } else {
+      return refuse(errors::kSyntax);
+    }
+  }
+  const auto timeout_ms = command::integer_argument(context.argument(5));
+  if (!timeout_ms) return refuse(timeout_ms.error());
+  const auto db = command::integer_argument(context.argument(4));
+  if (!db) return refuse(db.error());
+  constexpr uint64_t kTimeoutMs = 1000;
+  options.timeout_ms = *timeout_ms <= 0 ? kTimeoutMs : static_cast<uint64_t>(*timeout_ms);
+  options.db = *db;
+  const auto port = parse_uint64(context.argument(2));
+  options.to = {.host = std::string(context.argument(1)),
+                .port = static_cast<uint16_t>(port.value_or(0))};
+  return options;
+}
+
+}  // namespace
+
+void handle_migrate(NodeContext& context) {
+  std::optional<Migration::Options> options = parse_migrate(context);
+  if (!options) return;
+  if (!context.may_block()) return context.reply().error(errors::kMigrateAlone);
+  if (options->keys.empty()) return context.reply().simple("NOKEY");
+  Node& node = context.node();
+  node.jobs().add(std::make_unique<Migration>(node, context.session(), *std::move(options)));
+}
+
+}  // namespace quoris::server

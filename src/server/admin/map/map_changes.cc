@@ -1,0 +1,143 @@
+#include "server/admin/map/map_changes.h"
+
+#include <fmt/format.h>
+
+#include <memory>
+#include <utility>
+
+#include "cluster/member/member.h"
+#include "command/errors.h"
+#include "server/admin/map/map_watch.h"
+#include "server/exec/node_context.h"
+#include "server/interop/replicaof/replicaof.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+namespace {
+
+namespace errors = command::errors;
+
+// Lives as long as its client waits: a proposal that ends later finds it gone, whether the client
+// went away, was unblocked, or the node itself has ended.
+struct Waiter {
+  Node& node;
+  SessionId session{0};
+  std::vector<ChangeStep> steps;
+  std::function<void(const ChangeDone&)> then;
+  size_t next = 0;
+  int tries_left = 0;  // of this step
+  bool has_changed = false;
+  bool is_from_source = false;  // of REPLICAOF
+  std::string error{};          // empty: all was applied
+};
+
+constexpr int kTries = 5;
+
+void end(const std::shared_ptr<Waiter>& waiter, std::string error) {
+  Session* session = waiter->node.clients().find(waiter->session);
+  if (session == nullptr || !session->is_blocked()) return;
+  // What the client asks next is to see the change.
+  waiter->node.map_watch()->settings.look();
+  waiter->node.map_watch()->functions.look();
+  waiter->node.map_watch()->users.look();
+  waiter->error = std::move(error);
+  waiter->node.clients().unblock(*session, UnblockReason::ready);
+}
+
+void go_on(const std::shared_ptr<Waiter>& waiter);
+
+void on_result(const std::shared_ptr<Waiter>& waiter, const member::ProposalResult& result) {
+  using Kind = member::ProposalResult::Kind;
+  switch (result.kind) {
+    case Kind::applied:
+      ++waiter->next;
+      waiter->has_changed = true;
+      waiter->tries_left = kTries;
+      return go_on(waiter);
+    case Kind::refused:
+      // The member changed meanwhile, in some way that may not matter: look again.
+      if (result.why == topology::Refusal::late && waiter->tries_left-- > 0) return go_on(waiter);
+      return end(waiter, errors::change_refused(result.message));
+    case Kind::unreachable:
+      return end(waiter, result.was_asked || waiter->has_changed
+                             ? errors::change_uncertain(result.message)
+                             : errors::change_unavailable(result.message));
+  }
+}
+
+void go_on(const std::shared_ptr<Waiter>& waiter) {
+  member::Member& cluster = *waiter->node.cluster();
+  if (waiter->is_from_source) {
+    // The session is closed when its link ends.
+    const Session* const session = waiter->node.clients().find(waiter->session);
+    if (session == nullptr || session->closing()) return;
+  }
+  for (; waiter->next < waiter->steps.size(); ++waiter->next) {
+    std::optional<topology::MapChange> change = waiter->steps[waiter->next](cluster.map());
+    if (!change) continue;
+    if (waiter->is_from_source) waiter->node.replica().fence(*change);
+    return cluster.propose(*change,
+                           [weak = std::weak_ptr(waiter)](const member::ProposalResult& result) {
+                             const std::shared_ptr<Waiter> waits = weak.lock();
+                             if (waits != nullptr) on_result(waits, result);
+                           });
+  }
+  if (!waiter->then) return end(waiter, {});
+  waiter->then([weak = std::weak_ptr(waiter)](std::string error) {
+    if (const std::shared_ptr<Waiter> waits = weak.lock()) end(waits, std::move(error));
+  });
+}
+
+}  // namespace
+
+ChangeStep depart(NodeNumber number, bool departs) {
+  return [number, departs](const topology::ClusterMap& map) -> std::optional<topology::MapChange> {
+    const topology::Member* member = map.find(number);
+    if (member == nullptr || member->departs == departs) return std::nullopt;
+    return topology::SetDeparting{
+        .member = {.number = number, .boot = member->boot, .version = map.version},
+        .departs = departs};
+  };
+}
+
+ChangeStep set_to(std::string name, std::optional<std::string> value) {
+  return [change = topology::SetSetting{.name = std::move(name), .value = std::move(value)}](
+             const topology::ClusterMap& map) -> std::optional<topology::MapChange> {
+    const std::string* const present = map.find_setting(change.name);
+    const bool is_so =
+        present == nullptr ? !change.value : change.value && *present == *change.value;
+    if (is_so) return std::nullopt;
+    return change;
+  };
+}
+
+void change_map(NodeContext& context, std::vector<ChangeStep> steps,
+                std::function<void(resp::ReplyWriter&)> reply,
+                std::function<void(const ChangeDone&)> then) {
+  Node& node = context.node();
+  const auto waiter =
+      std::make_shared<Waiter>(Waiter{.node = node,
+                                      .session = context.session().id(),
+                                      .steps = std::move(steps),
+                                      .then = std::move(then),
+                                      .tries_left = kTries,
+                                      .is_from_source = context.session().is_source});
+  node.clients().block(
+      context.session(), 0,
+      [waiter, reply = std::move(reply)](resp::ReplyWriter& out, UnblockReason reason) {
+        LinkSequencer* const link = waiter->node.replica().sequencer_of(raw(waiter->session));
+        const bool has_failed = reason != UnblockReason::ready || !waiter->error.empty();
+        if (link != nullptr && has_failed) link->break_chains();
+        if (reason == UnblockReason::client_unblock) return out.error(errors::kUnblocked);
+        if (reason != UnblockReason::ready) {
+          return out.error(errors::change_uncertain("unblocked"));
+        }
+        if (!waiter->error.empty()) return out.error(waiter->error);
+        if (reply) return reply(out);
+        out.ok();
+      });
+  context.session().blocked().is_for_work = true;
+  go_on(waiter);
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,134 @@
+#include "server/admin/map/map_functions.h"
+
+#include <algorithm>
+#include <iterator>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "cluster/member/member.h"
+#include "cluster/topology/function_texts.h"
+#include "command/errors.h"
+#include "server/admin/map/map_changes.h"
+#include "server/exec/node_context.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+
+namespace errors = command::errors;
+
+namespace {
+
+using script::LibrarySet;
+using topology::ClusterMap;
+using topology::Setting;
+
+bool has_same(const LibrarySet& set, const script::Library& library) {
+  const auto found = set.find(library.name);
+  return found != set.end() && found->second->code == library.code;
+}
+
+// Those of a set that another one doesn't have, or otherwise.
+LibrarySet without(const LibrarySet& set, const LibrarySet& other) {
+  LibrarySet left;
+  for (const auto& [name, library] : set) {
+    if (!has_same(other, *library)) left.emplace(name, library);
+  }
+  return left;
+}
+
+// Pieces that a client has left behind which went away while it wrote them.
+void forget_pieces(const ClusterMap& map, std::vector<ChangeStep>& steps) {
+  for (const Setting& setting : map.settings) {
+    if (setting.name.starts_with(topology::kFunctionPiece))
+      steps.push_back(set_to(setting.name, std::nullopt));
+  }
+}
+
+bool fits(const LibrarySet& set) {
+  size_t bytes = 0;
+  size_t settings = 0;
+  for (const auto& [name, library] : set) {
+    bytes += library->code.size();
+    settings += topology::function_piece_names(library->code).size() + 1;
+  }
+  return bytes <= MapFunctions::kBytesMax && settings <= topology::kFunctionSettingsMax;
+}
+
+}  // namespace
+
+void MapFunctions::look() {
+  const ClusterMap& map = cluster_.map();
+  if (map.version == seen_ || node_.scripts().is_running()) return;
+  seen_ = map.version;
+  std::string heads;
+  for (const Setting& setting : map.settings) {
+    if (setting.name.starts_with(topology::kFunctionHead))
+      heads += setting.name + '=' + setting.value + '\n';
+  }
+  if (heads == heads_) return;
+  heads_ = std::move(heads);
+  const LibrarySet& present = node_.functions().libraries().all();
+  LibrarySet next;
+  for (const std::string& text : topology::function_texts(map)) {
+    const auto known = std::ranges::find_if(
+        present, [&text](const auto& each) { return each.second->code == text; });
+    if (known != present.end() && script::Libraries::join(next, {*known}, false).empty()) continue;
+    const auto added = node_.functions().add(next, text, false);
+    if (added) continue;
+    node_.log().write(LogLevel::warning, "cluster: a library of functions can't be loaded: {}",
+                      added.error());
+  }
+  node_.functions().libraries().adopt(std::move(next));
+}
+
+void MapFunctions::change(NodeContext& context, const LibrarySet& next,
+                          std::function<void(resp::ReplyWriter&)> reply) {
+  if (!cluster_.is_member()) return context.reply().error(errors::kNewcomer);
+  if (!context.may_block()) return context.reply().error(errors::kFunctionsNotInMulti);
+  if (!fits(next)) return context.reply().error(errors::kFunctionsTooLarge);
+  const LibrarySet& present = node_.functions().libraries().all();
+  const LibrarySet added = without(next, present);
+  std::vector<ChangeStep> steps;
+  for (const auto& [name, library] : present) {
+    if (!next.contains(name))
+      steps.push_back(set_to(topology::function_head_name(name), std::nullopt));
+  }
+  for (const auto& [name, library] : added) {
+    for (Setting& setting : topology::function_settings(name, library->code)) {
+      steps.push_back(set_to(std::move(setting.name), std::move(setting.value)));
+    }
+  }
+  for (const auto& [name, library] : without(present, next)) {
+    for (std::string& piece : topology::function_piece_names(library->code)) {
+      steps.push_back(set_to(std::move(piece), std::nullopt));
+    }
+  }
+  if (next.empty()) forget_pieces(cluster_.map(), steps);
+  change_map(context, std::move(steps),
+             [this, added, reply = std::move(reply)](resp::ReplyWriter& out) {
+               if (!without(added, node_.functions().libraries().all()).empty()) {
+                 return out.error(errors::kFunctionsChanged);
+               }
+               if (reply) return reply(out);
+               out.ok();
+             });
+}
+
+std::vector<Setting> functions_to_found_with(std::string_view payload) {
+  std::vector<Setting> found;
+  size_t bytes = 0;
+  const std::string error = Functions::read_texts(payload, [&](std::string_view code) {
+    const std::optional<std::string> name = script::library_name(code);
+    if (!name) return std::string(errors::kNotAFunction);
+    bytes += code.size();
+    std::ranges::move(topology::function_settings(*name, code), std::back_inserter(found));
+    return std::string();
+  });
+  const bool is_good = error.empty() && bytes <= MapFunctions::kBytesMax &&
+                       found.size() <= topology::kFunctionSettingsMax;
+  if (!is_good) found.clear();
+  return found;
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,152 @@
+#include "server/admin/map/map_settings.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "cluster/member/member.h"
+#include "cluster/topology/formation.h"
+#include "cluster/topology/wishes.h"
+#include "server/admin/map/map_changes.h"
+#include "server/admin/map/map_users.h"
+#include "server/exec/node_context.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+namespace {
+
+using topology::ClusterMap;
+using topology::Wish;
+
+// Of settings by which partitions move. Nothing: the row's is none of them.
+std::optional<Wish> wish_of(const SettingRow& row, NodeNumber self) {
+  if (row.name == "replication-factor") return Wish{.kind = Wish::Kind::replication_factor};
+  if (row.name == "weight") return Wish{.kind = Wish::Kind::weight, .node = self};
+  if (row.name == "rack") return Wish{.kind = Wish::Kind::rack, .node = self};
+  return std::nullopt;
+}
+
+// The map keeps a renamed setting under the name that nodes of older versions read.
+std::string_view name_in_map(const SettingRow& row) {
+  return row.alias == topology::kMoveRateSetting ? row.alias : row.name;
+}
+
+std::string default_value(const SettingRow& row) {
+  static const SettingValues defaults;
+  return format_setting(row, defaults);
+}
+
+// Nothing: the map doesn't have it, and each node its own.
+std::optional<std::string> value_in_map(const ClusterMap& map, const SettingRow& row,
+                                        NodeNumber self) {
+  if (const std::optional<Wish> wish = wish_of(row, self)) return present_value(map, *wish);
+  if (const std::string* value = map.find_setting(name_in_map(row))) return *value;
+  // The leader acts on what the map says, and on nothing else.
+  if (name_in_map(row) == topology::kMoveRateSetting ||
+      (row.name == topology::kBootstrapExpectSetting && topology::is_forming(map))) {
+    return default_value(row);
+  }
+  return std::nullopt;
+}
+
+// By a wish's default a start says nothing: the map has another in its place.
+bool says_something(const SettingRow& row, std::string_view value) {
+  return !row.is_fixed() || value != default_value(row);
+}
+
+std::vector<ChangeStep> steps_to(const Wish& wish) {
+  return {[wish](const ClusterMap& map) { return note_before(map, wish); },
+          [wish](const ClusterMap& map) -> std::optional<topology::MapChange> {
+            if (present_value(map, wish) == wish.value) return std::nullopt;
+            return change_to(wish);
+          }};
+}
+
+}  // namespace
+
+void MapSettings::look() {
+  const ClusterMap& map = cluster_.map();
+  if (map.version == seen_ || map.find(cluster_.number()) == nullptr) return;
+  const bool is_first = std::exchange(seen_, map.version) == LogIndex{0};
+  bool has_changed = false;
+  for (const SettingRow& row : setting_rows()) {
+    if (!row.has(in_map)) continue;
+    const std::optional<std::string> value = value_in_map(map, row, cluster_.number());
+    const std::string own = format_setting(row, node_.values());
+    if (!value || *value == own || !node_.settings().take_over(row, *value)) continue;
+    has_changed = true;
+    if (!is_first) {
+      node_.log().write(LogLevel::notice, "cluster: {} is {} from now on", row.name,
+                        shown_word(*value));
+    } else if (node_.settings().is_given(row.name) && says_something(row, own)) {
+      node_.log().write(LogLevel::warning,
+                        "The start says {} {}, but the cluster has {}, which counts; CONFIG SET "
+                        "changes it",
+                        row.name, shown_word(own), shown_word(*value));
+    }
+  }
+  if (has_changed) node_.settings_changed();
+}
+
+bool set_in_map(NodeContext& context, std::span<const Settings::Change> changes) {
+  Node& node = context.node();
+  const member::Member* cluster = node.cluster();
+  if (cluster == nullptr || !cluster->is_member()) return false;
+  const Settings::Change* shared = nullptr;
+  size_t count = 0;
+  for (const Settings::Change& change : changes) {
+    const SettingRow* row = find_setting(change.name);
+    if (row != nullptr && change.value == format_setting(*row, node.values())) continue;
+    ++count;
+    if (row != nullptr && row->has(in_map)) shared = &change;
+  }
+  if (shared == nullptr) return false;
+  const auto refuse = [&](std::string_view reason) {
+    context.reply().error(config_set_failed(shared->name, reason).message);
+    return true;
+  };
+  if (count > 1) return refuse("the cluster's map has it: set it in a command of its own");
+  if (!context.may_block()) return refuse("the cluster's map has it: not inside MULTI");
+  const Result<std::string> value = node.settings().parsed(*shared);
+  if (!value) {
+    context.reply().error(value.error().message);
+    return true;
+  }
+  const SettingRow& row = *find_setting(shared->name);
+  std::optional<Wish> wish = wish_of(row, cluster->number());
+  if (wish && wish->kind != Wish::Kind::rack && *value == "0") {
+    return refuse("argument must be at least 1");
+  }
+  if (row.name == topology::kMinReplicasSetting && *value != "0" &&
+      !cluster->members_of_first_release().empty()) {
+    return refuse("a member runs an older version, which would ignore it");
+  }
+  if (wish) {
+    wish->value = *value;
+    change_map(context, steps_to(*wish));
+  } else {
+    const topology::SetSetting change{.name = std::string(name_in_map(row)), .value = *value};
+    change_map(context,
+               {[change](const ClusterMap& /*map*/) { return topology::MapChange(change); }});
+  }
+  return true;
+}
+
+std::vector<topology::Setting> settings_to_found_with(const Settings& settings) {
+  std::vector<topology::Setting> found{topology::forming_marker()};
+  for (const SettingRow& row : setting_rows()) {
+    const bool is_of_all = row.has(in_map) && !wish_of(row, topology::kNoNode);
+    if (!is_of_all || !settings.is_given(row.name)) continue;
+    found.push_back(
+        {.name = std::string(name_in_map(row)), .value = format_setting(row, settings.values())});
+  }
+  for (topology::Setting& user : users_to_found_with(settings.values())) {
+    found.push_back(std::move(user));
+  }
+  return found;
+}
+
+}  // namespace quoris::server

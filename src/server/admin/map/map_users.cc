@@ -1,0 +1,264 @@
+#include "server/admin/map/map_users.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "access/password.h"
+#include "access/user_lines.h"
+#include "cluster/member/member.h"
+#include "cluster/topology/wishes.h"
+#include "command/errors.h"
+#include "server/admin/map/map_changes.h"
+#include "server/admin/rows/rows.h"
+#include "server/exec/node_context.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+
+namespace errors = command::errors;
+
+namespace {
+
+using access::User;
+using topology::ClusterMap;
+using topology::Setting;
+
+// Names of settings: of a user. topology::kUsersSetting says that the map has the users.
+constexpr std::string_view kUserSetting = "acl-user-";
+
+constexpr std::string_view kUsersTakeTooMuch =
+    "ERR nothing was changed: a cluster takes 256 KiB of rules for all users together";
+static_assert(MapUsers::kBytesMax == size_t{256} << 10);
+
+// A user may be called anything, a setting may not.
+std::string setting_of_user(std::string_view user) {
+  constexpr size_t kDigits = 40;
+  return std::string(kUserSetting) + access::hash_password(user).substr(0, kDigits);
+}
+
+bool has_users(const ClusterMap& map) {
+  return map.find_setting(topology::kUsersSetting) != nullptr;
+}
+
+// From then on no program is let in that can't read users with a rate or levels.
+ChangeStep begin_rates() { return set_to(std::string(topology::kUserRatesSetting), "yes"); }
+
+// What the lines of all users take.
+size_t bytes_of_users(const ClusterMap& map) {
+  size_t bytes = 0;
+  for (const Setting& setting : map.settings) {
+    if (setting.name.starts_with(kUserSetting)) bytes += setting.value.size();
+  }
+  return bytes;
+}
+
+}  // namespace
+
+void MapUsers::look() {
+  const ClusterMap& map = cluster_.map();
+  // What runs is bound by the users as they are.
+  const bool is_busy = node_.scripts().is_running() || node_.outbox().is_open();
+  if (map.version == seen_ || is_busy) return;
+  const LogIndex before = std::exchange(seen_, map.version);
+  if (!has_users(map)) return;
+  std::string lines = "\n";
+  for (const Setting& setting : map.settings) {
+    if (setting.name.starts_with(kUserSetting)) lines += setting.value + '\n';
+  }
+  if (lines == lines_) return;
+  lines_ = std::move(lines);
+  access::RuleContext context = node_.rights().rule_context();
+  context.skips_unknown = true;
+  auto users = access::read_users(lines_, "the cluster's map", context);
+  if (!users) {
+    // Nobody gets a right by a line that can't be read.
+    return node_.log().write(LogLevel::warning, "cluster: the users stay as they were: {}",
+                             users.error());
+  }
+  const auto is_missing = [this](const std::string& line) {
+    return lines_.find('\n' + line + '\n') == std::string::npos;
+  };
+  if (before == LogIndex{0} && std::ranges::any_of(node_.values().users, is_missing)) {
+    node_.log().write(LogLevel::notice,
+                      "the cluster has its users; those that this start names don't count");
+  }
+  // What the node has missed while it was down holds for those who came since, too.
+  if (cluster_.is_from_before(before)) return node_.rights().begin_anew(std::move(users).value());
+  node_.rights().replace_all(std::move(users).value(), nullptr);
+}
+
+// --- changes -------------------------------------------------------------------------------------
+
+bool MapUsers::may_change(NodeContext& context) const {
+  resp::ReplyWriter& reply = context.reply();
+  if (!cluster_.is_member()) {
+    reply.error(errors::kNewcomer);
+  } else if (!context.may_block()) {
+    reply.error(errors::kUsersNotInMulti);
+  } else {
+    return true;
+  }
+  return false;
+}
+
+std::vector<User> MapUsers::own_users(std::span<const std::string> named) const {
+  std::vector<User> own;
+  if (has_users(cluster_.map())) return own;
+  for (const std::vector<std::string>& line : node_.rights().config_lines()) {
+    if (std::ranges::find(named, line[0]) != named.end()) continue;
+    own.push_back(*node_.rights().find(line[0]));
+  }
+  return own;
+}
+
+User MapUsers::find_in(const ClusterMap& map, std::string_view name) const {
+  access::RuleContext context = node_.rights().rule_context();
+  User made(std::string(name), context);
+  if (const std::string* const line = map.find_setting(setting_of_user(name)); line != nullptr) {
+    context.skips_unknown = true;
+    auto user = access::user_of_line(*line, context);
+    return user ? std::move(user).value() : made;
+  }
+  const User* const own = node_.rights().find(name);
+  const bool is_own = own != nullptr && (!has_users(map) || name == User::kDefaultName);
+  return is_own ? *own : made;
+}
+
+// A user who is to be changed by rules.
+struct MapUsers::Draft {
+  std::string name;
+  std::vector<std::string> rules;
+  std::string line{};      // what the rules have made of the map's, the last time
+  bool has_rates = false;  // User::has_rate_or_levels()
+  std::string problem{};   // an error, if he can't be changed
+};
+
+void MapUsers::draw_up(Draft& draft, const ClusterMap& map) const {
+  const std::string* const present = map.find_setting(setting_of_user(draft.name));
+  User user = find_in(map, draft.name);
+  const std::vector<std::string_view> words(draft.rules.begin(), draft.rules.end());
+  const auto applied = user.apply_all(words, node_.rights().rule_context());
+  draft.line = access::line_of(user);
+  draft.has_rates = user.has_rate_or_levels();
+  if (!applied) draft.problem = "ERR " + applied.error();
+  if (draft.line.size() > topology::kSettingValueMax) draft.problem = errors::kUsersTooLarge;
+  const size_t others = bytes_of_users(map) - (present != nullptr ? present->size() : 0);
+  if (others + draft.line.size() > kBytesMax) draft.problem = kUsersTakeTooMuch;
+}
+
+void MapUsers::apply(NodeContext& context, std::string_view name,
+                     std::span<const std::string_view> rules) {
+  if (!may_change(context)) return;
+  const std::vector<std::string> named = {std::string(name)};
+  const std::vector<User> own = own_users(named);
+  const size_t added = node_.rights().find(name) == nullptr ? 1 : 0;
+  if (node_.rights().users().size() + added > kUsersMax) {
+    return context.reply().error(errors::kUsersTooLarge);
+  }
+  const auto draft =
+      std::make_shared<Draft>(Draft{.name = named[0], .rules = {rules.begin(), rules.end()}});
+  std::vector<ChangeStep> steps;
+  const bool own_have_rates = std::ranges::any_of(own, &User::has_rate_or_levels);
+  steps.emplace_back(
+      [this, draft, own_have_rates](const ClusterMap& map) -> std::optional<topology::MapChange> {
+        draw_up(*draft, map);
+        if (!own_have_rates && !draft->has_rates) return std::nullopt;
+        return draft->problem.empty() ? begin_rates()(map) : std::nullopt;
+      });
+  const auto unless_refused = [&draft](ChangeStep step) -> ChangeStep {
+    return [draft, step = std::move(step)](const ClusterMap& map) {
+      return draft->problem.empty() ? step(map) : std::nullopt;
+    };
+  };
+  for (const User& user : own) {
+    steps.push_back(unless_refused(set_to(setting_of_user(user.name()), access::line_of(user))));
+  }
+  steps.emplace_back([this, draft](const ClusterMap& map) -> std::optional<topology::MapChange> {
+    const std::string setting = setting_of_user(draft->name);
+    const std::string* const present = map.find_setting(setting);
+    // A leader that was lost may have done it all the same.
+    if (present != nullptr && *present == draft->line) return std::nullopt;
+    if (draft->problem.empty()) draw_up(*draft, map);
+    const bool is_so = present != nullptr && *present == draft->line;
+    if (is_so || !draft->problem.empty()) return std::nullopt;
+    const auto seen = present != nullptr ? std::optional(*present) : std::nullopt;
+    return topology::ReplaceSetting{.name = setting, .seen = seen, .value = draft->line};
+  });
+  // Not if nothing was changed: other nodes would lose the users of their own starts.
+  steps.push_back(unless_refused(set_to(std::string(topology::kUsersSetting), "yes")));
+  change_map(context, std::move(steps), [draft](resp::ReplyWriter& out) {
+    if (!draft->problem.empty()) return out.error(draft->problem);
+    out.ok();
+  });
+}
+
+void MapUsers::change(NodeContext& context, std::vector<User> changed,
+                      std::vector<std::string> removed,
+                      std::function<void(resp::ReplyWriter&)> reply) {
+  if (!may_change(context)) return;
+  std::vector<std::string> named = removed;
+  for (const User& user : changed) named.push_back(user.name());
+  for (User& user : own_users(named)) changed.push_back(std::move(user));
+  std::vector<ChangeStep> steps;
+  if (std::ranges::any_of(changed, &User::has_rate_or_levels)) steps.push_back(begin_rates());
+  std::vector<std::string> lines;
+  std::map<std::string_view, size_t> all;  // sizes of their lines, once it is done
+  for (const auto& [name, user] : node_.rights().users()) all[name] = access::line_of(*user).size();
+  for (const std::string& name : removed) all.erase(name);
+  for (const User& user : changed) {
+    lines.push_back(access::line_of(user));
+    all[user.name()] = lines.back().size();
+    steps.push_back(set_to(setting_of_user(user.name()), lines.back()));
+  }
+  const auto is_too_long = [](const std::string& line) {
+    return line.size() > topology::kSettingValueMax;
+  };
+  if (all.size() > kUsersMax || std::ranges::any_of(lines, is_too_long)) {
+    return context.reply().error(errors::kUsersTooLarge);
+  }
+  size_t bytes = 0;
+  for (const auto& [name, size] : all) bytes += size;
+  if (bytes > kBytesMax) return context.reply().error(kUsersTakeTooMuch);
+  for (const std::string& name : removed) {
+    steps.push_back(set_to(setting_of_user(name), std::nullopt));
+  }
+  steps.push_back(set_to(std::string(topology::kUsersSetting), "yes"));
+  change_map(context, std::move(steps),
+             [this, lines = std::move(lines), reply = std::move(reply)](resp::ReplyWriter& out) {
+               // What the client wanted is the last word, or somebody else has had it.
+               const bool has_all = std::ranges::all_of(lines, [this](const std::string& line) {
+                 return lines_.find('\n' + line + '\n') != std::string::npos;
+               });
+               if (!has_all) return out.error(errors::kUsersChanged);
+               if (reply) return reply(out);
+               out.ok();
+             });
+}
+
+bool has_default_user_in_map(Node& node) {
+  return node.cluster() != nullptr && has_users(node.cluster()->map()) &&
+         node.cluster()->map().find_setting(setting_of_user(User::kDefaultName)) != nullptr;
+}
+
+std::vector<Setting> users_to_found_with(const SettingValues& values) {
+  std::vector<Setting> found;
+  if (values.users.empty()) return found;
+  found.push_back({.name = std::string(topology::kUsersSetting), .value = "yes"});
+  const access::RuleContext context{.commands = command_table(), .skips_unknown = true};
+  bool has_rates = false;
+  for (const std::string& line : values.users) {
+    const auto user = access::user_of_line(line, context);
+    has_rates = has_rates || (user && user->has_rate_or_levels());
+    constexpr std::string_view kWord = "user ";
+    const std::string_view name = std::string_view(line).substr(kWord.size());
+    found.push_back({.name = setting_of_user(name.substr(0, name.find(' '))), .value = line});
+  }
+  if (has_rates)
+    found.push_back({.name = std::string(topology::kUserRatesSetting), .value = "yes"});
+  return found;
+}
+
+}  // namespace quoris::server

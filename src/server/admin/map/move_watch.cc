@@ -1,0 +1,61 @@
+#include "server/admin/map/move_watch.h"
+
+#include <algorithm>
+
+#include "base/units.h"
+#include "cluster/member/member.h"
+#include "cluster/topology/wishes.h"
+#include "server/admin/monitoring/keyspace_figures.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+namespace {
+
+// To make a plan takes milliseconds, and NODES and INFO are asked for all the time.
+bool may_be_moving(const topology::ClusterMap& map) {
+  return topology::are_moves_paused(map) || topology::moves_per_second(map) > 0 ||
+         std::ranges::any_of(map.members, &topology::Member::departs) ||
+         std::ranges::any_of(map.partitions, &topology::Partition::is_moving);
+}
+
+}  // namespace
+
+void MoveWatch::look() {
+  const topology::ClusterMap& map = cluster_.map();
+  if (map.version == seen_) return;
+  seen_ = map.version;
+  progress_.on_map(map, node_.env().clock.monotonic_ns() / kNsPerUs, keys_of_copy());
+}
+
+const topology::Plan& MoveWatch::plan() {
+  const topology::ClusterMap& map = cluster_.map();
+  if (planned_ != map.version) plan_ = topology::make_plan(map);
+  planned_ = map.version;
+  return plan_;
+}
+
+topology::MoveFigures MoveWatch::figures() {
+  const topology::ClusterMap& map = cluster_.map();
+  const bool is_needed = planned_ == map.version || may_be_moving(map);
+  return progress_.figures(map, is_needed ? plan() : topology::Plan(), keys_of_copy());
+}
+
+topology::MoveFigures MoveWatch::forecast(const topology::ClusterMap& map,
+                                          const topology::Plan& plan) const {
+  return progress_.forecast(map, plan, keys_of_copy());
+}
+
+uint64_t MoveWatch::keys_of_copy() const {
+  uint64_t keys = 0;
+  uint64_t copies = 0;
+  for (const topology::Member& member : cluster_.map().members) {
+    const bool is_here = member.number == cluster_.number();
+    keys += is_here ? held_keys(node_) : cluster_.details(member.number).keys.value_or(0);
+  }
+  for (const topology::Partition& partition : cluster_.map().partitions) {
+    copies += partition.replicas.size();
+  }
+  return copies == 0 ? 0 : keys / copies;
+}
+
+}  // namespace quoris::server

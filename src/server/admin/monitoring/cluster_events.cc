@@ -1,0 +1,143 @@
+#include "server/admin/monitoring/cluster_events.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/topology/wishes.h"
+
+namespace quoris::server {
+namespace {
+
+// FNV-1a. It stands in for a copy of the set, which would cost an allocation per partition.
+uint32_t hash_of_replicas(const std::vector<NodeNumber>& replicas) {
+  uint32_t hash = 2'166'136'261U;
+  for (const NodeNumber node : replicas) hash = (hash ^ raw(node)) * 16'777'619U;
+  return hash;
+}
+
+std::optional<EventKind> event_of_state(member::ShownState state) {
+  switch (state) {
+    case member::ShownState::alive:
+      return EventKind::node_up;
+    case member::ShownState::suspect:
+      return EventKind::node_suspect;
+    case member::ShownState::down:
+      return EventKind::node_down;
+    case member::ShownState::stale:
+      return EventKind::node_stale;
+    case member::ShownState::leaving:
+      return EventKind::node_leaving;
+    case member::ShownState::joining:
+      break;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+void ClusterEvents::observe(const member::ClusterView& view, int64_t now_ms, EventLog& log) {
+  const topology::ClusterMap& map = view.map();
+  SeenMembers members;
+  for (size_t i = 0; i < map.members.size(); ++i) {
+    const topology::Member& member = map.members[i];
+    members[member.number] = {
+        .name = member.name, .state = view.shown[i].state, .boot = member.boot};
+  }
+  const topology::Member* const leader = map.find(view.leader);
+  const bool is_new_map = !has_baseline() || map.version != map_version_;
+  const bool is_paused = topology::are_moves_paused(map);
+  if (has_baseline()) {
+    if (leader != nullptr && leader->number != leader_) {
+      log.add({.time_ms = now_ms, .kind = EventKind::leader_elected, .node = leader->name});
+    }
+    compare_members(members, now_ms, log);
+    if (is_new_map) compare_primaries(map, members, now_ms, log);
+  } else {
+    is_paused_ = is_paused;
+  }
+  follow_rebalancing(is_paused, is_new_map ? remember_partitions(map) : 0, now_ms, log);
+  if (leader != nullptr) leader_ = leader->number;
+  members_ = std::move(members);
+  map_version_ = map.version;
+}
+
+void ClusterEvents::compare_members(const SeenMembers& members, int64_t now_ms,
+                                    EventLog& log) const {
+  const auto add = [&](EventKind kind, const SeenMember& member) {
+    log.add({.time_ms = now_ms, .kind = kind, .node = member.name});
+  };
+  for (const auto& [number, member] : members) {
+    const auto before = members_.find(number);
+    if (before == members_.end()) {
+      add(EventKind::node_joined, member);
+      continue;
+    }
+    if (member.boot != before->second.boot) add(EventKind::node_restarted, member);
+    const std::optional<EventKind> kind = event_of_state(member.state);
+    if (kind && member.state != before->second.state) add(*kind, member);
+  }
+  for (const auto& [number, member] : members_) {
+    if (!members.contains(number)) add(EventKind::node_left, member);
+  }
+}
+
+// A change of primary is a failover unless the old primary is still in service.
+void ClusterEvents::compare_primaries(const topology::ClusterMap& map, const SeenMembers& members,
+                                      int64_t now_ms, EventLog& log) const {
+  const auto is_in_service = [](const SeenMember& member, BootNumber boot) {
+    return member.boot == boot && (member.state == member::ShownState::alive ||
+                                   member.state == member::ShownState::leaving);
+  };
+  std::map<std::pair<NodeNumber, EventKind>, uint64_t> counts;
+  for (size_t i = 0; i < std::min(partitions_.size(), map.partitions.size()); ++i) {
+    const topology::Primary& old = partitions_[i].primary;
+    if (old.node == map.partitions[i].primary.node || !members_.contains(old.node)) continue;
+    // A node that has left by now is judged by its last state.
+    const SeenMember& member = (members.contains(old.node) ? members : members_).at(old.node);
+    const bool is_planned = is_in_service(member, old.boot);
+    ++counts[{old.node, is_planned ? EventKind::handover : EventKind::failover}];
+  }
+  for (const auto& [what, count] : counts) {
+    log.add({.time_ms = now_ms,
+             .kind = what.second,
+             .node = members_.at(what.first).name,
+             .count = count});
+  }
+}
+
+uint64_t ClusterEvents::remember_partitions(const topology::ClusterMap& map) {
+  const bool is_comparable = partitions_.size() == map.partitions.size();
+  partitions_.resize(map.partitions.size());
+  uint64_t moved = 0;
+  for (size_t i = 0; i < partitions_.size(); ++i) {
+    const uint32_t hash = hash_of_replicas(map.partitions[i].replicas);
+    if (is_comparable && hash != partitions_[i].replicas_hash) ++moved;
+    partitions_[i] = {.primary = map.partitions[i].primary, .replicas_hash = hash};
+  }
+  is_moving_ = std::ranges::any_of(map.partitions, &topology::Partition::is_moving);
+  return moved;
+}
+
+void ClusterEvents::follow_rebalancing(bool is_paused, uint64_t moved, int64_t now_ms,
+                                       EventLog& log) {
+  if (std::exchange(is_paused_, is_paused) != is_paused) {
+    log.add({.time_ms = now_ms,
+             .kind = is_paused ? EventKind::rebalancing_paused : EventKind::rebalancing_resumed});
+  }
+  if (is_moving_ || moved > 0) {
+    if (!last_move_ms_) log.add({.time_ms = now_ms, .kind = EventKind::rebalancing_started});
+    last_move_ms_ = now_ms;
+    moves_ += moved;
+  }
+  if (!last_move_ms_) return;
+  if (is_paused || now_ms < *last_move_ms_) {  // a pause is no end; the time may be set back
+    last_move_ms_ = now_ms;
+  } else if (now_ms - *last_move_ms_ >= kRebalancingGapMs) {
+    log.add({.time_ms = *last_move_ms_,
+             .kind = EventKind::rebalancing_ended,
+             .count = std::exchange(moves_, 0)});
+    last_move_ms_.reset();
+  }
+}
+
+}  // namespace quoris::server

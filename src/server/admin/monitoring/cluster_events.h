@@ -1,0 +1,63 @@
+// ClusterEvents: derives events from the differences between successive views of the cluster.
+//
+// The protocols report nothing to it, so it adds no messages and no work to them. A change that is
+// undone between two views is not seen. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/member/shown.h"
+#include "server/stats/event_log.h"
+
+namespace quoris::server {
+
+class ClusterEvents {
+ public:
+  // Rebalancing goes in batches. It has ended when nothing has moved for this long.
+  static constexpr int64_t kRebalancingGapMs = 3'000;
+
+  // Adds what changed since the last call to `log`. The first call only sets the baseline.
+  // REQUIRES: the view is that of a member.
+  void observe(const member::ClusterView& view, int64_t now_ms, EventLog& log);
+
+  [[nodiscard]] bool has_baseline() const { return !members_.empty(); }
+
+  // The version of the map that was observed last.
+  [[nodiscard]] LogIndex map_version() const { return map_version_; }
+
+ private:
+  struct SeenMember {
+    std::string name;
+    member::ShownState state = member::ShownState::alive;
+    BootNumber boot{0};
+  };
+
+  struct SeenPartition {
+    topology::Primary primary;
+    uint32_t replicas_hash = 0;
+  };
+
+  using SeenMembers = std::map<NodeNumber, SeenMember>;
+
+  void compare_members(const SeenMembers& members, int64_t now_ms, EventLog& log) const;
+  void compare_primaries(const topology::ClusterMap& map, const SeenMembers& members,
+                         int64_t now_ms, EventLog& log) const;
+  // Returns how many partitions have other replicas than before.
+  uint64_t remember_partitions(const topology::ClusterMap& map);
+  void follow_rebalancing(bool is_paused, uint64_t moved, int64_t now_ms, EventLog& log);
+
+  LogIndex map_version_{0};
+  SeenMembers members_;
+  std::vector<SeenPartition> partitions_;
+  NodeNumber leader_ = topology::kNoNode;  // the last one that was known
+  bool is_moving_ = false;
+  bool is_paused_ = false;
+  std::optional<int64_t> last_move_ms_;  // set while rebalancing goes on
+  uint64_t moves_ = 0;                   // of the present rebalancing
+};
+
+}  // namespace quoris::server

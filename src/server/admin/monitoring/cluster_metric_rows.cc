@@ -1,0 +1,342 @@
+// Metrics of a cluster's members: what they see of it, requests by level, copies, links.
+#include <algorithm>
+#include <array>
+
+#include "base/text.h"
+#include "base/units.h"
+#include "server/admin/monitoring/metric_writer.h"
+#include "server/admin/monitoring/metrics.h"
+#include "server/admin/monitoring/scrape.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+namespace {
+
+void write_states(const Scrape& scrape, MetricWriter& out) {
+  using member::ShownState;
+  for (const ShownState state : {ShownState::joining, ShownState::alive, ShownState::suspect,
+                                 ShownState::down, ShownState::stale, ShownState::leaving}) {
+    const auto count = std::ranges::count(scrape.view.shown, state, &member::ShownMember::state);
+    out.add({{"state", to_lower(member::name_of(state))}}, as_number(count));
+  }
+}
+
+void write_clocks(const Scrape& scrape, MetricWriter& out) {
+  const std::vector<topology::Member>& members = scrape.view.map().members;
+  for (size_t i = 0; i < members.size(); ++i) {
+    const std::optional<int64_t> offset_us = scrape.plan.details[i].clock_offset_us;
+    if (!offset_us || members[i].number == scrape.view.self) continue;
+    out.add({{"node", members[i].name}}, as_seconds(*offset_us));
+  }
+}
+
+// --- requests -----------------------------------------------------------------------------------
+
+template <class Write>
+void for_each_level(const Scrape& scrape, const Write& write) {
+  const LevelCounts& counts = scrape.stats.levels;
+  for (size_t i = 0; i < LevelCounts::kLevels; ++i) {
+    const std::string level = to_lower(level_name(static_cast<Level>(i)));
+    write("read", level, counts.reads[i]);
+    write("write", level, counts.writes[i]);
+  }
+}
+
+void write_requests(const Scrape& scrape, MetricWriter& out) {
+  for_each_level(scrape, [&out](std::string_view kind, std::string_view level,
+                                const LevelCounts::Ends& ends) {
+    out.add({{"kind", kind}, {"level", level}, {"end", "answered"}}, as_number(ends.answered));
+    out.add({{"kind", kind}, {"level", level}, {"end", "refused"}}, as_number(ends.refused));
+    out.add({{"kind", kind}, {"level", level}, {"end", "uncertain"}}, as_number(ends.uncertain));
+  });
+}
+
+// From what one node does alone to what waits for a failed one.
+constexpr auto kRequestTimesNs = std::to_array<uint64_t>(
+    {10'000, 50'000, 100'000, 250'000, 500'000, 1'000'000, 2'500'000, 5'000'000, 10'000'000,
+     50'000'000, 250'000'000, 1'000'000'000, 5'000'000'000});
+
+void write_request_times(const Scrape& scrape, MetricWriter& out) {
+  for_each_level(
+      scrape, [&out](std::string_view kind, std::string_view level, const LevelCounts::Ends& ends) {
+        if (!ends.latency) return;
+        out.add({{"kind", kind}, {"level", level}}, *ends.latency, ends.nanoseconds,
+                {.ends_ns = kRequestTimesNs, .unit_ns = as_number(kNsPerSecond)});
+      });
+}
+
+// --- copies at other nodes ----------------------------------------------------------------------
+
+using Followers = member::Followers;
+
+template <class Read>
+void write_by_follower(const Scrape& scrape, MetricWriter& out, const Read& read) {
+  for (const Followers& followers : scrape.followers) {
+    out.add({{"node", scrape.name_of(followers.node)}}, read(followers));
+  }
+}
+
+void write_followers(const Scrape& scrape, MetricWriter& out) {
+  write_by_follower(scrape, out, [](const Followers& one) { return as_number(one.copies); });
+}
+
+void write_followers_in_line(const Scrape& scrape, MetricWriter& out) {
+  write_by_follower(scrape, out, [](const Followers& one) { return as_number(one.in_line); });
+}
+
+void write_lag_changes(const Scrape& scrape, MetricWriter& out) {
+  write_by_follower(scrape, out, [](const Followers& one) { return as_number(one.lag); });
+}
+
+void write_lag_bytes(const Scrape& scrape, MetricWriter& out) {
+  write_by_follower(scrape, out, [](const Followers& one) { return as_number(one.lag_bytes); });
+}
+
+void write_lag_seconds(const Scrape& scrape, MetricWriter& out) {
+  write_by_follower(scrape, out, [](const Followers& one) { return as_seconds(one.lag_us); });
+}
+
+// --- links --------------------------------------------------------------------------------------
+
+using Traffic = member::ShownTraffic;
+
+// Of members only: whoever else calls has no name to be known by.
+template <class Read>
+void write_by_link(const Scrape& scrape, MetricWriter& out, const Read& read) {
+  for (const Traffic& traffic : scrape.links) {
+    const std::string node = scrape.name_of(traffic.number);
+    if (!node.empty()) out.add({{"node", node}, {"link", traffic.link}}, read(traffic));
+  }
+}
+
+void write_links_up(const Scrape& scrape, MetricWriter& out) {
+  write_by_link(scrape, out, [](const Traffic& link) { return as_number(link.open > 0); });
+}
+
+void write_links_opened(const Scrape& scrape, MetricWriter& out) {
+  write_by_link(scrape, out, [](const Traffic& link) { return as_number(link.counters.connects); });
+}
+
+void write_links_sent(const Scrape& scrape, MetricWriter& out) {
+  write_by_link(scrape, out,
+                [](const Traffic& link) { return as_number(link.counters.out.bytes); });
+}
+
+void write_links_received(const Scrape& scrape, MetricWriter& out) {
+  write_by_link(scrape, out, [](const Traffic& link) { return as_number(link.counters.in.bytes); });
+}
+
+void write_links_queued(const Scrape& scrape, MetricWriter& out) {
+  write_by_link(scrape, out, [](const Traffic& link) { return as_number(link.queued_bytes); });
+}
+
+void write_links_full(const Scrape& scrape, MetricWriter& out) {
+  write_by_link(scrape, out,
+                [](const Traffic& link) { return as_number(link.counters.queue_full); });
+}
+
+constexpr auto kClusterMetrics = std::to_array<Metric>({
+    {.name = "redis_cluster_enabled",
+     .help = "Whether the node runs in a cluster.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.node.cluster() != nullptr); }},
+    {.name = "redis_cluster_state",
+     .help = "Whether a leader is known and every key has a primary and most of its copies.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.cluster.is_ok); }},
+    {.name = "redis_cluster_slots_assigned",
+     .help = "Slots that have a primary.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.cluster.slots_assigned); }},
+    {.name = "redis_cluster_slots_ok",
+     .help = "Slots that are served.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.cluster.slots_ok); }},
+    {.name = "redis_cluster_slots_pfail",
+     .help = "Slots whose primary is suspected to be down.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.cluster.slots_suspect); }},
+    {.name = "redis_cluster_slots_fail",
+     .help = "Slots whose primary, or a majority of whose replicas, is down.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.cluster.slots_down); }},
+    {.name = "redis_cluster_known_nodes",
+     .help = "Nodes of the cluster.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.cluster.known_nodes); }},
+    {.name = "redis_cluster_size",
+     .help = "Nodes that are primary of keys.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.cluster.nodes_with_slots); }},
+    {.name = "quoris_cluster_in_touch",
+     .help = "Whether the node hears a majority.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(hears_majority(scrape.node)); }},
+    {.name = "quoris_cluster_leader",
+     .help = "Whether the node leads the cluster.",
+     .of_cluster = true,
+     .value =
+         [](const Scrape& scrape) { return as_number(scrape.view.leader == scrape.view.self); }},
+    {.name = "quoris_cluster_settled",
+     .help = "Whether every copy is where it belongs and has all changes.",
+     .of_cluster = true,
+     .value =
+         [](const Scrape& scrape) {
+           return as_number(plan_state(scrape.view.map(), scrape.plan).is_settled);
+         }},
+    {.name = "quoris_cluster_failures_tolerated",
+     .help = "How many more nodes may fail now without stopping any partition.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.plan.failures_tolerated); }},
+    {.name = "quoris_cluster_nodes",
+     .help = "Nodes by their state.",
+     .of_cluster = true,
+     .write = &write_states},
+    {.name = "quoris_cluster_partitions",
+     .help = "Partitions of the keys.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.view.map().partitions.size()); }},
+    {.name = "quoris_cluster_partitions_moving",
+     .help = "Partitions that get other nodes.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.plan.plan.moving); }},
+    {.name = "quoris_cluster_replicas_to_create",
+     .alias = "quoris_cluster_copies_to_make",
+     .help = "Replicas that rebalancing has yet to create.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.plan.moves.left); }},
+    {.name = "quoris_cluster_map_version",
+     .help = "Version of the map that the node has.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(raw(scrape.view.map().version)); }},
+    {.name = "quoris_clock_offset_seconds",
+     .help = "By how much another node's clock is ahead of this one's.",
+     .of_cluster = true,
+     .write = &write_clocks},
+    {.name = "quoris_requests_total",
+     .kind = MetricKind::counter,
+     .help = "Requests by consistency level and by how they ended.",
+     .of_cluster = true,
+     .write = &write_requests},
+    {.name = "quoris_request_duration_seconds",
+     .kind = MetricKind::histogram,
+     .help = "How long answered requests took, replicas and other nodes included.",
+     .of_cluster = true,
+     .write = &write_request_times},
+    {.name = "quoris_partitions_led",
+     .help = "Partitions that the node is primary of.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.copies.led); }},
+    {.name = "quoris_replicas",
+     .alias = "quoris_copies",
+     .help = "Partition replicas on this node, including those that it is primary of.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.copies.held); }},
+    {.name = "quoris_replicas_in_sync",
+     .alias = "quoris_copies_in_line",
+     .help = "Replicas on this node that are in sync.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.copies.in_line); }},
+    {.name = "quoris_peer_replicas",
+     .alias = "quoris_replica_copies",
+     .help = "Replicas that another node has of this node's partitions.",
+     .of_cluster = true,
+     .write = &write_followers},
+    {.name = "quoris_peer_replicas_in_sync",
+     .alias = "quoris_replica_copies_in_line",
+     .help = "Another node's replicas of this node's partitions that are in sync.",
+     .of_cluster = true,
+     .write = &write_followers_in_line},
+    {.name = "quoris_replica_lag_changes",
+     .help = "Changes that another node's replicas lack.",
+     .of_cluster = true,
+     .write = &write_lag_changes},
+    {.name = "quoris_replica_lag_bytes",
+     .help = "Size of changes that another node's replicas lack.",
+     .of_cluster = true,
+     .write = &write_lag_bytes},
+    {.name = "quoris_replica_lag_seconds",
+     .help = "Age of the oldest change that another node's replicas lack.",
+     .of_cluster = true,
+     .write = &write_lag_seconds},
+    {.name = "quoris_replicas_compared_total",
+     .alias = "quoris_copies_compared_total",
+     .kind = MetricKind::counter,
+     .help = "Replicas on this node that anti-entropy compared with their primaries.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.data.total.copies_compared); }},
+    {.name = "quoris_replicas_differed_total",
+     .alias = "quoris_copies_differed_total",
+     .kind = MetricKind::counter,
+     .help = "Replicas on this node that differed from their primaries.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.data.total.copies_differed); }},
+    {.name = "quoris_repairs_total",
+     .kind = MetricKind::counter,
+     .help = "Replicas on this node that were repaired.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.data.total.repairs); }},
+    {.name = "quoris_keys_repaired_total",
+     .kind = MetricKind::counter,
+     .help = "Keys that were repaired.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.data.total.keys_repaired); }},
+    {.name = "quoris_hints_pending",
+     .alias = "quoris_owed_writes",
+     .help = "Hints: writes that wait on this node for their primaries.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.data.owed_writes); }},
+    {.name = "quoris_conflicts_total",
+     .kind = MetricKind::counter,
+     .help = "Writes that lost against newer ones (CONFLICTS).",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.data.lost_writes); }},
+    {.name = "quoris_possible_losses_total",
+     .kind = MetricKind::counter,
+     .help = "Changes of a primary by which answered writes may be lost.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.data.total.losses); }},
+    {.name = "redis_cluster_messages_sent_total",
+     .kind = MetricKind::counter,
+     .help = "Messages to other nodes.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.channel.sent); }},
+    {.name = "redis_cluster_messages_received_total",
+     .kind = MetricKind::counter,
+     .help = "Messages of other nodes.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return as_number(scrape.channel.received); }},
+    {.name = "quoris_link_up",
+     .help = "Whether a link to another node is open.",
+     .of_cluster = true,
+     .write = &write_links_up},
+    {.name = "quoris_link_opened_total",
+     .kind = MetricKind::counter,
+     .help = "Times that a link was opened: all but one are after a loss.",
+     .of_cluster = true,
+     .write = &write_links_opened},
+    {.name = "quoris_link_sent_bytes_total",
+     .kind = MetricKind::counter,
+     .help = "Bytes sent over a link.",
+     .of_cluster = true,
+     .write = &write_links_sent},
+    {.name = "quoris_link_received_bytes_total",
+     .kind = MetricKind::counter,
+     .help = "Bytes received over a link.",
+     .of_cluster = true,
+     .write = &write_links_received},
+    {.name = "quoris_link_queued_bytes",
+     .help = "Bytes that wait to be sent over a link.",
+     .of_cluster = true,
+     .write = &write_links_queued},
+    {.name = "quoris_link_queue_full_total",
+     .kind = MetricKind::counter,
+     .help = "Messages that were not taken because too much waited.",
+     .of_cluster = true,
+     .write = &write_links_full},
+});
+
+}  // namespace
+
+std::span<const Metric> cluster_metrics() { return kClusterMetrics; }
+
+}  // namespace quoris::server

@@ -1,0 +1,97 @@
+#include "server/admin/monitoring/memory_figures.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "server/node/node.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+
+double MemoryFigures::dataset_percent() const { return 100 * ratio(dataset, used - startup); }
+
+double MemoryFigures::peak_percent() const { return 100 * ratio(used, peak); }
+
+uint64_t MemoryFigures::bytes_per_key() const {
+  const uint64_t since_start = used - startup;
+  return keys == 0 ? 0 : (since_start - std::min(uncounted, since_start)) / keys;
+}
+
+double MemoryFigures::allocator_fragmentation() const {
+  return ratio(allocator.active, allocator.allocated);
+}
+
+double MemoryFigures::allocator_rss() const { return ratio(allocator.resident, allocator.active); }
+
+double MemoryFigures::rss_overhead() const { return ratio(resident, allocator.resident); }
+
+double MemoryFigures::fragmentation() const { return ratio(resident, used); }
+
+MemoryFigures memory_figures(Node& node) {
+  MemoryFigures figures;
+  figures.used = node.used_memory();
+  figures.startup = std::min(node.startup_memory(), figures.used);
+  figures.resident = node.host().resident_bytes();
+  figures.allocator = node.host().allocator_stats();
+  if (figures.allocator.allocated == 0) {
+    // An allocator that tells nothing: what we know ourselves stands in.
+    figures.allocator.allocated = figures.used;
+    figures.allocator.active = figures.used;
+    figures.allocator.resident = figures.resident;
+  }
+  LastingStats& lasting = node.stats().lasting;
+  lasting.note_memory(figures.used, node.now_us() / 1'000'000);
+  figures.peak = lasting.peak_memory;
+  for (const Session* session : node.clients().all()) figures.clients += session->memory();
+  figures.clients_count = node.clients().count();
+  figures.lazily_pending = node.store().lazy_pending();
+
+  const persistence::AppendLog* log = node.durability().log();
+  figures.log = log != nullptr ? log->memory() : 0;
+  figures.uncounted = node.uncounted_memory();
+
+  if (SharedData* const shared = node.shared_data(); shared != nullptr && shared->has_begun()) {
+    const member::ShownCopies copies = shared->replication().shown();
+    figures.replication = copies.memory;
+    figures.backlog = copies.backlog_bytes;
+  }
+
+  // In a cluster the clients' buffers are part of what is not counted.
+  figures.overhead = figures.startup + figures.uncounted;
+  if (node.shared_data() == nullptr) figures.overhead += figures.clients;
+  for (size_t index = 0; index < node.store().databases(); ++index) {
+    const DbIndex db{static_cast<uint16_t>(index)};
+    const store::Keyspace& keyspace = node.store().db(db);
+    figures.overhead += keyspace.table_memory();
+    if (keyspace.size() == 0 || index >= node.databases()) continue;
+    figures.keys += keyspace.size();
+    if (node.shared_data() == nullptr || figures.databases.empty()) {
+      figures.databases.push_back({.db = node.shared_data() == nullptr ? db : DbIndex{0}});
+    }
+    figures.databases.back().table += keyspace.table_memory();
+  }
+  figures.overhead = std::min(figures.overhead, figures.used);
+  figures.dataset = figures.used - figures.overhead;
+  return figures;
+}
+
+double ratio(uint64_t a, uint64_t b) {
+  return b == 0 ? 0 : static_cast<double>(a) / static_cast<double>(b);
+}
+
+int64_t difference(uint64_t a, uint64_t b) {
+  return static_cast<int64_t>(a) - static_cast<int64_t>(b);
+}
+
+std::string human_bytes(uint64_t bytes) {
+  constexpr auto kUnits = std::to_array<char>({'K', 'M', 'G', 'T', 'P', 'E'});
+  if (bytes < 1024) return fmt::format("{}B", bytes);
+  double scaled = static_cast<double>(bytes) / 1024;
+  size_t unit = 0;
+  for (; scaled >= 1024 && unit + 1 < kUnits.size(); ++unit) scaled /= 1024;
+  return fmt::format("{:.2f}{}", scaled, kUnits[unit]);
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,404 @@
+// Metrics of any node: itself, clients, users, commands, keys, memory, log.
+#include <algorithm>
+#include <array>
+
+#include "base/units.h"
+#include "server/admin/monitoring/metric_writer.h"
+#include "server/admin/monitoring/metrics.h"
+#include "server/admin/monitoring/scrape.h"
+#include "server/interop/replicaof/replicaof.h"
+#include "server/node/node.h"
+#include "server/settings/client_port.h"
+#include "server/settings/versions.h"
+
+namespace quoris::server {
+namespace {
+
+double uptime_s(const Scrape& scrape) {
+  return as_number(scrape.node.now_us() / kUsPerSecond - scrape.node.started_at_s());
+}
+
+void write_instance(const Scrape& scrape, MetricWriter& out) {
+  const Node& node = scrape.node;
+  const HostFacts& host = scrape.node.host().facts();
+  const std::string policy = format_setting(*find_setting("maxmemory-policy"), node.values());
+  out.add({{"role", scrape.node.replica().is_active() ? "slave" : "master"},
+           {"redis_version", kRedisVersion},
+           {"redis_mode", scrape.node.cluster() == nullptr ? "standalone" : "cluster"},
+           {"os", host.os},
+           {"maxmemory_policy", policy},
+           {"tcp_port", std::to_string(client_port(node.values()))},
+           {"run_id", node.run_id()},
+           {"process_id", std::to_string(host.pid)}},
+          1);
+}
+
+void write_node(const Scrape& scrape, MetricWriter& out) {
+  out.add({{"node", shown_name(scrape.node)}, {"version", kQuorisVersion}}, 1);
+}
+
+// Only the node that holds the link reports it: the others do not know its state.
+void write_source_link(const Scrape& scrape, MetricWriter& out) {
+  const Replicaof& replica = scrape.node.replica();
+  if (!replica.keeps_link()) return;
+  const HostPort& source = replica.source_address();
+  out.add({{"master_host", source.host}, {"master_port", std::to_string(source.port)}},
+          as_number(replica.is_up()));
+}
+
+double connected_replica_nodes(const Scrape& scrape) {
+  return as_number(std::ranges::count_if(scrape.followers, [](const member::Followers& node) {
+    return node.is_linked && node.copies > 0;
+  }));
+}
+
+void write_certificate_expiries(const Scrape& scrape, MetricWriter& out) {
+  for (const CertificateExpiry& expiry : scrape.node.edge().certificate_expiries()) {
+    out.add({{"setting", expiry.setting}}, as_number(expiry.not_after_s));
+  }
+}
+
+// --- by command ---------------------------------------------------------------------------------
+
+template <class Write>
+void for_each_command(const Scrape& scrape, const Write& write) {
+  const std::vector<CommandStats>& all = scrape.stats.commands;
+  for (uint32_t index = 0; index < scrape.node.commands().size(); ++index) {
+    if (all[index].calls == 0 && all[index].rejected == 0) continue;
+    write(scrape.node.commands().at(index).full_name, all[index]);
+  }
+}
+
+void write_calls(const Scrape& scrape, MetricWriter& out) {
+  for_each_command(scrape, [&out](std::string_view name, const CommandStats& stats) {
+    out.add({{"cmd", name}}, as_number(stats.calls));
+  });
+}
+
+void write_durations(const Scrape& scrape, MetricWriter& out) {
+  for_each_command(scrape, [&out](std::string_view name, const CommandStats& stats) {
+    out.add({{"cmd", name}}, as_number(stats.nanoseconds) / as_number(kNsPerSecond));
+  });
+}
+
+void write_rejected(const Scrape& scrape, MetricWriter& out) {
+  for_each_command(scrape, [&out](std::string_view name, const CommandStats& stats) {
+    out.add({{"cmd", name}}, as_number(stats.rejected));
+  });
+}
+
+void write_failed(const Scrape& scrape, MetricWriter& out) {
+  for_each_command(scrape, [&out](std::string_view name, const CommandStats& stats) {
+    out.add({{"cmd", name}}, as_number(stats.failed));
+  });
+}
+
+// Most commands take about a microsecond.
+constexpr auto kRunTimesNs =
+    std::to_array<uint64_t>({1'000, 2'000, 5'000, 10'000, 25'000, 100'000, 1'000'000, 10'000'000,
+                             100'000'000, 1'000'000'000});
+
+void write_run_times(const Scrape& scrape, MetricWriter& out) {
+  for_each_command(scrape, [&out](std::string_view name, const CommandStats& stats) {
+    if (!stats.latency) return;
+    out.add({{"cmd", name}}, *stats.latency, stats.nanoseconds,
+            {.ends_ns = kRunTimesNs, .unit_ns = as_number(kNsPerUs)});
+  });
+}
+
+void write_errors(const Scrape& scrape, MetricWriter& out) {
+  for (const auto& [code, count] : scrape.stats.error_codes) {
+    out.add({{"err", code}}, as_number(count));
+  }
+}
+
+// --- by database --------------------------------------------------------------------------------
+
+// Of an empty node those of database 0.
+template <class Read>
+void write_databases(const Scrape& scrape, MetricWriter& out, const Read& read) {
+  if (scrape.databases.empty()) return out.add({{"db", "db0"}}, 0);
+  for (const ShownDatabase& database : scrape.databases) {
+    out.add({{"db", "db" + std::to_string(database.number)}}, read(database.totals));
+  }
+}
+
+void write_keys(const Scrape& scrape, MetricWriter& out) {
+  write_databases(scrape, out, [](const KeyspaceTotals& totals) { return as_number(totals.keys); });
+}
+
+void write_expiring(const Scrape& scrape, MetricWriter& out) {
+  write_databases(scrape, out,
+                  [](const KeyspaceTotals& totals) { return as_number(totals.expiring); });
+}
+
+void write_lifetimes(const Scrape& scrape, MetricWriter& out) {
+  write_databases(scrape, out, [](const KeyspaceTotals& totals) {
+    return as_number(totals.mean_ttl_ms) / 1'000;
+  });
+}
+
+constexpr auto kNodeMetrics = std::to_array<Metric>({
+    {.name = "redis_up",
+     .help = "Whether the node answers: always 1.",
+     .value = [](const Scrape& /*scrape*/) { return as_number(1); }},
+    {.name = "redis_instance_info",
+     .help = "What the node is, in its labels: always 1.",
+     .write = &write_instance},
+    {.name = "quoris_node_info",
+     .help = "The node's name and version, in its labels: always 1.",
+     .write = &write_node},
+    {.name = "redis_uptime_in_seconds",
+     .help = "Seconds since the start.",
+     .value = [](const Scrape& scrape) { return uptime_s(scrape); }},
+    {.name = "redis_start_time_seconds",
+     .help = "When the node was started, in Unix time.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.node.started_at_s()); }},
+    {.name = "quoris_tls_certificate_expiry_timestamp_seconds",
+     .help = "When the first certificate loaded from the setting's file expires, in Unix time.",
+     .write = &write_certificate_expiries},
+    {.name = "redis_loading_dump_file",
+     .help = "Whether the node is loading its data.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.node.is_loading()); }},
+    {.name = "redis_cpu_sys_seconds_total",
+     .kind = MetricKind::counter,
+     .help = "Processor time of the process within the system.",
+     .value = [](const Scrape& scrape) { return as_seconds(scrape.cpu.process.system_us); }},
+    {.name = "redis_cpu_user_seconds_total",
+     .kind = MetricKind::counter,
+     .help = "Processor time of the process outside the system.",
+     .value = [](const Scrape& scrape) { return as_seconds(scrape.cpu.process.user_us); }},
+    {.name = "redis_cpu_sys_main_thread_seconds_total",
+     .kind = MetricKind::counter,
+     .help = "Processor time of the event loop within the system.",
+     .value = [](const Scrape& scrape) { return as_seconds(scrape.cpu.thread.system_us); }},
+    {.name = "redis_cpu_user_main_thread_seconds_total",
+     .kind = MetricKind::counter,
+     .help = "Processor time of the event loop outside the system.",
+     .value = [](const Scrape& scrape) { return as_seconds(scrape.cpu.thread.user_us); }},
+    {.name = "quoris_loop_turns_total",
+     .kind = MetricKind::counter,
+     .help = "Turns of the event loop that had something to run.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.stats.turns); }},
+    {.name = "redis_connected_clients",
+     .help = "Clients that are connected.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.node.clients().count()); }},
+    {.name = "redis_blocked_clients",
+     .help = "Clients that wait for a key, for copies or for the end of a pause.",
+     .value =
+         [](const Scrape& scrape) { return as_number(scrape.node.clients().blocked_count()); }},
+    {.name = "redis_tracking_clients",
+     .help = "Clients that keep values (CLIENT TRACKING).",
+     .value = [](const Scrape& scrape) { return as_number(scrape.node.tracking().clients()); }},
+    {.name = "redis_max_clients",
+     .help = "How many clients there may be (maxclients).",
+     .value = [](const Scrape& scrape) { return as_number(scrape.node.values().maxclients); }},
+    {.name = "redis_connections_received_total",
+     .kind = MetricKind::counter,
+     .help = "Connections of clients that were accepted.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.stats.connections_received); }},
+    {.name = "redis_rejected_connections_total",
+     .kind = MetricKind::counter,
+     .help = "Connections that were refused because there were too many.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.stats.connections_rejected); }},
+    {.name = "redis_evicted_clients_total",
+     .kind = MetricKind::counter,
+     .help = "Clients that were closed because all took too much memory (maxmemory-clients).",
+     .value = [](const Scrape& scrape) { return as_number(scrape.stats.evicted_clients); }},
+    {.name = "redis_client_query_buffer_limit_disconnections_total",
+     .kind = MetricKind::counter,
+     .help = "Clients that were closed because they sent too much at once.",
+     .value =
+         [](const Scrape& scrape) {
+           return as_number(scrape.stats.query_buffer_limit_disconnections);
+         }},
+    {.name = "redis_client_output_buffer_limit_disconnections_total",
+     .kind = MetricKind::counter,
+     .help = "Clients that were closed because they read too slowly.",
+     .value =
+         [](const Scrape& scrape) {
+           return as_number(scrape.stats.output_buffer_limit_disconnections);
+         }},
+    {.name = "redis_net_input_bytes_total",
+     .kind = MetricKind::counter,
+     .help = "Bytes that clients have sent.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.stats.input_bytes); }},
+    {.name = "redis_net_output_bytes_total",
+     .kind = MetricKind::counter,
+     .help = "Bytes that clients were sent.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.stats.output_bytes); }},
+    {.name = "redis_pubsub_channels",
+     .help = "Channels with subscribers.",
+     .value =
+         [](const Scrape& scrape) {
+           return as_number(scrape.node.pubsub().channels(PubSub::Kind::channel).size());
+         }},
+    {.name = "redis_pubsub_patterns",
+     .help = "Patterns with subscribers.",
+     .value =
+         [](const Scrape& scrape) {
+           return as_number(scrape.node.pubsub().channels(PubSub::Kind::pattern).size());
+         }},
+    {.name = "redis_acl_access_denied_auth_total",
+     .kind = MetricKind::counter,
+     .help = "Logins with a wrong name or password.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.stats.acl_denied_auth); }},
+    {.name = "redis_acl_access_denied_cmd_total",
+     .kind = MetricKind::counter,
+     .help = "Requests of users without a right to the command.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.stats.acl_denied_command); }},
+    {.name = "redis_acl_access_denied_key_total",
+     .kind = MetricKind::counter,
+     .help = "Requests of users without a right to a key.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.stats.acl_denied_key); }},
+    {.name = "redis_acl_access_denied_channel_total",
+     .kind = MetricKind::counter,
+     .help = "Requests of users without a right to a channel.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.stats.acl_denied_channel); }},
+    {.name = "quoris_rate_limited_requests_total",
+     .kind = MetricKind::counter,
+     .help = "Requests that came too fast (rate-limit-user, rate-limit-address, rate-limit-node).",
+     .value = [](const Scrape& scrape) { return as_number(scrape.stats.rate_limited); }},
+    {.name = "redis_commands_processed_total",
+     .kind = MetricKind::counter,
+     .help = "Commands that were run.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.stats.commands_processed); }},
+    {.name = "redis_commands_total",
+     .kind = MetricKind::counter,
+     .help = "Calls of a command.",
+     .write = &write_calls},
+    {.name = "redis_commands_duration_seconds_total",
+     .kind = MetricKind::counter,
+     .help = "How long the calls of a command ran.",
+     .write = &write_durations},
+    {.name = "redis_commands_rejected_calls_total",
+     .kind = MetricKind::counter,
+     .help = "Calls of a command that were refused before they ran.",
+     .write = &write_rejected},
+    {.name = "redis_commands_failed_calls_total",
+     .kind = MetricKind::counter,
+     .help = "Calls of a command that ran and answered with an error.",
+     .write = &write_failed},
+    {.name = "redis_commands_latencies_usec",
+     .kind = MetricKind::histogram,
+     .help = "How long the calls of a command ran, in microseconds.",
+     .write = &write_run_times},
+    {.name = "redis_errors_total",
+     .kind = MetricKind::counter,
+     .help = "Errors that clients were sent, by their first word.",
+     .write = &write_errors},
+    {.name = "redis_slowlog_length",
+     .help = "Entries of the slow log.",
+     .value =
+         [](const Scrape& scrape) { return as_number(scrape.node.slowlog().entries().size()); }},
+    {.name = "redis_db_keys",
+     .help = "Keys. Of a node in a cluster: those that it is primary of.",
+     .write = &write_keys},
+    {.name = "redis_db_keys_expiring", .help = "Keys with an expiry.", .write = &write_expiring},
+    {.name = "redis_db_avg_ttl_seconds",
+     .help = "Mean of the remaining lifetimes of keys with an expiry.",
+     .write = &write_lifetimes},
+    {.name = "redis_expired_keys_total",
+     .kind = MetricKind::counter,
+     .help = "Keys that were removed because their time was over.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.stats.keyspace.expired); }},
+    {.name = "redis_evicted_keys_total",
+     .kind = MetricKind::counter,
+     .help = "Keys that were removed because memory was at its limit.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.stats.keyspace.evicted); }},
+    {.name = "redis_keyspace_hits_total",
+     .kind = MetricKind::counter,
+     .help = "Reads that found their key.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.stats.keyspace.hits); }},
+    {.name = "redis_keyspace_misses_total",
+     .kind = MetricKind::counter,
+     .help = "Reads that found no key.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.stats.keyspace.misses); }},
+    {.name = "redis_memory_used_bytes",
+     .help = "Memory in use.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.memory.used); }},
+    {.name = "redis_memory_max_bytes",
+     .help = "The limit of it (maxmemory); 0: none.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.node.values().maxmemory); }},
+    {.name = "redis_total_system_memory_bytes",
+     .help = "Physical memory of the machine.",
+     .value =
+         [](const Scrape& scrape) {
+           return as_number(scrape.node.host().facts().total_memory_bytes);
+         }},
+    {.name = "redis_memory_used_peak_bytes",
+     .help = "The most memory that was in use.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.memory.peak); }},
+    {.name = "redis_memory_used_rss_bytes",
+     .help = "Memory that the system has given to the process.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.memory.resident); }},
+    {.name = "redis_memory_used_dataset_bytes",
+     .help = "Memory of keys and values.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.memory.dataset); }},
+    {.name = "redis_memory_used_overhead_bytes",
+     .help = "Memory of all else.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.memory.overhead); }},
+    {.name = "redis_mem_fragmentation_ratio",
+     .help = "What the process has from the system against what is in use.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.memory.fragmentation()); }},
+    {.name = "redis_mem_not_counted_for_eviction_bytes",
+     .help = "Memory that waits for the disk or other nodes, and doesn't count for the limit.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.memory.uncounted); }},
+    {.name = "redis_mem_clients_normal",
+     .help = "Memory of clients' connections, in bytes.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.memory.clients); }},
+    {.name = "redis_connected_slaves",
+     .help = "Connected nodes that hold replicas of this node's partitions.",
+     .value = &connected_replica_nodes},
+    {.name = "redis_master_link_up",
+     .help = "Whether the REPLICAOF link that this node holds is up.",
+     .write = &write_source_link},
+    {.name = "redis_aof_enabled",
+     .help = "Whether the log is on (appendonly).",
+     .value = [](const Scrape& scrape) { return as_number(scrape.node.values().appendonly); }},
+    {.name = "redis_aof_last_write_status",
+     .help = "Whether the log can be written: 1, or 0.",
+     .value = [](const Scrape& scrape) { return as_number(!scrape.log.failed); }},
+    {.name = "redis_aof_current_size_bytes",
+     .help = "Size of the log.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.log.size); }},
+    {.name = "redis_aof_buffer_length",
+     .help = "Bytes that wait to be written into the log.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.log.unwritten); }},
+    {.name = "quoris_log_unsynced_bytes",
+     .help = "Bytes that a power cut would take from the log.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.log.unsynced); }},
+    {.name = "quoris_log_fsyncs_total",
+     .kind = MetricKind::counter,
+     .help = "Times that the log was made durable.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.log.syncs); }},
+    {.name = "quoris_log_slow_fsyncs_total",
+     .kind = MetricKind::counter,
+     .help = "Times that this took more than a second.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.log.delayed_syncs); }},
+    {.name = "quoris_log_last_fsync_seconds",
+     .help = "How long it took last.",
+     .value = [](const Scrape& scrape) { return as_seconds(scrape.log.last_sync_us); }},
+    {.name = "quoris_log_failures_total",
+     .kind = MetricKind::counter,
+     .help = "Times that the log could not be written.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.log.failures); }},
+    {.name = "redis_rdb_changes_since_last_save",
+     .help = "Changes since the last snapshot.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.stats.keyspace.changes); }},
+    {.name = "redis_rdb_bgsave_in_progress",
+     .help = "Whether a snapshot is being written.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.saving.running_since_s > 0); }},
+    {.name = "redis_rdb_last_bgsave_status",
+     .help = "Whether the last snapshot is good: 1, or 0.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.saving.last_was_good); }},
+    {.name = "redis_rdb_last_save_timestamp_seconds",
+     .help = "When the last good snapshot was written, or the node started, in Unix time.",
+     .value = [](const Scrape& scrape) { return as_number(scrape.saving.last_save_s); }},
+});
+
+}  // namespace
+
+std::span<const Metric> node_metrics() { return kNodeMetrics; }
+
+}  // namespace quoris::server

@@ -1,0 +1,43 @@
+#include "server/admin/monitoring/metrics.h"
+
+#include <fmt/format.h>
+
+#include "server/admin/monitoring/metric_writer.h"
+#include "server/admin/monitoring/scrape.h"
+
+namespace quoris::server {
+namespace {
+
+void write_metric(const Metric& metric, const Scrape& scrape, MetricWriter& out) {
+  out.begin(metric);
+  if (metric.value != nullptr) {
+    out.add(metric.value(scrape));
+  } else {
+    metric.write(scrape, out);
+  }
+}
+
+void write_metric_alias(Metric metric, const Scrape& scrape, MetricWriter& out) {
+  const std::string help = fmt::format("Deprecated alias of {}.", metric.name);
+  metric.name = metric.alias;
+  metric.help = help;
+  write_metric(metric, scrape, out);
+}
+
+}  // namespace
+
+std::string metrics_text(Node& node) {
+  const Scrape scrape = scrape_node(node);
+  std::string text;
+  MetricWriter out(text);
+  for (const std::span<const Metric> metrics : {node_metrics(), cluster_metrics()}) {
+    for (const Metric& metric : metrics) {
+      if (metric.of_cluster && !scrape.is_member) continue;
+      write_metric(metric, scrape, out);
+      if (!metric.alias.empty()) write_metric_alias(metric, scrape, out);
+    }
+  }
+  return text;
+}
+
+}  // namespace quoris::server

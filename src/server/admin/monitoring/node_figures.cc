@@ -1,0 +1,64 @@
+#include "server/admin/monitoring/node_figures.h"
+
+#include "cluster/member/member.h"
+#include "server/admin/cluster/failures.h"
+#include "server/admin/map/map_watch.h"
+#include "server/node/node.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+
+const std::string& shown_name(Node& node) {
+  return node.cluster() == nullptr ? node.node_id() : node.cluster()->name();
+}
+
+bool hears_majority(Node& node) {
+  const member::Member* const cluster = node.cluster();
+  return cluster != nullptr && (cluster->has_lease() || cluster->is_held_back());
+}
+
+Histogram client_latency(Node& node) {
+  Histogram all;
+  const auto add = [&all](const std::unique_ptr<Histogram>& some) {
+    if (some) all.add(*some);
+  };
+  if (node.cluster() == nullptr) {
+    for (const CommandStats& command : node.stats().commands) add(command.latency);
+    return all;
+  }
+  for (const LevelCounts::Ends& reads : node.stats().levels.reads) add(reads.latency);
+  for (const LevelCounts::Ends& writes : node.stats().levels.writes) add(writes.latency);
+  return all;
+}
+
+ShownPlan present_plan(Node& node, const ClusterView& view) {
+  MoveWatch& watch = node.map_watch()->moves;
+  ShownPlan shown{.plan = watch.plan(),
+                  .moves = watch.figures(),
+                  .details = details_of_members(node, view),
+                  .is_in_touch = node.cluster()->has_lease()};
+  for (size_t i = 0; i < view.shown.size(); ++i) {
+    if (view.shown[i].state != member::ShownState::suspect) continue;
+    shown.suspects.push_back(view.map().members[i].number);
+  }
+  shown.failures_tolerated = failures_tolerated(view, shown.details);
+  return shown;
+}
+
+CopiesHere copies_here(Node& node) {
+  SharedData& shared = *node.shared_data();
+  const NodeNumber self = node.cluster()->number();
+  CopiesHere copies;
+  for (uint16_t i = 0; i < shared.partitions(); ++i) {
+    copies.led += shared.is_led_here(DbIndex{i}) ? 1 : 0;
+    const member::CopyHere copy = shared.replication().copy(PartitionIndex{i});
+    const bool is_held = topology::contains(copy.entry.replicas, self) ||
+                         topology::contains(copy.entry.future, self);
+    if (!is_held) continue;
+    ++copies.held;
+    copies.in_line += copy.is_in_line ? 1 : 0;
+  }
+  return copies;
+}
+
+}  // namespace quoris::server

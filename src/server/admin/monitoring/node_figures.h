@@ -1,0 +1,38 @@
+// Figures of a node and its cluster that several reports show: INFO, STATUS, METRICS, CLUSTER PLAN.
+#pragma once
+
+#include <cstddef>
+#include <string>
+
+#include "base/histogram.h"
+#include "server/admin/cluster/node_table.h"
+
+namespace quoris::server {
+
+class Node;
+
+// By which others know the node.
+[[nodiscard]] const std::string& shown_name(Node& node);
+
+// The node hears a majority of its cluster. False: it runs alone.
+[[nodiscard]] bool hears_majority(Node& node);
+
+// How long clients have waited, in nanoseconds. In a cluster: for requests on data, from their
+// beginning until their answer may leave, copies and all. Of a node that runs alone: as long as
+// its commands ran.
+[[nodiscard]] Histogram client_latency(Node& node);
+
+// All that is to be done by the map as it is. REQUIRES: the node is a member, `view` is its own.
+[[nodiscard]] ShownPlan present_plan(Node& node, const ClusterView& view);
+
+// Copies that this node has, or is given.
+struct CopiesHere {
+  size_t led = 0;  // those that it is primary of
+  size_t held = 0;
+  size_t in_line = 0;
+};
+
+// REQUIRES: the node shares data.
+[[nodiscard]] CopiesHere copies_here(Node& node);
+
+}  // namespace quoris::server

@@ -1,0 +1,44 @@
+#include "server/admin/monitoring/scrape.h"
+
+#include "cluster/member/member.h"
+#include "server/node/node.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+namespace {
+
+void look_at_cluster(Node& node, Scrape& scrape) {
+  const member::Member* const cluster = node.cluster();
+  if (cluster == nullptr || !cluster->is_member()) return;
+  scrape.is_member = true;
+  scrape.view = cluster->view();
+  scrape.cluster = cluster_figures(scrape.view);
+  scrape.plan = present_plan(node, scrape.view);
+  scrape.channel = cluster->channel();
+  scrape.links = cluster->faults().links;
+  if (node.shared_data() == nullptr) return;
+  const member::Replication& replication = node.shared_data()->replication();
+  scrape.copies = copies_here(node);
+  scrape.data = replication.shown();
+  scrape.followers = replication.followers();
+}
+
+}  // namespace
+
+std::string Scrape::name_of(NodeNumber member) const {
+  const topology::Member* const found = view.map().find(member);
+  return found == nullptr ? std::string() : found->name;
+}
+
+Scrape scrape_node(Node& node) {
+  Scrape scrape{.node = node, .stats = node.stats()};
+  scrape.memory = memory_figures(node);
+  if (node.durability().log() != nullptr) scrape.log = node.durability().log()->figures();
+  scrape.saving = node.durability().saving().figures();
+  scrape.cpu = node.host().cpu_usage();
+  scrape.databases = shown_databases(node);
+  look_at_cluster(node, scrape);
+  return scrape;
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,49 @@
+// Scrape: all that the table of metrics reads, looked at once for each answer of METRICS.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/host.h"
+#include "cluster/member/shown.h"
+#include "persistence/append_log.h"
+#include "server/admin/cluster/cluster_replies.h"
+#include "server/admin/monitoring/keyspace_figures.h"
+#include "server/admin/monitoring/memory_figures.h"
+#include "server/admin/monitoring/node_figures.h"
+#include "server/stats/stats.h"
+#include "server/storage/saving.h"
+
+namespace quoris::server {
+
+class Node;
+
+struct Scrape {
+  Node& node;
+  const NodeStats& stats;
+  MemoryFigures memory{};
+  persistence::LogFigures log{};
+  Saving::Figures saving{};
+  CpuUsage cpu{};
+  std::vector<ShownDatabase> databases{};
+
+  // All below say something of a member of a cluster only.
+  bool is_member = false;
+  ClusterView view{};
+  ClusterFigures cluster{};
+  ShownPlan plan{};
+  member::ShownChannel channel{};
+  std::vector<member::ShownTraffic> links{};
+
+  // The same, where the data is shared and loaded.
+  CopiesHere copies{};
+  member::ShownCopies data{};
+  std::vector<member::Followers> followers{};
+
+  // Empty: the map has it no more.
+  [[nodiscard]] std::string name_of(NodeNumber member) const;
+};
+
+[[nodiscard]] Scrape scrape_node(Node& node);
+
+}  // namespace quoris::server

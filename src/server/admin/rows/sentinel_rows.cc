@@ -1,0 +1,86 @@
+// Rows of SENTINEL, of which a cluster has what applications ask to find their server.
+#include <array>
+
+#include "command/row_parts.h"
+#include "server/admin/rows/rows.h"
+#include "server/admin/sentinel/sentinel_commands.h"
+
+namespace quoris::server {
+
+using namespace command;  // a row is made of its names: flags, categories, row_parts.h
+
+namespace {
+
+constexpr auto kMasterName = std::to_array<Argument>({{.name = "master-name"}});
+
+constexpr CommandSpec sentinel_report(std::string_view name, std::string_view since,
+                                      std::string_view summary, void (*handler)(NodeContext&)) {
+  CommandSpec row;
+  row.name = name;
+  row.arity = 2;
+  row.flags = admin;
+  row.group = CommandGroup::sentinel;
+  row.since = since;
+  row.complexity = "O(N), N being the nodes";
+  row.summary = summary;
+  row.node_handler = handler;
+  return row;
+}
+
+constexpr CommandSpec about_master(std::string_view name, std::string_view since,
+                                   std::string_view summary, void (*handler)(NodeContext&)) {
+  CommandSpec row = sentinel_report(name, since, summary, handler);
+  row.arity = 3;
+  row.arguments = kMasterName;
+  return row;
+}
+
+constexpr CommandSpec sentinel_help() {
+  CommandSpec row =
+      sentinel_report("HELP", "6.2.0", "Explains the subcommands.", &handle_sentinel_help);
+  row.flags = loading | stale;
+  row.complexity = "O(1)";
+  return row;
+}
+
+constexpr CommandSpec sentinel_slaves() {
+  CommandSpec row = about_master("SLAVES", "2.8.0", "The old name of SENTINEL REPLICAS.",
+                                 &handle_sentinel_replicas);
+  row.deprecated_since = "5.0.0";
+  row.replaced_by = "`SENTINEL REPLICAS`";
+  return row;
+}
+
+constexpr auto kSentinelSubcommands = std::to_array<CommandSpec>({
+    about_master("CKQUORUM", "2.8.4", "Tells whether a majority of the nodes lives.",
+                 &handle_sentinel_ckquorum),
+    about_master("GET-MASTER-ADDR-BY-NAME", "2.8.4", "Returns the address of the master.",
+                 &handle_sentinel_get_master_address),
+    sentinel_help(),
+    about_master("MASTER", "2.8.4", "Shows the master.", &handle_sentinel_master),
+    sentinel_report("MASTERS", "2.8.4", "Shows it by each name that the cluster answers to.",
+                    &handle_sentinel_masters),
+    sentinel_report("MYID", "6.2.0", "Tells this node's id.", &handle_sentinel_myid),
+    about_master("REPLICAS", "5.0.0", "Lists the living nodes but the master as replicas.",
+                 &handle_sentinel_replicas),
+    about_master("SENTINELS", "2.8.4", "Lists the other living nodes as sentinels.",
+                 &handle_sentinel_sentinels),
+    sentinel_slaves(),
+});
+
+constexpr auto kSentinelRows = std::to_array<CommandSpec>({
+    {.name = "SENTINEL",
+     .arity = -2,
+     .flags = admin,
+     .group = CommandGroup::sentinel,
+     .since = "2.8.4",
+     .complexity = "That of the subcommand",
+     .summary = "Lets clients of Redis Sentinel find a living node. Nodes of a cluster have it.",
+     .subcommands = kSentinelSubcommands},
+});
+
+}  // namespace
+
+std::span<const CommandSpec> sentinel_rows() { return kSentinelRows; }
+
+}  // namespace quoris::server

@@ -1,0 +1,73 @@
+#include "server/admin/sentinel/master_queries.h"
+
+#include <utility>
+
+#include "base/units.h"
+#include "server/exec/node_context.h"
+#include "server/node/node.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+
+namespace {
+
+// Covers a failover that needs an election. Shorter: clients are sent to a dead node. Longer: they
+// wait longer when only the link to the master is broken.
+constexpr uint64_t kMasterDoubtMaxNs = 2'500 * kNsPerMs;
+
+bool is_master_in_doubt(const ClusterView& view) {
+  if (view.master == topology::kNoNode || view.master == view.self) return false;
+  const topology::ClusterMap& map = view.map();
+  const member::ShownMember& shown =
+      view.shown[static_cast<size_t>(map.find(view.master) - map.members.data())];
+  return !shown.is_linked || shown.state == member::ShownState::suspect ||
+         shown.state == member::ShownState::down;
+}
+
+}  // namespace
+
+void reply_with_living_master(NodeContext& context, ViewReply write) {
+  const ClusterView view = cluster_view_for(context.node(), context.session().stream());
+  SharedData* const shared = context.node().shared_data();
+  if (shared != nullptr && context.may_block() && shared->master_queries().should_delay(view)) {
+    return shared->master_queries().delay(context, std::move(write));
+  }
+  write(context.reply(), view);
+}
+
+bool MasterQueries::should_delay(const ClusterView& view) {
+  if (!is_master_in_doubt(view)) {
+    doubt_since_ns_ = 0;
+    return false;
+  }
+  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  if (doubt_since_ns_ == 0) doubt_since_ns_ = now_ns;
+  // A node that is cut off will hear of no successor.
+  return now_ns - doubt_since_ns_ < kMasterDoubtMaxNs &&
+         !node_.shared_data()->replication().is_cut_off();
+}
+
+void MasterQueries::delay(NodeContext& context, ViewReply write) {
+  Session& session = context.session();
+  delayed_.insert(session.id());
+  node_.clients().block(
+      session, 0,
+      [this, &session, write = std::move(write)](resp::ReplyWriter& reply, UnblockReason) {
+        delayed_.erase(session.id());
+        write(reply, cluster_view_for(node_, session.stream()));
+      });
+  session.blocked().is_for_work = true;
+}
+
+void MasterQueries::check() {
+  if (doubt_since_ns_ == 0 && delayed_.empty()) return;
+  ClusterView view = cluster_view(node_);
+  view.master = sole_master(node_);
+  if (should_delay(view)) return;
+  for (const SessionId id : std::exchange(delayed_, {})) {
+    Session* const session = node_.clients().find(id);
+    if (session != nullptr) node_.clients().unblock(*session, UnblockReason::ready);
+  }
+}
+
+}  // namespace quoris::server

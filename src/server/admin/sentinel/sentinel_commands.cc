@@ -1,0 +1,105 @@
+#include "server/admin/sentinel/sentinel_commands.h"
+
+#include <array>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "cluster/member/member.h"
+#include "command/errors.h"
+#include "command/help.h"
+#include "server/admin/cluster/cluster_commands.h"
+#include "server/admin/sentinel/master_queries.h"
+#include "server/admin/sentinel/sentinel_replies.h"
+#include "server/exec/node_context.h"
+#include "server/node/node.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+namespace {
+
+// Nothing while nobody has let this node in.
+std::optional<ClusterView> members_view(NodeContext& context) {
+  const member::Member* cluster = context.node().cluster();
+  if (cluster == nullptr || !cluster->is_member()) return std::nullopt;
+  return cluster_view_for(context.node(), context.session().stream());
+}
+
+// The cluster by the name that the third word gives it. Nothing: it has another name.
+std::optional<ClusterView> named_view(NodeContext& context) {
+  std::optional<ClusterView> view = members_view(context);
+  if (view && !is_master_name(*view, context.argument(2))) view.reset();
+  return view;
+}
+
+// A node names no master while it is cut off, or while its map is still the one from before its
+// restart. Clients then ask another node.
+bool knows_master(Node& node) {
+  if (node.shared_data() != nullptr && node.shared_data()->replication().is_cut_off()) return false;
+  return sole_master(node) == topology::kNoNode || has_current_map(*node.cluster());
+}
+
+void reply_named(NodeContext& context, void (*write)(resp::ReplyWriter&, const ClusterView&)) {
+  const std::optional<ClusterView> view = named_view(context);
+  if (!view) return context.reply().error(command::errors::kNoSuchMaster);
+  write(context.reply(), *view);
+}
+
+}  // namespace
+
+void handle_sentinel_get_master_address(NodeContext& context) {
+  if (!named_view(context)) return context.reply().null_array();
+  Node& node = context.node();
+  reply_with_living_master(context, [&node](resp::ReplyWriter& reply, const ClusterView& view) {
+    if (!knows_master(node)) return reply.null_array();
+    write_master_address(reply, view);
+  });
+}
+
+void handle_sentinel_master(NodeContext& context) {
+  if (!named_view(context)) return context.reply().error(command::errors::kNoSuchMaster);
+  Node& node = context.node();
+  const std::string name(context.argument(2));
+  reply_with_living_master(context,
+                           [&node, name](resp::ReplyWriter& reply, const ClusterView& view) {
+                             write_master(reply, view, name, knows_master(node));
+                           });
+}
+
+void handle_sentinel_masters(NodeContext& context) {
+  if (!members_view(context)) return context.reply().array(0);
+  Node& node = context.node();
+  reply_with_living_master(context, [&node](resp::ReplyWriter& reply, const ClusterView& view) {
+    write_masters(reply, view, knows_master(node));
+  });
+}
+
+void handle_sentinel_sentinels(NodeContext& context) { reply_named(context, &write_sentinels); }
+
+void handle_sentinel_replicas(NodeContext& context) { reply_named(context, &write_replicas); }
+
+void handle_sentinel_ckquorum(NodeContext& context) { reply_named(context, &write_quorum); }
+
+void handle_sentinel_myid(NodeContext& context) { handle_cluster_myid(context); }
+
+void handle_sentinel_help(NodeContext& context) {
+  static constexpr auto kLines = std::to_array<std::string_view>({
+      "CKQUORUM <master-name>",
+      "    Whether a majority of the nodes lives.",
+      "GET-MASTER-ADDR-BY-NAME <master-name>",
+      "    Host and port of the master. Any other node serves all data, too.",
+      "MASTER <master-name>",
+      "    The master. The name is the cluster's, or mymaster.",
+      "MASTERS",
+      "    The same for both names.",
+      "MYID",
+      "    This node's id.",
+      "REPLICAS <master-name>",
+      "    The living nodes but the master, as replicas.",
+      "SENTINELS <master-name>",
+      "    The other living nodes, as sentinels.",
+  });
+  command::reply_help(context.reply(), "SENTINEL", kLines);
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,59 @@
+#include "server/connection/client_memory.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "server/node/node.h"
+
+namespace quoris::server {
+
+namespace {
+
+// A smaller limit is taken for this one, or nobody could connect and correct it.
+constexpr uint64_t kLeastLimit = 128UL * 1024;
+
+uint64_t limit_of(const SettingValues& values) {
+  int64_t limit = values.maxmemory_clients;
+  if (limit < 0) limit = static_cast<int64_t>(values.maxmemory / 100) * -limit;
+  return limit == 0 ? 0 : std::max(static_cast<uint64_t>(limit), kLeastLimit);
+}
+
+}  // namespace
+
+void ClientMemory::forget(const Session& session) { total_ -= session.counted_memory; }
+
+void ClientMemory::settings_changed() {
+  const uint64_t limit = limit_of(node_.values());
+  if (limit == limit_) return;
+  limit_ = limit;
+  if (limit == 0) return;
+  for (Session* session : node_.clients().all()) count(*session);
+}
+
+void ClientMemory::count(Session& session) {
+  if (session.closes_now()) return;
+  const size_t memory = session.memory();
+  total_ += memory - std::exchange(session.counted_memory, memory);
+  if (total_ >= limit_) evict();
+}
+
+void ClientMemory::evict() {
+  std::vector<Session*> sessions = node_.clients().all();
+  std::erase_if(sessions, [](const Session* each) { return each->no_evict || each->closes_now(); });
+  std::ranges::stable_sort(sessions, std::greater(), &Session::counted_memory);
+  for (Session* session : sessions) {
+    if (total_ < limit_) return;
+    node_.log().write(LogLevel::notice,
+                      "closing client id={} addr={}: it holds {} bytes, and all clients more than "
+                      "maxmemory-clients",
+                      raw(session->id()), session->stream().peer_address(),
+                      session->counted_memory);
+    ++node_.stats().evicted_clients;
+    total_ -= std::exchange(session->counted_memory, 0);
+    session->close_now();
+  }
+}
+
+}  // namespace quoris::server

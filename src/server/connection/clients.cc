@@ -1,0 +1,266 @@
+#include "server/connection/clients.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "base/assert.h"
+#include "base/text.h"
+#include "base/units.h"
+#include "cluster/member/contract/request.h"
+#include "server/admin/map/map_watch.h"
+#include "server/node/node.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+namespace {
+
+// A client that sent half a request and went silent keeps a buffer that just fits from then on.
+constexpr int64_t kShrinkAfterMs = 2'000;
+
+// Clients that are dismissed get their last answers within that time, or none: a request that
+// other nodes have to answer is given up before, with an answer that says so. A stop takes as long
+// only where somebody waits.
+constexpr uint64_t kDismissNs = (member::kRequestUs + 500'000) * kNsPerUs;
+// let_go() refuses new clients for that long: a node that stays after all takes them again.
+constexpr uint64_t kRefuseNs = kNsPerSecond;
+
+constexpr std::string_view kTooManyClients = "-ERR max number of clients reached\r\n";
+constexpr std::string_view kProtected =
+    "-DENIED Redis is running in protected mode because protected mode is enabled and no "
+    "password is set for the default user. In this mode connections are only accepted from the "
+    "loopback interface. If you want to connect from external computers to Redis you may adopt "
+    "one of the following solutions: 1) Just disable protected mode sending the command 'CONFIG "
+    "SET protected-mode no' from the loopback interface by connecting to Redis from the same "
+    "host the server is running, however MAKE SURE Redis is not publicly accessible from "
+    "internet if you do so. Use CONFIG REWRITE to make this change permanent. 2) Alternatively "
+    "you can just disable the protected mode by editing the Redis configuration file, and "
+    "setting the protected mode option to 'no', and then restarting the server. 3) If you "
+    "started the server manually just for testing, restart it with the '--protected-mode no' "
+    "option. 4) Setup a an authentication password for the default user. NOTE: You only need to "
+    "do one of the above things in order for the server to start accepting connections from the "
+    "outside.\r\n";
+
+}  // namespace
+
+StreamHandler* Clients::accept(std::unique_ptr<Stream> stream) {
+  const auto refuse = [&](std::string_view why) -> StreamHandler* {
+    ++node_.stats().connections_rejected;
+    ByteChain bytes;
+    bytes.append(why);
+    stream->write(std::move(bytes));  // what fits into the socket's buffer; nobody waits for more
+    return nullptr;
+  };
+  if (node_.is_leaving() || node_.env().clock.monotonic_ns() < refuses_until_ns_) return nullptr;
+  // Of a cluster's users those of the map count, from the first client on.
+  if (node_.map_watch() != nullptr) node_.map_watch()->users.look();
+  const SettingValues& values = node_.values();
+  if (count() >= static_cast<size_t>(values.maxclients)) return refuse(kTooManyClients);
+  if (values.protected_mode && node_.rights().needs_no_password() && !stream->is_local()) {
+    return refuse(kProtected);
+  }
+  ++node_.stats().connections_received;
+  return &open(std::move(stream));
+}
+
+void Clients::on_unserved() { ++node_.stats().connections_unserved; }
+
+Session& Clients::open(std::unique_ptr<Stream> stream) {
+  const SessionId id{next_id_++};
+  auto session = std::make_unique<Session>(node_, id, std::move(stream));
+  node_.rights().admit(*session);
+  session->created_s = node_.now_us() / 1'000'000;
+  session->last_active_ms = node_.now_ms();
+  Session& kept = *session;
+  node_.log().topic(LogTopic::network, "client id={} addr={} connected", raw(id),
+                    kept.stream().peer_address());
+  sessions_.emplace(id, std::move(session));
+  return kept;
+}
+
+std::vector<Session*> Clients::all() {
+  std::vector<Session*> sessions;
+  sessions.reserve(sessions_.size());
+  for (const auto& [id, session] : sessions_) sessions.push_back(session.get());
+  return sessions;
+}
+
+Session* Clients::find(SessionId id) {
+  const auto found = sessions_.find(id);
+  return found == sessions_.end() ? nullptr : found->second.get();
+}
+
+void Clients::wake(Session& session) {
+  node_.replies().mark(session);                // its reply, and reading that was stopped
+  node_.command_batches().mark_ready(session);  // commands that came meanwhile
+}
+
+void Clients::reap() {
+  std::vector<SessionId> closed;
+  closed.swap(closed_);
+  for (const SessionId id : closed) {
+    Session* session = find(id);
+    if (session == nullptr) continue;
+    // What a client sent before it hung up is executed, be it in later turns.
+    if (session->progress.is_behind && !session->closing() && !node_.is_sealed()) {
+      closed_.push_back(id);
+    } else {
+      destroy(*session);
+    }
+  }
+}
+
+void Clients::destroy(Session& session) {
+  node_.client_memory().forget(session);
+  remove_monitor(session);
+  node_.pubsub().forget(session);
+  node_.tracking().forget(session);
+  if (session.is_blocked()) {
+    node_.waiting().forget(session);
+    SharedData* const shared = node_.shared_data();
+    if (shared != nullptr) shared->router().waits().forget(session.id());
+    node_.env().timers.cancel(session.blocked().timer);
+    --blocked_;
+  }
+  node_.client_pause().forget(session);
+  node_.log().topic(LogTopic::network, "client id={} is gone", raw(session.id()));
+  node_.command_batches().forget(session);
+  if (SharedData* const shared = node_.shared_data()) shared->backpressure().forget(session);
+  node_.replies().forget(session);
+  sessions_.erase(session.id());
+}
+
+void Clients::tick() {
+  // All of them once a second: a tenth (for `hz` 10) per tick, from where the last one ended.
+  const auto hz = static_cast<size_t>(node_.values().hz);
+  size_t left = (sessions_.size() + hz - 1) / hz;
+  auto next = sessions_.upper_bound(checked_);
+  for (; left > 0; --left, ++next) {
+    if (next == sessions_.end()) next = sessions_.begin();
+    checked_ = next->first;
+    check(*next->second);
+  }
+}
+
+void Clients::check(Session& session) {
+  if (session.closes_now()) return;
+  node_.replies().check_limit(session);
+  node_.client_memory().note(session);
+  LastingStats& stats = node_.stats().lasting;
+  const int64_t now_s = node_.now_us() / 1'000'000;
+  stats.recent_input.note(session.reader().memory(), now_s);
+  stats.recent_output.note(session.output_memory(), now_s);
+  // A slow reader of a large reply is not idle, nor is who sends a large value by HTTP.
+  if (session.has_progressed()) session.last_active_ms = node_.now_ms();
+  const int64_t idle_ms = node_.now_ms() - session.last_active_ms;
+  if (idle_ms > kShrinkAfterMs) session.reader().shrink();
+  const int64_t timeout_ms = node_.values().timeout_s * 1000;
+  const bool exempt = session.is_inner || session.is_waiting() || session.output().queue ||
+                      session.monitor || session.is_subscribed();
+  if (timeout_ms == 0 || exempt || idle_ms <= timeout_ms) return;
+  node_.log().write(LogLevel::verbose, "closing client id={}: idle for more than `timeout`",
+                    raw(session.id()));
+  session.close_now();
+}
+
+// --- commands that wait --------------------------------------------------------------------------
+
+void Clients::block(Session& session, int64_t timeout_ms,
+                    std::function<void(resp::ReplyWriter&, UnblockReason)> on_end, size_t bytes) {
+  QUORIS_ASSERT(!session.is_blocked());
+  Blocked& blocked = session.begin_wait();
+  blocked.on_end = std::move(on_end);
+  blocked.bytes = bytes;
+  blocked.muted = session.muted();
+  ++blocked_;
+  if (timeout_ms <= 0) return;
+  const SessionId id = session.id();
+  const uint64_t timeout_us = static_cast<uint64_t>(timeout_ms) * 1000;
+  blocked.timer = node_.env().timers.schedule(timeout_us, [this, id] {
+    node_.refresh_time();
+    Session* waiting = find(id);
+    if (waiting == nullptr || !waiting->is_blocked()) return;
+    waiting->blocked().timer = TimerId{0};
+    unblock(*waiting, UnblockReason::timeout);
+  });
+}
+
+void Clients::unblock(Session& session, UnblockReason reason) {
+  QUORIS_ASSERT(session.is_blocked());
+  const std::unique_ptr<Blocked> blocked = session.end_wait();
+  --blocked_;
+  node_.env().timers.cancel(blocked->timer);
+  ByteChain dropped;
+  resp::ReplyWriter reply(blocked->muted ? dropped : session.out(), session.protocol);
+  blocked->on_end(reply, reason);
+  if (reply.errors() > 0) node_.count_error(reply.last_error_code());
+  if (blocked->is_last) session.close_after_reply();
+  session.last_active_ms = node_.now_ms();
+  wake(session);
+}
+
+size_t Clients::blocked_count() const { return blocked_ + node_.client_pause().postponed_count(); }
+
+// --- MONITOR -------------------------------------------------------------------------------------
+
+void Clients::add_monitor(Session& session) {
+  if (session.monitor) return;
+  session.monitor = true;
+  monitors_.push_back(&session);
+}
+
+void Clients::remove_monitor(Session& session) {
+  if (!session.monitor) return;
+  session.monitor = false;
+  std::erase(monitors_, &session);
+}
+
+void Clients::feed_monitors(const Caller& from, std::span<const std::string_view> arguments) {
+  const int64_t now_us = node_.now_us();
+  std::string line = fmt::format("+{}.{:06} [{} {}]", now_us / 1'000'000, now_us % 1'000'000,
+                                 node_.shared_data() != nullptr ? 0 : raw(from.db), from.address());
+  for (const std::string_view argument : arguments) {
+    line += ' ';
+    line += quote_for_display(argument);
+  }
+  line += "\r\n";
+  for (Session* session : monitors_) {
+    if (session->closing() || session->muted()) continue;
+    session->out().append(line);
+    node_.replies().mark(*session);
+  }
+}
+
+// --- dismissal -----------------------------------------------------------------------------------
+
+void Clients::dismiss() { dismissed_by_ns_ = node_.env().clock.monotonic_ns() + kDismissNs; }
+
+bool Clients::finish_dismissal() {
+  QUORIS_ASSERT(is_dismissing());
+  if (close_answered() && node_.env().clock.monotonic_ns() < dismissed_by_ns_) return false;
+  dismissed_by_ns_ = 0;
+  return true;
+}
+
+bool Clients::close_answered() {
+  SharedData* const shared = node_.shared_data();
+  bool waits = false;
+  for (const auto& [id, session] : sessions_) {
+    // The end of the process is what SHUTDOWN answers.
+    if (session->is_blocked() && session->blocked().is_for_work) continue;
+    waits = true;
+    const bool has_more = session->progress.is_ready || !session->reader().commands().empty();
+    const bool gets_something = shared != nullptr && shared->router().waits().asks(id);
+    if (!session->closing() && !has_more && !gets_something) session->close_after_reply();
+  }
+  return waits;
+}
+
+bool Clients::let_go() {
+  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  if (now_ns >= refuses_until_ns_) let_go_by_ns_ = now_ns + kDismissNs;
+  refuses_until_ns_ = now_ns + kRefuseNs;
+  return close_answered() && now_ns < let_go_by_ns_;
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,114 @@
+// Clients: the connections of clients, each with its session, from accept() until they are closed.
+//
+// Clients also keeps commands that wait, feeds MONITOR, closes idle connections (`timeout`), and
+// dismisses clients when the node ends.
+//
+// Invariants: while the node lives, only reap() destroys sessions. Limits: `maxclients`; one
+// command of a session waits at a time.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/stream.h"
+#include "server/connection/session.h"
+
+namespace quoris::server {
+
+class Node;
+
+class Clients final : public StreamAcceptor {
+ public:
+  explicit Clients(Node& node) : node_(node) {}
+
+  // --- StreamAcceptor ---------------------------------------------------------------------------
+  StreamHandler* accept(std::unique_ptr<Stream> stream) override;
+  void on_unserved() override;
+
+  // --- sessions ---------------------------------------------------------------------------------
+  // Takes a client that is served whatever the limits are.
+  Session& open(std::unique_ptr<Stream> stream);
+
+  [[nodiscard]] size_t count() const { return sessions_.size(); }
+
+  // All sessions, in the order of their ids.
+  [[nodiscard]] std::vector<Session*> all();
+
+  // The session with this id. Null: it is gone.
+  [[nodiscard]] Session* find(SessionId id);
+
+  // Lets the session read and execute again, and its reply leave.
+  void wake(Session& session);
+
+  // Notes that the connection is closed, or is to be. reap() destroys the session at the turn's
+  // end, or when all that a client sent before it hung up has run.
+  void note_closed(Session& session) { closed_.push_back(session.id()); }
+
+  [[nodiscard]] bool has_closed() const { return !closed_.empty(); }
+
+  // Destroys the sessions whose connections are closed. REQUIRES: no command runs.
+  void reap();
+
+  // Checks limits and `timeout`, of all sessions within a second. Called `hz` times a second.
+  void tick();
+
+  // --- commands that wait -----------------------------------------------------------------------
+  // Lets the session's command wait until unblock() or for `timeout_ms` (0: for ever). `on_end`
+  // writes its reply. `bytes`: memory of what is kept of the command meanwhile.
+  // REQUIRES: the session is not blocked, and NodeContext::may_block().
+  void block(Session& session, int64_t timeout_ms,
+             std::function<void(resp::ReplyWriter&, UnblockReason)> on_end, size_t bytes = 0);
+  void unblock(Session& session, UnblockReason reason);
+
+  // Number of blocked clients, those that CLIENT PAUSE holds back included.
+  [[nodiscard]] size_t blocked_count() const;
+
+  // --- MONITOR ----------------------------------------------------------------------------------
+  void add_monitor(Session& session);
+  void remove_monitor(Session& session);
+
+  [[nodiscard]] bool has_monitors() const { return !monitors_.empty(); }
+
+  void feed_monitors(const Caller& from, std::span<const std::string_view> arguments);
+
+  // --- dismissal --------------------------------------------------------------------------------
+  // Begins to dismiss all clients, because the node ends: they get the answers to what they have
+  // sent, and their connections are closed.
+  void dismiss();
+
+  [[nodiscard]] bool is_dismissing() const { return dismissed_by_ns_ != 0; }
+
+  // Closes connections whose requests are answered. Called after the commands of each turn. True:
+  // the dismissal is over, and the node waits for no client any more. REQUIRES: is_dismissing().
+  [[nodiscard]] bool finish_dismissal();
+
+  // Dismisses clients and refuses new ones, because the node departs from its cluster. Called again
+  // and again until the node is removed. False: the node waits for no client any more.
+  [[nodiscard]] bool let_go();
+
+ private:
+  void destroy(Session& session);
+  void check(Session& session);
+  // Closes each connection when all that came over it is answered. False: none is left.
+  [[nodiscard]] bool close_answered();
+
+  Node& node_;
+  std::map<SessionId, std::unique_ptr<Session>> sessions_;
+  std::vector<SessionId> closed_;
+  std::vector<Session*> monitors_;
+  size_t blocked_ = 0;
+  uint64_t next_id_ = 1;
+  SessionId checked_{0};           // the last session that tick() has checked
+  uint64_t dismissed_by_ns_ = 0;   // clients are waited for until then; 0: is_dismissing() is false
+  uint64_t let_go_by_ns_ = 0;      // let_go() waits for clients until then
+  uint64_t refuses_until_ns_ = 0;  // accept() refuses new clients until then
+};
+
+}  // namespace quoris::server

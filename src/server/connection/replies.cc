@@ -1,0 +1,277 @@
+#include "server/connection/replies.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/planted.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+namespace {
+
+// What a client that has not logged in may leave unread: its replies are short errors. As much as
+// Redis has in a client's first buffer; past it, it drops such a client.
+constexpr size_t kStrangersOutputMax = 16UL * 1024;
+
+constexpr std::string_view kUncertainHead = "-UNCERTAIN ";
+
+}  // namespace
+
+// --- slots --------------------------------------------------------------------------------------
+
+ReplyQueue& Replies::queue_of(Session& session) {
+  SessionOutput& output = session.output();
+  if (!output.queue) output.queue = ReplyQueue::make(next_part_);
+  return *output.queue;
+}
+
+SlotId Replies::open_slot(Session& session) {
+  // What nobody will read has no place: each turn drops the queue, and with it the count of slots.
+  if (session.drops_output()) [[unlikely]]
+    return {};
+  SessionOutput& output = session.output();
+  ReplyQueue& queue = queue_of(session);
+  // While a command of a subscriber runs, what was written before it stands with the messages.
+  Subscriptions* subscriptions = session.subscriptions();
+  if (subscriptions != nullptr && subscriptions->holds_reply() && !subscriptions->place) {
+    ByteChain ahead = subscriptions->take_ahead();
+    const Position awaits = ahead.empty() ? Position{0} : session.take_awaited();
+    subscriptions->place =
+        queue.add_text(std::move(ahead), awaits, std::exchange(output.awaiting, {}));
+  }
+  if (!output.bytes.empty()) {
+    queue.add_text(std::move(output.bytes), session.take_awaited(),
+                   std::exchange(output.awaiting, {}));
+    output.bytes.clear();
+  }
+  const SlotId slot{.session = session.id(), .number = queue.add_slot(session.muted())};
+  mark(session);
+  note_room(session);
+  return slot;
+}
+
+void Replies::await_log(SlotId slot, Position position) {
+  Session* session = node_.clients().find(slot.session);
+  if (session == nullptr || !session->output().queue) return;
+  session->output().queue->await_log(slot.number, position);
+  mark(*session);
+}
+
+void Replies::fill(SlotId slot, ByteChain&& bytes) {
+  Session* session = node_.clients().find(slot.session);
+  // A session that is closed at once has no queue any more.
+  if (session == nullptr || !session->output().queue) return;
+  ReplyQueue& queue = *session->output().queue;
+  queue.fill(slot.number, std::move(bytes));
+  // The output limit also holds for replies that wait behind an open slot.
+  if (queue.is_front_filled() || queue.memory() >= kCheckBytes) mark(*session);
+  note_room(*session);
+}
+
+void Replies::put(SlotId slot, ByteChain&& bytes) {
+  Session* session = node_.clients().find(slot.session);
+  if (session == nullptr || !session->output().queue) return;
+  session->output().queue->put(slot.number, std::move(bytes));
+  note_room(*session);
+}
+
+void Replies::retract(SlotId slot) {
+  Session* session = node_.clients().find(slot.session);
+  if (session == nullptr || !session->output().queue) return;
+  session->output().queue->retract(slot.number);
+}
+
+void Replies::fill(SlotId slot, std::string_view bytes) {
+  const bool ends = node_.values().close_on_uncertain && bytes.starts_with(kUncertainHead);
+  if (ends && cut(slot)) return;
+  ByteChain chain;
+  chain.append(bytes);
+  fill(slot, std::move(chain));
+}
+
+bool Replies::cut(SlotId slot) {
+  Session* session = node_.clients().find(slot.session);
+  if (session == nullptr || session->is_inner || !session->output().queue) return false;
+  if (!session->output().queue->cut(slot.number)) return false;
+  mark(*session);
+  return true;
+}
+
+// The session goes on, or stops, as its queue has room.
+void Replies::note_room(Session& session) {
+  SessionOutput& output = session.output();
+  const bool has_open = output.queue && output.queue->open_slots() > 0;
+  output.is_on_hold = output.is_on_hold && has_open;
+  const bool is_full = output.is_on_hold || (output.queue && output.queue->is_full());
+  if (std::exchange(output.is_full, is_full) && !is_full) node_.clients().wake(session);
+}
+
+void Replies::charge(Session& session, size_t bytes) {
+  if (!session.output().queue || !session.out().empty()) return;
+  session.output().queue->charge_last(bytes);
+  note_room(session);
+}
+
+void Replies::hold(Session& session) {
+  session.output().is_on_hold = true;
+  note_room(session);
+}
+
+// --- messages -----------------------------------------------------------------------------------
+
+void Replies::begin_reply(Session& session) { session.subscriptions()->hold_reply(session.out()); }
+
+void Replies::end_reply(Session& session) {
+  Subscriptions& subscriptions = *session.subscriptions();
+  if (subscriptions.place) [[unlikely]] {
+    queue_of(session).extend(*std::exchange(subscriptions.place, {}), subscriptions.take_ahead());
+  }
+  subscriptions.release_reply(session.out());
+}
+
+// --- the turn -----------------------------------------------------------------------------------
+
+void Replies::mark(Session& session) {
+  if (std::exchange(session.output().is_marked, true)) return;
+  marked_.push_back(&session);
+}
+
+void Replies::forget(Session& session) {
+  if (session.output().is_marked) std::erase(marked_, &session);
+}
+
+void Replies::flush() {
+  // Closing a session puts nothing into this list while it is walked: marks are taken first.
+  std::vector<Session*> marked;
+  marked.swap(marked_);
+  for (Session* session : marked) {
+    session->output().is_marked = false;
+    flush(*session);
+    session->go_on_reading();
+    if (session->closes_after_reply() && !session->output().queue) {
+      session->stream().close_after_write();
+    }
+  }
+  if (marked_.empty()) {
+    marked.clear();
+    marked_.swap(marked);  // keeps its memory for the next turn
+  }
+}
+
+void Replies::flush_early() {
+  size_t waiting = 0;
+  for (Session* session : marked_) waiting += session->out().size();
+  if (waiting < kEarlyFlush) return;
+  node_.outbox().end_turn();
+  for (Session* session : marked_) flush(*session);
+}
+
+void Replies::flush(Session& session) {
+  SessionOutput& output = session.output();
+  if (output.bytes.empty() && !output.queue) return;
+  if (session.drops_output()) {
+    output.bytes.clear();
+    output.queue.reset();
+    return;
+  }
+  const Durability& durability = node_.durability();
+  node_.stats().lasting.recent_output.note(session.output_memory(), node_.now_us() / 1'000'000);
+  Position awaits = output.bytes.empty() ? Position{0} : session.take_awaited();
+  if (awaits == Durability::kThisTurn) awaits = durability.end_of_turn();
+  if (QUORIS_PLANTED("server: a reply leaves before the log has it")) awaits = {};
+  if (output.queue || awaits > durability.acknowledged()) [[unlikely]] {
+    // In their order: none leaves before those in front of it.
+    ReplyQueue& queue = queue_of(session);
+    if (!output.bytes.empty()) {
+      queue.add_text(std::move(output.bytes), awaits, std::exchange(output.awaiting, {}));
+    }
+    queue.end_turn(durability.end_of_turn());
+    send_ready(session);
+  } else {
+    send(session, std::move(output.bytes));
+    output.awaiting.clear();
+  }
+  output.bytes.clear();
+  check_limit(session);
+  node_.client_memory().note(session);
+}
+
+void Replies::send(Session& session, ByteChain&& bytes) {
+  NodeStats& stats = node_.stats();
+  stats.output_bytes += bytes.size();
+  ++stats.writes;
+  session.stream().write(std::move(bytes));
+}
+
+void Replies::send_ready(Session& session) {
+  SessionOutput& output = session.output();
+  ByteChain ready;
+  const Durability& durability = node_.durability();
+  if (durability.gives_up()) [[unlikely]] {
+    const std::string error = durability.uncertainty();
+    const size_t replies = output.queue->take_uncertain(durability.acknowledged(), error, ready);
+    for (size_t i = 0; i < replies; ++i) node_.count_error(error.substr(0, error.find(' ')));
+  } else {
+    output.queue->take_ready(durability.acknowledged(), ready);
+  }
+  if (!ready.empty()) send(session, std::move(ready));
+  if (output.queue->is_cut()) [[unlikely]] {
+    if (session.stream().unsent() == 0) return session.close_now();
+    // Replies on their way are not lost with it: the client would repeat what was surely done. The
+    // queue stays, for other slots in it may yet be filled.
+    if (!session.closing()) session.close_after_reply();
+    return session.stream().close_after_write();
+  }
+  if (output.queue->empty()) {
+    next_part_ = std::max(next_part_, output.queue->end());
+    output.queue.reset();
+  } else if (output.queue->is_front_filled() && !std::exchange(output.is_held, true)) {
+    held_.push_back(session.id());
+  }
+  note_room(session);
+}
+
+void Replies::release() {
+  const Position acknowledged = node_.durability().acknowledged();
+  const bool gives_up = node_.durability().gives_up();
+  std::erase_if(held_, [&](SessionId id) {
+    Session* session = node_.clients().find(id);
+    if (session == nullptr) return true;
+    SessionOutput& output = session->output();
+    const bool waits =
+        output.queue && output.queue->is_front_filled() && !output.queue->is_ready(acknowledged);
+    if (waits && !gives_up) return false;
+    output.is_held = false;
+    mark(*session);
+    return true;
+  });
+}
+
+void Replies::check_limit(Session& session) {
+  if (session.closes_now()) return;
+  const size_t pending = session.output_memory();
+  if (pending == 0) return;
+  const SettingValues& values = node_.values();
+  const OutputLimit& limit = values.client_output_buffer_limit[session.is_subscribed() ? 2 : 0];
+  const int64_t now_s = node_.now_us() / 1'000'000;
+  const bool stranger = node_.rights().is_stranger(session);
+  const size_t unsent = session.out().size() + session.stream().unsent();
+  bool close = limit.hard != 0 && pending > limit.hard;
+  close = close || (stranger && unsent > kStrangersOutputMax);
+  if (limit.soft != 0 && pending > limit.soft) {
+    if (session.over_soft_limit_since_s == 0) session.over_soft_limit_since_s = now_s;
+    close = close || now_s - session.over_soft_limit_since_s > limit.soft_seconds;
+  } else {
+    session.over_soft_limit_since_s = 0;
+  }
+  if (!close) return;
+  ++node_.stats().output_buffer_limit_disconnections;
+  node_.log().write(
+      LogLevel::warning,
+      "closing client id={} addr={}: {} bytes of replies wait for it, past the limit of {}",
+      raw(session.id()), session.stream().peer_address(), pending,
+      stranger ? "a client that is not logged in" : "client-output-buffer-limit");
+  session.close_now();
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,118 @@
+// Replies: how replies leave their sessions, in the order of each connection.
+//
+// What commands write in a turn leaves at its end with one write for each session, unless it has to
+// wait: for the log, which must have acknowledged what the replies tell of, or behind a slot. A
+// slot is a place in a session's output for a reply that comes later, while later commands of the
+// same pipeline go on: open_slot() takes the place, fill() brings the reply.
+//
+// Limits: ReplyQueue says how many slots a session may have open, and what may wait behind them. At
+// the limit it neither executes nor reads until some are filled. What slow readers leave unread is
+// bounded by client-output-buffer-limit.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "base/byte_chain.h"
+#include "base/ids.h"
+#include "persistence/log_position.h"
+#include "server/connection/reply_queue.h"
+
+namespace quoris::server {
+
+class Node;
+class Session;
+
+// A slot of a session. Numbers are not used twice by a session.
+struct SlotId {
+  SessionId session{0};
+  uint64_t number = 0;
+};
+
+class Replies {
+ public:
+  using Position = persistence::LogPosition;
+
+  // Replies of this many bytes are checked against the limits as each command ends.
+  static constexpr size_t kCheckBytes = 1024UL * 1024;
+
+  explicit Replies(Node& node) : node_(node) {}
+
+  // --- slots ------------------------------------------------------------------------------------
+  // Takes a place in the session's output: everything written before leaves before it, everything
+  // written afterwards waits behind it. A session that closes after its reply waits for its slots.
+  // What is brought for a muted session (CLIENT REPLY OFF, SKIP) is dropped.
+  // REQUIRES: no aggregate of the session's reply waits for its length (resp::ReplyWriter::open).
+  [[nodiscard]] SlotId open_slot(Session& session);
+
+  // The reply leaves no earlier than the log has acknowledged `position`; Durability::kThisTurn is
+  // the end of the turn in which this is called. REQUIRES: the slot is open.
+  void await_log(SlotId slot, Position position);
+
+  // Brings the reply; it may be empty. Nothing happens if the session has gone meanwhile. Where
+  // close-on-uncertain is set, the text of such an error ends the connection instead.
+  // REQUIRES: the slot is open.
+  void fill(SlotId slot, ByteChain&& bytes);
+  void fill(SlotId slot, std::string_view bytes);
+
+  // The reply is here, but may not leave before fill(), which can be empty then. retract() takes it
+  // back. REQUIRES: the slot is open.
+  void put(SlotId slot, ByteChain&& bytes);
+  void retract(SlotId slot);
+
+  // The session's last command takes so many bytes in buffers until its slot, if it has one, is
+  // filled.
+  void charge(Session& session, size_t bytes);
+
+  // The session's next command waits until all its slots are filled.
+  void hold(Session& session);
+
+  // --- the turn ---------------------------------------------------------------------------------
+  // The session has something to send, or wants to read or to close: flush() sees to it.
+  void mark(Session& session);
+
+  // No session is marked.
+  [[nodiscard]] bool is_idle() const { return marked_.empty(); }
+
+  // The turn is over: sends what may leave. REQUIRES: the outbox's turn has ended.
+  void flush();
+
+  // The same for one session, which may be within a turn if what it says tells of no data.
+  void flush(Session& session);
+
+  // Sends before the turn's end if much has gathered.
+  void flush_early();
+
+  // The log has acknowledged more: replies that waited for it leave with the next turn.
+  void release();
+
+  // The session is going away.
+  void forget(Session& session);
+
+  // Closes the session if more waits for it than client-output-buffer-limit allows.
+  void check_limit(Session& session);
+
+  // --- messages to a session whose own command runs ---------------------------------------------
+  // They come before the command's reply, never within it, and before the slots that it opens.
+  // REQUIRES: the session has subscriptions.
+  void begin_reply(Session& session);
+  void end_reply(Session& session);
+
+ private:
+  // Replies of this many bytes are handed on before the turn's end.
+  static constexpr size_t kEarlyFlush = 4UL * 1024 * 1024;
+
+  // Ends the connection where the reply would stand. False: there is none that could notice.
+  [[nodiscard]] bool cut(SlotId slot);
+  void send(Session& session, ByteChain&& bytes);
+  void send_ready(Session& session);
+  [[nodiscard]] ReplyQueue& queue_of(Session& session);
+  void note_room(Session& session);
+
+  Node& node_;
+  std::vector<Session*> marked_;
+  std::vector<SessionId> held_;  // those whose next reply waits for the log
+  uint64_t next_part_ = 1;       // above the numbers of all queues that are gone
+};
+
+}  // namespace quoris::server

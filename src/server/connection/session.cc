@@ -1,0 +1,226 @@
+#include "server/connection/session.h"
+
+#include <algorithm>
+
+#include "base/assert.h"
+#include "base/log_limiter.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+
+bool is_valid_client_name(std::string_view name) {
+  return std::ranges::all_of(name, [](char c) { return c >= '!' && c <= '~'; });
+}
+
+namespace {
+
+// One log is written, so this is one for all sessions.
+bool may_log_greeting(uint64_t now_ns) {
+  static LogLimiter limiter;
+  return limiter.may_log("greeting", now_ns);
+}
+
+}  // namespace
+
+Session::Session(Node& node, SessionId id, std::unique_ptr<Stream> stream)
+    : Caller(this), node_(node), id_(id), stream_(std::move(stream)) {}
+
+Session::~Session() = default;
+
+std::span<char> Session::read_buffer() {
+  if (closing_ || progress.is_behind || read_this_turn_ >= kReadPerTurnMax || output_.is_full) {
+    reading_stopped_ = true;
+    node_.replies().mark(*this);
+    return {};
+  }
+  return reader_.prepare();
+}
+
+void Session::on_read(size_t count) {
+  if (closing_) return;
+  read_this_turn_ += count;
+  last_active_ms = node_.now_ms();
+  NodeStats& stats = node_.stats();
+  stats.input_bytes += count;
+  ++stats.reads;
+  parse(count);
+}
+
+void Session::parse(size_t count) {
+  const SettingValues& values = node_.values();
+  const resp::RequestLimits limits{.bulk_max = node_.data_settings().proto_max_bulk_len,
+                                   .buffer_max = values.client_query_buffer_limit,
+                                   .authenticated = !node_.rights().is_stranger(*this)};
+  const resp::ReadStatus status = reader_.commit(count, limits);
+  node_.stats().lasting.recent_input.note(reader_.memory(), node_.now_us() / 1'000'000);
+  if (status == resp::ReadStatus::over_limit) {
+    ++node_.stats().query_buffer_limit_disconnections;
+    node_.log().write(LogLevel::warning,
+                      "closing client id={} addr={}: its query buffer passed the limit of {} bytes",
+                      raw(id_), stream_->peer_address(), limits.buffer_max);
+    close_now();
+    return;
+  }
+  if (reader_.error().ends_with("speak TLS") &&
+      may_log_greeting(node_.env().clock.monotonic_ns())) {
+    node_.log().write(LogLevel::warning,
+                      "client addr={} speaks TLS to a port without it, and is refused (the same is "
+                      "not logged again for a minute)",
+                      stream_->peer_address());
+  }
+  if (!reader_.commands().empty() || !reader_.error().empty()) {
+    node_.command_batches().mark_ready(*this);
+  }
+  node_.client_memory().note(*this);
+}
+
+void Session::go_on_reading() {
+  read_this_turn_ = 0;
+  if (!reading_stopped_ || input_ended_ || closing_ || progress.is_behind || output_.is_full)
+    return;
+  reading_stopped_ = false;
+  stream_->resume_reading();
+}
+
+bool Session::on_end() {
+  input_ended_ = true;
+  reading_stopped_ = true;  // for good: so it is looked at after each turn that runs its commands
+  node_.replies().mark(*this);
+  return true;
+}
+
+// As Redis does, a command that waits for others is given up when the client ends its input: most
+// have left altogether then.
+bool Session::is_through() const {
+  return input_ended_ && !progress.is_ready && !(blocked_ && blocked_->is_for_work);
+}
+
+void Session::on_drained() { over_soft_limit_since_s = 0; }
+
+void Session::on_closed() {
+  peer_gone_ = true;
+  node_.clients().note_closed(*this);
+}
+
+std::string_view Session::name() const {
+  return names_ ? std::string_view(names_->name) : std::string_view();
+}
+
+void Session::set_name(std::string_view name) {
+  if (!names_) names_ = std::make_unique<Names>();
+  names_->name = name;
+}
+
+std::string_view Session::library_name() const {
+  return names_ ? std::string_view(names_->library_name) : std::string_view();
+}
+
+std::string_view Session::library_version() const {
+  return names_ ? std::string_view(names_->library_version) : std::string_view();
+}
+
+void Session::set_library(std::string_view name, std::string_view version) {
+  if (!names_) names_ = std::make_unique<Names>();
+  names_->library_name = name;
+  names_->library_version = version;
+}
+
+Transaction& Session::begin_transaction() {
+  transaction_ = std::make_unique<Transaction>();
+  return *transaction_;
+}
+
+void Session::end_transaction() {
+  QUORIS_ASSERT(!in_exec());
+  transaction_.reset();
+}
+
+const Transaction& Session::begin_exec() {
+  QUORIS_ASSERT(in_multi());
+  transaction_->open = false;
+  set_in_exec(true);
+  return *transaction_;
+}
+
+void Session::finish_exec() {
+  QUORIS_ASSERT(in_exec());
+  set_in_exec(false);
+  transaction_.reset();
+}
+
+WatchedKeys& Session::watched() {
+  if (!watched_) watched_ = std::make_unique<WatchedKeys>();
+  return *watched_;
+}
+
+Subscriptions& Session::make_subscriptions() {
+  if (!subscriptions_) subscriptions_ = std::make_unique<Subscriptions>();
+  return *subscriptions_;
+}
+
+ClientTracking& Session::make_tracking() {
+  if (!tracking_) tracking_ = std::make_unique<ClientTracking>();
+  return *tracking_;
+}
+
+uint64_t Session::number_for_others() const {
+  const bool is_wanted = tracking_ && tracking_->is_on && tracking_->is_no_loop;
+  return is_wanted && node_.tracking().may_number_clients() ? raw(id_) : 0;
+}
+
+size_t Session::output_memory() const {
+  return output_.bytes.memory() + (output_.queue ? output_.queue->memory() : 0) +
+         stream_->pending();
+}
+
+bool Session::has_progressed() {
+  const size_t unsent = stream_->unsent();
+  const uint64_t unseen = stream_->unseen();
+  const bool has_taken = std::exchange(last_unsent_, unsent) != unsent;
+  return std::exchange(last_unseen_, unseen) != unseen || has_taken;
+}
+
+void Session::close_after_reply() {
+  closing_ = true;
+  node_.replies().mark(*this);
+}
+
+void Session::close_now() {
+  closing_ = true;
+  close_dropping_ = true;
+  node_.clients().note_closed(*this);
+}
+
+std::string Session::flags_text(bool watched_changed) const {
+  std::string flags;
+  if (monitor) flags += 'O';
+  if (is_source) flags += 'M';
+  if (is_subscribed()) flags += 'P';
+  if (is_waiting()) flags += 'b';
+  if (in_multi() || in_exec()) flags += 'x';
+  if (tracking_ && tracking_->is_on) flags += 't';
+  if (tracking_ && tracking_->is_broken) flags += 'R';
+  if (tracking_ && tracking_->is_broadcast) flags += 'B';
+  if (watched_changed) flags += 'd';
+  if (closing_) flags += close_dropping_ ? 'A' : 'c';
+  if (stream_->is_unix()) flags += 'U';
+  if (no_evict) flags += 'e';
+  if (no_touch) flags += 'T';
+  return flags.empty() ? "N" : flags;
+}
+
+size_t Session::memory() const {
+  size_t bytes = sizeof(Session) + reader_.memory() + output_memory();
+  if (names_) {
+    bytes += sizeof(Names) + names_->name.capacity() + names_->library_name.capacity() +
+             names_->library_version.capacity();
+  }
+  if (transaction_) bytes += sizeof(Transaction) + transaction_->bytes;
+  if (watched_) bytes += watched_->memory();
+  if (blocked_) bytes += sizeof(Blocked) + blocked_->bytes;
+  if (subscriptions_) bytes += subscriptions_->memory();
+  if (tracking_) bytes += tracking_->memory();
+  return bytes;
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,82 @@
+// Transaction: the commands that wait for EXEC, and running them as one.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "command/table.h"
+#include "resp/reply_writer.h"
+#include "server/connection/watched_keys.h"
+#include "store/version.h"
+
+namespace quoris::server {
+
+class Caller;
+class Node;
+
+// A command that waits, with memory of its own.
+struct QueuedCommand {
+  QueuedCommand() = default;
+  QueuedCommand(const command::Command& queued, std::span<const std::string_view> arguments);
+
+  const command::Command* command = nullptr;
+  std::string bytes;  // all arguments, one behind the other
+  std::vector<uint32_t> lengths;
+
+  // Appends views of the arguments to `out`.
+  void arguments(std::vector<std::string_view>& out) const;
+
+  [[nodiscard]] size_t memory() const {
+    return sizeof(QueuedCommand) + bytes.capacity() + lengths.capacity() * sizeof(uint32_t);
+  }
+};
+
+struct Transaction {
+  bool open = true;           // between MULTI and EXEC; not while EXEC runs it
+  bool broken = false;        // a command could not be queued: EXEC answers EXECABORT
+  bool outdated = false;      // a watched key had changed at MULTI: EXEC will run nothing
+  size_t bytes = 0;           // memory of the queue, for INFO and CLIENT LIST
+  uint32_t flags_of_all = 0;  // union of the queued commands' flags
+  std::vector<QueuedCommand> queue;
+
+  // `flags`: the command's, as Scripts::flags_of() has them.
+  void add(const command::Command& command, std::span<const std::string_view> arguments,
+           uint32_t flags);
+
+  // Calls `run` with each command and its arguments, in their order.
+  template <class Run>
+  void for_each(const Run& run) const {
+    std::vector<std::string_view> arguments;
+    for (const QueuedCommand& queued : queue) {
+      arguments.clear();
+      queued.arguments(arguments);
+      run(*queued.command, std::span<const std::string_view>(arguments));
+    }
+  }
+};
+
+// The version of a key as WATCH and EXEC compare it. Counts as no access to the key, and emits
+// nothing: an expired key is seen as absent without being removed.
+[[nodiscard]] store::Version version_now(Node& node, DbIndex db, const store::HashedKey& key);
+
+// True if one of the keys has another version than it had when it was watched.
+[[nodiscard]] bool have_changed(Node& node, const WatchedKeys& watched);
+
+// The caller's reply says no more than that what was watched has changed. It waits for what
+// happened to the keys, as a reader of them would.
+void await_change(Node& node, Caller& caller, const WatchedKeys& watched);
+
+// Runs the queue of a caller without a session and replies with an array, or with a null array if a
+// watched key has changed. REQUIRES: a batch of the outbox is open; all commands are on data; the
+// transaction is not broken. `ends`, if it is given: where the reply of each command ends in
+// reply.out().
+void run_transaction(Node& node, Caller& caller, const Transaction& transaction,
+                     const WatchedKeys& watched, resp::ReplyWriter& reply,
+                     std::vector<size_t>* ends = nullptr);
+
+}  // namespace quoris::server

@@ -1,0 +1,81 @@
+#include "server/exec/client_list.h"
+
+#include <fmt/format.h>
+
+#include <iterator>
+
+#include "base/text.h"
+#include "server/admin/commands/transaction_commands.h"
+#include "server/exec/node_context.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+namespace {
+
+RunningCommand running(NodeContext& context, const Session& session) {
+  if (&session != &context.session()) return running_command(session);
+  RunningCommand found;
+  if (session.in_exec()) {
+    constexpr std::string_view kExec = "exec";
+    return {.command = kExec, .argument_bytes = kExec.size()};
+  }
+  found.command = context.command().full_name;
+  for (const std::string_view argument : context.arguments()) {
+    found.argument_bytes += argument.size();
+  }
+  return found;
+}
+
+}  // namespace
+
+RunningCommand running_command(const Session& session) {
+  RunningCommand found;
+  if (session.last_command != nullptr) found.command = session.last_command->full_name;
+  return found;
+}
+
+std::string client_line(NodeContext& context, Session& session) {
+  return client_line(context.node(), session, running(context, session)) + '\n';
+}
+
+std::string client_line(Node& node, Session& session, const RunningCommand& command) {
+  const Stream& stream = session.stream();
+  const Transaction* transaction = session.transaction();
+  const size_t pending = stream.pending();
+  std::string line = fmt::format(
+      "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={}", raw(session.id()),
+      stream.peer_address(), stream.local_address(), stream.descriptor(), session.name(),
+      node.now_ms() / 1000 - session.created_s, (node.now_ms() - session.last_active_ms) / 1000,
+      session.flags_text(watched_keys_changed(node, session)), raw(session.db));
+  auto out = std::back_inserter(line);
+  const Subscriptions none;
+  const Subscriptions& subscriptions =
+      session.subscriptions() == nullptr ? none : *session.subscriptions();
+  fmt::format_to(out, " sub={} psub={} ssub={}", subscriptions.channels.size(),
+                 subscriptions.patterns.size(), subscriptions.shard_channels.size());
+  if (transaction != nullptr) {
+    fmt::format_to(out, " multi={}", transaction->queue.size());
+  } else {
+    fmt::format_to(out, " multi=-1");
+  }
+  const resp::RequestReader& reader = session.reader();
+  fmt::format_to(out, " qbuf={} qbuf-free={} argv-mem={} multi-mem={}", reader.buffered(),
+                 reader.free_space(), command.argument_bytes,
+                 transaction != nullptr ? transaction->bytes : 0);
+  // The reply buffer is this turn's; what waits for the socket is Redis's list behind it.
+  const ByteChain& replies = session.out();
+  fmt::format_to(out, " rbs={} rbp={} obl={} oll={} omem={} tot-mem={}", replies.memory(),
+                 replies.memory(), replies.size(), pending == 0 ? 0 : 1, pending, session.memory());
+  const int64_t redirect =
+      session.tracking() == nullptr ? -1 : session.tracking()->shown_redirect();
+  fmt::format_to(out, " events={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={}",
+                 pending == 0 ? "r" : "rw", command.command,
+                 session.user == nullptr ? "(superuser)" : session.user->name(), redirect,
+                 static_cast<int>(session.protocol), session.library_name(),
+                 session.library_version());
+  // Some client libraries reject fields that they don't know, so this one is never shown empty.
+  if (session.follows_redirects) line += " capa=r";
+  return line;
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,138 @@
+#include "server/exec/command_batches.h"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <utility>
+
+#include "server/node/node.h"
+#include "store/large_value.h"
+
+namespace quoris::server {
+
+void CommandBatches::mark_ready(Session& session) {
+  if (std::exchange(session.progress.is_ready, true)) return;
+  ready_.push_back(&session);
+}
+
+void CommandBatches::forget(Session& session) {
+  if (session.progress.is_ready) std::erase(ready_, &session);
+}
+
+void CommandBatches::run() {
+  while (gather()) execute();
+  finish_reading();
+}
+
+bool CommandBatches::gather() {
+  batch_.clear();
+  while (batch_.size() < kBatch && position_ < ready_.size()) {
+    Session& session = *ready_[position_];
+    const resp::RequestReader& reader = session.reader();
+    const std::span<const resp::RequestReader::Command> commands = reader.commands();
+    uint32_t& planned = session.progress.planned;
+    const bool may_run =
+        !session.closing() && !session.is_waiting() && session.progress.ran_ns < kShareNs;
+    while (may_run && planned < commands.size() && batch_.size() < kBatch) {
+      batch_.push_back({.session = &session, .arguments = reader.arguments(commands[planned++])});
+    }
+    if (!may_run || planned == commands.size()) ++position_;
+  }
+  Dispatcher& dispatcher = node_.dispatcher();
+  for (Planned& planned : batch_) dispatcher.plan(planned);
+  store::Store& store = node_.store();
+  for (const Planned& planned : batch_) {
+    if (planned.key.argument == 0) continue;
+    store.db(planned.session->db).prefetch_entry(planned.key.hash);
+  }
+  if (batch_.size() > 1) prefetch_elements();
+  return !batch_.empty();
+}
+
+// The members and fields of large values that the batch will look up. The keys' entries are in the
+// cache by now.
+void CommandBatches::prefetch_elements() {
+  struct Lookup {
+    const store::LargeValue* value;
+    uint64_t hash;
+  };
+
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): filled below, up to `count`
+  std::array<Lookup, kBatch> lookups;
+  size_t count = 0;
+  store::Store& store = node_.store();
+  for (const Planned& planned : batch_) {
+    if (planned.key.argument == 0) continue;
+    const size_t element = planned.command->spec->element_argument;
+    if (element == 0 || element >= planned.arguments.size()) continue;
+    const store::Entry* entry =
+        store.db(planned.session->db)
+            .find({.bytes = planned.arguments[planned.key.argument], .hash = planned.key.hash});
+    if (entry == nullptr || !entry->is_large()) continue;
+    const store::LargeValue& value = entry->large();
+    lookups[count++] = {.value = &value,
+                        .hash = value.prefetch_element(planned.arguments[element])};
+  }
+  for (size_t i = 0; i < count; ++i) lookups[i].value->prefetch_found(lookups[i].hash);
+}
+
+void CommandBatches::execute() {
+  Dispatcher& dispatcher = node_.dispatcher();
+  Replies& replies = node_.replies();
+  dispatcher.begin_batch();
+  for (const Planned& planned : batch_) {
+    Session& session = *planned.session;
+    if (session.closing() || session.is_waiting() || session.progress.ran_ns >= kShareNs)
+        [[unlikely]] {
+      session.progress.planned = session.progress.executed;  // comes again when it goes on
+      continue;
+    }
+    session.last_active_ms = node_.now_ms();
+    const uint64_t began_ns = dispatcher.clock_ns();
+    if (!dispatcher.execute(planned)) {
+      if (session.is_waiting()) {
+        session.progress.planned = session.progress.executed;
+        continue;
+      }
+      node_.client_pause().postpone(session);
+      continue;
+    }
+    session.progress.ran_ns += dispatcher.clock_ns() - began_ns;
+    ++session.progress.executed;
+    if (!session.out().empty()) replies.mark(session);
+  }
+  replies.flush_early();
+}
+
+void CommandBatches::finish_reading() {
+  std::vector<Session*> ready;
+  ready.swap(ready_);
+  position_ = 0;
+  for (Session* session : ready) {
+    resp::RequestReader& reader = session->reader();
+    reader.drop(session->progress.executed);
+    session->progress = Progress();
+    if (session->has_stopped_reading()) node_.replies().mark(*session);  // it may go on now
+    if (session->closing() || session->is_waiting()) continue;
+    // What was parsed while nobody knew whether its AUTH would succeed goes on now.
+    if (reader.stalled()) session->parse_on();
+    if (!reader.commands().empty()) {
+      // It had its share of the turn, or was woken in the very turn in which it began to wait: the
+      // rest goes on in the next one.
+      session->progress.is_behind = true;
+      mark_ready(*session);
+      continue;
+    }
+    if (reader.error().empty()) continue;
+    ByteChain dropped;
+    resp::ReplyWriter reply(session->muted() ? dropped : session->out(), session->protocol);
+    reply.error(fmt::format("ERR {}", reader.error()));
+    node_.count_error(reply.last_error_code());
+    session->close_after_reply();
+  }
+  if (!ready_.empty()) return;
+  ready.clear();
+  ready_.swap(ready);  // keeps its memory for the next turn
+}
+
+}  // namespace quoris::server

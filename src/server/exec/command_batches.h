@@ -1,0 +1,60 @@
+// CommandBatches: runs what clients have sent, in batches.
+//
+// Each turn takes the commands of all sessions that have some. Those of a batch are looked up
+// together, so that their keys' memory is on its way before the first of them runs.
+//
+// Limits: one session's commands run for kShareNs in a turn; what is left waits for the next one.
+// Start reading at run().
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "server/exec/dispatcher.h"
+
+namespace quoris::server {
+
+class Node;
+class Session;
+
+class CommandBatches {
+ public:
+  explicit CommandBatches(Node& node) : node_(node) {}
+
+  // Adds a session that has parsed commands: they run in this turn if it still runs commands, else
+  // in the next one.
+  void mark_ready(Session& session);
+
+  // Drops a session that is about to be destroyed.
+  void forget(Session& session);
+
+  // True if no session has commands to run.
+  [[nodiscard]] bool is_idle() const { return ready_.empty(); }
+
+  // Runs the commands of a turn.
+  void run();
+
+  // Answers clients that have sent something since a script began to hold the loop. REQUIRES: a
+  // command runs.
+  void serve_while_busy();
+
+ private:
+  static constexpr size_t kBatch = 64;
+  // Less lets others come sooner beside a deep pipeline, more costs fewer turns for it.
+  static constexpr uint64_t kShareNs = 1'000'000;
+
+  // False: no command is left that may run in this turn.
+  [[nodiscard]] bool gather();
+  void prefetch_elements();
+  void execute();
+  void finish_reading();
+  void answer_while_busy(Session& session);
+
+  Node& node_;
+  std::vector<Session*> ready_;
+  size_t position_ = 0;  // in ready_: what stands before it has had its share of the turn
+  std::vector<Planned> batch_;
+};
+
+}  // namespace quoris::server

@@ -1,0 +1,65 @@
+#include "server/exec/rights/rate_limits.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/units.h"
+#include "command/errors.h"
+#include "server/connection/session.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+
+bool RateLimits::is_on() const {
+  const SettingValues& values = node_.values();
+  return values.rate_limit_node > 0 || values.rate_limit_address > 0 || values.rate_limit_user > 0;
+}
+
+bool RateLimits::is_bound_by_settings(const access::User& user) const {
+  return is_on() && (user.name() == access::User::kDefaultName || !user.may_do_everything());
+}
+
+bool RateLimits::holds_for(const Session& session) const {
+  return session.user != nullptr &&
+         (session.user->rate() > 0 || is_bound_by_settings(*session.user));
+}
+
+std::string RateLimits::refusal(const Session& session, const command::Command& command) {
+  if (!holds_for(session) || command.has(command::admin)) return {};
+  const SettingValues& values = node_.values();
+  const access::User& user = *session.user;
+  const uint64_t now_ns = node_.dispatcher().clock_ns();
+  const std::string address = session.address();
+  const bool is_nobody = command.has(command::no_auth) || node_.rights().is_stranger(session);
+  const bool is_bound = is_bound_by_settings(user);
+  const int64_t usual_rate = is_bound ? values.rate_limit_user : 0;
+  const int64_t rate = user.rate() > 0 ? user.rate() : usual_rate;
+
+  struct Limit {
+    access::Rate* rate;
+    int64_t per_second;
+  };
+
+  const std::array<Limit, 3> limits = {{
+      {&of_node_, is_bound && !is_nobody ? values.rate_limit_node : 0},
+      {&of_addresses_.of(address.substr(0, address.rfind(':')), now_ns),
+       is_bound ? values.rate_limit_address : 0},
+      {&of_users_.of(user.name(), now_ns), is_nobody ? 0 : rate},
+  }};
+  uint64_t wait_ns = 0;
+  for (const Limit& limit : limits) {
+    if (limit.per_second == 0) continue;
+    wait_ns =
+        std::max(wait_ns, limit.rate->wait_ns(now_ns, static_cast<uint64_t>(limit.per_second)));
+  }
+  if (wait_ns > 0) {
+    ++node_.stats().rate_limited;
+    return command::errors::rate_limited((wait_ns + kNsPerMs - 1) / kNsPerMs);
+  }
+  for (const Limit& limit : limits) {
+    if (limit.per_second > 0) limit.rate->count(now_ns, static_cast<uint64_t>(limit.per_second));
+  }
+  return {};
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,322 @@
+#include "server/exec/rights/rights.h"
+
+#include <algorithm>
+#include <array>
+#include <set>
+#include <utility>
+
+#include "access/user_lines.h"
+#include "command/errors.h"
+#include "server/connection/session.h"
+#include "server/exec/client_list.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+
+namespace errors = command::errors;
+
+using access::Denial;
+using access::User;
+using access::Verdict;
+
+namespace {
+
+std::string_view name_of_denial(Denial denial) {
+  if (denial == Denial::key) return "key";
+  return denial == Denial::channel ? "channel" : "command";
+}
+
+uint64_t& count_of(NodeStats& stats, Denial denial) {
+  if (denial == Denial::key) return stats.acl_denied_key;
+  return denial == Denial::channel ? stats.acl_denied_channel : stats.acl_denied_command;
+}
+
+std::string_view name_of_way(Rights::Way way) {
+  if (way == Rights::Way::direct) return "toplevel";
+  return way == Rights::Way::in_script ? "lua" : "multi";
+}
+
+std::string direct_refusal(Denial denial, const command::Command& command) {
+  if (denial == Denial::key) return std::string(errors::kNoKeyRight);
+  if (denial == Denial::channel) return std::string(errors::kNoChannelRight);
+  return errors::no_command_right(command.full_name);
+}
+
+std::string refusal_in_exec(Denial denial) {
+  if (denial == Denial::key)
+    return errors::right_has_gone("no permission to touch the specified keys");
+  if (denial == Denial::channel) {
+    return errors::right_has_gone("no permission to access one of the channels used as arguments");
+  }
+  return errors::right_has_gone("no permission to execute the command or subcommand");
+}
+
+std::string refusal_in_script(Denial denial) {
+  const std::string beginning = "ERR The user executing the script ";
+  if (denial == Denial::key) {
+    return beginning + "can't access at least one of the keys mentioned in the command arguments";
+  }
+  if (denial == Denial::channel) {
+    return beginning + "can't publish to the channel mentioned in the command";
+  }
+  return beginning + "can't run this command or subcommand";
+}
+
+}  // namespace
+
+bool reads_unnamed_keys(const command::Command& command) {
+  return std::ranges::any_of(command.spec->keys, [](const command::KeySpec& keys) {
+    return keys.begin == command::KeySpec::Begin::unknown;
+  });
+}
+
+bool needs_rules(const command::Command& command) {
+  return command.spec->group == command::CommandGroup::scripting || reads_unnamed_keys(command);
+}
+
+Rights::Rights(Node& node) : node_(node), nobody_("", rule_context()), rates_(node) {
+  auto user = std::make_unique<User>(User::make_default(rule_context()));
+  default_ = user.get();
+  users_.emplace(User::kDefaultName, std::move(user));
+}
+
+void Rights::start() {
+  access::RuleContext context = rule_context();
+  context.skips_unknown = true;
+  std::vector<User> users;
+  for (const std::string& line : node_.values().users) {
+    auto user = access::user_of_line(line, context);
+    QUORIS_ASSERT(user.has_value());  // load_users() has made the line
+    users.push_back(std::move(user).value());
+  }
+  settings_changed();
+  replace_all(std::move(users), nullptr);
+}
+
+access::RuleContext Rights::rule_context() const {
+  return {.commands = node_.commands(),
+          .opens_channels = node_.values().acl_pubsub_default == ChannelDefault::allchannels};
+}
+
+User Rights::plain_default() const {
+  User user = User::make_default(rule_context());
+  user.set_password(password_);
+  return user;
+}
+
+void Rights::settings_changed() {
+  if (rates_.is_on() != counts_requests_) {
+    counts_requests_ = rates_.is_on();
+    for (Session* session : node_.clients().all()) bind(*session);
+  }
+  if (node_.values().requirepass == password_) return;
+  password_ = node_.values().requirepass;
+  User changed = *default_;
+  changed.set_password(password_);
+  put(std::move(changed), nullptr);
+}
+
+// --- logging in ----------------------------------------------------------------------------------
+
+void Rights::bind(Session& session) const {
+  if (session.user == nullptr) return;  // the node's own
+  const bool is_bound = !session.user->may_do_everything();
+  session.bound_by = is_bound ? session.user : nullptr;
+  session.is_limited = !session.authenticated || is_bound || rates_.holds_for(session);
+}
+
+void Rights::change_levels(Session& session, const access::UserLevels& before) const {
+  const access::UserLevels& own = session.user->levels();
+  const Consistency& usual = node_.values().consistency;
+  if (own.read || before.read) session.consistency.read = own.read.value_or(usual.read);
+  if (own.write || before.write) session.consistency.write = own.write.value_or(usual.write);
+}
+
+void Rights::admit(Session& session) {
+  session.user = default_;
+  session.authenticated = default_->needs_no_login();
+  session.consistency = node_.values().consistency;
+  change_levels(session, {});
+  bind(session);
+}
+
+bool Rights::log_in(Session& session, std::string_view name, std::string_view password,
+                    std::string_view command) {
+  const User* const user = find(name);
+  if (user == nullptr || !user->may_log_in(password)) {
+    ++node_.stats().acl_denied_auth;
+    note(session, session.in_multi() || session.in_exec() ? "multi" : "toplevel", "auth", command,
+         name);
+    return false;
+  }
+  const access::UserLevels before =
+      session.user != nullptr ? session.user->levels() : access::UserLevels();
+  session.user = user;
+  session.authenticated = true;
+  change_levels(session, before);
+  bind(session);
+  return true;
+}
+
+bool Rights::is_stranger(const Session& session) const {
+  // The password may have been taken away since the client came.
+  return !session.authenticated && !default_->needs_no_login();
+}
+
+// --- requests ------------------------------------------------------------------------------------
+
+std::string Rights::refusal(const Caller& caller, Way way, const command::Command& command,
+                            Arguments arguments) {
+  if (caller.bound_by == nullptr) return {};
+  const Verdict verdict = caller.bound_by->check(command, arguments);
+  if (verdict.is_allowed()) return {};
+  ++count_of(node_.stats(), verdict.denial);
+  const bool is_command = verdict.denial == Denial::command;
+  note(caller, name_of_way(way), name_of_denial(verdict.denial),
+       is_command ? std::string_view(command.full_name) : arguments[verdict.argument],
+       caller.bound_by->name());
+  if (way == Way::in_exec) return refusal_in_exec(verdict.denial);
+  if (way == Way::in_script) return refusal_in_script(verdict.denial);
+  return direct_refusal(verdict.denial, command);
+}
+
+void Rights::note(const Caller& caller, std::string_view context, std::string_view reason,
+                  std::string_view object, std::string_view user) {
+  Session* const session = caller.session();
+  std::string client = session != nullptr
+                           ? client_line(node_, *session, running_command(*session))
+                           : fmt::format("addr={} name={}", caller.address(), caller.name());
+  log_.note({.reason = reason,
+             .context = context,
+             .object = std::string(object.substr(0, access::DenialLog::kTextMax)),
+             .user = std::string(user.substr(0, access::DenialLog::kTextMax)),
+             .changed_ms = node_.now_ms(),
+             .client = std::move(client)},
+            static_cast<size_t>(node_.values().acllog_max_len));
+}
+
+bool Rights::may_run(const User* user, Arguments words) const {
+  if (user == nullptr) return true;
+  return user->check(*node_.commands().find_original_request(words), words).is_allowed();
+}
+
+const User* Rights::rules_of(std::string_view name) const {
+  const User* const user = find(name);
+  if (user == nullptr) return &nobody_;
+  return user->may_do_everything() ? nullptr : user;
+}
+
+// --- users ---------------------------------------------------------------------------------------
+
+const User* Rights::find(std::string_view name) const {
+  const auto found = users_.find(name);
+  return found == users_.end() ? nullptr : found->second.get();
+}
+
+void Rights::put(User user, const Session* asker) {
+  const auto known = users_.find(user.name());
+  if (known == users_.end()) {
+    const std::string name = user.name();
+    users_.emplace(name, std::make_unique<User>(std::move(user)));
+    return;
+  }
+  const bool loses_channels = !user.keeps_channels_of(*known->second);
+  *known->second = std::move(user);
+  follow(*known->second, loses_channels, asker);
+}
+
+bool Rights::remove(std::string_view name, const Session* asker) {
+  QUORIS_ASSERT(name != User::kDefaultName);
+  const auto found = users_.find(name);
+  if (found == users_.end()) return false;
+  for (Session* session : node_.clients().all()) {
+    if (session->user != found->second.get()) continue;
+    session->user = default_;
+    session->authenticated = false;
+    bind(*session);
+    close(*session, asker);
+  }
+  users_.erase(found);
+  return true;
+}
+
+void Rights::replace_all(std::vector<User> users, const Session* asker) {
+  const auto stays = [&users](std::string_view name) {
+    return std::ranges::find(users, name, &User::name) != users.end();
+  };
+  std::vector<std::string> gone;
+  for (const auto& [name, user] : users_) {
+    if (user.get() != default_ && !stays(name)) gone.push_back(name);
+  }
+  for (const std::string& name : gone) remove(name, asker);
+  if (!stays(User::kDefaultName)) put(plain_default(), asker);
+  for (User& user : users) put(std::move(user), asker);
+}
+
+void Rights::begin_anew(std::vector<User> users) {
+  std::map<std::string, std::string> before;
+  for (const auto& [name, user] : users_) before.emplace(name, user->describe());
+  replace_all(std::move(users), nullptr);
+  std::set<const User*> others;
+  for (const auto& [name, user] : users_) {
+    const auto found = before.find(name);
+    if (found != before.end() && found->second != user->describe()) others.insert(user.get());
+  }
+  for (Session* session : node_.clients().all()) {
+    if (!session->closing() && others.contains(session->user)) close(*session, nullptr);
+  }
+}
+
+// --- connections of a user whose rules have changed ----------------------------------------------
+
+void Rights::follow(const User& user, bool loses_channels, const Session* asker) {
+  for (Session* session : node_.clients().all()) {
+    if (session->user != &user) continue;
+    bind(*session);
+    if (holds_too_much(*session, loses_channels)) close(*session, asker);
+  }
+}
+
+bool Rights::holds_too_much(Session& session, bool loses_channels) const {
+  const User* const user = session.bound_by;
+  if (user == nullptr) return false;
+  if (session.monitor && !may_run(user, std::to_array<std::string_view>({"MONITOR"}))) return true;
+  if (session.tracking() != nullptr && session.tracking()->is_on &&
+      !may_run(user, std::to_array<std::string_view>({"CLIENT", "TRACKING", "ON"}))) {
+    return true;
+  }
+  if (!loses_channels || !session.is_subscribed()) return false;
+  const Subscriptions& held = *session.subscriptions();
+  const auto is_lost = [user](bool is_pattern) {
+    return [user, is_pattern](const std::string& name) {
+      return !user->may_stay_subscribed(name, is_pattern);
+    };
+  };
+  return std::ranges::any_of(held.patterns, is_lost(true)) ||
+         std::ranges::any_of(held.channels, is_lost(false)) ||
+         std::ranges::any_of(held.shard_channels, is_lost(false));
+}
+
+void Rights::close(Session& session, const Session* asker) {
+  if (&session == asker) {
+    session.close_after_reply();  // it is to read the answer
+  } else if (session.is_blocked() && session.blocked().is_for_work) {
+    session.blocked().is_last = true;  // the same: in a cluster what it asks for takes its time
+  } else {
+    session.close_now();
+  }
+}
+
+// --- the config file -----------------------------------------------------------------------------
+
+std::vector<std::vector<std::string>> Rights::config_lines() const {
+  const std::string plain = plain_default().describe();
+  std::vector<std::vector<std::string>> lines;
+  for (const auto& [name, user] : users_) {
+    if (user.get() == default_ && user->describe() == plain) continue;
+    lines.push_back(access::words_of(*user));
+  }
+  return lines;
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,132 @@
+// Rights: the users of this node, as whom its clients are logged in, and what they may do.
+//
+// Whoever may do everything is never looked at: Session::is_limited and Caller::bound_by say for
+// whom there is something to check. So without users a command costs a look at one flag.
+// When a user's rules change his connections follow at once. Those that hold what he may not have
+// any more (subscriptions, MONITOR, CLIENT TRACKING) are closed, as are all of a user who is gone.
+// In a cluster the map has the users (admin/map/map_users.h), and each node takes them over here.
+// Source: the behaviour of redis-server 7.0.15.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "access/denial_log.h"
+#include "access/user.h"
+#include "command/table.h"
+#include "server/exec/rights/rate_limits.h"
+
+namespace quoris::server {
+
+class Caller;
+class Node;
+class Session;
+
+// The command reads keys that no argument names (SORT).
+[[nodiscard]] bool reads_unnamed_keys(const command::Command& command);
+
+// Its user's rules count while it runs, too: it runs others (EVAL), or reads such keys. Of all
+// other commands it is settled before whether they may run.
+[[nodiscard]] bool needs_rules(const command::Command& command);
+
+class Rights {
+ public:
+  using Arguments = std::span<const std::string_view>;
+  using Users = std::map<std::string, std::unique_ptr<access::User>, std::less<>>;
+
+  explicit Rights(Node& node);
+
+  // Takes over the users of the start. REQUIRES: there are no sessions yet.
+  void start();
+
+  // `requirepass` is the default user's password, and changes it when it changes. Where rates are
+  // limited each request is looked at.
+  void settings_changed();
+
+  // --- logging in -------------------------------------------------------------------------------
+  // A connection begins, or begins anew (RESET): as the default user, with his levels.
+  void admit(Session& session);
+
+  // False: name and password don't fit. `command`: as the client called it, for ACL LOG.
+  [[nodiscard]] bool log_in(Session& session, std::string_view name, std::string_view password,
+                            std::string_view command);
+
+  // Nothing runs for the session before it has logged in.
+  [[nodiscard]] bool is_stranger(const Session& session) const;
+
+  // Anybody can be the default user.
+  [[nodiscard]] bool needs_no_password() const { return default_->needs_no_password(); }
+
+  // --- requests ---------------------------------------------------------------------------------
+  enum class Way : uint8_t { direct, queued, in_exec, in_script };
+
+  // Why the caller's user may not do this, in the words for that way; empty: he may. A refusal goes
+  // to ACL LOG. REQUIRES: the arity fits.
+  [[nodiscard]] std::string refusal(const Caller& caller, Way way, const command::Command& command,
+                                    Arguments arguments);
+
+  // The user may send this. Null: he may do everything. Nothing is noted.
+  [[nodiscard]] bool may_run(const access::User* user, Arguments words) const;
+
+  // Whose rules hold for a request that another node has sent for this user. Null: he may do
+  // everything. One who isn't known here may do nothing.
+  [[nodiscard]] const access::User* rules_of(std::string_view name) const;
+
+  // --- users ------------------------------------------------------------------------------------
+  [[nodiscard]] const Users& users() const { return users_; }
+
+  // Null: there is none.
+  [[nodiscard]] const access::User* find(std::string_view name) const;
+
+  [[nodiscard]] access::RuleContext rule_context() const;
+
+  // A user as he is to be from now on. `asker`: the session that wants it, if one does.
+  void put(access::User user, const Session* asker);
+
+  // False: there is none. REQUIRES: not the default user.
+  bool remove(std::string_view name, const Session* asker);
+
+  // From now on there are these and the default user, whose password is `requirepass` if he is none
+  // of them.
+  void replace_all(std::vector<access::User> users, const Session* asker);
+
+  // The same for a node that learns only now which users there are: connections of those who have
+  // been others until now are closed.
+  void begin_anew(std::vector<access::User> users);
+
+  // `user` lines for the config file: of all but a default user who is as `requirepass` says.
+  [[nodiscard]] std::vector<std::vector<std::string>> config_lines() const;
+
+  [[nodiscard]] access::DenialLog& log() { return log_; }
+
+  [[nodiscard]] RateLimits& rates() { return rates_; }
+
+ private:
+  [[nodiscard]] access::User plain_default() const;
+  void note(const Caller& caller, std::string_view context, std::string_view reason,
+            std::string_view object, std::string_view user);
+  void bind(Session& session) const;
+  // The session's user has changed: levels that this one or the one `before` names change with him,
+  // others stay as the client has set them.
+  void change_levels(Session& session, const access::UserLevels& before) const;
+  void follow(const access::User& user, bool loses_channels, const Session* asker);
+  [[nodiscard]] bool holds_too_much(Session& session, bool loses_channels) const;
+  void close(Session& session, const Session* asker);
+
+  Node& node_;
+  Users users_;
+  access::User* default_;  // one of them
+  access::User nobody_;
+  std::string password_;  // `requirepass`, as it was taken over last
+  access::DenialLog log_;
+  RateLimits rates_;
+  bool counts_requests_ = false;  // a rate is limited, and the sessions know it
+};
+
+}  // namespace quoris::server

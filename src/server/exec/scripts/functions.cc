@@ -1,0 +1,155 @@
+#include "server/exec/scripts/functions.h"
+
+#include <utility>
+
+#include "base/byte_arena.h"
+#include "base/units.h"
+#include "command/errors.h"
+#include "persistence/identity.h"
+#include "persistence/paths.h"
+#include "rdb/payload.h"
+#include "rdb/value_reader.h"
+#include "rdb/value_writer.h"
+#include "server/admin/map/map_watch.h"
+#include "server/exec/node_context.h"
+#include "server/node/node.h"
+#include "server/settings/versions.h"
+
+namespace quoris::server {
+
+namespace errors = command::errors;
+
+namespace {
+
+// In Redis's format: a library's text follows.
+constexpr char kLibraryMark = '\xF5';
+
+// A library only registers its functions when it loads.
+constexpr uint64_t kLoadMsMax = 500;
+
+// What a library can do while it loads.
+class LoadingHost final : public script::Host {
+ public:
+  explicit LoadingHost(Node& node) : node_(node), began_ns_(node.env().clock.monotonic_ns()) {}
+
+  [[nodiscard]] std::string call(Arguments /*arguments*/, resp::ReplyWriter& /*reply*/) override {
+    return std::string(errors::kNotInScript);
+  }
+
+  [[nodiscard]] std::optional<bool> may_call(Arguments /*arguments*/) override {
+    return std::nullopt;
+  }
+
+  void log(LogLevel level, std::string_view text) override { node_.log().write(level, "{}", text); }
+
+  [[nodiscard]] int interrupt() override {
+    node_.breather().breathe();
+    const bool is_over = node_.env().clock.monotonic_ns() - began_ns_ > kLoadMsMax * kNsPerMs;
+    return is_over ? 0 : kStepsMax;
+  }
+
+ private:
+  Node& node_;
+  uint64_t began_ns_;
+};
+
+}  // namespace
+
+script::Libraries& Functions::libraries() {
+  if (!libraries_) libraries_ = std::make_unique<script::Libraries>(kRedisVersion);
+  return *libraries_;
+}
+
+Result<std::shared_ptr<const script::Library>, std::string> Functions::add(script::LibrarySet& set,
+                                                                           std::string_view code,
+                                                                           bool replaces) {
+  LoadingHost host(node_);
+  return libraries().add(set, code, replaces, host, node_.values().script_memory_limit);
+}
+
+// --- on disk -------------------------------------------------------------------------------------
+
+std::string Functions::path() const {
+  const persistence::DataDirectory* const directory = node_.durability().directory();
+  return directory == nullptr ? std::string()
+                              : persistence::join(directory->path(), persistence::kFunctionsName);
+}
+
+void Functions::start() {
+  if (path().empty()) return;
+  const Result<std::string> file = node_.edge().read_file(path());
+  if (node_.cluster() != nullptr) {
+    if (!file) return;
+    return node_.log().write(LogLevel::warning,
+                             "the cluster doesn't have the functions that this node had alone: "
+                             "FUNCTION RESTORE takes {} as it is",
+                             path());
+  }
+  if (!file) {
+    if (file.error().code == Errc::not_found) return;
+    return node_.log().write(LogLevel::warning, "functions are missing: {}", file.error().message);
+  }
+  script::LibrarySet set;
+  const std::string error = read(*file, set);
+  if (error.empty()) return libraries().adopt(std::move(set));
+  // The next FUNCTION LOAD writes the file anew.
+  const std::string kept = path() + ".damaged";
+  const Status is_kept = node_.edge().replace_file(kept, *file);
+  node_.log().write(LogLevel::warning, "functions are missing, for {} is damaged ({}){}", path(),
+                    error, is_kept ? "; a copy is kept as " + kept : "");
+}
+
+void Functions::change(NodeContext& context, script::LibrarySet next,
+                       std::function<void(resp::ReplyWriter&)> reply) {
+  if (node_.cluster() != nullptr) {
+    return node_.map_watch()->functions.change(context, next, std::move(reply));
+  }
+  if (!path().empty()) {
+    const Status is_kept = node_.edge().replace_file(path(), dump(next));
+    if (!is_kept) {
+      return context.reply().error("ERR nothing was changed: " + is_kept.error().message);
+    }
+  }
+  libraries().adopt(std::move(next));
+  ++node_.stats().keyspace.changes;
+  if (reply) return reply(context.reply());
+  context.reply().ok();
+}
+
+// --- payloads ------------------------------------------------------------------------------------
+
+std::string Functions::dump(const script::LibrarySet& set) {
+  std::string payload;
+  for (const auto& [name, library] : set) {
+    payload += kLibraryMark;
+    rdb::append_string(payload, library->code);
+  }
+  rdb::append_footer(payload);
+  return payload;
+}
+
+std::string Functions::read_texts(std::string_view payload,
+                                  const std::function<std::string(std::string_view code)>& take) {
+  if (payload == dump({})) return {};
+  const std::optional<std::string_view> content = rdb::value_of(payload);
+  if (!content) return std::string(errors::kBadPayload);
+  rdb::ByteReader reader(*content);
+  while (!reader.at_end()) {
+    if (static_cast<char>(reader.byte()) != kLibraryMark) return std::string(errors::kNotAFunction);
+    ByteArena bytes;
+    const std::string_view code = rdb::read_string(reader, bytes);
+    if (!reader.is_good()) return std::string(errors::kBadFunctionPayload);
+    std::string error = take(code);
+    if (!error.empty()) return error;
+  }
+  return {};
+}
+
+std::string Functions::read(std::string_view payload, script::LibrarySet& set) {
+  return read_texts(payload, [&](std::string_view code) {
+    const auto added = add(set, code, false);
+    return added ? std::string() : added.error();
+  });
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,257 @@
+#include "server/exec/scripts/scripts.h"
+
+#include <string>
+#include <utility>
+
+#include "base/stream.h"
+#include "base/text.h"
+#include "command/errors.h"
+#include "script/shebang.h"
+#include "server/connection/session.h"
+#include "server/exec/min_replicas.h"
+#include "server/exec/scripts/script_run.h"
+#include "server/interop/replicaof/replicaof.h"
+#include "server/node/node.h"
+#include "server/settings/versions.h"
+
+namespace quoris::server {
+
+namespace errors = command::errors;
+
+namespace {
+
+constexpr size_t kSha1Size = 40;
+
+// The connection of scripts, as MONITOR shows it.
+class NobodysStream final : public Stream {
+ public:
+  void write(ByteChain&& bytes) override { bytes.clear(); }
+
+  [[nodiscard]] size_t pending() const override { return 0; }
+
+  [[nodiscard]] size_t unsent() const override { return 0; }
+
+  void pause_reading() override {}
+
+  void resume_reading() override {}
+
+  void close_after_write() override {}
+
+  [[nodiscard]] std::string peer_address() const override { return "lua"; }
+
+  [[nodiscard]] std::string local_address() const override { return "lua"; }
+
+  [[nodiscard]] int descriptor() const override { return -1; }
+
+  [[nodiscard]] bool is_local() const override { return true; }
+
+  [[nodiscard]] bool is_unix() const override { return false; }
+};
+
+// EVAL script numkeys [key ...] [arg ...]
+constexpr size_t kNumkeysAt = 2;
+constexpr size_t kKeysAt = 3;
+
+// How many keys there are; an empty optional: an error was written.
+std::optional<size_t> count_keys(command::DataContext& context, std::string_view no_number) {
+  const std::optional<int64_t> count = parse_int64(context.argument(kNumkeysAt));
+  std::string_view error;
+  if (!count) {
+    error = no_number;
+  } else if (*count > static_cast<int64_t>(context.count() - kKeysAt)) {
+    error = errors::kMoreKeysThanArguments;
+  } else if (*count < 0) {
+    error = errors::kNegativeKeys;
+  }
+  if (error.empty()) return static_cast<size_t>(*count);
+  context.reply().error(error);
+  return std::nullopt;
+}
+
+}  // namespace
+
+Scripts::Scripts(Node& node) : node_(node), debugging_(node) {}
+
+Scripts::~Scripts() = default;
+
+script::Engine& Scripts::engine() {
+  if (!engine_) engine_ = std::make_unique<script::Engine>(kRedisVersion);
+  return *engine_;
+}
+
+const script::Script* Scripts::find(command::DataContext& context,
+                                    const command::ScriptCall& call) {
+  const std::string_view named = context.argument(1);
+  if (call.by_sha1) {
+    const script::Script* const found = engine().find(named);
+    if (found == nullptr) context.reply().error(errors::kNoScript);
+    return found;
+  }
+  const auto loaded = engine().load(named, false);
+  if (loaded) return *loaded;
+  context.reply().error(loaded.error());
+  return nullptr;
+}
+
+std::string Scripts::refusal(uint32_t flags, bool is_readonly, DbIndex db) {
+  const auto has = [flags](uint32_t flag) { return (flags & flag) != 0; };
+  if (!has(script::has_flags)) return {};
+  if (has(script::no_cluster) && node_.cluster() != nullptr) {
+    return std::string(errors::kScriptNotInCluster);
+  }
+  if (has(script::no_writes)) return {};
+  if (node_.durability().refuses()) return node_.durability().refusal();
+  if (is_readonly) return std::string(errors::kScriptWrites);
+  if (lacks_good_replicas(node_, db)) return std::string(errors::kTooFewReplicas);
+  if (!has(script::allow_oom) && node_.dispatcher().is_out_of_memory()) {
+    return std::string(errors::kScriptNeedsMemory);
+  }
+  return {};
+}
+
+template <class Run>
+void Scripts::run_with(Caller& caller, command::DataContext& context, uint32_t flags, size_t keys,
+                       bool is_readonly, const Run& run) {
+  const std::string refused = refusal(flags, is_readonly, caller.db);
+  if (!refused.empty()) return context.reply().error(refused);
+
+  if (!session_) {
+    session_ = std::make_unique<Session>(node_, SessionId{0}, std::make_unique<NobodysStream>());
+    session_->trust();
+    session_->set_in_exec(true);  // time stands still, and nothing waits
+  }
+  session_->db = caller.db;
+  session_->no_touch = caller.no_touch;
+  session_->keeps_expired = caller.keeps_expired;
+  session_->bound_by = caller.bound_by;
+  session_->is_limited = caller.bound_by != nullptr;
+  ScriptRun host(node_, *session_, caller,
+                 {.is_readonly = is_readonly || (flags & script::no_writes) != 0,
+                  .may_pass_memory_limit = (flags & script::allow_oom) != 0,
+                  .is_read_only_replica = node_.replica().refuses_writes_of(caller),
+                  .is_alone = debugging_.is_in_copy()});
+  const auto arguments = context.arguments().subspan(kKeysAt);
+  running_ = &host;
+  running_keys_ = arguments.first(keys);
+  run({.keys = running_keys_,
+       .arguments = arguments.subspan(keys),
+       .memory_max = node_.values().script_memory_limit,
+       .debugger = debugging_.debugger()},
+      host);
+  running_ = nullptr;
+  // The reply is no safer than what the script has seen and done.
+  if (session_->take_reply_awaits()) caller.await_log(session_->take_awaited());
+}
+
+uint32_t Scripts::flags_with_script(const command::CommandSpec& spec,
+                                    std::string_view named) const {
+  uint32_t declared = 0;
+  if (spec.name.starts_with("FCALL")) {
+    script::Libraries* const libraries = node_.functions().libraries_if_any();
+    const script::Function* const found = libraries == nullptr ? nullptr : libraries->find(named);
+    if (found != nullptr) declared = found->flags | script::has_flags;
+  } else if (!spec.name.starts_with("EVALSHA")) {
+    const auto shebang = script::parse_shebang(named);
+    if (shebang) declared = shebang->flags;
+  } else if (engine_) {
+    const script::Script* const found = engine_->find(named);
+    if (found != nullptr) declared = found->flags;
+  }
+  if (declared == 0) return spec.flags;
+  const uint32_t flags = spec.flags & ~uint32_t{command::may_replicate};
+  if ((declared & script::no_writes) != 0) return flags;
+  const bool takes_memory = (declared & script::allow_oom) == 0;
+  return flags | command::write | (takes_memory ? uint32_t{command::denyoom} : 0U);
+}
+
+void Scripts::run(Caller& caller, command::DataContext& context, const command::ScriptCall& call) {
+  if (node_.clients().has_monitors()) node_.clients().feed_monitors(caller, context.arguments());
+  if (call.is_function) return run_function(caller, context, call);
+  if (call.by_sha1 && context.argument(1).size() != kSha1Size) {
+    return context.reply().error(errors::kNoScript);
+  }
+  if (caller.debugged_by == nullptr) [[likely]]
+    return run_script(caller, context, call);
+  if (call.by_sha1) return context.reply().error(errors::kNoDebugBySha1);
+  debugging_.run(*caller.debugged_by, context.argument(1), context.reply(),
+                 [&] { run_script(caller, context, call); });
+}
+
+void Scripts::run_script(Caller& caller, command::DataContext& context,
+                         const command::ScriptCall& call) {
+  const std::optional<size_t> keys = count_keys(context, errors::kNotInteger);
+  if (!keys) return;
+  const script::Script* const script = find(context, call);
+  if (script == nullptr) return;
+  run_with(caller, context, script->flags, *keys, call.is_readonly,
+           [&](const script::Engine::Call& given, script::Host& host) {
+             engine().run(*script, given, host, context.reply());
+           });
+}
+
+void Scripts::run_function(Caller& caller, command::DataContext& context,
+                           const command::ScriptCall& call) {
+  script::Libraries* const libraries = node_.functions().libraries_if_any();
+  const script::Function* const function =
+      libraries == nullptr ? nullptr : libraries->find(context.argument(1));
+  if (function == nullptr) return context.reply().error(errors::kNoFunction);
+  const std::optional<size_t> keys = count_keys(context, errors::kBadNumberOfKeys);
+  if (!keys) return;
+  running_function_ = Running{.name = function->name,
+                              .arguments = context.arguments(),
+                              .began_ns = node_.dispatcher().clock_ns()};
+  run_with(caller, context, function->flags, *keys, call.is_readonly,
+           [&](const script::Engine::Call& given, script::Host& host) {
+             libraries->run(*function, given, host, context.reply());
+           });
+  running_function_.reset();
+}
+
+std::string_view Scripts::busy_error() const {
+  return running_function_ ? errors::kBusyFunction : errors::kBusy;
+}
+
+bool Scripts::pause() { return running_ == nullptr || running_->pause(); }
+
+bool Scripts::is_debugged(const Caller& session, const command::Command& command) {
+  if (session.debugged_by == nullptr) [[likely]]
+    return false;
+  const command::CommandSpec& spec = *command.spec;
+  return spec.group == command::CommandGroup::scripting && spec.handler != nullptr &&
+         !spec.name.starts_with("FCALL");
+}
+
+std::string_view Scripts::kill(bool is_function) {
+  if (running_ == nullptr) return errors::kNoScriptRuns;
+  const std::string_view refused = kill_refusal(
+      {.is_function = running_function_.has_value(), .has_written = running_->has_written()},
+      is_function);
+  if (refused.empty()) running_->kill();
+  return refused;
+}
+
+std::string_view Scripts::kill_refusal(const member::LongScript& script, bool is_function) {
+  if (script.has_written) return errors::kScriptHasWritten;
+  if (is_function == script.is_function) return {};
+  return script.is_function ? errors::kBusyFunction : errors::kBusy;
+}
+
+std::span<const std::string_view> Scripts::for_others(const command::Command& command,
+                                                      std::span<const std::string_view> arguments,
+                                                      std::vector<std::string_view>& scratch) {
+  if (command.spec->group != command::CommandGroup::scripting) return arguments;
+  if (command.spec->name.starts_with("FCALL")) return arguments;
+  if (!command.spec->name.starts_with("EVALSHA")) {
+    // The client will name it by its SHA-1 next, perhaps with keys of another node.
+    static_cast<void>(engine().load(arguments[1], false));
+    return arguments;
+  }
+  const script::Script* const script = engine().find(arguments[1]);
+  if (script == nullptr) return arguments;
+  scratch.assign(arguments.begin(), arguments.end());
+  scratch[0] = command.has(command::readonly) ? "EVAL_RO" : "EVAL";
+  scratch[1] = script->body;
+  return scratch;
+}
+
+}  // namespace quoris::server

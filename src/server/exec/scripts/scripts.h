@@ -1,0 +1,134 @@
+// Scripts: the node's interpreter, and what EVAL and SCRIPT do with it.
+//
+// The interpreter is made when the first script comes. A script's commands run through the
+// dispatcher (ScriptRun), for a connection that nobody reads, within the batch of the command that
+// runs it: so its effects reach the log and other nodes as one.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "cluster/member/contract/busy.h"
+#include "command/data_context.h"
+#include "command/table.h"
+#include "script/engine.h"
+#include "server/exec/scripts/debugging.h"
+
+namespace quoris::server {
+
+class Caller;
+class Node;
+class ScriptRun;
+class Session;
+
+class Scripts {
+ public:
+  explicit Scripts(Node& node);
+  ~Scripts();
+  Scripts(const Scripts&) = delete;
+  Scripts& operator=(const Scripts&) = delete;
+
+  // EVAL and its like. `caller`: for whom `context` was made.
+  void run(Caller& caller, command::DataContext& context, const command::ScriptCall& call);
+
+  [[nodiscard]] script::Engine& engine();
+
+  // Null as long as there was no script.
+  [[nodiscard]] const script::Engine* engine_if_any() const { return engine_.get(); }
+
+  [[nodiscard]] bool is_running() const { return running_ != nullptr; }
+
+  // That the running script was given. REQUIRES: is_running().
+  [[nodiscard]] std::span<const std::string_view> running_keys() const { return running_keys_; }
+
+  // SCRIPT KILL, FUNCTION KILL. Returns why what runs can't be ended, or nothing.
+  [[nodiscard]] std::string_view kill(bool is_function);
+
+  // Returns why that command can't end the script, or nothing.
+  [[nodiscard]] static std::string_view kill_refusal(const member::LongScript& script,
+                                                     bool is_function);
+
+  // What others are told while it runs. REQUIRES: is_running().
+  [[nodiscard]] std::string_view busy_error() const;
+
+  // ScriptRun::pause() of the script that runs. True if none does.
+  [[nodiscard]] bool pause();
+
+  // The command runs a script that the session's client debugs.
+  [[nodiscard]] static bool is_debugged(const Caller& session, const command::Command& command);
+
+  // Of the function that runs.
+  struct Running {
+    std::string_view name;
+    std::span<const std::string_view> arguments;  // of FCALL, its own name too
+    uint64_t began_ns = 0;
+  };
+
+  // Null: none does.
+  [[nodiscard]] const Running* running_function() const {
+    return running_function_ ? &*running_function_ : nullptr;
+  }
+
+  // Scripts may call DEBUG, as tests of clients and Redis's own do.
+  bool may_debug = false;
+
+  // A command's flags. Those of EVAL and its like depend on what the script's first line says.
+  [[nodiscard]] uint32_t flags_of(const command::Command& command,
+                                  std::span<const std::string_view> arguments) const {
+    const command::CommandSpec& spec = *command.spec;
+    const bool runs_script =
+        spec.group == command::CommandGroup::scripting && spec.handler != nullptr;
+    return runs_script ? flags_with_script(spec, arguments[1]) : spec.flags;
+  }
+
+  // A command as another node understands it: with the text of a script instead of its SHA-1, if
+  // this node knows it, as it does those that it has passed on. `scratch` holds the words.
+  [[nodiscard]] std::span<const std::string_view> for_others(
+      const command::Command& command, std::span<const std::string_view> arguments,
+      std::vector<std::string_view>& scratch);
+
+ private:
+  // `named`: the script's text, or its SHA-1.
+  [[nodiscard]] uint32_t flags_with_script(const command::CommandSpec& spec,
+                                           std::string_view named) const;
+  // Null: an error was written.
+  [[nodiscard]] const script::Script* find(command::DataContext& context,
+                                           const command::ScriptCall& call);
+  // Why a script with these flags may not run; empty: it may.
+  [[nodiscard]] std::string refusal(uint32_t flags, bool is_readonly, DbIndex db);
+  void run_script(Caller& caller, command::DataContext& context, const command::ScriptCall& call);
+  void run_function(Caller& caller, command::DataContext& context, const command::ScriptCall& call);
+  // Calls `run(call, host)` with all that a script with these flags needs.
+  template <class Run>
+  void run_with(Caller& caller, command::DataContext& context, uint32_t flags, size_t keys,
+                bool is_readonly, const Run& run);
+
+  Node& node_;
+  std::unique_ptr<script::Engine> engine_;
+  std::unique_ptr<Session> session_;  // for whom the scripts' commands run
+  ScriptRun* running_ = nullptr;
+  std::span<const std::string_view> running_keys_;
+  std::optional<Running> running_function_;
+  Debugging debugging_;
+};
+
+// Hands EVAL on with its caller, whom handlers of commands on data don't see.
+class ScriptStarter final : public command::ScriptRunner {
+ public:
+  ScriptStarter(Scripts& scripts, Caller& caller) : scripts_(scripts), caller_(caller) {}
+
+  void run(command::DataContext& context, const command::ScriptCall& call) override {
+    scripts_.run(caller_, context, call);
+  }
+
+ private:
+  Scripts& scripts_;
+  Caller& caller_;
+};
+
+}  // namespace quoris::server

@@ -1,0 +1,348 @@
+#include "server/exec/tracking/tracking.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/member/member.h"
+#include "server/connection/session.h"
+#include "server/node/node.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+
+namespace {
+
+constexpr std::string_view kChannel = "__redis__:invalidate";
+
+// Keys that are taken for changed at a time where the table is above its limit.
+constexpr size_t kForgottenAtOnce = 100;
+
+std::string array_of(const std::vector<std::string_view>& keys) {
+  ByteChain bytes;
+  resp::ReplyWriter writer(bytes, resp::Protocol::resp2);
+  writer.array(keys.size());
+  for (const std::string_view key : keys) writer.bulk(key);
+  std::string text;
+  bytes.copy_to(text);
+  return text;
+}
+
+bool is_script(const command::Command& command) {
+  return command.spec->group == command::CommandGroup::scripting;
+}
+
+bool is_client_command(const command::Command* command) {
+  return command != nullptr && command->full_name.starts_with("client");
+}
+
+}  // namespace
+
+// --- clients -------------------------------------------------------------------------------------
+
+void Tracking::listen() {
+  if (std::exchange(is_on_, true)) return;
+  table_ = std::make_unique<TrackedKeys>(node_.store().db(DbIndex{0}).secret());
+  node_.outbox().add_listener(*this);
+  looked_at_ = node_.outbox().open_batch().size();
+}
+
+void Tracking::enable(Session& session, const Options& options) {
+  listen();
+  if (session.tracking() == nullptr) ++known_;
+  ClientTracking& state = session.make_tracking();
+  state.is_on = true;
+  state.is_broadcast = options.is_broadcast;
+  state.is_opt_in = options.is_opt_in;
+  state.is_opt_out = options.is_opt_out;
+  state.is_no_loop = options.is_no_loop;
+  state.is_broken = false;
+  state.redirect = options.redirect;
+  clients_.emplace(session.id(), &session);
+  // The rest of its transaction counts.
+  if (node_.shared_data() == nullptr) current_ = &session;
+  const auto add_prefix = [&](std::string_view prefix) {
+    if (state.prefixes.emplace(prefix).second) broadcasts_.add(prefix, session.id());
+  };
+  if (options.is_broadcast && options.prefixes.empty()) add_prefix("");
+  std::ranges::for_each(options.prefixes, add_prefix);
+  // Messages to it are to stand in front of its own replies, never within one.
+  Session* const target = node_.clients().find(options.redirect);
+  if (target != nullptr) target->make_subscriptions();
+  follow_others();
+}
+
+void Tracking::disable(Session& session) {
+  ClientTracking* const state = session.tracking();
+  if (state == nullptr || !state->is_on) return;
+  for (const std::string& prefix : state->prefixes) broadcasts_.remove(prefix, session.id());
+  *state = ClientTracking();
+  clients_.erase(session.id());
+  follow_others();
+}
+
+void Tracking::forget(Session& session) {
+  if (session.tracking() == nullptr) return;
+  disable(session);
+  --known_;
+}
+
+void Tracking::follow_others() {
+  SharedData* const shared = node_.shared_data();
+  if (shared == nullptr || !shared->has_begun()) return;
+  shared->replication().requests().follow_changes(!clients_.empty());
+}
+
+bool Tracking::may_number_clients() const {
+  SharedData* const shared = node_.shared_data();
+  return shared != nullptr && shared->replication().requests().is_told_by_all();
+}
+
+// --- commands ------------------------------------------------------------------------------------
+
+void Tracking::begin(Session& session) {
+  keep_limit();
+  current_ = &session;
+  has_dropped_ = false;  // it may read what its client keeps without a word of it here
+}
+
+void Tracking::end(Session& session) {
+  current_ = nullptr;
+  for (const std::optional<std::string>& key : std::exchange(pending_, {})) send(session, key);
+}
+
+void Tracking::end_caching(Session& session, const command::Command* command) {
+  ClientTracking* const state = session.tracking();
+  if (state != nullptr && !session.in_multi() && !is_client_command(command)) {
+    state->is_caching = false;
+  }
+}
+
+void Tracking::remember(SessionId reader, const command::Command& command, Arguments arguments) {
+  const auto keys = command::find_keys(command, arguments);
+  if (!keys) return;
+  for (const command::FoundKey& key : *keys) table_->add(arguments[key.position], reader);
+  has_dropped_ = false;
+}
+
+void Tracking::note_call(const command::Command& command, Arguments arguments) {
+  const bool is_in_script = node_.scripts().is_running();
+  look(node_.outbox().open_batch(), is_in_script);
+  const ClientTracking* const state = current_ == nullptr ? nullptr : current_->tracking();
+  if (state == nullptr || !state->keeps_reads() || !command.has(command::readonly)) return;
+  if (is_script(command)) return;  // what it has read was noted
+  if (!is_in_script) return remember(current_->id(), command, arguments);
+  // As in Redis, one read counts for all keys that the script was given.
+  for (const std::string_view key : node_.scripts().running_keys()) {
+    table_->add(key, current_->id());
+  }
+}
+
+// --- changes -------------------------------------------------------------------------------------
+
+member::Asker Tracking::own_client(SessionId id) const {
+  const NodeNumber self = node_.cluster() == nullptr ? NodeNumber{1} : node_.cluster()->number();
+  return {.node = self, .client = raw(id)};
+}
+
+member::Asker Tracking::running() const {
+  return current_ == nullptr ? far_client_ : own_client(current_->id());
+}
+
+member::Asker Tracking::asker() const {
+  const ClientTracking* const state = current_ == nullptr ? nullptr : current_->tracking();
+  if (current_ != nullptr && (state == nullptr || !state->is_no_loop)) return {};
+  return running();
+}
+
+void Tracking::on_batch(std::span<const store::Mutation> batch) {
+  look(batch, false);
+  looked_at_ = 0;
+  flushed_.reset();
+}
+
+void Tracking::look(std::span<const store::Mutation> batch, bool is_by_script) {
+  using store::MutationKind;
+  const member::Asker by = running();
+  for (; looked_at_ < batch.size(); ++looked_at_) {
+    const store::Mutation& mutation = batch[looked_at_];
+    // Of a copy its primary tells.
+    if (!node_.owns(mutation.db) || mutation.kind == MutationKind::swap) continue;
+    if (mutation.kind == MutationKind::flush) {
+      // FLUSHALL is one message, whatever it has emptied.
+      const bool goes_on = flushed_ && mutation.db > *flushed_;
+      flushed_ = mutation.db;
+      if (!goes_on) drop_all();
+      continue;
+    }
+    const bool was_absent =
+        mutation.kind == MutationKind::remove && mutation.base_version == store::kNoVersion;
+    if (was_absent) continue;
+    const bool is_by_nobody = is_by_script || mutation.kind == MutationKind::expire;
+    note_change(mutation.key, by, is_by_nobody ? member::Asker() : by);
+  }
+}
+
+// `told_by`: as prefixes take it. There Redis counts expiry and scripts as nobody's.
+void Tracking::note_change(std::string_view key, const member::Asker& by,
+                           const member::Asker& told_by) {
+  if (broadcasts_.size() > 0 && broadcasts_.note(key, told_by)) {
+    // So that a turn follows.
+    node_.replies().mark(*clients_.begin()->second);
+  }
+  tell_readers(key, by);
+}
+
+void Tracking::tell_readers(std::string_view key, const member::Asker& by) {
+  for (const SessionId id : table_->take(key)) {
+    const auto client = clients_.find(id);
+    if (client == clients_.end() || client->second->tracking()->is_broadcast) continue;
+    const bool is_own = client->second->tracking()->is_no_loop && by == own_client(id);
+    if (!is_own) tell(*client->second, key);
+  }
+}
+
+void Tracking::drop_all() {
+  // In a cluster each partition is emptied by itself.
+  if (std::exchange(has_dropped_, true) && node_.shared_data() != nullptr) return;
+  table_->clear();
+  for (const auto& [id, session] : clients_) tell(*session, std::nullopt);
+}
+
+// More of them the longer the table is too large, so that it gets smaller in any case.
+void Tracking::keep_limit() {
+  const auto keys_max = static_cast<size_t>(node_.values().tracking_table_max_keys);
+  if (keys_max == 0 || table_->keys() <= keys_max) {
+    effort_ = 0;
+    return;
+  }
+  ++effort_;
+  for (size_t left = kForgottenAtOnce * effort_; left > 0 && table_->keys() > keys_max; --left) {
+    tell_readers(std::string(table_->any(node_.env().rng)), {});
+  }
+}
+
+// --- messages ------------------------------------------------------------------------------------
+
+void Tracking::tell(Session& session, Key key) {
+  if (&session == current_) {
+    pending_.emplace_back(key);
+  } else {
+    send(session, key);
+  }
+}
+
+void Tracking::send(Session& session, Key key) {
+  if (!key) return send_keys(session, std::nullopt);
+  send_keys(session, array_of({*key}));
+}
+
+void Tracking::send_keys(Session& session, std::optional<std::string_view> keys) {
+  const ClientTracking* const state = session.tracking();
+  if (state == nullptr || !state->is_on) return;
+  const bool is_redirected = state->redirect != SessionId{0};
+  Session* const target = is_redirected ? node_.clients().find(state->redirect) : &session;
+  if (is_redirected && (target == nullptr || target->closing())) return tell_broken(session);
+  if (target->closing()) return;
+  const bool takes_push = target->protocol == resp::Protocol::resp3;
+  // Another one can't tell a message from a reply.
+  if (!takes_push && !(is_redirected && target->is_subscribed())) return;
+  ByteChain& out = target->inbox();
+  resp::ReplyWriter reply(out, target->protocol);
+  if (takes_push) {
+    reply.push(2);
+    reply.bulk("invalidate");
+  } else {
+    reply.array(3);
+    reply.bulk("message");
+    reply.bulk(kChannel);
+  }
+  if (keys) {
+    reply.raw(*keys);
+  } else {
+    // In the form of the client that keeps the values, if the other one understands it.
+    reply.set_protocol(std::min(session.protocol, target->protocol));
+    reply.null();
+  }
+  node_.replies().mark(*target);
+  if (out.size() >= Replies::kCheckBytes) node_.replies().check_limit(*target);
+}
+
+void Tracking::tell_broken(Session& session) {
+  session.tracking()->is_broken = true;
+  if (session.protocol != resp::Protocol::resp3 || session.closing()) return;
+  resp::ReplyWriter reply(session.inbox(), session.protocol);
+  reply.push(2);
+  reply.bulk("tracking-redir-broken");
+  reply.integer(static_cast<int64_t>(raw(session.tracking()->redirect)));
+  node_.replies().mark(session);
+}
+
+// --- in a cluster --------------------------------------------------------------------------------
+
+void Tracking::note_sent(Session& session, const command::Command& command, Arguments arguments) {
+  const ClientTracking* const state = session.tracking();
+  if (state == nullptr || !state->keeps_reads()) return;
+  // Whether a script reads is seen only where it runs.
+  if (!command.has(command::readonly) && !is_script(command)) return;
+  remember(session.id(), command, arguments);
+  const auto keys = command::find_keys(command, arguments);
+  if (!keys) return;
+  SharedData& shared = *node_.shared_data();
+  const std::vector<topology::Partition>& partitions = node_.cluster()->map().partitions;
+  for (const command::FoundKey& key : *keys) {
+    const std::string_view name = arguments[key.position];
+    const NodeNumber primary = partitions[raw(shared.database_of(name))].primary.node;
+    const bool is_told = shared.replication().requests().is_told_by(primary);
+    if (!is_told) tell(session, name);
+  }
+}
+
+void Tracking::note_unfollowed(Session& session, const command::Command& command,
+                               Arguments arguments) {
+  const ClientTracking* const state = session.tracking();
+  if (state == nullptr || !state->keeps_reads() || !command.has(command::readonly)) return;
+  const auto keys = command::find_keys(command, arguments);
+  if (!keys) return;
+  for (const command::FoundKey& key : *keys) tell(session, arguments[key.position]);
+}
+
+void Tracking::on_changed(const member::Changed& changed) {
+  if (!is_on_) return;
+  if (changed.is_all) return drop_all();
+  for (const member::ChangedKey& each : changed.keys) note_change(each.key, each.by, each.by);
+}
+
+// --- time ----------------------------------------------------------------------------------------
+
+void Tracking::end_turn() {
+  has_dropped_ = false;
+  broadcasts_.take([this](const Broadcasts::Keys& keys, const Broadcasts::Listeners& listeners) {
+    std::vector<std::string_view> all;
+    for (const auto& [key, by] : keys) all.push_back(key);
+    const std::string text = array_of(all);
+    for (const SessionId id : listeners) {
+      Session& session = *clients_.at(id);
+      if (!session.tracking()->is_no_loop) {
+        send_keys(session, text);
+        continue;
+      }
+      std::vector<std::string_view> others;
+      for (const auto& [key, by] : keys) {
+        if (by != own_client(id)) others.push_back(key);
+      }
+      if (!others.empty()) send_keys(session, array_of(others));
+    }
+  });
+}
+
+void Tracking::tick() {
+  if (!is_on_) return;
+  keep_limit();
+  if (known_ > 0 || node_.outbox().is_open()) return;
+  // Nobody is left who could be told.
+  node_.outbox().remove_listener(*this);
+  table_.reset();
+  is_on_ = false;
+}
+
+}  // namespace quoris::server

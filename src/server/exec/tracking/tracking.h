@@ -1,0 +1,146 @@
+// Tracking: tells connections that keep values (CLIENT TRACKING) which of their keys have changed.
+//
+// It listens to the batches of the outbox, so whatever changes a key is seen: commands, expiry,
+// eviction, writes that other nodes owed. What a client has read is remembered until it changes;
+// prefixes are told once a turn. A client's own command is answered first, then come the messages
+// that it has caused.
+// In a cluster the primaries of keys tell the nodes that have such clients. Reads are remembered
+// when they are sent, so a change that overtakes the answer counts as well: the message stands
+// behind the place of the reply.
+//
+// Limit: `tracking-table-max-keys`; of more keys some are taken for changed.
+// Source: redis.io, "Client-side caching in Redis"; the order of messages is redis-server 7.0.15's.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "cluster/member/contract/executor.h"
+#include "command/table.h"
+#include "server/connection/client_tracking.h"
+#include "server/exec/tracking/broadcasts.h"
+#include "server/exec/tracking/tracked_keys.h"
+#include "store/outbox.h"
+
+namespace quoris::server {
+
+class Node;
+class Session;
+
+class Tracking final : public store::BatchListener {
+ public:
+  using Arguments = std::span<const std::string_view>;
+
+  explicit Tracking(Node& node) : node_(node) {}
+
+  // Some client keeps values, or did until lately. While it is false, tracking costs a branch.
+  [[nodiscard]] bool is_on() const { return is_on_; }
+
+  struct Options {
+    SessionId redirect{0};
+    bool is_broadcast = false;
+    bool is_opt_in = false;
+    bool is_opt_out = false;
+    bool is_no_loop = false;
+    std::vector<std::string_view> prefixes = {};
+  };
+
+  void enable(Session& session, const Options& options);
+  void disable(Session& session);
+  // The session is going away.
+  void forget(Session& session);
+
+  // --- commands ---------------------------------------------------------------------------------
+  // A session's own command runs; end() tells what it has changed of what its client keeps.
+  void begin(Session& session);
+  void end(Session& session);
+
+  // The command is over, and with it what CLIENT CACHING has said for it or for its transaction.
+  // Null: there is none of that name.
+  static void end_caching(Session& session, const command::Command* command);
+
+  // A command has run: its changes so far, then its reads, in this order. REQUIRES: is_on().
+  void note_call(const command::Command& command, Arguments arguments);
+
+  // --- in a cluster -----------------------------------------------------------------------------
+  // A command of the session was sent to the primary of its keys. REQUIRES: is_on().
+  void note_sent(Session& session, const command::Command& command, Arguments arguments);
+  // It was answered without the primary. REQUIRES: is_on().
+  void note_unfollowed(Session& session, const command::Command& command, Arguments arguments);
+
+  // All other nodes understand requests that name their client by a number.
+  [[nodiscard]] bool may_number_clients() const;
+
+  // A command of another node's client runs, who may want to hear nothing of its changes.
+  void set_far_client(const member::Asker& client) { far_client_ = client; }
+
+  // As member::Executor has it.
+  [[nodiscard]] member::Asker asker() const;
+  void on_changed(const member::Changed& changed);
+
+  // Data is shared from now on: other nodes are told whether this one has such clients.
+  void follow_others();
+
+  // --- time -------------------------------------------------------------------------------------
+  // Messages about prefixes. REQUIRES: no command runs.
+  void end_turn();
+  void tick();
+
+  // --- figures ----------------------------------------------------------------------------------
+  [[nodiscard]] size_t clients() const { return clients_.size(); }
+
+  [[nodiscard]] size_t keys() const { return table_ ? table_->keys() : 0; }
+
+  [[nodiscard]] size_t items() const { return table_ ? table_->items() : 0; }
+
+  [[nodiscard]] size_t prefixes() const { return broadcasts_.size(); }
+
+  // --- store::BatchListener ---------------------------------------------------------------------
+  void on_batch(std::span<const store::Mutation> batch) override;
+
+  void on_turn_end() override {}
+
+ private:
+  // A key that has changed; nothing: all of them.
+  using Key = std::optional<std::string_view>;
+
+  void listen();
+  void remember(SessionId reader, const command::Command& command, Arguments arguments);
+  // A client of this node, as changes name it.
+  [[nodiscard]] member::Asker own_client(SessionId id) const;
+  [[nodiscard]] member::Asker running() const;
+  // The part of the open batch that was not looked at yet.
+  void look(std::span<const store::Mutation> batch, bool is_by_script);
+  void note_change(std::string_view key, const member::Asker& by, const member::Asker& told_by);
+  void tell_readers(std::string_view key, const member::Asker& by);
+  void drop_all();
+  void keep_limit();
+  // Now, or behind the reply that the session waits for.
+  void tell(Session& session, Key key);
+  void send(Session& session, Key key);
+  // `keys`: an array as both protocols write it; nothing: null.
+  void send_keys(Session& session, std::optional<std::string_view> keys);
+  void tell_broken(Session& session);
+
+  Node& node_;
+  bool is_on_ = false;
+  Session* current_ = nullptr;  // whose own command runs
+  member::Asker far_client_;
+  std::map<SessionId, Session*> clients_;  // with tracking on
+  size_t known_ = 0;                       // sessions that have ever had it on
+  std::unique_ptr<TrackedKeys> table_;     // null until the first client
+  Broadcasts broadcasts_;
+  std::vector<std::optional<std::string>> pending_;  // for the current session, behind its reply
+  size_t looked_at_ = 0;                             // mutations of the open batch
+  std::optional<DbIndex> flushed_;                   // the last database of a FLUSHALL so far
+  bool has_dropped_ = false;                         // in this turn, and nothing was read since
+  size_t effort_ = 0;                                // how often the limit was missed in a row
+};
+
+}  // namespace quoris::server

@@ -1,0 +1,167 @@
+#include "server/exec/waiting.h"
+
+#include <algorithm>
+#include <set>
+
+#include "base/assert.h"
+#include "command/errors.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+void Waiting::add(Session& session, const command::Command& command,
+                  std::span<const std::string_view> arguments,
+                  const command::WaitRequest& request) {
+  Waiter waiter{.ticket = next_ticket_++,
+                .db = session.db,
+                .type = request.type,
+                .request = {command, arguments},
+                .key_arguments = {},
+                .again = WaitAgain::of(request)};
+  for (uint32_t index = 0; index < arguments.size(); ++index) {
+    const bool awaited = std::ranges::any_of(request.keys, [&](std::string_view key) {
+      return key.data() == arguments[index].data() && key.size() == arguments[index].size();
+    });
+    if (awaited) waiter.key_arguments.push_back(index);
+  }
+  // The views of a request are of the command's arguments, never copies.
+  QUORIS_ASSERT(waiter.key_arguments.size() >= request.keys.size());
+  for (const std::string_view key : request.keys) {
+    Key name{.db = session.db, .name = std::string(key), .type = request.type};
+    queues_[std::move(name)].emplace(waiter.ticket, session.id());
+  }
+  const size_t bytes =
+      sizeof(Waiter) - sizeof(QueuedCommand) + waiter.request.memory() + waiter.again.memory() +
+      request.keys.size() * (sizeof(Key) + sizeof(Queue) + sizeof(Queue::value_type));
+  const SessionId id = session.id();
+  if (!waiter.again.claim().empty()) claimers_.insert(id);
+  waiters_.emplace(id, std::move(waiter));
+  node_.clients().block(
+      session, request.timeout_ms,
+      [this, id](resp::ReplyWriter& reply, UnblockReason reason) { end(id, reply, reason); },
+      bytes);
+}
+
+void Waiting::note_spent(const Session& session, uint64_t nanoseconds) {
+  const auto found = waiters_.find(session.id());
+  if (found != waiters_.end()) found->second.spent_ns = nanoseconds;
+}
+
+void Waiting::forget(const Session& session) {
+  const auto found = waiters_.find(session.id());
+  if (found != waiters_.end()) drop(found);
+}
+
+void Waiting::drop(Waiters::iterator found) {
+  const Waiter& waiter = found->second;
+  std::vector<std::string_view> arguments;
+  waiter.request.arguments(arguments);
+  for (const uint32_t index : waiter.key_arguments) {
+    const auto queue =
+        queues_.find(KeyLooked{.db = waiter.db, .name = arguments[index], .type = waiter.type});
+    if (queue == queues_.end()) continue;  // the same key twice
+    queue->second.erase(waiter.ticket);
+    if (queue->second.empty()) queues_.erase(queue);
+  }
+  claimers_.erase(found->first);
+  waiters_.erase(found);
+}
+
+// Ends a wait: the reply is written already if what it waited for has come.
+void Waiting::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason) {
+  const auto found = waiters_.find(id);
+  QUORIS_ASSERT(found != waiters_.end());
+  const Waiter& waiter = found->second;
+  const size_t size_before = reply.out().size();
+  if (reason == UnblockReason::client_unblock) {
+    reply.error(command::errors::kUnblocked);
+  } else if (reason != UnblockReason::ready) {
+    reply.null_array();
+  }
+  if (reason != UnblockReason::ready) {
+    node_.dispatcher().note_wait_ended(*node_.clients().find(id), waiter.request, waiter.spent_ns,
+                                       reply.out().size() - size_before);
+  }
+  drop(found);
+}
+
+// --- filled keys --------------------------------------------------------------------------------
+
+void Waiting::key_filled(DbIndex db, std::string_view key) {
+  auto queue = queues_.lower_bound(KeyLooked{.db = db, .name = key});
+  for (; queue != queues_.end() && queue->first.db == db && queue->first.name == key; ++queue) {
+    if (is_ready_.insert(queue->first).second) ready_.push_back(queue->first);
+  }
+}
+
+void Waiting::dbs_swapped(DbIndex a, DbIndex b) {
+  for (const auto& [key, queue] : queues_) {
+    if (key.db != a && key.db != b) continue;
+    if ((is_filled(key) || key.type == store::Type::stream) && is_ready_.insert(key).second)
+      ready_.push_back(key);
+  }
+}
+
+bool Waiting::is_filled(const Key& key) const {
+  store::Keyspace& keyspace = node_.store().db(key.db);
+  const store::Entry* entry = keyspace.find(keyspace.hashed(key.name));
+  return entry != nullptr && entry->type() == key.type && !entry->is_expired(node_.now_ms());
+}
+
+void Waiting::serve() {
+  while (!ready_.empty()) {
+    const Key key = std::move(ready_.front());
+    ready_.pop_front();
+    is_ready_.erase(key);
+    serve_key(key);
+  }
+}
+
+void Waiting::retry_claims() {
+  if (claimers_.empty()) return;
+  for (const SessionId id : claimers_) {
+    const Waiter& waiter = waiters_.at(id);
+    for (const std::string& name : waiter.again.keys) {
+      Key key{.db = waiter.db, .name = name, .type = waiter.type};
+      if (is_ready_.insert(key).second) ready_.push_back(std::move(key));
+    }
+  }
+  serve();
+}
+
+void Waiting::serve_key(const Key& key) {
+  uint64_t last = 0;
+  // Groups that have nothing to read, each with the CLAIM time for which that holds.
+  std::set<std::pair<std::string, std::string>> idle;
+  while (is_filled(key) || key.type == store::Type::stream) {
+    const auto queue = queues_.find(key);
+    if (queue == queues_.end()) return;
+    const auto next = queue->second.upper_bound(last);
+    if (next == queue->second.end()) return;
+    last = next->first;
+    const SessionId id = next->second;
+    const WaitAgain& again = waiters_.at(id).again;
+    const std::pair<std::string, std::string> line(again.group(), again.claim());
+    if (idle.contains(line)) continue;
+    if (!serve_waiter(id, key.name) && !line.first.empty()) idle.insert(line);
+  }
+}
+
+bool Waiting::serve_waiter(SessionId id, const std::string& ready_key) {
+  Session* session = node_.clients().find(id);
+  QUORIS_ASSERT(session != nullptr);
+  if (session->is_leaving()) return true;
+  const Waiter& waiter = waiters_.at(id);
+  std::vector<std::string_view> sent;
+  waiter.request.arguments(sent);
+  std::vector<std::string_view> arguments = sent;
+  for (const uint32_t index : waiter.key_arguments) arguments[index] = ready_key;
+  if (waiter.again.is_set()) arguments = waiter.again.arguments(ready_key);
+  const bool replied = node_.dispatcher().run_again(*session, {.command = *waiter.request.command,
+                                                               .arguments = arguments,
+                                                               .sent = sent,
+                                                               .spent_ns = waiter.spent_ns});
+  if (replied) node_.clients().unblock(*session, UnblockReason::ready);
+  return replied;
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,146 @@
+#include "server/interop/replicaof/applier.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "resp/refusals.h"
+#include "server/interop/replicaof/repeats.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+
+namespace {
+
+constexpr uint64_t kPauseUs = 50'000;
+constexpr uint64_t kPauseMaxUs = 2'000'000;
+
+}  // namespace
+
+Applier::Applier(Node& node, std::string address, LinkSequencer* sequencer, Events events)
+    : node_(node),
+      address_(std::move(address)),
+      sequencer_(sequencer),
+      events_(std::move(events)) {}
+
+Applier::~Applier() { node_.env().timers.cancel(timer_); }
+
+void Applier::add(Parcel parcel) {
+  bytes_ += parcel.bytes.size();
+  parcels_.push_back(std::move(parcel));
+}
+
+void Applier::note_offset(uint64_t offset) {
+  (parcels_.empty() ? offset_ : parcels_.back().end_offset) = offset;
+}
+
+void Applier::flush() {
+  // Behind one that has failed nothing is sent.
+  if (is_pausing_ || answered_ > 0) return;
+  if (sent_ < parcels_.size() && !client_) {
+    InnerClient::Owner& self = *this;
+    client_ = std::make_unique<InnerClient>(node_, address_, self, true);
+    client_db_ = DbIndex{0};
+    if (sequencer_ != nullptr) sequencer_->begin_session(client_->session());
+  }
+  for (; sent_ < parcels_.size(); ++sent_) {
+    Parcel& parcel = parcels_[sent_];
+    parcel.awaited = parcel.commands;
+    parcel.error.clear();
+    if (parcel.db != client_db_) {
+      client_db_ = parcel.db;
+      client_->send(fmt::format("SELECT {}\r\n", raw(parcel.db)));
+      ++parcel.awaited;
+    }
+    if (sequencer_ != nullptr) sequencer_->expect(parcel);
+    client_->send(parcel.bytes);
+  }
+  if (client_) client_->flush();
+}
+
+// --- replies, within the node's turn -------------------------------------------------------------
+
+void Applier::on_reply(resp::Value&& reply) {
+  if (answered_ >= sent_) return;
+  Parcel& parcel = parcels_[answered_];
+  if (!is_worth_another_try(parcel.error)) {
+    const std::string_view error = cause_of_error(resp::error_in(reply));
+    if (parcel.error.empty() || is_worth_another_try(error)) parcel.error = error;
+  }
+  if (--parcel.awaited == 0) conclude();
+}
+
+// The parcel behind those that were answered is, too.
+void Applier::conclude() {
+  const Parcel& parcel = parcels_[answered_];
+  const bool has_failed = is_worth_another_try(parcel.error);
+  if (!has_failed && !parcel.error.empty()) events_.on_refused(parcel);
+  if (has_failed && answered_ == 0) problem_ = parcel.error;
+  if (has_failed || answered_ > 0) {
+    ++answered_;
+    if (answered_ == sent_) wake(0);
+    return;
+  }
+  drop_front();
+  problem_.clear();
+  pause_us_ = 0;
+  if (parcels_.empty() || parcels_.size() == kParcelsMax / 2) wake(0);
+}
+
+void Applier::drop_front() {
+  const Parcel& parcel = parcels_.front();
+  if (parcel.end_offset != 0) offset_ = parcel.end_offset;
+  bytes_ -= parcel.bytes.size();
+  parcels_.pop_front();
+  --sent_;
+}
+
+void Applier::on_gone() {
+  client_.reset();
+  if (sequencer_ != nullptr) sequencer_->begin_session(SessionId{0});
+  for (; answered_ < sent_; ++answered_) {
+    parcels_[answered_].error = "UNCERTAIN the connection within the node was closed";
+  }
+  if (answered_ > 0) problem_ = parcels_.front().error;
+  go_on();
+}
+
+// --- outside of turns ----------------------------------------------------------------------------
+
+void Applier::wake(uint64_t delay_us) {
+  if (timer_ != TimerId{0}) return;
+  timer_ = node_.env().timers.schedule(delay_us, [this] {
+    timer_ = TimerId{0};
+    go_on();
+  });
+}
+
+void Applier::go_on() {
+  if (answered_ > 0 && answered_ == sent_) return try_again();
+  flush();
+  events_.on_progress();
+}
+
+void Applier::try_again() {
+  if (!std::exchange(is_pausing_, true)) {
+    pause_us_ = std::clamp(pause_us_ * 2, kPauseUs, kPauseMaxUs);
+    return wake(pause_us_);
+  }
+  is_pausing_ = false;
+  std::deque<Parcel> tried(
+      std::make_move_iterator(parcels_.begin()),
+      std::make_move_iterator(parcels_.begin() + static_cast<ptrdiff_t>(sent_)));
+  parcels_.erase(parcels_.begin(), parcels_.begin() + static_cast<ptrdiff_t>(sent_));
+  sent_ = answered_ = 0;
+  if (!keep_repeats(node_.commands(), tried, sequencer_ != nullptr))
+    return events_.on_lost(problem_);
+  if (sequencer_ != nullptr) sequencer_->restart_chains();
+  parcels_.insert(parcels_.begin(), std::make_move_iterator(tried.begin()),
+                  std::make_move_iterator(tried.end()));
+  bytes_ = 0;
+  for (const Parcel& parcel : parcels_) bytes_ += parcel.bytes.size();
+  flush();
+}
+
+}  // namespace quoris::server

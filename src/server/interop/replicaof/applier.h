@@ -1,0 +1,99 @@
+// Applier: brings what comes from the source into this node, or the cluster by way of it, in its
+// order.
+//
+// Many parcels are under way at a time. One that fails for a while (a primary that is away, a full
+// disk, maxmemory) holds up what is behind it until it succeeds; see repeats.h. What the node
+// refuses for good is told and passed over.
+//
+// Limits: kParcelsMax, kBytesMax; has_room() says when they are reached, and the source has to
+// wait.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/ids.h"
+#include "server/interop/replicaof/inner_client.h"
+#include "server/interop/replicaof/link_sequencer.h"
+#include "server/interop/replicaof/parcel.h"
+
+namespace quoris::server {
+
+class Node;
+
+class Applier final : private InnerClient::Owner {
+ public:
+  // More: more memory, and longer turns. Less: nodes of a cluster wait for one another more often.
+  static constexpr size_t kParcelsMax = 1'000;
+  static constexpr size_t kBytesMax = size_t{4} << 20;
+
+  struct Events {
+    // There is room again, or all is through. Outside of turns.
+    std::function<void()> on_progress;
+    // Nobody can tell any more what stands here: it has to be copied anew. Outside of turns.
+    std::function<void(const std::string& why)> on_lost;
+    // The node doesn't take a command, for good.
+    std::function<void(const Parcel& parcel)> on_refused;
+  };
+
+  // `sequencer`: of a cluster's fenced link, else null. It outlives this.
+  Applier(Node& node, std::string address, LinkSequencer* sequencer, Events events);
+  ~Applier() override;
+  Applier(const Applier&) = delete;
+  Applier& operator=(const Applier&) = delete;
+
+  [[nodiscard]] bool has_room() const {
+    return parcels_.size() < kParcelsMax && bytes_ < kBytesMax;
+  }
+
+  [[nodiscard]] bool is_through() const { return parcels_.empty(); }
+
+  void add(Parcel parcel);
+
+  // The source's stream is here up to this place, behind which there may be nothing to apply.
+  void note_offset(uint64_t offset);
+
+  // Sends what was added. REQUIRES: no turn runs.
+  void flush();
+
+  // All up to here in the source's stream is applied.
+  [[nodiscard]] uint64_t offset() const { return offset_; }
+
+  // Why it doesn't get on; empty: it does.
+  [[nodiscard]] const std::string& problem() const { return problem_; }
+
+ private:
+  void on_reply(resp::Value&& reply) override;
+  void on_gone() override;
+
+  void conclude();
+  void drop_front();
+  void wake(uint64_t delay_us);
+  void go_on();
+  void try_again();
+
+  Node& node_;
+  std::string address_;
+  LinkSequencer* sequencer_;
+  Events events_;
+  std::unique_ptr<InnerClient> client_;
+  DbIndex client_db_{0};
+  // In front those that were answered and wait for others to be, because one has failed; then those
+  // that are under way; then those that were not sent yet.
+  std::deque<Parcel> parcels_;
+  size_t answered_ = 0;
+  size_t sent_ = 0;  // with those that were answered
+  size_t bytes_ = 0;
+  uint64_t offset_ = 0;
+  std::string problem_;
+  uint64_t pause_us_ = 0;  // before the next try
+  bool is_pausing_ = false;
+  TimerId timer_{0};
+};
+
+}  // namespace quoris::server

@@ -1,0 +1,74 @@
+// CommandFeed: makes parcels of what the source's stream says: SELECT, MULTI and EXEC are
+// understood here, and what can't be taken is told instead of being sent.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/ids.h"
+#include "server/interop/replicaof/parcel.h"
+
+namespace quoris::command {
+struct Command;
+struct Translation;
+}  // namespace quoris::command
+
+namespace quoris::server {
+
+class Node;
+
+class CommandFeed {
+ public:
+  using Words = std::span<const std::string_view>;
+  // `kind`: "the command XADD, which is unknown here"; `name`: a key's.
+  using OnLeftOut = std::function<void(const std::string& kind, std::string_view name)>;
+
+  CommandFeed(Node& node, OnLeftOut on_left_out)
+      : node_(node), on_left_out_(std::move(on_left_out)) {}
+
+  // The next command. Gives a parcel where one is complete; it needs its place in the stream.
+  [[nodiscard]] std::optional<Parcel> take(Words words);
+
+  // MULTI was there, and EXEC not yet.
+  [[nodiscard]] bool is_within_transaction() const { return is_open_; }
+
+  // What follows begins a connection: after a full copy with database 0, else where it was.
+  void begin(bool is_full_copy);
+
+  // The database that the stream has selected behind the last complete command or transaction.
+  [[nodiscard]] uint64_t database() const { return is_open_ ? db_before_ : db_; }
+
+  // The stream continues with this database selected. REQUIRES: !is_within_transaction().
+  void select_database(uint64_t db) { db_ = db; }
+
+  // Keys of the snapshot, too, may be in databases that there are not.
+  [[nodiscard]] bool takes_database(uint64_t db, std::string_view key);
+
+ private:
+  [[nodiscard]] std::optional<Parcel> take_command(Words words);
+  [[nodiscard]] std::optional<Parcel> take_translated(const command::Translation& translation,
+                                                      std::string_view key);
+  [[nodiscard]] std::string reason_against(const command::Command* command, Words words) const;
+  void select(Words words);
+  void open();
+  void add_to_transaction(DbIndex db, Words words);
+  [[nodiscard]] Parcel close();
+  void note_slots(const command::Command& command, Words words);
+
+  Node& node_;
+  OnLeftOut on_left_out_;
+  uint64_t db_ = 0;
+  // The transaction at hand.
+  bool is_open_ = false;
+  bool lies_apart_ = false;  // its keys do: no transaction of a cluster can hold it
+  std::optional<Slot> slot_;
+  uint64_t db_before_ = 0;
+  Parcel transaction_;
+  DbIndex transaction_db_{0};  // behind what it holds
+};
+
+}  // namespace quoris::server

@@ -1,0 +1,75 @@
+// LinkSequencer: stamps the requests that a cluster's REPLICAOF link sends to the primaries, and
+// learns from the answers how far each partition is.
+//
+// The requests to a partition form a chain: each names its predecessor. A primary skips one that it
+// has run and refuses one whose predecessor it lacks (link_gate.h). So the link may resend any
+// command whose fate is uncertain, and another node may replay the stream from a checkpoint.
+//
+// Invariant: the front of the expected commands is the one that the link's session executes next.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "cluster/member/contract/request.h"
+#include "server/exec/link_protocol.h"
+#include "server/interop/replicaof/parcel.h"
+
+namespace quoris::server {
+
+class LinkSequencer {
+ public:
+  LinkSequencer(uint64_t generation, size_t partitions);
+
+  // --- told by the applier
+  // Commands go through this session from now on. None of an earlier session runs any more.
+  // 0: there is no session.
+  void begin_session(SessionId session);
+  // The parcel is given to the session.
+  void expect(const Parcel& parcel);
+  // Failed parcels are about to be resent. REQUIRES: all commands that were sent are answered.
+  void restart_chains();
+
+  // --- told by the request path
+  [[nodiscard]] bool is_session(uint64_t connection) const {
+    return session_ != SessionId{0} && connection == raw(session_);
+  }
+
+  // Turns a request of the command that is being routed into a stamped one, and returns the
+  // callback to submit it with.
+  [[nodiscard]] member::Ended stamp(member::Command& request, member::Ended ended);
+  // The session has executed or routed a command. `error_code`: if this node itself refused it.
+  void end_command(std::optional<std::string_view> error_code);
+
+  // A command failed without reaching a primary: no later one may run before it is resent.
+  void break_chains() { is_broken_ = true; }
+
+  // --- what the primaries have answered
+  // A partition no longer has what it acknowledged.
+  [[nodiscard]] bool has_lost_writes() const { return known_->has_lost_writes; }
+
+  [[nodiscard]] LinkPosition lowest_position() const;
+  [[nodiscard]] LinkPosition highest_position() const;
+  // Returns the newest checkpoint that all partitions have reached, if all are of one full copy.
+  [[nodiscard]] std::optional<LinkCheckpoint> common_checkpoint() const;
+
+ private:
+  struct Known {
+    std::vector<LinkMarker> markers;  // by partition
+    bool has_lost_writes = false;
+  };
+
+  uint64_t generation_;
+  SessionId session_{0};
+  std::deque<LinkMarker> expected_;
+  std::vector<LinkPosition> previous_;  // by partition
+  bool is_broken_ = false;
+  std::shared_ptr<Known> known_;  // shared with requests, which may outlive the link
+};
+
+}  // namespace quoris::server

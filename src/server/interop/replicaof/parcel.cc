@@ -1,0 +1,44 @@
+#include "server/interop/replicaof/parcel.h"
+
+#include <fmt/format.h>
+
+#include <iterator>
+#include <limits>
+
+#include "resp/request_reader.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+
+size_t databases_for_clients(Node& node) {
+  return node.cluster() != nullptr ? 1 : node.databases();
+}
+
+void Parcel::add(std::span<const std::string_view> words) {
+  ++commands;
+  size_t size = 16 + 16 * words.size();
+  for (const std::string_view word : words) size += word.size();
+  if (bytes.capacity() - bytes.size() < size) bytes.reserve(2 * bytes.size() + size);
+  fmt::format_to(std::back_inserter(bytes), "*{}\r\n", words.size());
+  for (const std::string_view word : words) {
+    fmt::format_to(std::back_inserter(bytes), "${}\r\n", word.size());
+    bytes.append(word).append("\r\n");
+  }
+}
+
+void Parcel::parse(resp::RequestReader& reader) const {
+  constexpr size_t kNoLimit = std::numeric_limits<size_t>::max() / 2;
+  reader.feed(bytes, {.bulk_max = kNoLimit, .buffer_max = kNoLimit});
+}
+
+std::string Parcel::first_words() const {
+  resp::RequestReader reader;
+  parse(reader);
+  for (const resp::RequestReader::Command& command : reader.commands()) {
+    const std::span<const std::string_view> words = reader.arguments(command);
+    if (words.size() > 1) return fmt::format("{} {}", words[0], words[1]);
+  }
+  return {};
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,433 @@
+#include "server/interop/replicaof/replicaof.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/fault_point.h"
+#include "base/planted.h"
+#include "base/text.h"
+#include "base/units.h"
+#include "cluster/member/member.h"
+#include "command/args.h"
+#include "rdb/payload.h"
+#include "server/admin/monitoring/info_sections.h"
+#include "server/exec/link_gate.h"
+#include "server/node/node.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+
+namespace {
+
+// Between two links.
+constexpr uint64_t kPauseNs = kNsPerSecond / 4;
+constexpr uint64_t kPauseMaxNs = 15 * kNsPerSecond;
+
+}  // namespace
+
+Replicaof::~Replicaof() = default;
+
+// --- what is to be copied ------------------------------------------------------------------------
+
+bool can_fence_links(Node& node) {
+  return node.shared_data() != nullptr && !node.cluster()->has_seen_first_release();
+}
+
+std::optional<SourceSetting> Replicaof::wanted() const {
+  if (node_.cluster() != nullptr) return source_in(node_.cluster()->map());
+  const HostPort& address = node_.values().replicaof;
+  if (address.host.empty()) return std::nullopt;
+  return SourceSetting{.address = address};
+}
+
+// After a restart the map may be stale, so the new process has to claim a fenced link first.
+bool Replicaof::keeps_link() const {
+  if (!source_) return false;
+  const member::Member* const cluster = node_.cluster();
+  if (cluster == nullptr) return true;
+  const bool is_this_life = !source_->is_fenced() || source_->boot == cluster->boot() ||
+                            QUORIS_PLANTED("server: an ended link is not fenced");
+  return source_->holder == cluster->number() && is_this_life;
+}
+
+void Replicaof::look() {
+  if (node_.cluster() != nullptr) {
+    const LogIndex version = node_.cluster()->map().version;
+    if (std::exchange(map_version_, version) == version) return;
+  }
+  std::optional<SourceSetting> now = wanted();
+  if (now == source_) return;
+  end();
+  source_ = std::move(now);
+  is_lost_ = false;
+  if (!keeps_link() || source_->is_fenced()) is_copying_ = false;
+  if (!source_) {
+    node_.log().write(LogLevel::notice, "this is no copy of another server any more");
+  } else if (source_->is_fenced()) {
+    node_.cluster()->exclude_first_release("a fenced REPLICAOF link");
+  }
+}
+
+void Replicaof::begin_turn() {
+  look();
+  for (const std::function<void()>& work : std::exchange(deferred_, {})) work();
+}
+
+void Replicaof::claim_if_due() {
+  member::Member* const cluster = node_.cluster();
+  if (!source_ || is_claiming_ || !can_fence_links(node_) || !cluster->has_lease()) return;
+  if (source_->is_fenced() && keeps_link()) return;
+  if (preferred_holder(cluster->map(), *source_) != cluster->number()) return;
+  QUORIS_REACHED("server: a node takes over the link to a source");
+  is_claiming_ = true;
+  cluster->propose(claim_link(cluster->map(), *source_, cluster->number(), cluster->boot()),
+                   [this](const member::ProposalResult& /*result*/) { is_claiming_ = false; });
+}
+
+void Replicaof::tick() {
+  look();
+  const bool is_serving = !node_.is_loading() && !node_.is_stopping() &&
+                          (generation() == 0 || node_.shared_data() != nullptr);
+  if (is_serving) claim_if_due();
+  if (!is_serving || !keeps_link()) return end();
+  if (sequencer_ && sequencer_->has_lost_writes()) copy_anew("a partition has lost writes");
+  const bool was_lost = std::exchange(is_lost_, false);
+  if (was_lost) end();
+  if (!applier_) begin(!was_lost);
+  if (is_resuming_ && applier_->is_through()) resume();
+  if (link_ && link_->state() == SourceLink::State::ended) link_.reset();
+  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  // Without a lease the map may be stale, and nothing stops the full copy of an unfenced link.
+  const bool is_current = node_.cluster() == nullptr || node_.cluster()->has_lease();
+  if (!link_ && now_ns >= retry_ns_ && is_current && !is_resuming_) connect();
+  if (!link_ || now_ns < told_ns_ + kNsPerSecond) return;
+  told_ns_ = now_ns;
+  if (link_->state() == SourceLink::State::stream && applier_->has_room()) add_checkpoint();
+  link_->tick();
+}
+
+// --- what clients may do -------------------------------------------------------------------------
+
+bool Replicaof::refuses_writes_of(const Caller& caller) const {
+  return is_active() && node_.values().replica_read_only && !caller.is_source;
+}
+
+bool Replicaof::is_partition_incomplete(const Caller& caller) const {
+  if (caller.is_source || QUORIS_PLANTED("server: readers see a full copy in progress")) {
+    return false;
+  }
+  // A node without a lease answers reads at ONE although its map may lack the source.
+  return (is_active() || !node_.cluster()->has_lease()) && is_within_full_copy(node_, caller.db);
+}
+
+// --- the link's session --------------------------------------------------------------------------
+
+void Replicaof::end_command(const resp::ReplyWriter& reply) {
+  if (!sequencer_) return;
+  sequencer_->end_command(reply.errors() > 0 ? std::optional(reply.last_error_code())
+                                             : std::nullopt);
+}
+
+void Replicaof::fence(topology::MapChange& change) const {
+  const auto* const set = std::get_if<topology::SetSetting>(&change);
+  if (set == nullptr || !sequencer_) return;
+  change = topology::GuardedSetting{.name = set->name,
+                                    .value = set->value,
+                                    .guard = std::string(kSourceSetting),
+                                    .seen = format_source(*source_)};
+}
+
+// --- the link ------------------------------------------------------------------------------------
+
+void Replicaof::begin(bool may_resume) {
+  if (source_->is_fenced()) {
+    sequencer_ = std::make_unique<LinkSequencer>(generation(), node_.shared_data()->partitions());
+  }
+  const std::string address = format_host_port(source_->address);
+  applier_ = std::make_unique<Applier>(
+      node_, address, sequencer_.get(),
+      Applier::Events{.on_progress =
+                          [this] {
+                            if (link_) link_->go_on();
+                          },
+                      .on_lost = [this](const std::string& why) { copy_anew(why); },
+                      .on_refused =
+                          [this](const Parcel& parcel) {
+                            const size_t code = parcel.error.find(' ');
+                            leave_out(fmt::format("what is refused with {}",
+                                                  parcel.error.substr(0, code)),
+                                      parcel.first_words());
+                          }});
+  feed_ = std::make_unique<CommandFeed>(
+      node_, [this](const std::string& kind, std::string_view name) { leave_out(kind, name); });
+  place_ = StreamPlace();
+  left_out_ = LeftOut();
+  pause_ns_ = retry_ns_ = down_since_ns_ = 0;
+  is_resuming_ = sequencer_ && may_resume;
+  if (is_resuming_) add_probe(LinkMarker());
+  if (source_->generation != source_->origin) {
+    return node_.log().write(LogLevel::notice, "this node takes over the link to {}", address);
+  }
+  node_.log().write(LogLevel::notice,
+                    "this becomes a copy of {}: all that is here is replaced by what that has",
+                    address);
+}
+
+// Continues behind what earlier links have applied since REPLICAOF, if the partitions agree.
+void Replicaof::resume() {
+  is_resuming_ = false;
+  const std::optional<LinkCheckpoint> checkpoint = sequencer_->common_checkpoint();
+  const FullCopyId copy = sequencer_->lowest_position().copy;
+  if (!checkpoint || copy.generation < source_->origin) return;
+  QUORIS_REACHED("server: a link resumes from a checkpoint");
+  copy_ = copy;
+  checkpoint_ = *checkpoint;
+  place_ = {.id = checkpoint->replication_id, .offset = checkpoint->offset};
+  feed_->select_database(checkpoint->database);
+  applier_->note_offset(checkpoint->offset);
+}
+
+LinkPosition Replicaof::position_at(uint64_t offset) const {
+  return {.copy = copy_, .is_in_stream = true, .number = offset};
+}
+
+// DBSIZE reaches every partition and changes no key: it moves their markers, and fetches them.
+void Replicaof::add_probe(const LinkMarker& marker) {
+  Parcel parcel{.end_offset = place_.offset, .marker = marker};
+  parcel.add(std::array<std::string_view, 1>{"DBSIZE"});
+  applier_->add(std::move(parcel));
+  applier_->flush();
+}
+
+// The first checkpoint after a snapshot also opens the partitions to readers.
+void Replicaof::add_checkpoint() {
+  const LinkCheckpoint checkpoint{
+      .replication_id = place_.id, .offset = place_.offset, .database = feed_->database()};
+  if (!sequencer_ || std::exchange(checkpoint_, checkpoint) == checkpoint) return;
+  add_probe({.position = position_at(place_.offset), .checkpoint = checkpoint});
+}
+
+void Replicaof::end() {
+  link_.reset();
+  applier_.reset();
+  sequencer_.reset();
+  feed_.reset();
+  parcel_.reset();
+}
+
+void Replicaof::connect() {
+  Transport* const transport = node_.edge().transport();
+  if (transport == nullptr) {
+    problem_ = "there are no connections to other servers";
+    return;
+  }
+  SourceLink::Taker& self = *this;
+  link_ = std::make_unique<SourceLink>(node_, *transport,
+                                       SourceLink::Options{.source = source_->address,
+                                                           .user = node_.values().masteruser,
+                                                           .password = node_.values().masterauth,
+                                                           .from = place_},
+                                       self);
+}
+
+// Called by the link, which goes with the next tick.
+void Replicaof::on_ended(const std::string& why) {
+  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  if (std::exchange(was_up_, false)) down_since_ns_ = now_ns;
+  pause_ns_ = std::clamp(pause_ns_ * 2, kPauseNs, kPauseMaxNs);
+  retry_ns_ = now_ns + pause_ns_;
+  if (std::exchange(problem_, why) != why) {
+    node_.log().write(LogLevel::warning, "the link to {} is down, and is tried again: {}",
+                      format_host_port(source_->address), why);
+  }
+}
+
+// Called by the applier, which goes with the next tick.
+void Replicaof::copy_anew(const std::string& why) {
+  is_lost_ = true;
+  node_.log().write(LogLevel::warning,
+                    "all is copied anew from {}: nobody can tell what became of some writes ({})",
+                    format_host_port(source_->address), why);
+}
+
+// --- what comes over it --------------------------------------------------------------------------
+
+void Replicaof::begin_snapshot() {
+  node_.log().write(LogLevel::notice, "the keys of {} are on their way",
+                    format_host_port(source_->address));
+  ++full_copies_;
+  keys_ = 0;
+  place_ = StreamPlace();
+  feed_->begin(true);
+  copy_ = {.generation = generation(), .number = full_copies_};
+  checkpoint_ = LinkCheckpoint();
+  is_copying_ = !sequencer_;
+  for (const auto& words : {std::array<std::string_view, 2>{"FLUSHALL", "ASYNC"},
+                            std::array<std::string_view, 2>{"FUNCTION", "FLUSH"}}) {
+    Parcel parcel;
+    parcel.add(words);
+    add_to_snapshot(std::move(parcel));
+  }
+}
+
+void Replicaof::add_to_snapshot(Parcel parcel) {
+  parcel.marker.position = {.copy = copy_, .number = ++snapshot_parcels_};
+  applier_->add(std::move(parcel));
+}
+
+void Replicaof::take_key(const rdb::FileKey& key) {
+  if (!key.library.empty()) {
+    Parcel parcel;
+    parcel.add(std::array<std::string_view, 4>{"FUNCTION", "LOAD", "REPLACE", key.library});
+    return add_to_snapshot(std::move(parcel));
+  }
+  ++keys_;
+  if (!feed_->takes_database(raw(key.db), key.key)) return;
+  if (!key.left_out.empty()) return leave_out(key.left_out, key.key);
+  if (!key.value.lacks.empty()) leave_out(std::string(key.value.lacks), key.key);
+  std::string payload;
+  payload.reserve(key.bytes_of_value.size() + 16);
+  payload += static_cast<char>(key.type);
+  payload += key.bytes_of_value;
+  rdb::append_footer(payload);
+  if (payload.size() > node_.data_settings().proto_max_bulk_len) {
+    return leave_out("a value above proto-max-bulk-len", key.key);
+  }
+  const std::string expiry = std::to_string(key.expire_at_ms < 0 ? 0 : key.expire_at_ms);
+  const bool has_idle = key.idle_s >= 0;
+  const std::string access = std::to_string(has_idle ? key.idle_s : key.frequency);
+  const std::array<std::string_view, 8> words{
+      "RESTORE", key.key, expiry, payload, "REPLACE", "ABSTTL", has_idle ? "IDLETIME" : "FREQ",
+      access};
+  const bool has_access = has_idle || key.frequency >= 0;
+  Parcel parcel{.db = key.db};
+  parcel.add(std::span(words).first(has_access ? words.size() : words.size() - 2));
+  add_to_snapshot(std::move(parcel));
+}
+
+void Replicaof::begin_stream(const StreamPlace& place, const rdb::FileStream* snapshot) {
+  const std::string address = format_host_port(source_->address);
+  if (snapshot != nullptr) {
+    for (uint64_t i = 0; i < snapshot->notes_of_modules(); ++i) leave_out("a module's data", "");
+    node_.log().write(LogLevel::notice, "{} of {} were read{}: its changes follow",
+                      counted(keys_, "key"), address,
+                      left_out_.empty() ? "" : fmt::format(", NOT TAKEN: {}", left_out_.counts()));
+    applier_->note_offset(place.offset);
+    feed_->select_database(snapshot->stream_database());
+    is_copying_ = false;
+  } else {
+    // The source has failed over. It vouches for the old stream up to the requested offset,
+    // but an earlier link may have applied more of it.
+    if (sequencer_ && place.id != place_.id &&
+        sequencer_->highest_position() > position_at(place_.offset)) {
+      return copy_anew("the source has a new replication id");
+    }
+    feed_->begin(false);
+    node_.log().write(LogLevel::notice, "the link to {} goes on where it was", address);
+  }
+  place_ = place;
+  pause_ns_ = 0;
+  was_up_ = true;
+  problem_.clear();
+  add_checkpoint();
+}
+
+void Replicaof::take_command(std::span<const std::string_view> words) {
+  if (!is_lost_) parcel_ = feed_->take(words);
+}
+
+void Replicaof::note_offset(uint64_t offset) {
+  if (is_lost_) return;
+  if (parcel_) {
+    parcel_->end_offset = offset;
+    parcel_->marker.position = position_at(offset);
+    applier_->add(std::move(*parcel_));
+    parcel_.reset();
+  } else if (!feed_->is_within_transaction()) {
+    applier_->note_offset(offset);
+  }
+  if (!feed_->is_within_transaction()) place_.offset = offset;
+}
+
+void Replicaof::leave_out(const std::string& kind, std::string_view name) {
+  if (!left_out_.add(kind, name)) return;
+  constexpr size_t kNameShown = 80;
+  node_.log().write(LogLevel::warning, "NOT TAKEN from {}: {}{}",
+                    format_host_port(source_->address), kind,
+                    name.empty() ? "" : ": " + quote_for_display(name.substr(0, kNameShown)));
+}
+
+// --- what is said of it --------------------------------------------------------------------------
+
+bool Replicaof::is_up() const {
+  if (!link_ || link_->state() != SourceLink::State::stream) return false;
+  return !sequencer_ || sequencer_->lowest_position() >= position_at(0);
+}
+
+void Replicaof::write_info(InfoWriter& out) const {
+  using State = SourceLink::State;
+  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  const auto seconds_since = [now_ns](uint64_t then_ns) {
+    return static_cast<int64_t>((now_ns - then_ns) / kNsPerSecond);
+  };
+  const State state = link_ ? link_->state() : State::ended;
+  const bool is_syncing =
+      state == State::waiting || state == State::snapshot || state == State::settling;
+  out.add("master_host", source_->address.host);
+  out.add("master_port", source_->address.port);
+  out.add("master_link_status", is_up() ? "up" : "down");
+  out.add("master_last_io_seconds_ago", is_up() ? seconds_since(link_->heard_ns()) : -1);
+  out.add("master_sync_in_progress", is_syncing ? 1 : 0);
+  out.add("slave_read_repl_offset", place_.offset);
+  out.add("slave_repl_offset", applier_ ? applier_->offset() : 0);
+  if (is_syncing) {
+    const SourceLink::Progress& progress = link_->progress();
+    const double share = progress.total == 0 ? 0
+                                             : static_cast<double>(progress.read) /
+                                                   static_cast<double>(progress.total);
+    out.add("master_sync_total_bytes", progress.total);
+    out.add("master_sync_read_bytes", progress.read);
+    out.add("master_sync_left_bytes", progress.total == 0 ? 0 : progress.total - progress.read);
+    out.add_decimal("master_sync_perc", share * 100);
+    out.add("master_sync_last_io_seconds_ago", seconds_since(link_->heard_ns()));
+  }
+  if (!is_up()) {
+    out.add("master_link_down_since_seconds",
+            down_since_ns_ == 0 ? -1 : seconds_since(down_since_ns_));
+  }
+  out.add("slave_priority", 0);  // a Sentinel of the source must never promote this node
+  out.add("slave_read_only", node_.values().replica_read_only ? 1 : 0);
+  out.add("replica_announced", 1);
+}
+
+void Replicaof::write_more_info(InfoWriter& out) const {
+  if (!keeps_link()) {
+    const topology::Member* const keeper = node_.cluster()->map().find(source_->holder);
+    return out.add("master_link_node", keeper == nullptr ? "?" : keeper->name);
+  }
+  out.add("master_link_problem",
+          applier_ && !applier_->problem().empty() ? applier_->problem() : problem_);
+  out.add(Aliased{"master_full_syncs", "master_full_copies"}, full_copies_);
+  out.add("master_not_taken", left_out_.total());
+  out.add("master_not_taken_kinds", left_out_.counts());
+}
+
+void Replicaof::write_role(resp::ReplyWriter& reply) const {
+  using State = SourceLink::State;
+  const State state = link_ ? link_->state() : State::ended;
+  std::string_view name = "sync";
+  if (state == State::ended) name = "connect";
+  if (state == State::connecting || state == State::greeting) name = "connecting";
+  if (state == State::stream) name = "connected";
+  reply.array(5);
+  reply.bulk("slave");
+  reply.bulk(source_->address.host);
+  reply.integer(source_->address.port);
+  reply.bulk(name);
+  reply.integer(is_up() ? static_cast<int64_t>(applier_->offset()) : -1);
+}
+
+}  // namespace quoris::server

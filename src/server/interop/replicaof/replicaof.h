@@ -1,0 +1,175 @@
+// Replicaof: this node, or its whole cluster, as a copy of a Redis or Valkey (REPLICAOF): the way
+// to move in while the old server goes on.
+//
+// A node alone copies what the setting `replicaof` says. In a cluster the map says it, and which
+// node keeps the link; that one writes through the cluster like any client. Meanwhile clients only
+// read (`replica-read-only`), on all nodes, and no key expires by itself: the source says when one
+// does.
+//
+// A link that ends is made again after a while, and goes on where it stood if the source still has
+// what was missed; else all is copied anew, in place of what is here. In a cluster the
+// primaries fence the link and record how far they are (link_sequencer.h), so that another node can
+// take it over and continue the stream.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/host_port.h"
+#include "base/ids.h"
+#include "base/left_out.h"
+#include "resp/reply_writer.h"
+#include "server/interop/replicaof/applier.h"
+#include "server/interop/replicaof/command_feed.h"
+#include "server/interop/replicaof/link_sequencer.h"
+#include "server/interop/replicaof/source_link.h"
+#include "server/runtime/caller.h"
+#include "server/runtime/source_setting.h"
+
+namespace quoris::server {
+
+class InfoWriter;
+class Node;
+
+inline constexpr std::string_view kAlreadyConnectedReply =
+    "+OK Already connected to specified master\r\n";
+
+// The node's cluster can use a fenced link: it replicates its data, and no member is too old.
+[[nodiscard]] bool can_fence_links(Node& node);
+
+class Replicaof final : private SourceLink::Taker {
+ public:
+  explicit Replicaof(Node& node) : node_(node) {}
+
+  ~Replicaof() override;
+  Replicaof(const Replicaof&) = delete;
+  Replicaof& operator=(const Replicaof&) = delete;
+
+  // Another server says what the data is.
+  [[nodiscard]] bool is_active() const { return source_.has_value(); }
+
+  // The server; REQUIRES: is_active().
+  [[nodiscard]] const HostPort& source() const { return source_->address; }
+
+  [[nodiscard]] bool refuses_writes_of(const Caller& caller) const;
+
+  // The generation of the cluster's link; 0: there is none, or it is unfenced.
+  [[nodiscard]] uint64_t generation() const { return source_ ? source_->generation : 0; }
+
+  // The caller gets -LOADING, because this node is making a full copy over an unfenced link.
+  [[nodiscard]] bool hides_node_from(const Caller& caller) const {
+    return is_copying_ && !caller.is_source;
+  }
+
+  // The same because the caller's partition is in the middle of a full copy.
+  [[nodiscard]] bool hides_partition_from(const Caller& caller) const {
+    return (source_ || caller.keeps_expired) && is_partition_incomplete(caller);
+  }
+
+  // Looks at what the settings or the map say now. REQUIRES: no command on data runs.
+  void look();
+
+  // In a cluster: called before the data path enters the newest map, so that both go by the same.
+  void begin_turn();
+
+  // Runs `work` in the next begin_turn(): requests that it submits carry the newest map.
+  void at_next_turn(std::function<void()> work) { deferred_.push_back(std::move(work)); }
+
+  // --- for the request path of the link's session
+  // Returns null unless the connection is the session of a fenced link.
+  [[nodiscard]] LinkSequencer* sequencer_of(uint64_t connection) {
+    return sequencer_ && sequencer_->is_session(connection) ? sequencer_.get() : nullptr;
+  }
+
+  // The session has executed or routed a command; `reply` has what this node answered itself.
+  void end_command(const resp::ReplyWriter& reply);
+  // Makes a change of the map that the session asks for depend on the link being current.
+  void fence(topology::MapChange& change) const;
+
+  // Some times a second.
+  void tick();
+
+  // This node holds the link to the source.
+  [[nodiscard]] bool keeps_link() const;
+  // The link is connected and streams changes.
+  [[nodiscard]] bool is_up() const;
+
+  // REQUIRES: is_active().
+  [[nodiscard]] const HostPort& source_address() const { return source_->address; }
+
+  // The fields that Redis has between `role` and `connected_slaves`.
+  void write_info(InfoWriter& out) const;
+  // Ours, behind Redis's.
+  void write_more_info(InfoWriter& out) const;
+  // ROLE.
+  void write_role(resp::ReplyWriter& reply) const;
+
+ private:
+  // --- SourceLink::Taker
+  [[nodiscard]] bool has_room() override { return applier_->has_room(); }
+
+  [[nodiscard]] bool is_through() override { return applier_->is_through(); }
+
+  [[nodiscard]] uint64_t applied_offset() override { return applier_->offset(); }
+
+  void begin_snapshot() override;
+  void take_key(const rdb::FileKey& key) override;
+  void begin_stream(const StreamPlace& place, const rdb::FileStream* snapshot) override;
+  void take_command(std::span<const std::string_view> words) override;
+  void note_offset(uint64_t offset) override;
+
+  void end_share() override { applier_->flush(); }
+
+  void on_ended(const std::string& why) override;
+
+  [[nodiscard]] std::optional<SourceSetting> wanted() const;
+  [[nodiscard]] bool is_partition_incomplete(const Caller& caller) const;
+  void claim_if_due();
+  void begin(bool may_resume);
+  void resume();
+  void add_to_snapshot(Parcel parcel);
+  void add_probe(const LinkMarker& marker);
+  void add_checkpoint();
+  [[nodiscard]] LinkPosition position_at(uint64_t offset) const;
+  void end();
+  void connect();
+  void copy_anew(const std::string& why);
+  void leave_out(const std::string& kind, std::string_view name);
+
+  Node& node_;
+  std::optional<SourceSetting> source_;
+  LogIndex map_version_{0};  // that source_ is from
+  std::vector<std::function<void()>> deferred_;
+  bool is_claiming_ = false;
+
+  // Of the node that keeps the link.
+  std::unique_ptr<LinkSequencer> sequencer_;  // null: the link is unfenced
+  std::unique_ptr<Applier> applier_;
+  std::unique_ptr<CommandFeed> feed_;
+  std::unique_ptr<SourceLink> link_;  // null: the next one is made at retry_ns_
+  StreamPlace place_;                 // where the next link goes on
+  std::optional<Parcel> parcel_;      // of the command at hand
+  FullCopyId copy_;
+  uint64_t snapshot_parcels_ = 0;
+  LinkCheckpoint checkpoint_;  // the last one that was sent
+  bool is_resuming_ = false;   // the partitions are being asked how far they are
+  bool is_copying_ = false;    // over an unfenced link
+  LeftOut left_out_;
+  uint64_t keys_ = 0;  // of the last snapshot
+  uint64_t full_copies_ = 0;
+  uint64_t retry_ns_ = 0;
+  uint64_t pause_ns_ = 0;
+  uint64_t told_ns_ = 0;        // when the source last heard of us
+  uint64_t down_since_ns_ = 0;  // 0: it was never up
+  bool was_up_ = false;
+  bool is_lost_ = false;  // all is to be copied anew
+  std::string problem_;   // why there is no link
+};
+
+}  // namespace quoris::server

@@ -1,0 +1,290 @@
+#include "server/interop/replicaof/source_link.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "base/units.h"
+#include "command/args.h"
+#include "resp/reply_writer.h"
+#include "server/node/node.h"
+#include "server/settings/client_port.h"
+
+namespace quoris::server {
+
+namespace {
+
+using command::is;
+
+// A source says something every ten seconds at least, and while it makes a snapshot as well.
+constexpr uint64_t kSilenceNs = 60 * kNsPerSecond;
+
+constexpr size_t kLineMax = 4096;
+constexpr size_t kMarkSize = 40;
+
+std::string shown_line(std::string_view line) {
+  constexpr size_t kLineShown = 200;
+  return quote_for_display(line.substr(0, kLineShown));
+}
+
+}  // namespace
+
+SourceLink::SourceLink(Node& node, Transport& transport, Options options, Taker& taker)
+    : node_(node),
+      options_(std::move(options)),
+      taker_(taker),
+      heard_ns_(node.env().clock.monotonic_ns()) {
+  if (!options_.password.empty()) {
+    std::vector<std::string> login{"AUTH", options_.password};
+    if (!options_.user.empty()) login.insert(login.begin() + 1, options_.user);
+    greetings_.push_back(std::move(login));
+  }
+  greetings_.push_back({"PING"});
+  // Only a node of a Redis Cluster answers with a number.
+  greetings_.push_back({"CLUSTER", "COUNTKEYSINSLOT", "0"});
+  greetings_.push_back({"REPLCONF", "listening-port", std::to_string(client_port(node.values()))});
+  greetings_.push_back({"REPLCONF", "capa", "eof", "capa", "psync2"});
+  // Valkey writes its snapshot for this version. Without one it has no way to say when fields
+  // expire, and breaks off. Redis answers with an error, which does no harm.
+  greetings_.push_back({"REPLCONF", "version", "9.0.0"});
+  const StreamPlace& from = options_.from;
+  if (from.id.empty()) {
+    greetings_.push_back({"PSYNC", "?", "-1"});
+  } else {
+    greetings_.push_back({"PSYNC", from.id, std::to_string(from.offset + 1)});
+  }
+  stream_ = transport.connect(options_.source, *this);
+}
+
+// --- the connection ------------------------------------------------------------------------------
+
+void SourceLink::fail(const std::string& why) {
+  if (state_ == State::ended) return;
+  state_ = State::ended;
+  stream_.reset();
+  taker_.on_ended(why);
+}
+
+void SourceLink::say(std::span<const std::string_view> words) {
+  ByteChain bytes;
+  resp::ReplyWriter writer(bytes, resp::Protocol::resp2);
+  writer.array(words.size());
+  for (const std::string_view word : words) writer.bulk(word);
+  stream_->write(std::move(bytes));
+}
+
+void SourceLink::say_next() {
+  const std::vector<std::string>& next = greetings_.front();
+  const std::vector<std::string_view> words(next.begin(), next.end());
+  say(words);
+}
+
+void SourceLink::on_connected() {
+  heard_ns_ = node_.env().clock.monotonic_ns();
+  state_ = State::greeting;
+  say_next();
+}
+
+bool SourceLink::wants_more() const {
+  if (state_ == State::settling) return false;
+  if (state_ == State::snapshot && is_all_there()) return false;
+  if (state_ != State::snapshot && state_ != State::stream) return true;
+  return taker_.has_room();
+}
+
+std::span<char> SourceLink::read_buffer() {
+  has_stopped_ = !wants_more();
+  if (has_stopped_) return {};
+  return buffer_;
+}
+
+void SourceLink::on_read(size_t count) {
+  heard_ns_ = node_.env().clock.monotonic_ns();
+  std::string_view bytes(buffer_.data(), count);
+  while (!bytes.empty() && state_ < State::snapshot) {
+    const size_t end = bytes.find('\n');
+    line_ += bytes.substr(0, end);
+    if (line_.size() > kLineMax) return fail("it speaks another protocol: " + shown_line(line_));
+    if (end == std::string_view::npos) return;
+    bytes.remove_prefix(end + 1);
+    std::string line = std::exchange(line_, {});
+    if (line.ends_with('\r')) line.pop_back();
+    // While it prepares something it sends empty lines.
+    if (!line.empty()) take_line(line);
+  }
+  if (state_ == State::snapshot) {
+    take_snapshot(bytes);
+  } else if (state_ == State::stream) {
+    take_stream(bytes);
+  }
+}
+
+void SourceLink::go_on() {
+  if (state_ == State::snapshot) read_keys();
+  if (state_ == State::settling && taker_.is_through()) begin_stream();
+  if (state_ == State::stream) read_commands();
+  if (state_ == State::ended || !has_stopped_ || !wants_more()) return;
+  has_stopped_ = false;
+  stream_->resume_reading();
+}
+
+void SourceLink::tick() {
+  if (state_ == State::ended) return;
+  // What we don't read can't be heard.
+  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  if (has_stopped_) heard_ns_ = now_ns;
+  if (now_ns > heard_ns_ + kSilenceNs) return fail("nothing was heard for a minute");
+  if (state_ == State::stream) return acknowledge();
+  if (state_ != State::snapshot && state_ != State::settling) return;
+  ByteChain sign_of_life;
+  sign_of_life.append("\n");
+  stream_->write(std::move(sign_of_life));
+}
+
+// --- greetings -----------------------------------------------------------------------------------
+
+void SourceLink::take_line(std::string_view line) {
+  if (state_ == State::waiting) return take_header(line);
+  if (greetings_.front().front() == "PSYNC") return take_psync_answer(line);
+  take_answer(line);
+}
+
+void SourceLink::take_answer(std::string_view line) {
+  const bool asks_for_cluster = greetings_.front().front() == "CLUSTER";
+  if (asks_for_cluster && line.front() == ':') {
+    return fail(
+        "it is a node of a Redis Cluster and has only one shard: run `quoris import` with the "
+        "files of each shard");
+  }
+  const bool is_needed = greetings_.front().front() != "REPLCONF" && !asks_for_cluster;
+  if (line.front() == '-' && is_needed) {
+    const bool wants_password = line.starts_with("-NOAUTH");
+    return fail(fmt::format("it answers {} with {}{}", greetings_.front().front(), shown_line(line),
+                            wants_password ? ": `masterauth` is to be its password" : ""));
+  }
+  if (line.front() != '-' && line.front() != '+') {
+    return fail("it speaks another protocol: " + shown_line(line));
+  }
+  greetings_.pop_front();
+  say_next();
+}
+
+void SourceLink::take_psync_answer(std::string_view line) {
+  const auto words = split_arguments(line);
+  if (words && words->size() == 3 && words->front() == "+FULLRESYNC") {
+    const auto offset = parse_uint64((*words)[2]);
+    if (!offset) return fail("it answers PSYNC with " + shown_line(line));
+    place_ = {.id = (*words)[1], .offset = *offset};
+    state_ = State::waiting;
+    return;
+  }
+  if (words && !words->empty() && words->front() == "+CONTINUE" && !options_.from.id.empty()) {
+    place_ = options_.from;
+    if (words->size() > 1) place_.id = (*words)[1];
+    return begin_stream();
+  }
+  fail("it answers PSYNC with " + shown_line(line));
+}
+
+// --- the snapshot --------------------------------------------------------------------------------
+
+// "$1234", or "$EOF:" and what stands at its end.
+void SourceLink::take_header(std::string_view line) {
+  constexpr std::string_view kMarked = "$EOF:";
+  if (line.starts_with(kMarked) && line.size() == kMarked.size() + kMarkSize) {
+    mark_ = line.substr(kMarked.size());
+  } else {
+    const auto size = line.front() == '$' ? parse_uint64(line.substr(1)) : std::nullopt;
+    if (!size || *size == 0) return fail("it announces a snapshot with " + shown_line(line));
+    progress_.total = *size;
+  }
+  file_ = std::make_unique<rdb::FileStream>(node_.values().client_query_buffer_limit);
+  state_ = State::snapshot;
+}
+
+void SourceLink::take_snapshot(std::string_view bytes) {
+  if (mark_.empty()) {
+    const size_t left = progress_.total - progress_.read;
+    if (bytes.size() > left) ahead_ = bytes.substr(left);
+    bytes = bytes.substr(0, left);
+  } else {
+    tail_ += bytes.substr(bytes.size() - std::min(bytes.size(), kMarkSize));
+    if (tail_.size() > kMarkSize) tail_.erase(0, tail_.size() - kMarkSize);
+  }
+  progress_.read += bytes.size();
+  file_->add(bytes);
+  go_on();
+}
+
+bool SourceLink::is_all_there() const {
+  return mark_.empty() ? progress_.read == progress_.total : tail_ == mark_;
+}
+
+void SourceLink::read_keys() {
+  const bool all_there = is_all_there();
+  while (!is_file_read_ && taker_.has_room()) {
+    rdb::FileKey key;
+    const auto found = file_->next(key, all_there);
+    if (!found) return fail("its snapshot can't be read: " + found.error().message);
+    if (*found == rdb::FileStream::Found::nothing) break;
+    if (!std::exchange(has_snapshot_begun_, true)) taker_.begin_snapshot();
+    if (*found == rdb::FileStream::Found::key) taker_.take_key(key);
+    is_file_read_ = *found == rdb::FileStream::Found::end;
+  }
+  taker_.end_share();
+  if (is_file_read_ && all_there) end_snapshot();
+}
+
+void SourceLink::end_snapshot() {
+  if (file_->rest() != mark_) return fail("its snapshot goes on behind its end");
+  state_ = State::settling;
+}
+
+// --- the stream ----------------------------------------------------------------------------------
+
+void SourceLink::begin_stream() {
+  state_ = State::stream;
+  received_ = place_.offset;
+  taker_.begin_stream(place_, file_.get());
+  file_.reset();
+  acknowledge();
+  if (!ahead_.empty()) take_stream(std::exchange(ahead_, {}));
+}
+
+void SourceLink::take_stream(std::string_view bytes) {
+  if (bytes.empty()) return;
+  received_ += bytes.size();
+  const resp::RequestLimits limits{.bulk_max = node_.data_settings().proto_max_bulk_len,
+                                   .buffer_max = node_.values().client_query_buffer_limit};
+  if (reader_.feed(bytes, limits) == resp::ReadStatus::over_limit) {
+    return fail("one of its commands is larger than client-query-buffer-limit allows");
+  }
+  go_on();
+}
+
+void SourceLink::read_commands() {
+  while (!reader_.commands().empty() && taker_.has_room()) {
+    const std::span<const std::string_view> words = reader_.arguments(reader_.commands().front());
+    const bool asks = words.size() > 1 && is(words[0], "REPLCONF") && is(words[1], "GETACK");
+    taker_.take_command(words);
+    reader_.drop(1);
+    const uint64_t offset = received_ - reader_.buffered();
+    taker_.note_offset(offset);
+    if (asks) asked_at_ = offset;
+  }
+  taker_.end_share();
+  if (reader_.commands().empty() && !reader_.error().empty()) {
+    return fail(fmt::format("its stream is damaged: {}", reader_.error()));
+  }
+  if (asked_at_ && taker_.applied_offset() >= *asked_at_) acknowledge();
+}
+
+void SourceLink::acknowledge() {
+  asked_at_.reset();
+  const std::string offset = std::to_string(taker_.applied_offset());
+  say(std::array<std::string_view, 3>{"REPLCONF", "ACK", offset});
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,60 @@
+// CopyCounts: WAIT and WAITAOF in a cluster: how many replicas have all that was written before.
+//
+// A read that changes nothing is asked of the partitions at level QUORUM, then at ALL: its answer
+// comes when so many copies have everything before it. The connection's next command waits.
+// After the read at QUORUM, WAITAOF asks the nodes for an fsync instead (fsync_reports.h).
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "base/consistency.h"
+#include "server/connection/replies.h"
+#include "server/routing/fsync_reports.h"
+
+namespace quoris::server {
+
+class Node;
+class Router;
+
+// The arguments of WAIT or WAITAOF.
+struct CopyWait {
+  bool needs_fsync = false;  // WAITAOF
+  CopyCount wanted;
+  int64_t timeout_ms = 0;  // 0: none
+
+  [[nodiscard]] bool is_met_by(const CopyCount& count) const {
+    return count.primaries >= wanted.primaries && count.replicas >= wanted.replicas;
+  }
+
+  void write_reply(resp::ReplyWriter& reply, const CopyCount& count) const;
+};
+
+class CopyCounts {
+ public:
+  CopyCounts(Node& node, Router& router) : node_(node), router_(router) {}
+
+  // Answers the session once enough copies have it all, or the time is up.
+  void wait(Session& session, const CopyWait& request);
+
+ private:
+  struct Waiter {
+    SlotId slot;
+    CopyWait request;
+    CopyCount known;
+    std::optional<FsyncTally> tally;
+    unsigned fsync_rounds = 0;
+    bool is_answered = false;
+  };
+
+  void ask(const std::shared_ptr<Waiter>& waiter, Level level);
+  void on_confirmed(const std::shared_ptr<Waiter>& waiter, Level level);
+  void ask_for_fsync(const std::shared_ptr<Waiter>& waiter);
+  void answer(Waiter& waiter);
+
+  Node& node_;
+  Router& router_;
+};
+
+}  // namespace quoris::server

@@ -1,0 +1,302 @@
+#include "server/routing/executor.h"
+
+#include <algorithm>
+
+#include "base/assert.h"
+#include "base/fault_point.h"
+#include "base/field_codec.h"
+#include "base/planted.h"
+#include "base/units.h"
+#include "command/errors.h"
+#include "server/admin/commands/admin_commands.h"
+#include "server/exec/expiring_reads.h"
+#include "server/exec/link_gate.h"
+#include "server/exec/wait_again.h"
+#include "server/interop/replicaof/repeats.h"
+#include "server/node/node.h"
+#include "server/routing/shared_data.h"
+#include "server/routing/tracing/tracer.h"
+
+namespace quoris::server {
+
+namespace {
+
+// Notes that a command has to wait. Whoever asked for it waits, not this node.
+class NotingBlocker final : public command::Blocker {
+ public:
+  // `words`: of the command, once it runs.
+  NotingBlocker(FarWaits& waits, NodeNumber node, DbIndex db,
+                const std::vector<std::string_view>& words, TakerAnswer& answer, bool has_waited)
+      : waits_(waits),
+        node_(node),
+        db_(db),
+        words_(words),
+        answer_(answer),
+        has_waited_(has_waited) {}
+
+  [[nodiscard]] bool runs_again() const override { return has_waited_; }
+
+  void wait(const command::WaitRequest& request) override {
+    answer_.waits = true;
+    answer_.timeout_ms = request.timeout_ms;
+    answer_.type = raw(request.type);
+    for (uint32_t i = 0; i < words_.size(); ++i) {
+      // The views of a request are of the command's words, never copies.
+      const auto is_word = [&](std::string_view key) {
+        return key.data() == words_[i].data() && key.size() == words_[i].size();
+      };
+      if (std::ranges::any_of(request.keys, is_word)) answer_.keys.push_back(i);
+    }
+    again_ = WaitAgain::of(request);
+    waits_.note_interest(node_, db_, request.keys);
+  }
+
+  // What the answer ends with.
+  [[nodiscard]] std::string encoded() const {
+    std::string bytes = encode_fields(answer_);
+    if (again_.is_set()) append_fields(bytes, again_);
+    return bytes;
+  }
+
+ private:
+  FarWaits& waits_;
+  NodeNumber node_;
+  DbIndex db_;
+  const std::vector<std::string_view>& words_;
+  TakerAnswer& answer_;
+  bool has_waited_;
+  WaitAgain again_;
+};
+
+// Changes are those of this client meanwhile, if it has a number.
+class FarClientRuns {
+ public:
+  FarClientRuns(Tracking& tracking, const member::Asker& client)
+      : tracking_(tracking), is_told_(client.client != 0) {
+    if (is_told_) tracking_.set_far_client(client);
+  }
+
+  ~FarClientRuns() {
+    if (is_told_) tracking_.set_far_client({});
+  }
+
+  FarClientRuns(const FarClientRuns&) = delete;
+  FarClientRuns& operator=(const FarClientRuns&) = delete;
+
+ private:
+  Tracking& tracking_;
+  bool is_told_;
+};
+
+}  // namespace
+
+void Executor::begin(FarRequestReader& request, PartitionIndex partition, ForwardedCaller& caller) {
+  QUORIS_ASSERT(node_.knows_time());  // the first lease has waited for it
+  caller.db = DbIndex{raw(partition)};
+  caller.protocol = request.protocol();
+  caller.no_touch = request.no_touch();
+  if (request.user()) [[unlikely]]
+    caller.bound_by = node_.rights().rules_of(*request.user());
+  node_.dispatcher().begin_batch();
+}
+
+void Executor::execute(PartitionIndex partition, std::string_view content, std::string& reply) {
+  // Many short requests in one frame hold the loop as long as one slow command does.
+  if (node_.dispatcher().clock_ns() > breathed_ns_ + kNsPerMs) {
+    breathed_ns_ = node_.dispatcher().clock_ns();
+    node_.breather().breathe();
+  }
+  FarRequestReader request(content);
+  const FarClientRuns client(node_.tracking(), {.node = origin_, .client = request.client()});
+  if (request.trace() != 0) [[unlikely]]
+    return run_traced(request, partition, reply);
+  run(request, partition, reply);
+}
+
+void Executor::run_traced(FarRequestReader& request, PartitionIndex partition, std::string& reply) {
+  const member::Replication& replication = node_.shared_data()->replication();
+  const uint64_t before = replication.copy(partition).place.count;
+  TracedRuns& runs = node_.tracer().runs();
+  const uint64_t number = runs.begin(origin_, request.trace(), partition);
+  run(request, partition, reply);
+  runs.end(number, replication.copy(partition).place.count != before);
+}
+
+bool Executor::has_only_read() const { return node_.dispatcher().has_only_read(); }
+
+uint64_t Executor::take_traced() { return node_.tracer().runs().take_last(); }
+
+void Executor::on_answered(uint64_t run) { node_.tracer().runs().note_answered(run); }
+
+member::Asker Executor::asker() const { return node_.tracking().asker(); }
+
+void Executor::on_changed(const member::Changed& changed) { node_.tracking().on_changed(changed); }
+
+void Executor::run_from_link(FarRequestReader& request, PartitionIndex partition,
+                             std::string& reply) {
+  const auto stamp = decode_fields<LinkStamp>(request.word());
+  FarRequestReader inner(request.word());
+  if (!stamp || stamp->generation == 0 || inner.kind() == FarKind::from_link) return;
+  const auto run_inner = [&](std::string& inner_reply) {
+    run(inner, partition, inner_reply, true);
+    if (inner.kind() != FarKind::transaction) return !is_passing_refusal(inner_reply);
+    const auto answer = decode_fields<TransactionAnswer>(inner_reply);
+    return answer && (answer->ran || !is_passing_refusal(answer->replies.front()));
+  };
+  reply = encode_fields(admit_link_request(node_, DbIndex{raw(partition)}, *stamp, run_inner));
+}
+
+void Executor::run(FarRequestReader& request, PartitionIndex partition, std::string& reply,
+                   bool is_from_link) {
+  if (request.kind() == FarKind::from_link) return run_from_link(request, partition, reply);
+  ForwardedCaller caller(std::string(request.address()), std::string(request.name()));
+  caller.is_source = is_from_link;
+  begin(request, partition, caller);
+  if (request.kind() == FarKind::versions) return tell_versions(request, caller.db, reply);
+  if (request.kind() == FarKind::writes) return take_writes(request, partition, reply);
+  if (request.kind() == FarKind::transaction) return run_transaction(request, caller, reply);
+  if (request.kind() == FarKind::taker) return run_taker(request, caller, reply);
+  if (request.kind() == FarKind::in_line) {
+    if (node_.shared_data()->replication().has_all_copies(partition)) reply = kInLine;
+    return;
+  }
+  ByteChain bytes;
+  resp::ReplyWriter writer(bytes, caller.protocol);
+  if (request.kind() == FarKind::debug_object) {
+    write_debug_object(node_, caller.db, request.word(), writer);
+  } else {
+    run_command(request, caller, writer);
+  }
+  bytes.copy_to(reply);
+}
+
+bool Executor::read(PartitionIndex partition, std::string_view content, std::string& reply) {
+  FarRequestReader request(content);
+  ForwardedCaller caller(std::string(request.address()), std::string(request.name()));
+  begin(request, partition, caller);
+  caller.keeps_expired = true;
+  ByteChain bytes;
+  resp::ReplyWriter writer(bytes, caller.protocol);
+  run_command(request, caller, writer, command::readonly);
+  bytes.copy_to(reply);
+  const command::Command* const command =
+      arguments_.empty() ? nullptr : node_.commands().find_original_request(arguments_);
+  if (command == nullptr || !command->arity_fits(arguments_.size())) return true;
+  if (!meets_expired(node_.store().db(caller.db), *command, arguments_, node_.data_time_ms())) {
+    return true;
+  }
+  QUORIS_REACHED("server: a replica leaves the read of an expired key to the primary");
+  return QUORIS_PLANTED("server: a replica answers a read by its own view of expiry");
+}
+
+void Executor::settle(const member::Ticket& ticket, PartitionIndex partition,
+                      member::Outcome outcome, std::string&& content) {
+  node_.shared_data()->router().settle(ticket, partition, outcome, std::move(content));
+}
+
+void Executor::run_command(FarRequestReader& request, ForwardedCaller& caller,
+                           resp::ReplyWriter& reply, uint32_t needs) {
+  request.words(arguments_);
+  const command::Command* command =
+      arguments_.empty() ? nullptr : node_.commands().find_original_request(arguments_);
+  // Only a node with another version asks for what this one doesn't have.
+  if (command == nullptr || command->spec->handler == nullptr ||
+      !command->arity_fits(arguments_.size()) || (command->flags & needs) != needs) {
+    return reply.error(command::errors::kNotKnownThere);
+  }
+  node_.dispatcher().run_for(caller, *command, arguments_, reply);
+}
+
+void Executor::run_taker(FarRequestReader& request, ForwardedCaller& caller, std::string& reply) {
+  TakerAnswer answer;
+  const NodeNumber asker{static_cast<uint16_t>(request.number())};
+  const uint64_t awaited = request.number();
+  NotingBlocker blocker(node_.shared_data()->router().waits(), asker, caller.db, arguments_, answer,
+                        awaited != 0);
+  caller.blocker = &blocker;
+  ByteChain bytes;
+  resp::ReplyWriter writer(bytes, caller.protocol);
+  if (awaited != 0) {
+    // As on a node alone: a key that holds something else lets it wait on, but for a stream.
+    arguments_.clear();
+    const std::string_view key = request.word();
+    const bool is_stream = awaited == raw(store::Type::stream) + uint64_t{1};
+    store::Keyspace& keyspace = node_.store().db(caller.db);
+    const store::Entry* const entry = keyspace.find(keyspace.hashed(key));
+    const bool is_filled = entry != nullptr && raw(entry->type()) + uint64_t{1} == awaited &&
+                           !entry->is_expired(node_.now_ms());
+    if (!is_filled && !is_stream) {
+      blocker.wait({.keys = {&key, 1}, .type = static_cast<store::Type>(awaited - 1)});
+      reply = encode_fields(answer);
+      return;
+    }
+  }
+  run_command(request, caller, writer);
+  bytes.copy_to(answer.reply);
+  reply = blocker.encoded();
+}
+
+void Executor::run_transaction(FarRequestReader& request, ForwardedCaller& caller,
+                               std::string& reply) {
+  WatchedKeys watched;
+  const store::Keyspace& keyspace = node_.store().db(caller.db);
+  for (uint64_t left = request.number(); left > 0 && request.is_good(); --left) {
+    const std::string_view key = request.word();
+    watched.add(caller.db, keyspace.hashed(key), store::Version{request.number()});
+  }
+  Transaction transaction;
+  while (request.is_good() && !request.at_end()) {
+    request.words(arguments_);
+    const command::Command* command =
+        arguments_.empty() ? nullptr : node_.commands().find_original_request(arguments_);
+    if (command == nullptr || command->spec->handler == nullptr ||
+        !command->arity_fits(arguments_.size())) {
+      break;
+    }
+    transaction.add(*command, arguments_, node_.scripts().flags_of(*command, arguments_));
+  }
+  ByteChain bytes;
+  resp::ReplyWriter writer(bytes, caller.protocol);
+  std::vector<size_t> ends;
+  if (request.is_good() && request.at_end()) {
+    node_.dispatcher().run_for(caller, transaction, watched, writer, &ends);
+  } else {
+    writer.error(command::errors::kNotKnownThere);
+  }
+  std::string text;
+  bytes.copy_to(text);
+  // Of a transaction without commands on data: it may still have watched what has changed.
+  TransactionAnswer answer{.ran = !ends.empty() || text == "*0\r\n", .replies = {}};
+  if (answer.ran) {
+    // Behind the array's head.
+    size_t begin = text.find('\n') + 1;
+    for (const size_t end : ends) {
+      answer.replies.push_back(text.substr(begin, end - begin));
+      begin = end;
+    }
+  } else {
+    answer.replies.push_back(std::move(text));
+  }
+  reply = encode_fields(answer);
+}
+
+void Executor::take_writes(FarRequestReader& request, PartitionIndex partition,
+                           std::string& reply) {
+  if (node_.shared_data()->replication().own_keys().take(partition, request.word())) return;
+  reply = "no writes";
+  node_.log().write(LogLevel::warning,
+                    "cluster: writes that another node gave to partition {} make no sense",
+                    raw(partition));
+}
+
+void Executor::tell_versions(FarRequestReader& request, DbIndex db, std::string& reply) {
+  const store::Keyspace& keyspace = node_.store().db(db);
+  request.words(arguments_);
+  std::vector<uint64_t> versions;
+  for (const std::string_view key : arguments_) {
+    versions.push_back(raw(version_now(node_, db, keyspace.hashed(key))));
+  }
+  reply = encode_fields(versions);
+}
+
+}  // namespace quoris::server

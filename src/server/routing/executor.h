@@ -1,0 +1,65 @@
+// Executor: runs clients' requests at the primary of their keys, for the data path.
+//
+// A request comes from this node's Router or from another's. It passes the gates of the data here
+// (memory, disk), and counts here in figures, slow log and MONITOR, with its client's address.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cluster/member/contract/executor.h"
+#include "server/routing/far_request.h"
+
+namespace quoris::server {
+
+class Node;
+
+class Executor final : public member::Executor {
+ public:
+  explicit Executor(Node& node) : node_(node) {}
+
+  void execute(PartitionIndex partition, std::string_view content, std::string& reply) override;
+  [[nodiscard]] bool read(PartitionIndex partition, std::string_view content,
+                          std::string& reply) override;
+  void settle(const member::Ticket& ticket, PartitionIndex partition, member::Outcome outcome,
+              std::string&& content) override;
+
+  [[nodiscard]] bool has_only_read() const override;
+
+  [[nodiscard]] std::string_view client_of(std::string_view content) const override {
+    return FarRequestReader(content).address();
+  }
+
+  void note_origin(NodeNumber node) override { origin_ = node; }
+
+  [[nodiscard]] member::Asker asker() const override;
+  void on_changed(const member::Changed& changed) override;
+  [[nodiscard]] uint64_t take_traced() override;
+  void on_answered(uint64_t run) override;
+
+ private:
+  void begin(FarRequestReader& request, PartitionIndex partition, ForwardedCaller& caller);
+  // `needs`: flags that the command has to have.
+  void run_command(FarRequestReader& request, ForwardedCaller& caller, resp::ReplyWriter& reply,
+                   uint32_t needs = 0);
+  void run_taker(FarRequestReader& request, ForwardedCaller& caller, std::string& reply);
+  // The replies as words behind their number; nothing if a watched key has changed.
+  void run_transaction(FarRequestReader& request, ForwardedCaller& caller, std::string& reply);
+  void tell_versions(FarRequestReader& request, DbIndex db, std::string& reply);
+  void take_writes(FarRequestReader& request, PartitionIndex partition, std::string& reply);
+
+  void run_from_link(FarRequestReader& request, PartitionIndex partition, std::string& reply);
+
+  void run(FarRequestReader& request, PartitionIndex partition, std::string& reply,
+           bool is_from_link = false);
+  // The same for a request that is traced.
+  void run_traced(FarRequestReader& request, PartitionIndex partition, std::string& reply);
+
+  Node& node_;
+  NodeNumber origin_{0};  // of the request that runs
+  uint64_t breathed_ns_ = 0;
+  std::vector<std::string_view> arguments_;
+};
+
+}  // namespace quoris::server

@@ -1,0 +1,104 @@
+#include "server/routing/fsync_reports.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "base/field_codec.h"
+#include "cluster/member/member.h"
+#include "server/node/node.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+namespace {
+
+struct ReplicaPosition {
+  PartitionIndex partition{0};
+  Epoch epoch{0};
+  bool is_primary = false;
+  member::Place position;
+
+  static constexpr FieldList<&ReplicaPosition::partition, &ReplicaPosition::epoch,
+                             &ReplicaPosition::is_primary, &ReplicaPosition::position>
+      kFields{};
+};
+
+struct FsyncReport {
+  NodeNumber node{0};
+  bool is_durable = false;  // false: the node keeps no log, or its disk fails
+  std::vector<ReplicaPosition> replicas;
+
+  static constexpr FieldList<&FsyncReport::node, &FsyncReport::is_durable, &FsyncReport::replicas>
+      kFields{};
+};
+
+std::vector<ReplicaPosition> replica_positions(Node& node) {
+  const member::Replication& replication = node.shared_data()->replication();
+  std::vector<ReplicaPosition> positions;
+  if (!replication.has_begun()) return positions;
+  for (size_t i = 0; i < node.shared_data()->partitions(); ++i) {
+    const PartitionIndex partition{static_cast<uint16_t>(i)};
+    const member::CopyHere copy = replication.copy(partition);
+    const bool is_replica = std::ranges::count(copy.entry.replicas, node.cluster()->number()) > 0;
+    if (!copy.is_whole || !(is_replica || copy.is_led)) continue;
+    positions.push_back({.partition = partition,
+                         .epoch = copy.entry.epoch,
+                         .is_primary = copy.is_led,
+                         .position = copy.place});
+  }
+  return positions;
+}
+
+}  // namespace
+
+FsyncTally::FsyncTally(const topology::ClusterMap& map,
+                       const std::vector<PartitionIndex>& partitions) {
+  for (const PartitionIndex partition : partitions) {
+    targets_[partition].epoch_min = map.partitions[raw(partition)].epoch;
+  }
+}
+
+CopyCount FsyncTally::count(const std::vector<std::string>& answers) {
+  std::vector<FsyncReport> reports;
+  for (const std::string& answer : answers) {
+    if (auto report = decode_fields<FsyncReport>(answer)) reports.push_back(std::move(*report));
+  }
+  const auto for_each_replica = [&](const auto& visit) {
+    for (const FsyncReport& report : reports) {
+      for (const ReplicaPosition& replica : report.replicas) {
+        const auto found = targets_.find(replica.partition);
+        if (found != targets_.end()) visit(found->second, replica, report.is_durable);
+      }
+    }
+  };
+  // Positions of different epochs cannot be compared, so a new epoch sets a new target.
+  for_each_replica([](Target& target, const ReplicaPosition& replica, bool /*is_durable*/) {
+    if (!replica.is_primary || replica.epoch < target.epoch_min) return;
+    if (target.position && target.position->synced >= replica.position.synced) return;
+    target.position = replica.position;
+  });
+  for (auto& [partition, target] : targets_) target.synced = {};
+  for_each_replica([](Target& target, const ReplicaPosition& replica, bool is_durable) {
+    if (!is_durable || !target.position || replica.position.synced != target.position->synced ||
+        replica.position.count < target.position->count) {
+      return;
+    }
+    ++(replica.is_primary ? target.synced.primaries : target.synced.replicas);
+  });
+  CopyCount fewest{.primaries = 1, .replicas = std::numeric_limits<int64_t>::max()};
+  for (const auto& [partition, target] : targets_) {
+    fewest.primaries = std::min(fewest.primaries, target.synced.primaries);
+    fewest.replicas = std::min(fewest.replicas, target.synced.replicas);
+  }
+  return targets_.empty() ? CopyCount{} : fewest;
+}
+
+void answer_fsync(Node& node, const member::Word& question) {
+  FsyncReport report{.node = node.cluster()->number(), .replicas = replica_positions(node)};
+  node.durability().sync([&node, question, report = std::move(report)](bool is_durable) mutable {
+    report.is_durable = is_durable;
+    node.shared_data()->inquiries().answer(question, encode_fields(report));
+  });
+}
+
+}  // namespace quoris::server

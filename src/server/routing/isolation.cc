@@ -1,0 +1,79 @@
+#include "server/routing/isolation.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/fault_point.h"
+#include "base/units.h"
+#include "cluster/member/member.h"
+#include "cluster/member/replication.h"
+#include "server/node/node.h"
+#include "server/routing/router.h"
+
+namespace quoris::server {
+
+namespace {
+
+// Time is counted in checks, so that a node that was frozen gets the whole grace period to renew
+// its lease.
+constexpr uint64_t kIsolationCheckNs = 100 * kNsPerMs;
+
+// The grace period: 3 s. Shorter: an election that needs a second round disconnects the subscribers
+// of all nodes. Longer: clients of a node that is cut off wait longer.
+constexpr uint32_t kChecksUntilIsolated = 30;
+
+// A sweep visits all sessions. Its interval also paces subscribers that reconnect at once.
+constexpr uint32_t kChecksPerSweep = 5;
+
+}  // namespace
+
+void Isolation::check() {
+  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  if (now_ns - checked_ns_ < kIsolationCheckNs) return;
+  checked_ns_ = now_ns - now_ns % kIsolationCheckNs;
+  const member::Member& cluster = *node_.cluster();
+  const bool hears_majority = cluster.has_lease() || cluster.is_held_back();
+  checks_without_lease_ =
+      hears_majority ? 0 : std::min(checks_without_lease_ + 1, kChecksUntilIsolated);
+  if (++checks_ % kChecksPerSweep != 0) return;
+  std::erase_if(waits_,
+                [this](const auto& wait) { return node_.clients().find(wait.first) == nullptr; });
+  if (!is_isolated()) return;
+  QUORIS_REACHED("server: an isolated node sends clients away");
+  fail_waits();
+  disconnect_subscribers();
+}
+
+bool Isolation::is_isolated() const {
+  if (checks_without_lease_ < kChecksUntilIsolated) return false;
+  // A node that hears the others but is not heard by them learns that they have declared it down.
+  const topology::Member* const self = node_.cluster()->map().find(node_.cluster()->number());
+  return replication_.is_cut_off() || self == nullptr || self->state == topology::MemberState::down;
+}
+
+void Isolation::watch_wait(const Session& session, Fail fail) {
+  if (session.consistency.write != Level::any) waits_[session.id()] = std::move(fail);
+}
+
+void Isolation::fail_waits() {
+  router_.waits().fail_all();
+  for (const auto& [id, fail] : std::exchange(waits_, {})) {
+    fail(fmt::format("-{}\r\n", router_.cut_off_error(*node_.clients().find(id))));
+  }
+}
+
+void Isolation::disconnect_subscribers() {
+  for (Session* const session : node_.clients().all()) {
+    if (!session->is_subscribed() || session->consistency.read == Level::any) continue;
+    // A RESP3 subscriber may be blocked as well. It gets that reply first.
+    if (session->closing() || session->is_blocked()) continue;
+    node_.log().write(LogLevel::verbose,
+                      "closing subscriber id={}: this node is cut off from the majority",
+                      raw(session->id()));
+    session->close_after_reply();
+  }
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,479 @@
+#include "server/routing/router.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/units.h"
+#include "cluster/member/busy_nodes.h"
+#include "cluster/member/member.h"
+#include "cluster/member/replication.h"
+#include "cluster/topology/tls_ports.h"
+#include "command/errors.h"
+#include "server/admin/cluster/cluster_view.h"
+#include "server/admin/commands/transaction_commands.h"
+#include "server/interop/replicaof/replicaof.h"
+#include "server/node/node.h"
+#include "server/routing/far_request.h"
+#include "server/routing/sort_patterns.h"
+#include "server/routing/tracing/tracer.h"
+
+namespace quoris::server {
+
+namespace errors = command::errors;
+
+namespace {
+
+constexpr std::string_view kCopyMissing =
+    "-UNAVAILABLE nothing was done: ALL needs every copy of these keys, and one is missing\r\n";
+
+// The error names the command that kills what blocks the other node.
+std::string_view busy_reply(const member::BusyNodes& busy) {
+  static const std::string script_reply = '-' + std::string(errors::kBusy) + "\r\n";
+  static const std::string function_reply = '-' + std::string(errors::kBusyFunction) + "\r\n";
+  const bool is_function = std::ranges::any_of(busy.scripts(), [](const auto& one) {
+    return one.script.is_past_threshold && one.script.is_function;
+  });
+  return is_function ? function_reply : script_reply;
+}
+
+AskedAt asked_at(const Consistency& levels, bool is_write) {
+  return {.level = is_write ? levels.write : levels.read, .is_write = is_write};
+}
+
+// What the place of a Ticket tells. The connection may have other levels by the time it is settled.
+struct TicketPlace {
+  static constexpr unsigned kLevelBits = 3;
+  static constexpr uint64_t kLevelMask = (1U << kLevelBits) - 1;
+  static_assert(LevelCounts::kLevels <= kLevelMask + 1);
+
+  uint64_t slot = 0;  // its number
+  Consistency levels;
+  bool is_write = false;
+
+  [[nodiscard]] uint64_t packed() const {
+    const uint64_t with_read = slot << kLevelBits | static_cast<uint64_t>(levels.read);
+    const uint64_t with_write = with_read << kLevelBits | static_cast<uint64_t>(levels.write);
+    return with_write << 1U | (is_write ? 1U : 0U);
+  }
+
+  [[nodiscard]] static TicketPlace of(const member::Ticket& ticket) {
+    const uint64_t with_write = ticket.place >> 1U;
+    const uint64_t with_read = with_write >> kLevelBits;
+    return {.slot = with_read >> kLevelBits,
+            .levels = {.read = static_cast<Level>(with_read & kLevelMask),
+                       .write = static_cast<Level>(with_write & kLevelMask)},
+            .is_write = (ticket.place & 1U) != 0};
+  }
+};
+
+// It always has one key, at the same place.
+bool has_one_key(const command::Command& command) {
+  return command.first_key != 0 && command.first_key == command.last_key &&
+         !command.has(command::movablekeys);
+}
+
+// Whose rules count while the command runs; null: nobody's.
+const access::User* user_of(const Session& session, const command::Command& command) {
+  return needs_rules(command) ? session.bound_by : nullptr;
+}
+
+// Writes at ANY that this node can't take itself are on a majority before their answer: at no time
+// is one lost.
+Level write_level(const Consistency& levels) {
+  return levels.write == Level::any ? Level::quorum : levels.write;
+}
+
+member::Command request_of(SessionId session, const Consistency& levels, PartitionIndex partition,
+                           bool is_read, std::string content) {
+  return {.connection = raw(session),
+          .partition = partition,
+          .read = levels.read,
+          .write = write_level(levels),
+          .is_read = is_read,
+          .content = std::move(content)};
+}
+
+}  // namespace
+
+uint32_t Router::partitions() const {
+  return static_cast<uint32_t>(cluster_.map().partitions.size());
+}
+
+bool Router::serves_slots() const {
+  return node_.values().cluster_client_mode == ClusterClientMode::slots;
+}
+
+bool Router::serves_slots(const Session& session) const {
+  return serves_slots() && !session.is_asking;
+}
+
+std::vector<PartitionIndex> Router::asked_partitions(const Session& session) const {
+  std::vector<PartitionIndex> asked;
+  const std::vector<topology::Partition>& partitions = cluster_.map().partitions;
+  const auto count = static_cast<uint16_t>(partitions.size());
+  for (uint16_t i = 0; i < count; ++i) {
+    const bool is_own = partitions[i].primary.node == cluster_.number();
+    if (is_own || !serves_slots(session)) asked.push_back(PartitionIndex{i});
+  }
+  return asked;
+}
+
+bool Router::has_moved(const Session& session, PartitionIndex partition, Slot slot,
+                       resp::ReplyWriter& reply) const {
+  const topology::ClusterMap& map = cluster_.map();
+  const NodeNumber primary = map.partitions[raw(partition)].primary.node;
+  const topology::Member* const member = map.find(primary);
+  if (!serves_slots(session) || primary == cluster_.number() || member == nullptr) return false;
+  const uint16_t port = topology::client_port(map, *member, session.stream().is_encrypted());
+  reply.error(errors::moved(raw(slot), client_address(*member, port)));
+  return true;
+}
+
+Routed Router::route(Session& session, const command::Command& command,
+                     std::span<const std::string_view> arguments, PlannedKey key,
+                     resp::ReplyWriter& reply) {
+  using command::Routing;
+  const command::CommandSpec& spec = *command.spec;
+  if (spec.node_handler == &handle_exec) {
+    if (node_.tracking().is_on() && session.in_multi()) [[unlikely]] {
+      session.transaction()->for_each(
+          [&](const command::Command& queued, auto words) { note_sent(session, queued, words); });
+    }
+    return transactions_.execute(session, reply) ? Routed::away : Routed::here;
+  }
+  if (spec.node_handler == &handle_watch && !session.in_multi()) {
+    // What it promises is the primary's to keep, whatever reads may do here.
+    if (refuse_if_cut_off(session, true, reply)) return Routed::away;
+    transactions_.watch(session, arguments.subspan(1));
+    return Routed::away;
+  }
+  if (spec.handler == nullptr) return Routed::here;
+  if (spec.routing == Routing::node_local || spec.routing == Routing::refused) return Routed::here;
+  const bool is_debugged = Scripts::is_debugged(session, command);
+  if (!serves_slots(session) && !is_debugged && owing_.run(session, command, arguments, reply)) {
+    count(asked_at(session.consistency, command.may_change_data()), member::Outcome::done,
+          since(node_.dispatcher().clock_ns()));
+    if (node_.tracking().is_on()) [[unlikely]]
+      node_.tracking().note_unfollowed(session, command, arguments);
+    return Routed::away;
+  }
+  if (refuse_if_cut_off(session, command.may_change_data(), reply)) return Routed::away;
+  const bool may_lie_apart = !serves_slots(session) || !command::takes_keys(command);
+  if (spec.routing == Routing::scattered && partitions() > 1 && may_lie_apart) {
+    scatter_.run(session, command, arguments, reply);
+    return note_sent(session, command, arguments);
+  }
+  // One key that was looked at already, for a client that doesn't mind where it lies.
+  const bool is_planned = has_one_key(command) &&
+                          command.first_key == static_cast<int>(key.argument) &&
+                          !serves_slots(session);
+  const std::optional<PartitionIndex> partition =
+      is_planned ? PartitionIndex{raw(key.db)} : partition_of(session, command, arguments, reply);
+  if (!partition) return Routed::away;
+  if (spec.has(command::blocking)) {
+    waits_.ask(session, *partition, command, arguments);
+  } else if (const auto run = begin_run(session, *partition, !command.may_change_data())) {
+    run_here(session, *partition, *run, command, arguments, key, reply);
+    return Routed::away;
+  } else if (is_debugged) {
+    Debugging::refuse(session, reply, no_debug(session, *partition));
+    return Routed::away;
+  } else {
+    send(session, *partition, command, arguments);
+  }
+  return note_sent(session, command, arguments);
+}
+
+Routed Router::note_sent(Session& session, const command::Command& command,
+                         std::span<const std::string_view> arguments) {
+  if (node_.tracking().is_on()) [[unlikely]]
+    node_.tracking().note_sent(session, command, arguments);
+  return Routed::away;
+}
+
+std::optional<PartitionIndex> Router::partition_of(const Session& session,
+                                                   const command::Command& command,
+                                                   std::span<const std::string_view> arguments,
+                                                   resp::ReplyWriter& reply) const {
+  const uint32_t count = partitions();
+  const auto partition_here = [&](Slot slot) -> std::optional<PartitionIndex> {
+    const PartitionIndex partition = topology::partition_of(slot, count);
+    if (has_moved(session, partition, slot, reply)) return std::nullopt;
+    return partition;
+  };
+  if (has_one_key(command)) {
+    return partition_here(topology::slot_of(arguments[static_cast<size_t>(command.first_key)]));
+  }
+  if (count == 1) return partition_here(Slot{0});
+  const auto keys = command::find_keys(command, arguments);
+  // A number of keys that is none, or the like: the command itself says what is wrong, anywhere.
+  if (!keys || keys->empty()) return PartitionIndex{0};
+  const Slot slot = topology::slot_of(arguments[keys->front().position]);
+  for (const command::FoundKey& key : *keys) {
+    if (topology::slot_of(arguments[key.position]) == slot) continue;
+    reply.error(errors::kCrossSlot);
+    return std::nullopt;
+  }
+  if (!patterns_stay_in(slot, command, arguments)) {
+    reply.error(errors::kPatternElsewhere);
+    return std::nullopt;
+  }
+  return partition_here(slot);
+}
+
+bool Router::lies_apart(const command::Command& command,
+                        std::span<const std::string_view> arguments) const {
+  if (command.spec->handler == nullptr || has_one_key(command) || partitions() == 1) return false;
+  const auto keys = command::find_keys(command, arguments);
+  return keys && std::ranges::any_of(*keys, [&](const command::FoundKey& key) {
+           return topology::slot_of(arguments[key.position]) !=
+                  topology::slot_of(arguments[keys->front().position]);
+         });
+}
+
+void Router::debug_object(Session& session, std::string_view key) {
+  FarRequestWriter request(FarKind::debug_object, session);
+  request.word(key);
+  const SlotId slot = node_.replies().open_slot(session);
+  ask(session, topology::partition_of(topology::slot_of(key), partitions()), true, request.take(),
+      [this, slot](member::Outcome /*outcome*/, std::string&& reply) {
+        node_.replies().fill(slot, std::string_view(reply));
+      });
+}
+
+void Router::send(Session& session, PartitionIndex partition, const command::Command& command,
+                  std::span<const std::string_view> arguments) {
+  const SlotId slot = node_.replies().open_slot(session);
+  ask(session, partition, command, arguments,
+      [this, slot](member::Outcome /*outcome*/, std::string&& reply) {
+        node_.replies().fill(slot, std::string_view(reply));
+      });
+}
+
+void Router::ask(const Session& session, PartitionIndex partition, const command::Command& command,
+                 std::span<const std::string_view> arguments, Ended ended) {
+  FarRequestWriter content(FarKind::command, session, user_of(session, command));
+  std::vector<std::string_view> scratch;
+  content.words(node_.scripts().for_others(command, arguments, scratch));
+  member::Command request = request_of(session.id(), session.consistency, partition,
+                                       !command.may_change_data(), content.take());
+  // Copies don't tell what changes.
+  const bool is_kept = session.tracking() != nullptr && session.tracking()->keeps_reads();
+  if (!is_kept) name_keys(session, request, command, arguments);
+  submit(std::move(request), asked_at(session.consistency, command.may_change_data()),
+         std::move(ended));
+}
+
+void Router::name_keys(const Session& session, member::Command& request,
+                       const command::Command& command,
+                       std::span<const std::string_view> arguments) const {
+  if (!command.has(command::readonly) || !command.has(command::fast)) return;
+  if (serves_slots(session)) return;
+  const member::Requests& requests = replication_.requests();
+  if (has_one_key(command)) {
+    const std::string_view key = arguments[static_cast<size_t>(command.first_key)];
+    if (!requests.is_owed(key)) request.key = std::string(key);
+    return;
+  }
+  const auto keys = command::find_keys(command, arguments);
+  if (!keys || keys->empty()) return;
+  const auto is_owed = [&](const command::FoundKey& key) {
+    return requests.is_owed(arguments[key.position]);
+  };
+  if (std::ranges::any_of(*keys, is_owed)) return;
+  if (keys->size() == 1) {
+    request.key = std::string(arguments[keys->front().position]);
+  } else {
+    request.has_keys = true;
+  }
+}
+
+std::optional<member::LocalRun> Router::begin_run(const Session& session, PartitionIndex partition,
+                                                  bool is_read) {
+  // Within another command's batch (CONSISTENCY ALL SET k v) nobody could tell what it changed.
+  if (node_.outbox().is_open()) return std::nullopt;
+  if (session.is_source) return std::nullopt;  // submit() stamps its requests
+  return replication_.requests().begin_run(partition, raw(session.id()), session.consistency.read,
+                                           write_level(session.consistency), is_read);
+}
+
+std::string Router::no_debug(const Session& session, PartitionIndex partition) const {
+  const topology::ClusterMap& map = cluster_.map();
+  const NodeNumber primary = map.partitions[raw(partition)].primary.node;
+  const topology::Member* const member = map.find(primary);
+  if (primary == cluster_.number() || member == nullptr) return std::string(errors::kNoDebugNow);
+  const uint16_t port = topology::client_port(map, *member, session.stream().is_encrypted());
+  return errors::debug_elsewhere(client_address(*member, port));
+}
+
+void Router::run_here(Session& session, PartitionIndex partition, const member::LocalRun& run,
+                      const command::Command& command, std::span<const std::string_view> arguments,
+                      PlannedKey key, resp::ReplyWriter& reply) {
+  LocalCaller caller(session, DbIndex{raw(partition)});
+  // What most likely leaves at once is written to its place.
+  ByteChain apart;
+  const bool is_apart = !command.has(command::readonly) ||
+                        session.consistency.read == Level::quorum ||
+                        session.consistency.read == Level::all;
+  const size_t begin = reply.out().size();
+  const uint64_t began_ns = node_.dispatcher().clock_ns();
+  resp::ReplyWriter writer(is_apart ? apart : reply.out(), session.protocol);
+  node_.dispatcher().run_for(caller, command, arguments, writer, key);
+  const AskedAt asked = asked_at(session.consistency, command.may_change_data());
+  const uint64_t now_us = node_.dispatcher().clock_ns() / kNsPerUs;
+  member::Requests& requests = replication_.requests();
+  if (requests.is_settled(partition, run, raw(session.id()), now_us)) {
+    count(asked, member::Outcome::done, node_.dispatcher().clock_ns() - began_ns);
+    if (is_apart) reply.out().splice(std::move(apart));
+    return;
+  }
+  if (!is_apart) apart = reply.out().take_behind(begin);
+  const SlotId slot = node_.replies().open_slot(session);
+  node_.replies().put(slot, std::move(apart));
+  std::string content;
+  const access::User* const user = user_of(session, command);
+  const bool may_run_again =
+      requests.has_changed_nothing(partition, run) && !Scripts::is_debugged(caller, command);
+  if (may_run_again) {
+    FarRequestWriter request(FarKind::command, session, user);
+    std::vector<std::string_view> scratch;
+    request.words(node_.scripts().for_others(command, arguments, scratch));
+    content = request.take();
+  }
+  const TicketPlace place{
+      .slot = slot.number, .levels = session.consistency, .is_write = asked.is_write};
+  requests.settle_later(
+      partition, run,
+      {.connection = raw(slot.session), .place = place.packed(), .began_ns = began_ns},
+      std::move(content));
+}
+
+void Router::settle(const member::Ticket& ticket, PartitionIndex partition, member::Outcome outcome,
+                    std::string&& content) {
+  const TicketPlace place = TicketPlace::of(ticket);
+  const SlotId slot{.session = SessionId{ticket.connection}, .number = place.slot};
+  const AskedAt asked = asked_at(place.levels, place.is_write);
+  if (outcome == member::Outcome::done) {
+    count(asked, outcome, since(ticket.began_ns));
+    return node_.replies().fill(slot, std::string_view());
+  }
+  node_.replies().retract(slot);
+  // A read may have expired a key, but it leaves its client nothing to be uncertain about.
+  if (!place.is_write) outcome = member::Outcome::refused;
+  if (content.empty() || node_.clients().find(slot.session) == nullptr) {
+    count(asked, outcome, since(ticket.began_ns));
+    return node_.replies().fill(slot, error_of(outcome));
+  }
+  // A write that has changed nothing may change something when it runs again.
+  submit(request_of(slot.session, place.levels, partition, !place.is_write, std::move(content)),
+         asked, [this, slot](member::Outcome /*outcome*/, std::string&& reply) {
+           node_.replies().fill(slot, std::string_view(reply));
+         });
+}
+
+std::string_view Router::error_of(member::Outcome outcome) const {
+  if (outcome == member::Outcome::uncertain) return errors::kUncertain;
+  if (outcome == member::Outcome::busy) return busy_reply(cluster_.busy());
+  if (serves_slots()) return errors::kClusterDown;
+  if (outcome == member::Outcome::hopeless) return kCopyMissing;
+  return replication_.is_cut_off() ? errors::kCutOffReply : errors::kNoPrimary;
+}
+
+void Router::ask(const Session& session, PartitionIndex partition, bool is_read,
+                 std::string content, Ended ended) {
+  submit(request_of(session.id(), session.consistency, partition, is_read, std::move(content)),
+         asked_at(session.consistency, !is_read), std::move(ended));
+}
+
+void Router::ask_mixed(const Session& session, PartitionIndex partition, std::string content,
+                       Ended ended) {
+  member::Command request =
+      request_of(session.id(), session.consistency, partition, false, std::move(content));
+  request.write = stricter(request.read, request.write);
+  submit(std::move(request), asked_at(session.consistency, true), std::move(ended));
+}
+
+void Router::probe(const Session& session, PartitionIndex partition, Level level,
+                   std::string content, Ended ended) {
+  submit({.connection = raw(session.id()),
+          .partition = partition,
+          .read = level,
+          .write = level,
+          .is_read = true,
+          .content = std::move(content),
+          .is_probe = true},
+         std::nullopt, std::move(ended));
+}
+
+void Router::read(const Session& session, PartitionIndex partition, Level level,
+                  std::string content, Ended ended) {
+  const Consistency levels{.read = level, .write = session.consistency.write};
+  submit(request_of(session.id(), levels, partition, true, std::move(content)),
+         asked_at(levels, false), std::move(ended));
+}
+
+void Router::look(const Session& session, PartitionIndex partition, std::string content,
+                  Ended ended) {
+  submit({.connection = ~raw(session.id()),  // no session has that number
+          .partition = partition,
+          .read = Level::one,
+          .write = Level::one,
+          .is_read = true,
+          .content = std::move(content)},
+         std::nullopt, std::move(ended));
+}
+
+void Router::submit(member::Command command, std::optional<AskedAt> counted, Ended ended) {
+  if (LinkSequencer* const link = node_.replica().sequencer_of(command.connection)) [[unlikely]]
+    ended = link->stamp(command, std::move(ended));
+  if (node_.tracer().is_between()) [[unlikely]]
+    ended = node_.tracer().sent(command, std::move(ended));
+  const uint64_t began_ns = node_.env().clock.monotonic_ns();
+  auto answer = [this, counted, began_ns, ended = std::move(ended)](member::Outcome outcome,
+                                                                    std::string&& reply) {
+    if (counted) count(*counted, outcome, since(began_ns));
+    if (outcome != member::Outcome::done) reply = error_of(outcome);
+    ended(outcome, std::move(reply));
+  };
+  replication_.requests().submit(std::move(command), std::move(answer));
+}
+
+uint64_t Router::since(uint64_t began_ns) const {
+  return node_.env().clock.monotonic_ns() - began_ns;
+}
+
+void Router::count(const AskedAt& asked, member::Outcome outcome, uint64_t took_ns) {
+  LevelCounts::Ends& ends = node_.stats().levels.at(asked);
+  switch (outcome) {
+    case member::Outcome::done:
+      ++ends.answered;
+      if (node_.values().latency_tracking) ends.note_latency(took_ns);
+      break;
+    case member::Outcome::uncertain:
+      ++ends.uncertain;
+      break;
+    case member::Outcome::refused:
+    case member::Outcome::hopeless:
+    case member::Outcome::busy:
+      ++ends.refused;
+      break;
+  }
+}
+
+// Writes at ONE as well: what a primary takes here is lost when another one has taken over.
+bool Router::refuse_if_cut_off(const Session& session, bool is_write, resp::ReplyWriter& reply) {
+  if (!replication_.is_cut_off()) [[likely]]
+    return false;
+  if (!is_write && session.consistency.read < Level::quorum) return false;
+  count(asked_at(session.consistency, is_write), member::Outcome::refused, 0);
+  reply.error(cut_off_error(session));
+  return true;
+}
+
+std::string_view Router::cut_off_error(const Session& session) const {
+  return serves_slots(session) ? errors::kClusterCutOff : errors::kCutOff;
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,119 @@
+#include "server/routing/tracing/trace.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "server/admin/cluster/node_table.h"
+
+namespace quoris::server {
+
+namespace {
+
+// More parts than that would bury what is slow about them.
+constexpr size_t kShownParts = 3;
+
+struct TraceLine {
+  uint64_t at_us = 0;
+  std::string node;
+  std::string what;
+};
+
+std::string_view what_is(TraceEvent event) {
+  switch (event) {
+    case TraceEvent::arrived:
+      return "the request is there";
+    case TraceEvent::began:
+      return "it runs";
+    case TraceEvent::ended:
+      return "it has run";
+    case TraceEvent::written:
+      return "the change is written to the log";
+    case TraceEvent::synced:
+      return "the log is synced";
+    case TraceEvent::copied:
+      return "the copy has the change";
+    case TraceEvent::answered:
+      return "the reply leaves";
+    case TraceEvent::awaited:
+      return "the copy lacks the change still";
+  }
+  return {};
+}
+
+std::vector<std::string> trace_table(std::vector<TraceLine> lines, bool shows_nodes) {
+  std::ranges::stable_sort(lines, {}, &TraceLine::at_us);
+  constexpr std::string_view kTimeHead = "MICROSECONDS";
+  std::vector<std::vector<std::string>> rows;
+  const auto add = [&](std::string time, std::string node, std::string what) {
+    std::vector<std::string>& row = rows.emplace_back();
+    row.push_back(fmt::format("{:>{}}", time, kTimeHead.size()));
+    if (shows_nodes) row.push_back(std::move(node));
+    row.push_back(std::move(what));
+  };
+  add(std::string(kTimeHead), "NODE", "WHAT");
+  for (TraceLine& line : lines) {
+    add(std::to_string(line.at_us), std::move(line.node), std::move(line.what));
+  }
+  return align_columns(rows, rows.front().size());
+}
+
+// When the request was at the other node, by this one's clock.
+uint64_t arrival_of(const TracePart& part) {
+  uint64_t answered_us = 0;
+  for (const TraceStep& step : part.steps) {
+    if (step.event == TraceEvent::answered) answered_us = step.at_us;
+  }
+  const uint64_t took_us = part.back_us - part.sent_us;
+  return part.sent_us + (took_us - std::min(took_us, answered_us)) / 2;
+}
+
+}  // namespace
+
+std::vector<std::string> lines_of(const std::vector<TraceStep>& steps) {
+  std::vector<TraceLine> lines;
+  lines.reserve(steps.size());
+  for (const TraceStep& step : steps) {
+    lines.push_back({.at_us = step.at_us, .node = {}, .what = std::string(what_is(step.event))});
+  }
+  return trace_table(std::move(lines), false);
+}
+
+std::vector<std::string> lines_of(std::vector<TracePart> parts, NodeNumber self,
+                                  const NameOfNode& name_of, uint64_t ended_us) {
+  const std::string here = name_of(self);
+  std::vector<TraceLine> lines = {{.at_us = 0, .node = here, .what = "the request is there"}};
+  if (parts.empty()) {
+    lines.push_back({.at_us = ended_us, .node = here, .what = "it is answered here"});
+  }
+  if (parts.size() > kShownParts) {
+    lines.push_back({.at_us = 0,
+                     .node = here,
+                     .what = fmt::format("{} partitions are asked, the slowest {} are shown",
+                                         parts.size(), kShownParts)});
+    std::ranges::stable_sort(parts, std::greater<>(), &TracePart::back_us);
+    parts.resize(kShownParts);
+  }
+  for (const TracePart& part : parts) {
+    const bool is_here = part.to == self;
+    lines.push_back(
+        {.at_us = part.sent_us,
+         .node = here,
+         .what = fmt::format("{} the primary of partition {}",
+                             is_here ? "it stays at" : "it goes to " + name_of(part.to) + ",",
+                             raw(part.partition))});
+    const uint64_t arrival_us = arrival_of(part);
+    for (const TraceStep& step : part.steps) {
+      const std::string_view what = what_is(step.event);
+      if (what.empty() || (is_here && step.event == TraceEvent::arrived)) continue;
+      lines.push_back({.at_us = arrival_us + step.at_us,
+                       .node = name_of(step.node),
+                       .what = std::string(what)});
+    }
+    lines.push_back({.at_us = part.back_us, .node = here, .what = "the reply is back"});
+  }
+  return trace_table(std::move(lines), true);
+}
+
+}  // namespace quoris::server

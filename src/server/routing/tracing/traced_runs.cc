@@ -1,0 +1,147 @@
+#include "server/routing/tracing/traced_runs.h"
+
+#include <utility>
+
+#include "base/units.h"
+#include "cluster/member/member.h"
+#include "server/node/node.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+
+namespace {
+
+// So long copies are waited for behind the reply, or twice that. Longer: a slow one is shown.
+// Shorter: TRACE answers sooner while one is away.
+constexpr uint64_t kPatienceUs = 250'000;
+
+// A reply that has not left by then (in kPatienceUs) is waited for no longer.
+constexpr unsigned kPatienceMax = 60;
+
+}  // namespace
+
+NodeNumber TracedRuns::self() const {
+  return node_.cluster() == nullptr ? NodeNumber{0} : node_.cluster()->number();
+}
+
+uint64_t TracedRuns::begin(NodeNumber asker, uint64_t trace,
+                           std::optional<PartitionIndex> partition) {
+  if (runs_.size() >= kRunsMax) return 0;
+  const uint64_t number = ++last_;
+  Run& run = runs_[number];
+  run.asker = asker;
+  run.partition = partition;
+  // What this node sent itself came in this very turn.
+  const bool is_own = partition && asker == self();
+  run.came_ns = is_own ? node_.env().clock.monotonic_ns() : node_.turn_began_ns();
+  run.report.trace = trace;
+  run.report.partition = partition.value_or(PartitionIndex{0});
+  run.report.steps.push_back({.event = TraceEvent::arrived, .node = self(), .at_us = 0});
+  add(run, TraceEvent::began);
+  wait_for(number);
+  return number;
+}
+
+void TracedRuns::wait_for(uint64_t number) {
+  static_cast<void>(node_.env().timers.schedule(kPatienceUs, [this, number] {
+    const auto run = runs_.find(number);
+    if (run == runs_.end()) return;
+    const bool was_answered = std::exchange(run->second.was_answered, run->second.is_answered);
+    if (was_answered || ++run->second.patience == kPatienceMax) return finish(run);
+    wait_for(number);
+  }));
+}
+
+void TracedRuns::add(Run& run, TraceEvent event, NodeNumber node) {
+  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  run.report.steps.push_back(
+      {.event = event, .node = node, .at_us = (now_ns - run.came_ns) / kNsPerUs});
+}
+
+void TracedRuns::add(Run& run, TraceEvent event) { add(run, event, self()); }
+
+void TracedRuns::end(uint64_t number, bool has_changed) {
+  const auto found = runs_.find(number);
+  if (found == runs_.end()) return;
+  Run& run = found->second;
+  add(run, TraceEvent::ended);
+  run.has_ended = true;
+  ended_last_ = number;
+  run.has_changed = has_changed;
+  if (!has_changed || !run.partition) return;
+  const member::CopyHere copy = node_.shared_data()->replication().copy(*run.partition);
+  run.change = copy.place.count;
+  run.copies = copy.entry.replicas;
+  std::erase(run.copies, self());
+}
+
+void TracedRuns::note_answered(uint64_t number) {
+  const auto found = runs_.find(number);
+  if (found == runs_.end()) return;
+  // What has come with this turn has let it leave.
+  look_at_copies(found->second);
+  found->second.is_answered = true;
+  add(found->second, TraceEvent::answered);
+}
+
+void TracedRuns::end_turn() {
+  for (auto& [number, run] : runs_) {
+    if (run.has_ended && !run.log_end) run.log_end = node_.durability().end_of_turn();
+  }
+  look();
+}
+
+void TracedRuns::look() {
+  for (auto at = runs_.begin(); at != runs_.end();) {
+    const auto run = at++;
+    if (!run->second.log_end) continue;
+    look_at_log(run->second);
+    look_at_copies(run->second);
+    if (is_complete(run->second)) finish(run);
+  }
+}
+
+void TracedRuns::look_at_log(Run& run) {
+  const Durability& durability = node_.durability();
+  const persistence::AppendLog* const log = durability.log();
+  const bool is_logged = log != nullptr && node_.values().appendonly && run.has_changed;
+  if (is_logged && !run.is_written && log->written() >= *run.log_end) {
+    run.is_written = true;
+    add(run, TraceEvent::written);
+  }
+  if (is_logged && !run.is_synced && log->synced() >= *run.log_end) {
+    run.is_synced = true;
+    add(run, TraceEvent::synced);
+  }
+  const bool may_leave = !run.has_changed || durability.acknowledged() >= *run.log_end;
+  if (!run.partition && !run.is_answered && may_leave) {
+    run.is_answered = true;
+    add(run, TraceEvent::answered);
+  }
+}
+
+void TracedRuns::look_at_copies(Run& run) {
+  if (run.copies.empty()) return;
+  const member::Replication& replication = node_.shared_data()->replication();
+  const member::CopyHere copy = replication.copy(*run.partition);
+  if (!copy.is_led) return;
+  std::erase_if(run.copies, [&](NodeNumber node) {
+    const std::optional<uint64_t> lag = replication.lag_of(*run.partition, node);
+    const bool has_it = lag && run.change + *lag <= copy.place.count;
+    if (has_it) add(run, TraceEvent::copied, node);
+    return has_it;
+  });
+}
+
+bool TracedRuns::is_complete(const Run& run) const {
+  const bool is_safe = !run.has_changed || node_.durability().acknowledged() >= *run.log_end;
+  return run.is_answered && is_safe && run.copies.empty();
+}
+
+void TracedRuns::finish(Runs::iterator run) {
+  for (const NodeNumber copy : run->second.copies) add(run->second, TraceEvent::awaited, copy);
+  auto node = runs_.extract(run);
+  ended_(node.mapped().asker, std::move(node.mapped().report));
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,133 @@
+#include "server/routing/tracing/tracer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/field_codec.h"
+#include "base/units.h"
+#include "cluster/member/member.h"
+#include "server/admin/cluster/node_table.h"
+#include "server/node/node.h"
+#include "server/routing/far_request.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+
+namespace {
+
+// Behind the reply. Longer than a primary waits for its copies (traced_runs.cc).
+constexpr uint64_t kReportTimeUs = 750'000;
+
+}  // namespace
+
+uint64_t Tracer::since(const Trace& trace) const {
+  return (node_.env().clock.monotonic_ns() - trace.came_ns) / kNsPerUs;
+}
+
+void Tracer::begin(const Session& session) {
+  QUORIS_ASSERT(current_ == 0);
+  current_ = ++last_;
+  Trace& trace = traces_[current_];
+  trace.protocol = session.protocol;
+  trace.came_ns = node_.turn_began_ns();
+  if (node_.shared_data() == nullptr) {
+    trace.run = runs_.begin(NodeNumber{0}, current_, std::nullopt);
+  }
+}
+
+void Tracer::end(SlotId slot) {
+  const uint64_t number = std::exchange(current_, 0);
+  Trace& trace = traces_.at(number);
+  trace.slot = slot;
+  trace.has_slot = true;
+  trace.ended_us = since(trace);
+  if (trace.run != 0) return runs_.end(trace.run, !node_.outbox().open_batch().empty());
+  if (node_.shared_data() != nullptr) return answer_if_complete(number);
+  // There are too many.
+  answer(trace, {});
+  traces_.erase(number);
+}
+
+member::Ended Tracer::sent(member::Command& request, member::Ended ended) {
+  Trace& trace = traces_.at(current_);
+  const size_t part = trace.parts.size();
+  trace.parts.push_back({.partition = request.partition,
+                         .to = node_.cluster()->map().find(request.partition)->primary.node,
+                         .sent_us = since(trace),
+                         .steps = {}});
+  ++trace.open;
+  add_trace(request.content, current_);
+  return [this, number = current_, part, ended = std::move(ended)](member::Outcome outcome,
+                                                                   std::string&& reply) {
+    note_back(number, part);
+    ended(outcome, std::move(reply));
+  };
+}
+
+void Tracer::note_back(uint64_t number, size_t part) {
+  const auto found = traces_.find(number);
+  if (found == traces_.end()) return;
+  Trace& trace = found->second;
+  trace.parts[part].back_us = since(trace);
+  if (--trace.open > 0) return;
+  static_cast<void>(node_.env().timers.schedule(kReportTimeUs, [this, number] {
+    const auto late = traces_.find(number);
+    if (late == traces_.end()) return;
+    late->second.is_late = true;
+    answer_if_complete(number);
+  }));
+  answer_if_complete(number);
+}
+
+void Tracer::tell(NodeNumber asker, TraceReport&& report) {
+  if (asker == NodeNumber{0}) return take(std::move(report));
+  member::Replication& replication = node_.shared_data()->replication();
+  replication.tell(
+      asker, {.kind = member::Word::Kind::traced, .subject = {}, .text = encode_fields(report)});
+  // What the turn has said may have left already.
+  replication.on_turn_end();
+}
+
+void Tracer::on_report(std::string_view text) {
+  auto report = decode_fields<TraceReport>(text);
+  if (report) take(std::move(*report));
+}
+
+void Tracer::take(TraceReport&& report) {
+  const auto found = traces_.find(report.trace);
+  if (found == traces_.end()) return;
+  Trace& trace = found->second;
+  if (trace.run != 0) {
+    answer(trace, lines_of(report.steps));
+    traces_.erase(found);
+    return;
+  }
+  const auto part = std::ranges::find(trace.parts, report.partition, &TracePart::partition);
+  if (part == trace.parts.end()) return;
+  part->steps = std::move(report.steps);
+  answer_if_complete(found->first);
+}
+
+void Tracer::answer_if_complete(uint64_t number) {
+  const Trace& trace = traces_.at(number);
+  if (!trace.has_slot || trace.open > 0) return;
+  const auto has_report = [](const TracePart& part) { return !part.steps.empty(); };
+  if (!trace.is_late && !std::ranges::all_of(trace.parts, has_report)) return;
+  const topology::ClusterMap& map = node_.cluster()->map();
+  const auto name_of = [&map](NodeNumber node) {
+    const topology::Member* const member = map.find(node);
+    return member == nullptr ? std::to_string(raw(node)) : member->name;
+  };
+  answer(trace, lines_of(trace.parts, node_.cluster()->number(), name_of, trace.ended_us));
+  traces_.erase(number);
+}
+
+void Tracer::answer(const Trace& trace, const std::vector<std::string>& lines) {
+  ByteChain bytes;
+  resp::ReplyWriter reply(bytes, trace.protocol);
+  write_lines(reply, lines);
+  node_.replies().fill(trace.slot, std::move(bytes));
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,39 @@
+#include "server/runtime/command_logs.h"
+
+#include <fmt/format.h>
+
+#include "server/runtime/caller.h"
+
+namespace quoris::server {
+namespace {
+
+// The size of a request as a RESP array of bulk strings.
+size_t encoded_request_size(std::span<const std::string_view> arguments) {
+  size_t size = fmt::formatted_size("*{}\r\n", arguments.size());
+  for (const std::string_view argument : arguments) {
+    size += fmt::formatted_size("${}\r\n\r\n", argument.size()) + argument.size();
+  }
+  return size;
+}
+
+}  // namespace
+
+void CommandLogs::note(const SettingValues& values, const FinishedCommand& command,
+                       const Origin& origin) {
+  const auto offer = [&](CommandLogType type, uint64_t amount, int64_t threshold,
+                         int64_t entries_max) {
+    if (!reaches(amount, threshold) || entries_max == 0) return;
+    of(type).note(origin.shown_arguments, amount, origin.time_s, origin.caller.address(),
+                  origin.caller.name(), static_cast<size_t>(entries_max));
+  };
+  offer(CommandLogType::slow, command.microseconds, values.slowlog_log_slower_than_us,
+        values.slowlog_max_len);
+  if (!origin.is_from_script) {
+    offer(CommandLogType::large_request, encoded_request_size(command.arguments),
+          values.commandlog_request_larger_than, values.commandlog_large_request_max_len);
+  }
+  offer(CommandLogType::large_reply, command.reply_bytes, values.commandlog_reply_larger_than,
+        values.commandlog_large_reply_max_len);
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,58 @@
+#include "server/runtime/formation_gate.h"
+
+#include <utility>
+
+#include "base/units.h"
+#include "cluster/member/member.h"
+#include "cluster/topology/formation.h"
+#include "command/errors.h"
+#include "server/admin/commands/quoris_commands.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+
+namespace {
+
+// Several times the founder's wait. It takes longer only if the new cluster has lost its leader.
+constexpr uint64_t kFormationHoldNs = 10 * kNsPerSecond;
+
+bool uses_data(const command::CommandSpec& spec) {
+  return spec.handler != nullptr || spec.has(command::write) || saves_data(spec);
+}
+
+}  // namespace
+
+bool saves_data(const command::CommandSpec& spec) {
+  return spec.has(command::no_async_loading) && !spec.has(command::stale);
+}
+
+FormationGate::State FormationGate::state_by_map() {
+  if (node_.is_newcomer()) return State::refusing;
+  const topology::ClusterMap& map = node_.cluster()->map();
+  if (!topology::is_forming(map)) return State::open;
+  if (topology::expected_members(map) > 1) return State::refusing;
+  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  if (!holds_until_ns_) holds_until_ns_ = now_ns + kFormationHoldNs;
+  return now_ns < *holds_until_ns_ ? State::holding : State::refusing;
+}
+
+void FormationGate::follow_map() {
+  const State before = std::exchange(state_, state_by_map());
+  if (before == State::holding && state_ != before) node_.client_pause().retry_postponed();
+}
+
+// CONSISTENCY and TRACE wait as a whole: the command inside them cannot.
+bool FormationGate::holds_back(const command::Command& command,
+                               std::span<const std::string_view> arguments) const {
+  return state_ == State::holding &&
+         (uses_data(*command.spec) || runs_at_level(command, arguments) ||
+          command.spec->node_handler == &handle_trace);
+}
+
+std::string FormationGate::refusal(const command::Command& command) const {
+  if (state_ != State::refusing || !uses_data(*command.spec)) return {};
+  if (node_.is_newcomer()) return std::string(command::errors::kNewcomer);
+  return std::string(command::errors::kForming);
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,471 @@
+#include "server/storage/durability.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/planted.h"
+#include "base/units.h"
+#include "command/errors.h"
+#include "server/node/node.h"
+
+namespace quoris::server {
+namespace {
+
+using persistence::AppendLog;
+using persistence::Recovery;
+using persistence::SyncPolicy;
+
+// A slice of recovery; between two of them clients are answered.
+constexpr uint64_t kLoadSliceNs = 5'000'000;
+
+// So many ticks, of a second each, a reply waits for a disk that fails, or that says nothing.
+// Fewer: a hiccup becomes an error. More: clients, and the pools that they come from, stand still.
+// The second lies above what a healthy disk takes for an fsync under load.
+constexpr unsigned kTicksFailing = 1;
+constexpr unsigned kTicksSilent = 10;
+
+// After so much of the log a snapshot may be due. Larger: a fast writer takes more of the disk.
+constexpr uint64_t kLookAfterBytes = uint64_t{8} << 20;
+
+SyncPolicy policy_of(AppendFsync setting) {
+  switch (setting) {
+    case AppendFsync::always:
+      return SyncPolicy::always;
+    case AppendFsync::everysec:
+      return SyncPolicy::every_second;
+    case AppendFsync::no:
+      break;
+  }
+  return SyncPolicy::never;
+}
+
+bool removes(const store::Mutation& mutation) {
+  return mutation.kind == store::MutationKind::remove ||
+         mutation.kind == store::MutationKind::flush || mutation.kind == store::MutationKind::swap;
+}
+
+}  // namespace
+
+Durability::Durability(Node& node, persistence::DataDirectory* directory)
+    : node_(node), directory_(directory), saving_(node, *this) {}
+
+Durability::~Durability() = default;
+
+// --- the start ----------------------------------------------------------------------------------
+
+void Durability::start() {
+  if (directory_ == nullptr) return node_.data_is_ready();
+  node_.store().versions().observe(directory_->ceiling());
+  load_began_s_ = node_.now_us() / 1'000'000;
+  load_began_ns_ = node_.env().clock.monotonic_ns();
+  Recovery::Options options{.directory = directory_->path(),
+                            .manifest = directory_->manifest(),
+                            .synced = directory_->identity().synced(),
+                            .now_ms = node_.data_time_ms(),
+                            .same_boot = directory_->is_same_boot()};
+  node_.prepare(options);
+  recovery_ = std::make_unique<Recovery>(node_.env().disk, node_.store(), std::move(options));
+  load_slice();
+}
+
+void Durability::load_slice() {
+  const uint64_t began = node_.env().clock.monotonic_ns();
+  do {
+    const Result<bool> through = recovery_->step();
+    if (!through) return fail_start(through.error());
+    if (*through) return end_loading();
+  } while (node_.env().clock.monotonic_ns() - began < kLoadSliceNs);
+  static_cast<void>(node_.env().timers.schedule(0, [this] {
+    node_.refresh_time();
+    load_slice();
+  }));
+}
+
+// What needs room comes after all was read.
+void Durability::fail_start(const Error& error) {
+  node_.log().write(LogLevel::warning, "{}: {}",
+                    error.code == Errc::no_space
+                        ? "the data is sound, but the disk is too full for the node to start"
+                        : "the data cannot be read, and nothing was changed",
+                    error.message);
+  // is_loading() stays: nothing is served.
+  node_.stop_now(EXIT_FAILURE);
+}
+
+void Durability::report_torn_tail(const Recovery::Report& report) {
+  node_.log().write(LogLevel::warning,
+                    "the log had a torn tail of {} bytes, which was cut: writes that were under "
+                    "way when the machine stopped{}{}",
+                    report.log.torn_bytes, report.kept_tail.empty() ? "" : "; they are kept in ",
+                    report.kept_tail);
+  if (!report.log.torn_has_good) return;
+  node_.log().write(LogLevel::warning,
+                    "{} holds whole writes behind damaged ones: unless the machine was restarted, "
+                    "something else has damaged the log",
+                    report.kept_tail);
+}
+
+void Durability::end_loading() {
+  report_ = recovery_->report();
+  recovery_.reset();
+  const Recovery::Report& report = *report_;
+  for (const std::string& dropped : report.dropped) {
+    node_.log().write(LogLevel::warning, "a snapshot is damaged and was left aside: {}", dropped);
+  }
+  if (report.log.torn_bytes > 0) report_torn_tail(report);
+  if (report.log.unused_bytes > 0) {
+    node_.log().write(LogLevel::notice,
+                      "{} bytes of the log were left out: they were written beside a snapshot, "
+                      "and what came before them was not",
+                      report.log.unused_bytes);
+  }
+  const uint64_t took_ns = node_.env().clock.monotonic_ns() - load_began_ns_;
+  node_.log().write(LogLevel::notice, "DB loaded from disk: {:.3f} seconds, {} keys",
+                    static_cast<double>(took_ns) / static_cast<double>(kNsPerSecond), report.keys);
+  log_start_.end = report.log.end;
+  for (const persistence::LogFile& file : report.files.chain)
+    log_start_.segments.push_back(file.head);
+
+  saving_.begin_with(directory_->manifest(), report);
+  ceiling_ = std::make_unique<persistence::CeilingKeeper>(node_.env().disk, directory_->path(),
+                                                          directory_->ceiling());
+  // One that is never used brings the clock to the present, and so the ceiling past it.
+  Status status = ceiling_->raise_now(node_.store().versions().next(node_.data_time_ms()));
+  const bool is_logged = node_.values().appendonly;
+  // If this start is interrupted, the next one must know that it can trust the hints in the log.
+  const bool has_full_log = is_logged && !directory_->was_unlogged() && !report.log.follows_repair;
+  if (has_full_log && node_.cluster() != nullptr) {
+    awaited_marked_ = persistence::Awaited::starting;
+  }
+  if (status) status = directory_->mark_running(report.log.end, awaited_marked_);
+  if (status) {
+    status = saving_.set_log_end(is_logged ? std::nullopt : std::optional(report.log.end));
+  }
+  if (status && is_logged) status = open_log();
+  if (!status) return fail_start(status.error());
+  node_.store().need_format(directory_->format());
+  node_.data_is_ready();
+  if (node_.shared_data() == nullptr || !log_) return;
+  node_.outbox().end_turn();
+  start_end_ = log_->appended();
+  log_->request_sync();
+}
+
+persistence::Awaited Durability::awaited() const {
+  if (!node_.values().appendonly) return persistence::Awaited::nothing;
+  return node_.values().appendfsync == AppendFsync::always ? persistence::Awaited::synced
+                                                           : persistence::Awaited::written;
+}
+
+// The next start asks what it can rely on. This life counts for nothing until what its start made
+// of the one before is safe: else a crash between the two would make a loss unseen.
+void Durability::note_awaited() {
+  if (!is_ready() || node_.shared_data() == nullptr) return;
+  awaited_least_ = std::min(awaited_least_, awaited());
+  const bool is_start_safe = log_ && log_->synced() >= start_end_;
+  if (!is_start_safe && awaited_least_ != persistence::Awaited::nothing) return;
+  if (awaited_least_ == awaited_marked_) return;
+  if (const Status marked = directory_->mark_running(report_->log.end, awaited_least_); marked) {
+    awaited_marked_ = awaited_least_;
+  } else {
+    node_.log().write(LogLevel::warning, "{}", marked.error().message);
+  }
+}
+
+void Durability::note_format() {
+  if (node_.store().format() <= directory_->format()) [[likely]]
+    return;
+  const Status noted = directory_->raise_format(node_.store().format());
+  if (!noted) node_.log().write(LogLevel::warning, "{}", noted.error().message);
+}
+
+persistence::Recovery::Progress Durability::load_progress() const {
+  return recovery_ ? recovery_->progress() : Recovery::Progress{};
+}
+
+// --- the log ------------------------------------------------------------------------------------
+
+Status Durability::open_log() {
+  QUORIS_ASSERT(!is_closing_log_);
+  is_wanted_ = node_.values().appendonly;
+  note_format();
+  if (log_) return ok();
+  auto opened = AppendLog::open(
+      node_.env(), *this,
+      {.directory = directory_->path(), .policy = policy_of(node_.values().appendfsync)},
+      log_start_);
+  if (!opened) return opened.error();
+  log_ = std::move(opened).value();
+  acknowledged_version_ = node_.store().versions().last();
+  node_.outbox().add_first_listener(*this);
+  return ok();
+}
+
+void Durability::close_log_if_unwanted() {
+  if (!log_) return;
+  if (!is_closing_log_) {
+    if (node_.values().appendonly || saving_.is_running()) return;
+    // Clients that go on writing don't keep it open.
+    is_closing_log_ = true;
+    node_.outbox().end_turn();
+    node_.outbox().remove_listener(*this);
+    log_->request_sync();
+  }
+  end_closing();
+}
+
+uint64_t Durability::keys() const {
+  uint64_t keys = 0;
+  for (size_t db = 0; db < node_.databases(); ++db) {
+    keys += node_.store().db(DbIndex{static_cast<uint16_t>(db)}).size();
+  }
+  return keys;
+}
+
+bool Durability::is_empty() const {
+  return node_.shared_data() == nullptr && !node_.is_merging() && keys() == 0;
+}
+
+// Changes that follow are in no log.
+Status Durability::end_log() {
+  const Position end = log_->appended();
+  if (log_->is_idle()) {
+    if (Status written = saving_.end_log(end); !written) return written;
+    log_start_ = log_->stop();
+    return ok();
+  }
+  if (Status begun = saving_.begin_anew(end); !begun) return begun;
+  log_start_ = {.end = end, .segments = {}};
+  node_.log().write(LogLevel::notice,
+                    "the log can't be written, and all keys were deleted: the data directory's log "
+                    "and snapshots are removed");
+  return ok();
+}
+
+void Durability::end_closing() {
+  if (!is_closing_log_) return;
+  // On a disk that is full of data that was flushed it would never become idle.
+  if (!log_->is_idle() && (!log_->is_stuck() || !is_empty())) return;
+  if (const Status ended = end_log(); !ended) {
+    node_.log().write(LogLevel::warning, "cannot save the position at which the log ends: {}",
+                      ended.error().message);
+    return;  // until the next tick
+  }
+  log_.reset();
+  is_closing_log_ = false;
+  unacknowledged_.clear();
+  gives_up_ = false;
+  turn_has_batches_ = false;
+  node_.release_replies();
+  saving_.log_closed();
+  settings_changed();
+}
+
+void Durability::settings_changed() {
+  was_unwanted_ = was_unwanted_ || (is_wanted_ && !node_.values().appendonly);
+  is_wanted_ = node_.values().appendonly;
+  if (!is_ready()) return;
+  note_awaited();
+  if (is_closing_log_) return;  // it is called again
+  if (node_.values().appendonly && !log_) {
+    // What is there already isn't in the log: a snapshot has to begin with it.
+    if (!saving_.is_running()) saving_.begin(Saving::Kind::rewrite, {});
+    return;
+  }
+  if (!log_) return;
+  log_->set_policy(policy_of(node_.values().appendfsync));
+  release_acknowledged();
+}
+
+std::string Durability::refusal() const {
+  return log_fails() ? command::errors::disk_fails_log(disk_problem()) : saving_.refusal();
+}
+
+std::string Durability::disk_problem() const {
+  const persistence::LogFigures figures = log_->figures();
+  return figures.failed ? figures.last_error : "the disk is too slow";
+}
+
+void Durability::on_batch(std::span<const store::Mutation> batch) {
+  log_->append(batch);
+  turn_has_batches_ = true;
+  for (const store::Mutation& mutation : batch) {
+    if (removes(mutation)) last_removal_ = std::max(last_removal_, mutation.version);
+    if (mutation.kind == store::MutationKind::swap) last_swap_ = mutation.version;
+  }
+}
+
+void Durability::on_turn_end() {
+  if (!turn_has_batches_) return;
+  turn_has_batches_ = false;
+  note_format();
+  log_->finish_turn();
+  unacknowledged_.push_back({.end = log_->appended(), .newest = node_.store().versions().last()});
+  release_acknowledged();
+  serve_sync_waiters();
+  look_after_size();
+}
+
+// Between two ticks a fast writer writes hundreds of megabytes.
+void Durability::look_after_size() {
+  if (distance(size_seen_, log_->appended()) < kLookAfterBytes) return;
+  size_seen_ = log_->appended();
+  // A snapshot begins behind the turn.
+  static_cast<void>(node_.env().timers.schedule(0, [this] {
+    node_.refresh_time();
+    saving_.tick();
+  }));
+}
+
+void Durability::release_acknowledged() {
+  const Position acknowledged = this->acknowledged();
+  bool some = false;
+  while (!unacknowledged_.empty() && unacknowledged_.front().end <= acknowledged) {
+    acknowledged_version_ = unacknowledged_.front().newest;
+    unacknowledged_.pop_front();
+    some = true;
+  }
+  if (some) gives_up_ = false;
+  some = some || was_unwanted_;
+  if (some && !QUORIS_PLANTED("server: who waits for the log is not woken")) {
+    node_.release_replies();
+  }
+}
+
+void Durability::look_after_waiting() {
+  const Position oldest = unacknowledged_.empty() ? Position{0} : unacknowledged_.front().end;
+  const bool waits_on = !unacknowledged_.empty() && oldest == oldest_seen_;
+  oldest_seen_ = oldest;
+  ticks_waited_ = waits_on ? ticks_waited_ + 1 : 0;
+  if (!waits_on || gives_up_ || !log_) return;
+  if (ticks_waited_ < (log_->has_failed() ? kTicksFailing : kTicksSilent)) return;
+  gives_up_ = true;
+  node_.log().write(LogLevel::warning,
+                    "clients that wait for the log are told that what they wrote may be lost: {}",
+                    disk_problem());
+  node_.release_replies();
+}
+
+void Durability::on_log_advanced() {
+  release_acknowledged();
+  saving_.log_advanced();
+  serve_sync_waiters();
+  note_awaited();
+  // What members hand over waits for an fsync under every policy.
+  if (node_.is_merging()) node_.release_replies();
+  finish_if_durable();
+  // Not from inside the log's own calls.
+  if (is_closing_log_) {
+    static_cast<void>(node_.env().timers.schedule(0, [this] {
+      node_.refresh_time();
+      close_log_if_unwanted();
+    }));
+  }
+}
+
+void Durability::on_log_failed(const Error& error) {
+  node_.log().write(LogLevel::warning,
+                    "the log cannot be written: {}; writes are refused until it can",
+                    error.message);
+}
+
+void Durability::on_log_recovered() {
+  saving_.log_recovered();
+  const bool refuses = !saving_.refusal().empty();
+  node_.log().write(LogLevel::notice, "the log can be written again; {}",
+                    refuses ? "writes are refused until a snapshot succeeds, which is tried at once"
+                            : "writes are accepted");
+}
+
+// --- replies ------------------------------------------------------------------------------------
+
+Durability::Position Durability::awaited_by(const store::Writer::Observed& observed) const {
+  store::Version newest = observed.newest;
+  if (observed.absence) newest = std::max(newest, last_removal_);
+  // What was found may have come from the other database, with the version it had there.
+  if (newest != store::kNoVersion) newest = std::max(newest, last_swap_);
+  if (newest <= acknowledged_version_) return Position{0};
+  const auto turn = std::ranges::lower_bound(unacknowledged_, newest, {}, &TurnEnd::newest);
+  // Newer than all that waits: of the turn that runs.
+  return turn == unacknowledged_.end() ? kThisTurn : turn->end;
+}
+
+std::string Durability::uncertainty() const {
+  QUORIS_ASSERT(gives_up_);
+  return command::errors::not_on_disk(disk_problem());
+}
+
+Durability::Position Durability::awaited_by_all() const {
+  if (turn_has_batches_) return kThisTurn;
+  return unacknowledged_.empty() ? Position{0} : unacknowledged_.back().end;
+}
+
+// --- WAITAOF ------------------------------------------------------------------------------------
+
+bool Durability::is_log_complete() const {
+  return log_ && is_wanted_ && !is_closing_log_ && !saving_.has_log_gap();
+}
+
+bool Durability::is_synced() const {
+  return is_log_complete() && !turn_has_batches_ && node_.outbox().open_batch().empty() &&
+         log_->synced() >= log_->appended();
+}
+
+void Durability::sync(std::function<void(bool)> done) {
+  sync_waiters_.push_back({.done = std::move(done)});
+  serve_sync_waiters();
+}
+
+void Durability::serve_sync_waiters() {
+  if (sync_waiters_.empty()) return;
+  const bool fails = !is_ready() || !is_wanted_ || log_fails();
+  if (!fails && !is_log_complete()) return;  // until a snapshot has closed the gap
+  if (!fails && !turn_has_batches_ && sync_waiters_.back().end == kThisTurn) {
+    for (SyncWaiter& waiter : sync_waiters_) waiter.end = std::min(waiter.end, log_->appended());
+    log_->request_sync();
+  }
+  while (!sync_waiters_.empty() && (fails || sync_waiters_.front().end <= log_->synced())) {
+    static_cast<void>(
+        node_.env().timers.schedule(0, [this, fails, done = std::move(sync_waiters_.front().done)] {
+          node_.refresh_time();
+          done(!fails);
+        }));
+    sync_waiters_.pop_front();
+  }
+}
+
+// --- the end ------------------------------------------------------------------------------------
+
+void Durability::finish(std::function<void()> done) {
+  if (!log_) {
+    mark_clean(log_start_.end);
+    return done();
+  }
+  on_durable_ = std::move(done);
+  log_->request_sync();
+  finish_if_durable();
+}
+
+void Durability::finish_if_durable() {
+  if (!on_durable_ || log_->synced() < log_->appended()) return;
+  mark_clean(log_->appended());
+  std::exchange(on_durable_, {})();
+}
+
+void Durability::mark_clean(Position end) {
+  Status marked = ceiling_ ? ceiling_->settle(node_.store().versions().last()) : ok();
+  if (marked) marked = directory_->mark_clean(end);
+  if (!marked) node_.log().write(LogLevel::warning, "{}", marked.error().message);
+}
+
+void Durability::tick() {
+  if (ceiling_) ceiling_->tick(node_.store().versions().last());
+  look_after_waiting();
+  serve_sync_waiters();
+  // A snapshot may wait for it.
+  close_log_if_unwanted();
+  saving_.tick();
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,61 @@
+#include "server/storage/key_expiry.h"
+
+namespace quoris::server {
+namespace {
+
+constexpr uint64_t kExpirySliceNs = 1'000'000;
+constexpr uint64_t kExpiryPauseUs = 3'000;   // between two slices of a pass
+constexpr uint64_t kExpiryRestUs = 100'000;  // after a finished pass
+constexpr size_t kExpireStep = 512;          // entries read between two looks at the clock
+constexpr size_t kLazyFreeStep = 2048;       // entries freed between two looks at the clock
+
+}  // namespace
+
+bool KeyExpiry::is_out_of_time() const {
+  return parts_.env.clock.monotonic_ns() - started_ns_ > kExpirySliceNs;
+}
+
+KeyExpiry::Slice KeyExpiry::run(int64_t now_ms, const store::Writer::Listeners& listeners,
+                                bool may_expire) {
+  started_ns_ = parts_.env.clock.monotonic_ns();
+  const uint64_t cpu_before = parts_.env.clock.thread_cpu_ns();
+  bool finished = !may_expire || expire(now_ms, listeners);
+  store::Store& store = parts_.store;
+  while (store.lazy_pending() > 0 && !is_out_of_time()) store.free_some(kLazyFreeStep);
+  finished = finished && store.lazy_pending() == 0;
+  parts_.stats.expire_cycle_cpu_ns += parts_.env.clock.thread_cpu_ns() - cpu_before;
+  return {.finished = finished, .next_us = finished ? kExpiryRestUs : kExpiryPauseUs};
+}
+
+// Goes through every database in turn, from the one where the last slice ended.
+bool KeyExpiry::expire(int64_t now_ms, const store::Writer::Listeners& listeners) {
+  store::Store& store = parts_.store;
+  ++parts_.stats.expire_cycles;
+  parts_.outbox.begin();
+  bool finished = true;
+  for (size_t seen = 0; finished && seen < store.databases(); ++seen) {
+    const DbIndex db = next_db_;
+    if (!store.db(db).has_times() || !parts_.owns(db) || expire_in(db, now_ms, listeners)) {
+      next_db_ = DbIndex{static_cast<uint16_t>((raw(db) + 1U) % store.databases())};
+    } else {
+      ++parts_.stats.expire_time_cap_reached;
+      finished = false;
+    }
+  }
+  parts_.outbox.end();
+  parts_.outbox.end_turn();
+  return finished;
+}
+
+// False: the slice's time is up.
+bool KeyExpiry::expire_in(DbIndex db, int64_t now_ms, const store::Writer::Listeners& listeners) {
+  store::Writer writer(parts_.store, db, parts_.stats.keyspace, parts_.env.rng, now_ms, listeners);
+  const auto expire_entry = [&writer](store::Entry& entry) { writer.expire(entry); };
+  bool through = false;
+  while (!through && !is_out_of_time()) {
+    through = parts_.store.db(db).expire_some(now_ms, kExpireStep, expire_entry).finished;
+  }
+  return through;
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,202 @@
+#include "server/storage/memory_limit.h"
+
+#include <algorithm>
+
+#include "server/interop/replicaof/replicaof.h"
+#include "server/node/node.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+
+namespace {
+
+// Elements of large values, or entries of flushed databases, that are freed in one step.
+constexpr size_t kFreeStep = 1000;
+// Keys that are evicted between two looks at the clock.
+constexpr unsigned kKeysPerLook = 16;
+
+// Redis's formula for how long one command may be held up: 0: not at all; 10 (the default): half a
+// millisecond; above it 15 % more per step, up to two minutes; 100: as long as it takes.
+uint64_t time_limit_us(int64_t tenacity) {
+  constexpr int64_t kLinearMax = 10;
+  constexpr uint64_t kLinearStepUs = 50;
+  constexpr uint64_t kLongestUs = 120'000'000;
+  constexpr int64_t kForEver = 100;
+  if (tenacity >= kForEver) return UINT64_MAX;
+  if (tenacity <= kLinearMax) return kLinearStepUs * static_cast<uint64_t>(tenacity);
+  double limit = kLinearStepUs * static_cast<double>(kLinearMax);
+  for (int64_t step = kLinearMax; step < tenacity; ++step) limit *= 1.15;
+  return limit > static_cast<double>(kLongestUs) ? kLongestUs : static_cast<uint64_t>(limit);
+}
+
+std::optional<store::EvictionRule> rule_of(EvictionPolicy policy) {
+  using enum EvictionPolicy;
+  using Order = store::EvictionOrder;
+  switch (policy) {
+    case volatile_lru:
+      return store::EvictionRule{.order = Order::least_recently_used, .expiring_only = true};
+    case volatile_lfu:
+      return store::EvictionRule{.order = Order::least_frequently_used, .expiring_only = true};
+    case volatile_random:
+      return store::EvictionRule{.order = Order::random, .expiring_only = true};
+    case volatile_ttl:
+      return store::EvictionRule{.order = Order::first_to_expire, .expiring_only = true};
+    case allkeys_lru:
+      return store::EvictionRule{.order = Order::least_recently_used};
+    case allkeys_lfu:
+      return store::EvictionRule{.order = Order::least_frequently_used};
+    case allkeys_random:
+      return store::EvictionRule{.order = Order::random};
+    case noeviction:
+      break;
+  }
+  return std::nullopt;
+}
+
+// Nothing: no key may go.
+std::optional<store::EvictionRule> rule_of(Node& node) {
+  // The source's next INCR would recreate an evicted key with a wrong value.
+  if (node.replica().is_active()) return std::nullopt;
+  const SettingValues& values = node.values();
+  auto rule = rule_of(values.maxmemory_policy);
+  if (rule) rule->samples = static_cast<size_t>(values.maxmemory_samples);
+  return rule;
+}
+
+}  // namespace
+
+member::Relief* MemoryLimit::relief() const {
+  SharedData* const shared = node_.shared_data();
+  const bool has_begun = shared != nullptr && shared->has_begun();
+  return has_begun ? &shared->replication().relief() : nullptr;
+}
+
+bool MemoryLimit::may_evict_now() const {
+  // Recovery goes on with what it has loaded, and keys that members bring together are not yet all
+  // there. CLIENT PAUSE keeps the data as it is. The first command behind either makes room.
+  return !node_.is_loading() && !node_.client_pause().is_on();
+}
+
+bool MemoryLimit::make_room() {
+  if (!node_.over_memory_limit()) [[likely]]
+    return true;
+  if (!may_evict_now()) return true;
+  const Outcome outcome = evict();
+  if (outcome == Outcome::running) go_on_later();
+  if (outcome == Outcome::stuck && relief() != nullptr) relief()->tell_stuck();
+  return outcome != Outcome::stuck;
+}
+
+MemoryLimit::Outcome MemoryLimit::evict() {
+  const uint64_t limit_us = time_limit_us(node_.values().maxmemory_eviction_tenacity);
+  const uint64_t started = node_.env().clock.monotonic_ns();
+  Outcome outcome = Outcome::below;
+  node_.outbox().begin();
+  for (unsigned keys = 1; node_.over_memory_limit(); ++keys) {
+    outcome = free_some();
+    if (outcome != Outcome::running) break;
+    if (keys % kKeysPerLook != 0) continue;
+    if ((node_.env().clock.monotonic_ns() - started) / 1000 >= limit_us) break;
+  }
+  node_.outbox().end();
+  return node_.over_memory_limit() ? outcome : Outcome::below;
+}
+
+MemoryLimit::Outcome MemoryLimit::free_some() {
+  // What is gone already comes first: it frees memory and costs nobody a key.
+  if (node_.store().free_some(kFreeStep) > 0) return Outcome::running;
+  member::Relief* const others = relief();
+  if (others != nullptr) others->note_excess(node_.memory_excess());
+  auto rule = rule_of(node_);
+  if (!rule) return Outcome::stuck;
+  if (others != nullptr && others->own_share() == 0) return Outcome::shared;
+  rule->may_evict = [this](DbIndex db) { return node_.owns(db); };
+  const auto victim = evictor_.pick(node_.store(), *rule, node_.env().rng, node_.now_ms());
+  if (!victim) {
+    const bool helps = others != nullptr && others->awaits_others();
+    return helps ? Outcome::shared : Outcome::stuck;
+  }
+  evict(*victim);
+  return Outcome::running;
+}
+
+void MemoryLimit::evict(const store::Victim& victim) {
+  const store::Keyspace& keyspace = node_.store().db(victim.db);
+  const size_t before = keyspace.memory();
+  node_.writer(victim.db).evict(*victim.entry);
+  member::Relief* const others = relief();
+  if (others == nullptr) return;
+  others->note_evicted(PartitionIndex{raw(victim.db)},
+                       before - std::min(before, keyspace.memory()));
+}
+
+// --- for other nodes -----------------------------------------------------------------------------
+
+void MemoryLimit::serve_copies() {
+  if (node_.over_memory_limit()) {
+    static_cast<void>(make_room());
+  } else {
+    relief()->note_excess(0);
+  }
+  evict_for_copies();
+}
+
+void MemoryLimit::evict_for_copies() {
+  member::Relief& others = *relief();
+  if (others.next_full() && may_evict_now()) {
+    const uint64_t limit_us = time_limit_us(node_.values().maxmemory_eviction_tenacity);
+    const uint64_t started = node_.env().clock.monotonic_ns();
+    node_.outbox().begin();
+    for (unsigned keys = 1; const auto node = others.next_full(); ++keys) {
+      if (!evict_for(*node)) others.note_stuck(*node);
+      if (keys % kKeysPerLook != 0) continue;
+      if ((node_.env().clock.monotonic_ns() - started) / 1000 < limit_us) continue;
+      go_on_later();
+      break;
+    }
+    node_.outbox().end();
+  }
+  others.answer();
+}
+
+bool MemoryLimit::evict_for(NodeNumber node) {
+  auto rule = rule_of(node_);
+  if (!rule) return false;
+  rule->may_evict = [this, node](DbIndex db) {
+    return node_.owns(db) && relief()->is_copied_at(node, PartitionIndex{raw(db)});
+  };
+  const auto victim = copies_evictor_.pick(node_.store(), *rule, node_.env().rng, node_.now_ms());
+  if (victim) evict(*victim);
+  return victim.has_value();
+}
+
+bool MemoryLimit::copies_have_room(DbIndex db) const {
+  const member::Relief* const others = relief();
+  return others == nullptr || others->may_grow(PartitionIndex{raw(db)});
+}
+
+// --- time ----------------------------------------------------------------------------------------
+
+void MemoryLimit::go_on_later() {
+  if (timer_runs_) return;
+  timer_runs_ = true;
+  static_cast<void>(node_.env().timers.schedule(0, [this] {
+    timer_runs_ = false;
+    static_cast<void>(make_room());
+    if (relief() != nullptr) evict_for_copies();
+    node_.outbox().end_turn();
+  }));
+}
+
+void MemoryLimit::settings_changed() {
+  evictor_.reset();
+  copies_evictor_.reset();
+  // A limit below what is used is met without waiting for somebody's next command.
+  if (node_.over_memory_limit()) {
+    go_on_later();
+  } else if (relief() != nullptr) {
+    relief()->note_excess(0);
+  }
+}
+
+}  // namespace quoris::server
