@@ -8,7 +8,10 @@
 #include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/planted.h"
-#include "base/units.h"
+#include "base/text.h"
+#include "cluster/control/backup_marker.h"
+#include "cluster/control/event_log.h"
+#include "cluster/control/start.h"
 #include "cluster/topology/map_codec.h"
 
 namespace quoris::control {
@@ -29,33 +32,249 @@ constexpr uint64_t kShortStopUs = 600'000;  // in the simulator; see Node::seal(
 // sooner. Longer: a disk that is full or broken is left alone.
 constexpr uint64_t kStorageRetryUs = 1'000'000;
 
+template <class T, class Variant>
+inline constexpr bool kIsIn = false;
+template <class T, class... Ts>
+inline constexpr bool kIsIn<T, std::variant<Ts...>> = (std::same_as<T, Ts> || ...);
+
 }  // namespace
 
-Control::Control(const Parts& parts, const Options& options)
-    : parts_(parts),
-      options_(options),
-      links_(parts.links),
-      peers_(map_, parts.links),
-      channel_(parts.links),
-      time_(options.clock_limit_us) {}
+// --- the start ----------------------------------------------------------------------------------
 
-Control::~Control() { parts_.env.timers.cancel(timer_); }
+Control::Control(const Parts& parts, const Options& options, const StartConfig& config)
+    : options_(options),
+      self_{.directory = parts.directory, .identity = parts.identity, .program = parts.program},
+      context_{.env = parts.env,
+               .log = parts.log,
+               .options = options_,
+               .self = self_,
+               .phase = phase_,
+               .map = map_,
+               .statistics = statistics_},
+      links_(parts.links),
+      on_fatal_(parts.on_fatal),
+      forming_(context_, peers_, status_, config.shares_data) {}
+
+Control::~Control() { context_.env.timers.cancel(timer_); }
+
+Result<std::unique_ptr<Control>> Control::open(const Parts& parts, const Options& options,
+                                               const StartConfig& config) {
+  std::unique_ptr<Control> control(new Control(parts, options, config));
+  if (Status status = control->load(config); !status) return status.error();
+  return control;
+}
+
+// All checks come before the first write.
+//
+// The order of the writes survives a power cut: first the node file without a number, then Raft's
+// files (even if empty), then the number. So a number without Raft's files, or Raft's files without
+// the node file, mean that files were lost.
+Status Control::load(const StartConfig& config) {
+  using Kind = StartDecision::Kind;
+  Disk& disk = context_.env.disk;
+  const Result<StoredNode> stored = read_stored_node(disk, self_);
+  if (!stored) return stored.error();
+  map_ = stored->map;
+  if (stored->is_member()) peers_.look_ahead(stored->raft);
+  const Result<StartDecision> decision = decide_start(self_, *stored, known_map(), config);
+  if (!decision) return decision.error();
+  self_ = decision->self;
+  if (self_.old_secret) {
+    context_.log.write(
+        LogLevel::notice,
+        "cluster: cluster-secret differs from the one in the data directory; the new "
+        "one is saved once another member has accepted it");
+  }
+  if (Status usable = check_secret(self_.file.secret); !usable) return usable;
+  const bool has_others = known_map().members.size() > 1;
+  if (Status status = check_backup_marker(disk, self_.directory, has_others); !status)
+    return status;
+  if (decision->kind == Kind::resume) peers_.call_seeds(config.seeds);
+  raft::SnapshotPtr first;
+  if (decision->kind == Kind::bootstrap) {
+    Result<raft::SnapshotPtr> made = bootstrap_cluster(self_, config, context_.env.rng, map_);
+    if (!made) return made.error();
+    first = std::move(made).value();
+  }
+  // The new boot number is durable before any other node hears of it.
+  if (Status saved = self_.save(disk); !saved) return saved;
+  Result<raft::StoredState> state = open_storage(first);
+  if (!state) return state.error();
+  if (decision->kind == Kind::join) {
+    stored_ = std::move(state).value();
+  } else {
+    make_member(std::move(state).value());
+  }
+  return ok();
+}
+
+// `first` is the snapshot of a new cluster, or null. The founder saves its number only after it.
+Result<raft::StoredState> Control::open_storage(const raft::SnapshotPtr& first) {
+  auto opened = raft::RaftStorage::open(context_.env.disk, *this, self_.directory);
+  if (!opened) return opened.error();
+  storage_ = std::move(opened->storage);
+  if (first == nullptr) return std::move(opened->state);
+  Result<raft::StoredState> state = storage_->found(first);
+  if (!state) return state;
+  self_.file.number = self_.number = first->configuration.voters.front();
+  self_.file.cluster_id = map_.id;
+  self_.file.replication_factor = 0;
+  self_.file.partitions = 0;
+  peers_.look_ahead({});
+  if (Status saved = self_.save(context_.env.disk); !saved) return saved.error();
+  context_.log.write(LogLevel::notice, "cluster: founded {} with {}, as node {}", map_.name,
+                     counted(map_.partitions.size(), "partition"), raw(self_.number));
+  return state;
+}
+
+// Starts Raft and gossip.
+void Control::make_member(raft::StoredState state) {
+  QUORIS_ASSERT(phase_ == Phase::newcomer);
+  QUORIS_ASSERT(self_.number != topology::kNoNode);
+  raft::Options raft_options = options_.raft;
+  raft_options.self = self_.number;
+  raft_options.bytes_kept = std::min(raft_options.bytes_kept, options_.log_bytes_min / 2);
+  raft_ = std::make_unique<raft::Raft>(raft_options, std::move(state), context_.env.rng, now_us());
+  gossip_ = std::make_unique<membership::Gossip>(
+      membership::MemberSpec{.number = self_.number, .boot = self_.file.boot}, options_.gossip,
+      context_.env.rng, time_.moment());
+  proposals_.own().begin_life(self_.file.boot);
+  leases_.begin_life();
+  phase_ = Phase::member;
+}
 
 void Control::start() {
   QUORIS_ASSERT(phase_ == Phase::newcomer || phase_ == Phase::member);
-  listened_at_us_ = now_us();
-  tell_bus();
+  forming_.start_listening();
+  update_peers();
   publish_notes();
-  warn_of_two();
+  warn_if_two_members(context_);
   // What is applied now may be the end of this node; its owner hears of it in the first turn.
   begin_breath();
   pump();
   end_breath();
 }
 
-// --- a turn -------------------------------------------------------------------------------------
+Status Control::add_seed(const HostPort& seed) {
+  if (phase_ != Phase::newcomer) {
+    return Error{Errc::unsupported,
+                 fmt::format("this node is a member of the cluster {} already", map_.name)};
+  }
+  self_.file.add_contact(seed);
+  update_peers();
+  return ok();
+}
 
-uint64_t Control::now_us() const { return parts_.env.clock.monotonic_ns() / kNsPerUs; }
+void Control::on_join_answer(const bus::Sender& from, const JoinAnswer& answer) {
+  if (phase_ != Phase::newcomer) return;
+  Joiner::Progress progress = joiner_.on_answer(from, answer);
+  if (!progress) return fatal(progress.error().message);
+  if (!*progress) return;
+  const topology::ClusterMap before = std::exchange(map_, std::move(**progress));
+  context_.log.write(LogLevel::notice, "cluster: this is node {} of {} ({} members)",
+                     raw(self_.number), map_.name, map_.members.size());
+  // Reconnect with the new number. A member that learns of this node later would take the old links
+  // for a stranger's, and could not follow this node if it leads by then.
+  for (const bus::LinkStatus& link : links_.links()) {
+    if (link.number == topology::kNoNode) links_.drop(link.peer);
+  }
+  make_member(std::exchange(stored_, {}));
+  map_changed(before);
+}
+
+// --- events of the bus --------------------------------------------------------------------------
+
+void Control::on_refused(const bus::RefusalReport& report) {
+  // A node that refuses early has not said its name.
+  const std::string_view who =
+      report.node.name.empty() ? std::string_view("the node") : report.node.name;
+  const bool is_true = !report.by_peer || report.proven || self_.file.secret.empty();
+  if (is_true && peers_.is_alone_with_seeds() && report.began_here &&
+      report.notice.reason == bus::Refusal::other_data) {
+    return fatal(fmt::format(
+        "{} at {} belongs to another cluster, and the data directory holds one of its own ({}, id "
+        "{}): to join the other start with an empty directory, to go on start without --seed",
+        who, report.address, map_.name, map_.id));
+  }
+  if (!report.by_peer || !is_true) return;
+  switch (report.notice.reason) {
+    case bus::Refusal::removed:
+      // Only the answer to a connection that this node made counts.
+      if (!report.began_here) break;
+      return depart("the cluster says: " + report.notice.text);
+    case bus::Refusal::other_identity:
+    case bus::Refusal::other_data:
+      if (!report.began_here) fatal_if_failed(forming_.on_called_by_other_cluster(report));
+      break;
+    default:
+      break;
+  }
+  if (phase_ != Phase::newcomer || !joiner_.is_new_refusal(report.notice.text)) return;
+  context_.log.write(LogLevel::warning, "not let in by {} at {}: {}", who, report.address,
+                     report.notice.text);
+}
+
+void Control::on_link_up(bus::PeerId peer, bus::LinkKind link) {
+  if (link != bus::LinkKind::control) return;
+  joiner_.ask_soon();
+  if (const topology::Member* member = peers_.member_of(peer)) {
+    if (gossip_ != nullptr) gossip_->on_link_made(member->number, time_.moment());
+  } else {
+    peers_.note_stranger(peer);
+  }
+}
+
+void Control::on_link_down(bus::PeerId peer, bus::LinkKind link, bus::EndReason reason) {
+  if (link != bus::LinkKind::control) return;
+  peers_.forget_stranger(peer);
+  joiner_.on_link_down(peer);
+  const topology::Member* member = peers_.member_of(peer);
+  if (gossip_ == nullptr || member == nullptr) return;
+  using bus::EndReason;
+  const bool is_closed =
+      reason == EndReason::gone || reason == EndReason::unreachable || reason == EndReason::refused;
+  gossip_->on_link_lost(member->number,
+                        is_closed ? membership::LinkLoss::closed : membership::LinkLoss::silent,
+                        time_.moment());
+}
+
+Status Control::on_message(const bus::Sender& from, bus::Words words) {
+  auto decoded = bus::Channel<ControlMessages>::decode(from, words);
+  if (!decoded) return decoded.error();
+  if (from.number == topology::kNoNode) peers_.note_stranger(from.peer);
+  std::visit([&](const auto& message) { dispatch(from, message); }, *decoded);
+  return ok();
+}
+
+template <class Message>
+void Control::dispatch(const bus::Sender& from, const Message& message) {
+  if constexpr (std::same_as<Message, JoinRequest>) {
+    join_handler_.on_request(from, message);
+  } else if constexpr (std::same_as<Message, JoinAnswer>) {
+    on_join_answer(from, message);
+  } else if constexpr (std::same_as<Message, Propose>) {
+    if (raft_ != nullptr) proposals_.on_propose(from, message, *raft_);
+  } else if constexpr (std::same_as<Message, ProposeAnswer>) {
+    proposals_.on_answer(from, message);
+  } else if constexpr (std::same_as<Message, LeaseRequest>) {
+    if (raft_ != nullptr) leases_.on_request(from, message, *raft_);
+  } else if constexpr (std::same_as<Message, LeaseGrant>) {
+    if (raft_ != nullptr) leases_.on_grant(from, message, *raft_);
+  } else if constexpr (kIsIn<Message, membership::Message>) {
+    if (gossip_ != nullptr && from.number != topology::kNoNode) {
+      gossip_->step(from.number, message, time_.moment());
+      if (std::same_as<Message, membership::Ack> || !time_.is_known()) adjust_time();
+    }
+  } else {
+    static_assert(kIsIn<Message, raft::Message>);
+    const NodeNumber node = peers_.number_of(from);
+    // The lease is asked for in the packet that answers the heartbeat.
+    if (std::same_as<Message, raft::Heartbeat>) leases_.renew_soon();
+    if (raft_ != nullptr && node != topology::kNoNode) raft_->step(now_us(), node, message);
+  }
+}
+
+// --- a turn -------------------------------------------------------------------------------------
 
 void Control::on_timer() {
   timer_ = TimerId{0};
@@ -69,8 +288,8 @@ void Control::note_lateness() {
   const uint64_t now = now_us();
   if (timer_due_us_ == 0 || now < timer_due_us_ + kLateUs) return;
   const uint64_t late_us = now - timer_due_us_;
-  figures_.late_us_max = std::max(figures_.late_us_max, late_us);
-  if (gossip_ != nullptr) gossip_->note_late(late_us, moment());
+  statistics_.late_us_max = std::max(statistics_.late_us_max, late_us);
+  if (gossip_ != nullptr) gossip_->note_late(late_us, time_.moment());
   timer_due_us_ = now;
 }
 
@@ -79,13 +298,13 @@ void Control::pump() {
   if (is_pumping_) return;
   if (phase_ == Phase::over) return deliver_posts();
   is_pumping_ = true;
-  if (peers_.take_moved()) tell_bus();
+  if (peers_.take_moved()) update_peers();
   do_what_is_due();
   bool more = true;
   while (more && phase_ != Phase::over) {
     more = take_raft_output();
     more = take_gossip_output() || more;
-    more = do_duties() || more;
+    more = duties_.run(raft_.get(), gossip_.get()) || more;
   }
   if (phase_ != Phase::over) {
     note_leader();
@@ -93,7 +312,7 @@ void Control::pump() {
     note_commit();
     go_on_stopping();
   }
-  for (auto& [done, result] : proposals_.take_ready()) {
+  for (auto& [done, result] : proposals_.own().take_ready()) {
     post([call = std::move(done), outcome = std::move(result)] { call(outcome); });
   }
   is_pumping_ = false;
@@ -105,21 +324,21 @@ void Control::pump() {
 void Control::do_what_is_due() {
   const uint64_t now = now_us();
   if (raft_ != nullptr && raft_->wake_at_us() <= now) raft_->tick(now);
-  if (gossip_ != nullptr && gossip_->next_due_us() <= now) gossip_->tick(moment());
-  if (phase_ == Phase::newcomer && join_due_us_ <= now) ask_to_join();
-  if (raft_ != nullptr && lease_due_us_ <= now) {
+  if (gossip_ != nullptr && gossip_->next_due_us() <= now) gossip_->tick(time_.moment());
+  if (phase_ == Phase::newcomer && joiner_.due_us() <= now) joiner_.ask();
+  if (raft_ != nullptr && leases_.renewal_due_us() <= now) {
     adjust_time();
-    renew_lease();
-    count_listening_time();
+    leases_.renew(*raft_);
+    forming_.count_listening_time();
     if (storage_->has_failed() && storage_due_us_ <= now) {
       storage_due_us_ = now + kStorageRetryUs;
       storage_->retry();
     }
     publish_notes();
-    announce_self();
+    announcer_.run(leader() != raft::kNobody);
   }
-  proposals_.give_up(now);
-  push_proposals();
+  proposals_.own().give_up(now);
+  if (raft_ != nullptr) proposals_.send_due(*raft_);
 }
 
 bool Control::take_raft_output() {
@@ -136,14 +355,16 @@ bool Control::take_raft_output() {
   if (output.is_empty()) return false;
   if (output.persist) storage_->persist(std::move(*output.persist));
   for (const raft::Outgoing& outgoing : output.messages) {
-    std::visit([&](const auto& message) { send(outgoing.to, message); }, outgoing.message);
-    if (std::holds_alternative<raft::Heartbeat>(outgoing.message)) grant_lease(outgoing.to);
+    std::visit([&](const auto& message) { peers_.send(outgoing.to, message); }, outgoing.message);
+    if (std::holds_alternative<raft::Heartbeat>(outgoing.message)) {
+      leases_.answer_request(outgoing.to, *raft_);
+    }
   }
   if (output.restore == nullptr && output.committed.empty()) return true;
   const topology::ClusterMap before = map_;
-  if (output.restore != nullptr) restore(*output.restore);
+  if (output.restore != nullptr) fatal_if_failed(applier_.restore(*output.restore));
   for (const raft::LogEntry& entry : output.committed) {
-    if (phase_ != Phase::over) apply(entry);
+    if (phase_ != Phase::over) fatal_if_failed(applier_.apply(entry, raft_->is_leader()));
   }
   if (phase_ == Phase::over) return false;
   map_changed(before);
@@ -154,9 +375,19 @@ bool Control::take_gossip_output() {
   if (gossip_ == nullptr) return false;
   const membership::Output output = gossip_->take_output();
   for (const membership::Outgoing& outgoing : output.messages) {
-    std::visit([&](const auto& message) { send(outgoing.to, message); }, outgoing.message);
+    std::visit([&](const auto& message) { peers_.send(outgoing.to, message); }, outgoing.message);
   }
-  for (const membership::Event& event : output.events) on_event(event);
+  for (const membership::Event& event : output.events) {
+    if (event.kind == membership::EventKind::superseded) {
+      fatal(
+          fmt::format("other nodes have seen a later start of this node (number {}, this is {}): "
+                      "another process runs, or ran, with a copy of this data directory",
+                      raw(event.boot), raw(self_.file.boot)));
+    } else {
+      log_gossip_event(context_, event);
+      duties_.run_soon();
+    }
+  }
   return !output.messages.empty() || !output.events.empty();
 }
 
@@ -168,9 +399,9 @@ void Control::on_persisted(uint64_t sequence) {
 
 void Control::on_storage_failed(const Error& error) {
   QUORIS_ASSERT(phase_ != Phase::newcomer);
-  parts_.log.write(LogLevel::warning,
-                   "raft: {}; this node doesn't vote until its disk can be written again",
-                   error.message);
+  context_.log.write(LogLevel::warning,
+                     "raft: {}; this node doesn't vote until its disk can be written again",
+                     error.message);
   storage_due_us_ = now_us() + kStorageRetryUs;
   raft_->note_disk(true);
   publish_notes();
@@ -179,7 +410,7 @@ void Control::on_storage_failed(const Error& error) {
 
 // on_persisted() follows.
 void Control::on_storage_recovered() {
-  parts_.log.write(LogLevel::notice, "raft: the disk can be written again");
+  context_.log.write(LogLevel::notice, "raft: the disk can be written again");
   raft_->note_disk(false);
   publish_notes();
 }
@@ -195,8 +426,8 @@ void Control::compact_log() {
   map_bytes_ = bytes.size();
   if (storage_->log_bytes() < options_.log_times_map * map_bytes_) return;
   if (raft_->compact(map_.version, std::move(bytes))) {
-    parts_.log.topic(LogTopic::raft, "a snapshot has replaced the log up to entry {}",
-                     raw(map_.version));
+    context_.log.topic(LogTopic::raft, "a snapshot has replaced the log up to entry {}",
+                       raw(map_.version));
   }
   static_cast<void>(take_raft_output());
 }
@@ -218,15 +449,15 @@ void Control::note_commit() {
 
 uint64_t Control::next_due_us() const {
   uint64_t due = kNever;
-  if (raft_ != nullptr) due = std::min({due, raft_->wake_at_us(), lease_due_us_});
+  if (raft_ != nullptr) due = std::min({due, raft_->wake_at_us(), leases_.renewal_due_us()});
   if (gossip_ != nullptr) due = std::min(due, gossip_->next_due_us());
   if (commit_due_us_ != 0) due = std::min(due, commit_due_us_);
-  if (phase_ == Phase::newcomer) due = std::min(due, join_due_us_);
-  if (raft_ != nullptr && raft_->is_leader()) due = std::min(due, duty_due_us_);
+  if (phase_ == Phase::newcomer) due = std::min(due, joiner_.due_us());
+  if (raft_ != nullptr && raft_->is_leader()) due = std::min(due, duties_.due_us());
   const bool is_waiting =
       stopped_ != nullptr || QUORIS_PLANTED("control: a stop that is over is waited for");
   if (phase_ == Phase::stopping && is_waiting) due = std::min(due, stop_by_us_);
-  return std::min(due, proposals_.next_due_us());
+  return std::min(due, proposals_.own().next_due_us());
 }
 
 void Control::arm() {
@@ -235,23 +466,123 @@ void Control::arm() {
   // One that fires before anything is due costs less than setting it anew whenever a heartbeat
   // moves a deadline.
   if (timer_ != TimerId{0} && timer_due_us_ <= due) return;
-  parts_.env.timers.cancel(timer_);
+  context_.env.timers.cancel(timer_);
   timer_ = TimerId{0};
   timer_due_us_ = due == kNever ? 0 : due;
   if (due == kNever) return;
   const uint64_t now = now_us();
-  timer_ = parts_.env.timers.schedule(due > now ? due - now : 0, [this] { on_timer(); });
+  timer_ = context_.env.timers.schedule(due > now ? due - now : 0, [this] { on_timer(); });
 }
 
 // In a call of its own, as if the timer were due.
 void Control::pump_soon() {
   if (is_pumping_ || phase_ == Phase::over) return;
-  parts_.env.timers.cancel(timer_);
+  context_.env.timers.cancel(timer_);
   timer_due_us_ = now_us();
-  timer_ = parts_.env.timers.schedule(0, [this] { on_timer(); });
+  timer_ = context_.env.timers.schedule(0, [this] { on_timer(); });
 }
 
-// --- what others are told -----------------------------------------------------------------------
+// --- passing changes from part to part ----------------------------------------------------------
+
+void Control::map_changed(const topology::ClusterMap& before) {
+  QUORIS_ASSERT(context_.is_taking_part());
+  map_hash_.reset();
+  proposals_.own().on_applied(map_.version);
+  // From now on the members are those of the map, not those of the log as it was at the start.
+  if (peers_.take_end_of_ahead(before.version)) update_peers();
+  if (before.members == map_.members && before.partitions == map_.partitions) return;
+  log_member_changes(context_, before, *gossip_, time_);
+  if (before.find(self_.number) != nullptr && context_.own_entry() == nullptr) {
+    return depart("this node was removed from the cluster; its data is of no use to it any more");
+  }
+  if (before.members != map_.members) update_peers();
+  publish_notes();
+}
+
+void Control::note_leader() {
+  if (raft_ == nullptr) return;
+  if (raft_->leader() == known_leader_ && raft_->term() == known_term_) return;
+  const bool is_new = raft_->leader() != known_leader_ || raft_->leader() == self_.number;
+  known_leader_ = raft_->leader();
+  known_term_ = raft_->term();
+  // A new leader starts without grants and without pending proposals.
+  duties_.on_leader_change();
+  proposals_.on_leader_change();
+  leases_.on_leader_change();
+  if (known_leader_ == self_.number) ++statistics_.elections_won;
+  if (known_leader_ != raft::kNobody && peers_.stop_calling_seeds()) update_peers();
+  if (is_new) log_leader(context_, known_leader_, known_term_);
+}
+
+// Passes the current members to the bus, gossip and the cluster time.
+void Control::update_peers() {
+  peers_.update_bus();
+  if (gossip_ == nullptr) return;
+  std::vector<membership::MemberSpec> specs;
+  for (const topology::Member& member : known_map().members) {
+    specs.push_back({.number = member.number, .boot = member.boot});
+  }
+  gossip_->set_members(specs, time_.moment());
+  adjust_time();
+}
+
+// A node asks for no lease while the cluster time is unknown.
+void Control::adjust_time() {
+  if (time_.adjust(*gossip_, *raft_, known_map())) leases_.renew_soon();
+}
+
+void Control::publish_notes() {
+  if (gossip_ == nullptr) return;
+  status_.publish(*gossip_, raft_->role() == raft::Role::stopped || storage_->has_failed());
+}
+
+// --- the owner's reports and requests -----------------------------------------------------------
+
+void Control::decline_partitions(bool declines) {
+  status_.set_flag(membership::Notes::kDeclinesPartitions, declines);
+  publish_notes();
+}
+
+void Control::set_owes_writes(bool owes) {
+  if (status_.set_flag(membership::Notes::kOwesWrites, owes)) publish_notes();
+}
+
+void Control::set_loading(bool is_loading) {
+  if (!status_.set_loading(is_loading)) return;
+  publish_notes();
+  if (is_loading) return;
+  leases_.renew_soon();
+  // Before start() there is no timer, and no leader to ask.
+  if (timer_ != TimerId{0}) pump_soon();
+}
+
+void Control::propose(const topology::MapChange& change, ProposalDone done) {
+  ++statistics_.proposals;
+  if (proposals_.own().size() >= options_.proposals_max) {
+    post([call = std::move(done)] {
+      call({.message = "too many changes of the cluster map are waiting"});
+    });
+  } else {
+    proposals_.add(change, std::move(done));
+  }
+  // The work is deferred, so that `done` is never called from inside this call.
+  pump_soon();
+}
+
+Status Control::hand_over(NodeNumber to) {
+  if (!is_settled_leader()) {
+    return Error{Errc::unsupported, "this node does not lead the cluster"};
+  }
+  if (to == self_.number) return Error{Errc::invalid_argument, "this node leads already"};
+  if (!raft_->hand_over(now_us(),
+                        to == raft::kNobody ? duties_.best_successor(*raft_, *gossip_) : to)) {
+    return Error{Errc::unsupported, "no other voter could take over now"};
+  }
+  pump_soon();
+  return ok();
+}
+
+// --- callbacks and the end ----------------------------------------------------------------------
 
 void Control::post(std::function<void()> call) { posts_.push_back(std::move(call)); }
 
@@ -267,10 +598,25 @@ void Control::deliver_posts() {
 void Control::fatal(std::string why) {
   if (phase_ == Phase::over) return;
   phase_ = Phase::over;
-  parts_.env.timers.cancel(timer_);
+  context_.env.timers.cancel(timer_);
   timer_ = TimerId{0};
-  post([this, text = std::move(why)] { parts_.on_fatal(text); });
+  post([this, text = std::move(why)] { on_fatal_(text); });
   if (stopped_ != nullptr) post(std::exchange(stopped_, nullptr));
+}
+
+void Control::fatal_if_failed(const Status& status) {
+  if (!status) fatal(status.error().message);
+}
+
+// Exits because this node is no longer a member. `why` is used unless it was asked to leave.
+void Control::depart(std::string why) {
+  applier_.note_departure();
+  if (has_left()) {
+    why =
+        "this node was asked to leave, and has left the cluster; its data is of no use to it any "
+        "more";
+  }
+  fatal(std::move(why));
 }
 
 void Control::stop(std::function<void()> done) {
@@ -290,7 +636,7 @@ void Control::stop(std::function<void()> done) {
 // down, which is what the leader makes of its notes; and when the directory has what it knows.
 void Control::go_on_stopping() {
   if (phase_ != Phase::stopping || stopped_ == nullptr) return;
-  const topology::Member* self = map_.find(number_);
+  const topology::Member* self = context_.own_entry();
   const bool is_alone = map_.members.size() <= 1;
   const bool is_released = self == nullptr || self->state == topology::MemberState::down;
   const bool is_late = now_us() >= stop_by_us_;
@@ -317,15 +663,7 @@ uint64_t Control::lease_max_us() const {
   return raft::lengthened(options_.raft.election_timeout_us, options_.raft.drift_permille);
 }
 
-uint64_t Control::lease_until_us() const {
-  const topology::Member* self = map_.find(number_);
-  if (raft_ == nullptr || self == nullptr || self->boot != file_.boot) return 0;
-  if (must_load_first()) return 0;
-  if (self->state != topology::MemberState::up && self->state != topology::MemberState::leaving) {
-    return 0;
-  }
-  return lease_.until_us(map_.version);
-}
+uint64_t Control::lease_until_us() const { return raft_ == nullptr ? 0 : leases_.until_us(); }
 
 uint64_t Control::lease_left_us() const {
   const uint64_t until = lease_until_us();
@@ -335,30 +673,28 @@ uint64_t Control::lease_left_us() const {
 
 std::optional<uint64_t> Control::granted_left_us(NodeNumber node) const {
   if (!is_settled_leader()) return std::nullopt;
-  return grants_.left_us(node, now_us());
+  return leases_.grants().left_us(node, now_us());
 }
 
 std::optional<membership::ClockEstimate::Reading> Control::clock_of(NodeNumber node) const {
-  if (gossip_ == nullptr || node == number_) return std::nullopt;
-  return gossip_->clock(node, moment());
+  if (gossip_ == nullptr || node == self_.number) return std::nullopt;
+  return gossip_->clock(node, time_.moment());
 }
 
 bool Control::is_suspect(const topology::Member& member) const {
-  using topology::MemberState;
-  const bool is_counted_in =
-      member.state == MemberState::up || member.state == MemberState::leaving;
   const membership::Member* seen = gossip_ == nullptr ? nullptr : gossip_->find(member.number);
-  return is_counted_in && seen != nullptr && seen->standing.health != membership::Health::alive;
+  return is_serving(member) && seen != nullptr &&
+         seen->standing.health != membership::Health::alive;
 }
 
 bool Control::is_held_back() const {
-  const topology::Member* self = map_.find(number_);
+  const topology::Member* self = context_.own_entry();
   if (self == nullptr || raft_ == nullptr || gossip_ == nullptr) return false;
   if (self->state != topology::MemberState::stale && !storage_->has_failed()) return false;
   const std::vector<NodeNumber>& voters = raft_->configuration().voters;
   const auto is_heard = [this](NodeNumber voter) {
     const membership::Member* seen = gossip_->find(voter);
-    return voter == number_ ||
+    return voter == self_.number ||
            (seen != nullptr && seen->standing.health == membership::Health::alive);
   };
   return static_cast<size_t>(std::ranges::count_if(voters, is_heard)) > voters.size() / 2;

@@ -1,55 +1,42 @@
-// Control: this node's part in the cluster but for the data: who belongs to it, who seems to be
-// there, who leads, who owns what, and for how long.
+// Control: this node's part in the cluster, apart from the data: who the members are, who seems to
+// be alive, who leads, who owns which partition, and for how long.
 //
-// Puts the parts together: the bus carries messages, gossip watches, Raft decides, the map is what
-// it decided. A member applies Raft's entries to its map; the leader looks at what gossip says and
-// proposes what follows (duties.h); everybody may ask for a change (propose()).
+// Control assembles Raft, gossip and one class for each job (README.md), routes messages to them
+// and runs the turn. open() bootstraps a cluster, resumes as the member that the directory names,
+// or prepares to join; start() begins to connect to other nodes.
 //
-// A life: open() founds a cluster, goes on as the member that the directory says, or makes a
-// newcomer; start() begins to call others. A newcomer is let in by JOIN at any member, gets its
-// number and the map, and becomes a follower that Raft's leader brings up to date.
+// Its owner, cluster/member, drives it: begin_turn(), the events of the bus, end_turn(). Otherwise
+// only its timer and the disk's completions call it. Between begin_breath() and end_breath(), while
+// a long command holds the node's loop, it runs no callbacks.
 //
-// Driven by its owner, cluster/member: begin_turn(), what the bus has to tell, end_turn(); its own
-// timers and the disk's jobs in between; nothing else. Inside begin_breath() and end_breath(),
-// while a long command holds the node's loop, nobody outside is called.
-//
-// Invariants: the map is only changed by Raft's entries. A lease is never believed longer than its
-// grantor does. A number is given by the map alone.
+// Invariants: only Raft's entries change the map. A holder never trusts a lease for longer than its
+// grantor does. Only the map assigns node numbers.
 // Start reading at pump().
 #pragma once
 
 #include <deque>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "base/disk.h"
-#include "base/env.h"
-#include "base/log.h"
-#include "base/log_limiter.h"
 #include "cluster/bus/bus.h"
-#include "cluster/bus/channel.h"
-#include "cluster/control/duties.h"
-#include "cluster/control/former_members.h"
-#include "cluster/control/leases.h"
-#include "cluster/control/messages.h"
-#include "cluster/control/node_file.h"
-#include "cluster/control/options.h"
-#include "cluster/control/peer_book.h"
-#include "cluster/control/proposals.h"
+#include "cluster/control/admission.h"
+#include "cluster/control/announcer.h"
+#include "cluster/control/duty_runner.h"
+#include "cluster/control/forming.h"
+#include "cluster/control/joining.h"
+#include "cluster/control/lease_keeper.h"
+#include "cluster/control/local_status.h"
+#include "cluster/control/map_applier.h"
+#include "cluster/control/peer_directory.h"
+#include "cluster/control/proposal_router.h"
 #include "cluster/control/start_config.h"
-#include "cluster/membership/cluster_time.h"
-#include "cluster/membership/gossip.h"
-#include "cluster/raft/raft.h"
+#include "cluster/control/timekeeper.h"
 #include "cluster/raft/raft_storage.h"
-#include "cluster/topology/cluster_map.h"
-#include "cluster/topology/map_change.h"
 
 namespace quoris::control {
 
@@ -99,31 +86,34 @@ class Control final : private raft::StorageOwner {
   void end_breath() { is_breathing_ = false; }
 
   // --- what the bus asks and tells: as bus::BusOwner ------------------------------------------
-  [[nodiscard]] std::optional<bus::Notice> admit(const bus::PeerFacts& peer);
+  [[nodiscard]] std::optional<bus::Notice> admit(const bus::PeerFacts& peer) {
+    return admission_.admit(peer);
+  }
+
   void on_link_up(bus::PeerId peer, bus::LinkKind link);
   void on_link_down(bus::PeerId peer, bus::LinkKind link, bus::EndReason reason);
   [[nodiscard]] Status on_message(const bus::Sender& from, bus::Words words);
   void on_refused(const bus::RefusalReport& report);
 
   // --- what is known --------------------------------------------------------------------------
-  [[nodiscard]] bool is_member() const { return number_ != topology::kNoNode; }
+  [[nodiscard]] bool is_member() const { return self_.number != topology::kNoNode; }
 
   // 0: not let in yet.
-  [[nodiscard]] NodeNumber number() const { return number_; }
+  [[nodiscard]] NodeNumber number() const { return self_.number; }
 
-  [[nodiscard]] BootNumber boot() const { return file_.boot; }
+  [[nodiscard]] BootNumber boot() const { return self_.file.boot; }
 
-  [[nodiscard]] const std::string& identity() const { return parts_.identity; }
+  [[nodiscard]] const std::string& identity() const { return self_.identity; }
 
-  [[nodiscard]] const std::string& name() const { return file_.name; }
+  [[nodiscard]] const std::string& name() const { return self_.file.name; }
 
-  [[nodiscard]] const std::string& program() const { return parts_.program; }
+  [[nodiscard]] const std::string& program() const { return self_.program; }
 
   // The cluster has let it go as it was asked to (CLUSTER LEAVE), and not because it was down.
-  [[nodiscard]] bool has_left() const { return has_left_; }
+  [[nodiscard]] bool has_left() const { return applier_.has_left(); }
 
   // The node is no longer a member, whether it has left or was removed.
-  [[nodiscard]] bool has_departed() const { return has_departed_; }
+  [[nodiscard]] bool has_departed() const { return applier_.has_departed(); }
 
   // Not founded: nothing was heard of it yet.
   [[nodiscard]] const topology::ClusterMap& map() const { return map_; }
@@ -156,14 +146,14 @@ class Control final : private raft::StorageOwner {
   [[nodiscard]] uint64_t lease_max_us() const;
 
   // The version of the map that the leader named when it first granted this life a lease.
-  [[nodiscard]] std::optional<LogIndex> first_lease_map() const { return lease_.first_map(); }
+  [[nodiscard]] std::optional<LogIndex> first_lease_map() const { return leases_.first_map(); }
 
   // Time left of the lease that this node granted to `node` as the leader; nothing unless it leads.
   [[nodiscard]] std::optional<uint64_t> granted_left_us(NodeNumber node) const;
 
   // Microseconds since 1970, read now (membership/cluster_time.h). Nothing while the time is
   // unknown; this node has no lease until then.
-  [[nodiscard]] std::optional<int64_t> cluster_time_us() const;
+  [[nodiscard]] std::optional<int64_t> cluster_time_us() const { return time_.cluster_time_us(); }
 
   // A member's wall clock less this one's; nothing if unknown.
   [[nodiscard]] std::optional<membership::ClockEstimate::Reading> clock_of(NodeNumber node) const;
@@ -174,64 +164,56 @@ class Control final : private raft::StorageOwner {
   // By gossip another member answers, has its data, and is neither about to go nor ill.
   [[nodiscard]] bool is_well(NodeNumber member) const;
 
-  // Those that speak an earlier version of the protocol, as far as this node has met them.
-  [[nodiscard]] std::vector<NodeNumber> members_before(uint16_t protocol) const;
-  // A member spoke an older version when it was last connected, even if it is down now.
-  [[nodiscard]] bool has_seen_member_before(uint16_t protocol) const;
+  // The protocol versions of the members that this node has met: see PeerDirectory.
+  [[nodiscard]] std::vector<NodeNumber> members_before(uint16_t protocol) const {
+    return peers_.members_before(protocol);
+  }
 
-  // Another member speaks at least this version of the protocol, as far as this node has met it.
+  [[nodiscard]] bool has_seen_member_before(uint16_t protocol) const {
+    return peers_.has_seen_member_before(protocol);
+  }
+
   [[nodiscard]] bool speaks(NodeNumber member, uint16_t protocol) const {
-    const auto version = versions_.find(member);
-    return version != versions_.end() && version->second >= protocol;
+    return peers_.speaks(member, protocol);
   }
 
   // This node gets no lease for a reason of its own (its clock, its disk), though it hears a
   // majority.
   [[nodiscard]] bool is_held_back() const;
 
-  struct Figures {
-    uint64_t elections_won = 0;
-    uint64_t leases_granted = 0;
-    uint64_t leases_denied = 0;
-    uint64_t proposals = 0;
-    uint64_t proposals_refused = 0;
-    uint64_t malformed = 0;  // messages that made no sense
-    uint64_t late_us_max = 0;
-  };
-
-  [[nodiscard]] const Figures& figures() const { return figures_; }
+  [[nodiscard]] const Statistics& figures() const { return statistics_; }
 
   // How many keys this node holds, for the others to show. Called by the node's own timer.
-  void set_keys(uint64_t keys) { keys_ = keys; }
+  void set_keys(uint64_t keys) { status_.counts().keys = keys; }
 
   // The same for memory and operations.
   void set_load(const membership::Load& load) {
     if (gossip_ != nullptr) gossip_->set_load(load);
   }
 
-  // Partitions that this node leads by that map, and of which not all copies are in line.
-  struct Behind {
-    LogIndex map_version{0};
-    uint32_t partitions = 0;
-  };
+  void set_behind(const Behind& behind) { status_.counts().behind = behind; }
 
-  void set_behind(const Behind& behind) { behind_ = behind; }
+  void set_redundancy(const membership::Redundancy& redundancy) {
+    status_.counts().redundancy = redundancy;
+  }
 
-  void set_redundancy(const membership::Redundancy& redundancy) { redundancy_ = redundancy; }
-
-  [[nodiscard]] const membership::Redundancy& redundancy() const { return redundancy_; }
+  [[nodiscard]] const membership::Redundancy& redundancy() const {
+    return status_.counts().redundancy;
+  }
 
   // Nothing: they were not counted since the map changed.
-  [[nodiscard]] std::optional<uint32_t> behind() const { return count_of(behind_); }
+  [[nodiscard]] std::optional<uint32_t> behind() const {
+    return status_.count_of(status_.counts().behind);
+  }
 
   // This node is to lead no partitions for a while, and tells the others.
   void decline_partitions(bool declines);
 
   // A script has blocked this node for too long: the leader makes it stale until that ends.
-  void set_stuck(bool is_stuck) { is_stuck_ = is_stuck; }
+  void set_stuck(bool is_stuck) { status_.set_flag(membership::Notes::kStuck, is_stuck); }
 
   // Where this node serves clients that speak TLS, for the map. 0: nowhere.
-  void set_tls_port(uint16_t port) { tls_port_ = port; }
+  void set_tls_port(uint16_t port) { announcer_.set_tls_port(port); }
 
   // It is not removed before it has given them away.
   void set_owes_writes(bool owes);
@@ -239,9 +221,7 @@ class Control final : private raft::StorageOwner {
   // This node holds what programs don't know that speak an older version of the protocol: they are
   // not let in any more. `what` outlives this.
   void need_version(uint16_t version, std::string_view what) {
-    if (version < needed_version_) return;
-    needed_version_ = version;
-    held_ = what;
+    admission_.need_version(version, what);
   }
 
   // This node is reading its data from its disk, or has ended that. Meanwhile it has no lease where
@@ -261,72 +241,24 @@ class Control final : private raft::StorageOwner {
   [[nodiscard]] Status hand_over(NodeNumber to);
 
  private:
-  class View;
+  Control(const Parts& parts, const Options& options, const StartConfig& config);
 
-  // What the process does for others beside its turns.
-  enum class Phase : uint8_t {
-    newcomer,  // asks to be let in
-    member,
-    stopping,  // handing over what it has
-    over,      // fatal
-  };
-
-  Control(const Parts& parts, const Options& options);
-
-  // This node is a member, and can go on as one.
-  [[nodiscard]] bool is_taking_part() const {
-    return phase_ == Phase::member || phase_ == Phase::stopping;
-  }
-
-  // --- start (start.cc)
-  [[nodiscard]] Status decide(const StartConfig& config);
-  [[nodiscard]] Result<std::optional<raft::StoredState>> read_kept();
-  [[nodiscard]] Status check_config(const StartConfig& config) const;
-  void take_config(const StartConfig& config);
-  void take_secret(const StartConfig& config);
-  [[nodiscard]] Status check_map(const StartConfig& config) const;
-  [[nodiscard]] Status check_identity() const;
-  [[nodiscard]] Result<raft::SnapshotPtr> found(const StartConfig& config);
-  [[nodiscard]] Result<raft::StoredState> begin_raft(const raft::SnapshotPtr& founded);
-  [[nodiscard]] topology::Newcomer newcomer() const;
+  // --- the start
+  [[nodiscard]] Status load(const StartConfig& config);
+  [[nodiscard]] Result<raft::StoredState> open_storage(const raft::SnapshotPtr& first);
   void make_member(raft::StoredState state);
-
-  // --- joining (joining.cc)
-  void ask_to_join();
-  void on_join_request(const bus::Sender& from, const JoinRequest& request);
   void on_join_answer(const bus::Sender& from, const JoinAnswer& answer);
-  void enter_cluster(const bus::Sender& from, std::string_view encoded_map);
-  [[nodiscard]] std::optional<JoinAnswer> refuse_join(const JoinRequest& request) const;
-  void answer_join(bus::PeerId guest, const ProposalResult& result);
-  void let_in(bus::PeerId guest, NodeNumber number);
-  void log_refusal(const bus::NodeFacts& newcomer, const std::string& why);
-  void keep_secret();
-  void announce_self();
-  void correct_addresses();
-  [[nodiscard]] topology::Addresses wanted_addresses(const topology::Member& self) const;
-
-  // --- a new cluster (forming.cc)
-  [[nodiscard]] bool may_be_second_cluster() const;
-  void count_listening_time();
-  [[nodiscard]] bool has_members_in_place(size_t count) const;
-  void add_end_of_forming(std::vector<topology::MapChange>& changes);
-  void on_called_by_other_cluster(const bus::RefusalReport& report);
-
-  // --- peers (peers.cc)
-  [[nodiscard]] std::optional<bus::Notice> admit_newcomer(const bus::PeerFacts& peer) const;
-  template <class Message>
-  void on_core_message(const bus::Sender& from, const Message& message);
-  void tell_bus();
-  template <class Message>
-  void send(NodeNumber to, const Message& message);
 
   // --- raft::StorageOwner
   void on_persisted(uint64_t sequence) override;
   void on_storage_failed(const Error& error) override;
   void on_storage_recovered() override;
 
-  // --- a turn (control.cc)
-  [[nodiscard]] uint64_t now_us() const;
+  // --- a turn
+  [[nodiscard]] uint64_t now_us() const { return context_.now_us(); }
+
+  template <class Message>
+  void dispatch(const bus::Sender& from, const Message& message);
   void note_lateness();
   void on_timer();
   void pump();
@@ -338,151 +270,64 @@ class Control final : private raft::StorageOwner {
   [[nodiscard]] uint64_t next_due_us() const;
   void arm();
   void pump_soon();
+
+  // --- passing changes from part to part
+  void map_changed(const topology::ClusterMap& before);
+  void note_leader();
+  void update_peers();
+  void adjust_time();
+  void publish_notes();
+
+  // --- callbacks and the end
   void post(std::function<void()> call);
   void deliver_posts();
   void fatal(std::string why);
-  static constexpr std::string_view kHasLeft =
-      "this node was asked to leave, and has left the cluster; its data is of no use to it any "
-      "more";
-  // The map says that it is up, and on its way out.
-  [[nodiscard]] bool is_leaving() const;
+  void fatal_if_failed(const Status& status);
+  void depart(std::string why);
   void go_on_stopping();
 
-  // --- the cluster time (timekeeping.cc)
-  [[nodiscard]] membership::Moment moment() const;
-  void adjust_time();
-  void log_clock(const membership::Moment& now);
-  // Turns an offset from this node's wall clock into one from the cluster time, if that is known.
-  [[nodiscard]] int64_t against_cluster_time(int64_t wall_offset_us) const;
-
-  // --- what Raft says (applying.cc)
-  void apply(const raft::LogEntry& entry);
-  void answer_requests(const raft::LogEntry& entry,
-                       const Result<topology::Applied, topology::Refused>* outcome);
-  void restore(const raft::Snapshot& snapshot);
-  void map_changed(const topology::ClusterMap& before);
-  void log_changes(const topology::ClusterMap& before) const;
-  void warn_of_two() const;
-  [[nodiscard]] std::string why_stale(const topology::Member& member) const;
-  void note_leader();
-  void on_event(const membership::Event& event);
-  void publish_notes();
-  [[nodiscard]] uint32_t loading_notes() const;
-  [[nodiscard]] std::optional<uint32_t> count_of(const Behind& behind) const;
-
-  // --- leases, duties, proposals (leading.cc)
-  [[nodiscard]] bool must_load_first() const;
-  void renew_lease();
-  // What has to be applied for a lease of now to count.
-  [[nodiscard]] LogIndex map_to_lease_with() const;
-  void grant_lease(NodeNumber node);
-  void on_lease_request(const bus::Sender& from, const LeaseRequest& request);
-  void on_lease_grant(const bus::Sender& from, const LeaseGrant& grant);
-  [[nodiscard]] bool may_lead() const;
-  [[nodiscard]] bool knows_the_past() const;
-  [[nodiscard]] NodeNumber best_successor() const;
-  [[nodiscard]] bool do_duties();
-  void add_merge(std::vector<topology::MapChange>& changes);
-  void push_proposals();
-  [[nodiscard]] bool is_late_join(const topology::MapChange& change, uint64_t now);
-  [[nodiscard]] ProposeAnswer take_proposal(NodeNumber from, const Propose& proposal);
-  void on_propose(const bus::Sender& from, const Propose& proposal);
-  void on_propose_answer(const bus::Sender& from, const ProposeAnswer& answer);
-  void answer(NodeNumber to, const ProposeAnswer& answer);
-
-  Parts parts_;
   Options options_;
+  Self self_;
   Phase phase_ = Phase::newcomer;
-  bool has_left_ = false;
-  bool has_departed_ = false;
-  NodeFile file_;
-  bool is_secret_kept_ = true;  // else the one of the file is another one
-  NodeNumber number_{0};
-  std::string host_;  // where others reach this node; empty: not known yet
   topology::ClusterMap map_;
-  mutable std::optional<uint64_t> map_hash_;
-  // A member is told to join as well; asked while it is alone in its cluster.
-  std::vector<HostPort> asked_seeds_;
-  // What a member's start said. All others may have moved at once: they are called here, too, until
-  // there is a leader.
-  std::vector<HostPort> called_seeds_;
-  bool is_correcting_ = false;  // correct_addresses() has proposed one
-  size_t map_bytes_ = 0;        // encoded, when it was last
-
+  Statistics statistics_;
+  Context context_;
   bus::Links& links_;
-  PeerBook peers_;
-  bus::Channel<ControlMessages> channel_;
+  std::function<void(const std::string& why)> on_fatal_;
+
   std::unique_ptr<raft::RaftStorage> storage_;
   raft::StoredState stored_;  // of a newcomer, until Raft is made
   std::unique_ptr<raft::Raft> raft_;
   std::unique_ptr<membership::Gossip> gossip_;
-  membership::ClusterTime time_;
-  std::optional<uint64_t> time_warning_due_us_;
-  bool is_wall_clock_off_ = false;
-  LeaseHolder lease_;
-  LeaseGrants grants_;
-  Proposals proposals_;
-  Requests requests_;
-  FormerMembers former_members_;
-  Duties duties_;
-  Figures figures_;
 
-  // The leader that others were told of, so that only news is told again.
+  // Each part refers only to parts above it.
+  PeerDirectory peers_{context_, links_};
+  Timekeeper time_{context_};
+  Admission admission_{context_, links_, peers_, time_};
+  LocalStatus status_{context_, peers_, time_};
+  LeaseKeeper leases_{context_, peers_, time_, status_};
+  Forming forming_;
+  DutyRunner duties_{context_, time_, status_, leases_.grants(), forming_};
+  ProposalRouter proposals_{context_, peers_, duties_};
+  MapApplier applier_{context_, map_, peers_, proposals_};
+  Joiner joiner_{context_, self_, links_};
+  JoinHandler join_handler_{context_, self_, links_, std::bind_front(&Control::propose, this)};
+  Announcer announcer_{context_, self_, links_, peers_, std::bind_front(&Control::propose, this)};
+
+  mutable std::optional<uint64_t> map_hash_;
+  size_t map_bytes_ = 0;  // the size of the map when it was last encoded
+  // The leader and term that the parts were last told of.
   NodeNumber known_leader_{0};
   Term known_term_{0};
-  uint64_t leads_since_us_ = 0;  // that one, in that term
-  LogIndex proposed_{0};         // by duty; the next ones are decided once this is applied
-  LogIndex decided_{0};          // the version of the map at the last look
-  bool is_announcing_ = false;
-  bool wants_shared_data_ = false;           // as the start said
-  std::map<NodeNumber, uint16_t> versions_;  // of the protocol, that members speak with this one
-  LogLimiter awaited_;                       // members that hinder a merge
-  std::set<std::string> joining_;            // identities that are being let in
-  std::string last_refusal_;                 // of a newcomer, as it was logged
-  // What has come of maps that members send to this newcomer in pieces.
-  std::map<bus::PeerId, std::string> arriving_maps_;
-  LogLimiter refused_;  // newcomers and why
-
   TimerId timer_{0};
   uint64_t timer_due_us_ = 0;
-  uint64_t join_due_us_ = 0;
-  uint64_t announce_due_us_ = 0;
-  uint16_t tls_port_ = 0;
-  uint64_t lease_due_us_ = 0;
-  uint64_t storage_due_us_ = 0;  // to be tried again
-  uint64_t duty_due_us_ = 0;
-  uint64_t commit_due_us_ = 0;  // 0: not yet, or nothing is to be noted
+  uint64_t storage_due_us_ = 0;  // when a failed write is retried
+  uint64_t commit_due_us_ = 0;   // 0: not yet, or nothing is to be noted
   uint64_t stop_by_us_ = 0;
-  uint64_t listened_us_ = 0;     // how long this process has run since start()
-  uint64_t listened_at_us_ = 0;  // when that was last counted
-  uint64_t keys_due_us_ = 0;
-  uint64_t keys_ = 0;
-  uint64_t told_keys_ = 0;
-  Behind behind_;
-  Behind told_behind_;
-  membership::Redundancy redundancy_;
-  membership::Redundancy told_redundancy_;
-  std::optional<uint64_t> loading_since_us_;  // nothing: its data is loaded
-  bool declines_partitions_ = false;
-  bool owes_writes_ = false;
-  bool is_stuck_ = false;
-  uint16_t needed_version_ = 0;
-  std::string_view held_;  // since that version
   std::function<void()> stopped_;
   std::deque<std::function<void()>> posts_;
   bool is_breathing_ = false;
   bool is_pumping_ = false;
 };
-
-// Sends to a member, or to a node that will be one once the map here knows. What can't be sent is
-// lost, as messages may be: all protocols here repeat.
-template <class Message>
-void Control::send(NodeNumber to, const Message& message) {
-  if (links_.find(to)) {
-    static_cast<void>(channel_.send(to, message));
-  } else if (const auto stranger = peers_.find_stranger(to)) {
-    static_cast<void>(channel_.send(*stranger, message));
-  }
-}
 
 }  // namespace quoris::control

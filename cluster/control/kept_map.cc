@@ -17,13 +17,18 @@ LogIndex last_index(const raft::StoredState& state) {
   return state.snapshot == nullptr ? end : std::max(end, state.snapshot->index);
 }
 
+Result<ClusterMap> snapshot_map(const raft::Snapshot& snapshot) {
+  Result<ClusterMap> map = topology::decode_map(snapshot.data);
+  if (map && map->version < snapshot.index) topology::skip(*map, snapshot.index);
+  return map;
+}
+
 Result<ClusterMap> newest_map(const raft::StoredState& state) {
   ClusterMap map;
   if (state.snapshot != nullptr) {
-    Result<ClusterMap> decoded = topology::decode_map(state.snapshot->data);
+    Result<ClusterMap> decoded = snapshot_map(*state.snapshot);
     if (!decoded) return decoded.error();
     map = std::move(decoded).value();
-    if (map.version < state.snapshot->index) topology::skip(map, state.snapshot->index);
   }
   for (const raft::LogEntry& entry : state.entries) {
     if (entry.index <= map.version) continue;

@@ -46,6 +46,10 @@ Status check_is_no_cluster(Disk& disk, const std::string& directory) {
 
 }  // namespace
 
+void NodeFile::add_contact(const HostPort& contact) {
+  if (std::ranges::find(contacts, contact) == contacts.end()) contacts.push_back(contact);
+}
+
 Result<std::optional<NodeFile>> read_node_file(Disk& disk, const std::string& directory) {
   const std::string path = directory + "/" + kNodeFileName;
   const Result<persistence::Record> record = persistence::read_record(disk, path, kKind);

@@ -38,6 +38,9 @@ struct NodeFile {
   std::vector<HostPort> contacts;  // seeds, and members when it was written
 
   [[nodiscard]] bool is_member() const { return number != NodeNumber{0}; }
+
+  // Ignores a duplicate.
+  void add_contact(const HostPort& contact);
 };
 
 // Nothing if there is none: the directory belongs to no cluster. Errors: corrupt also if there is

@@ -24,5 +24,7 @@ struct ProposalResult {
 };
 
 using ProposalDone = std::function<void(const ProposalResult&)>;
+// Control::propose(), for the parts of Control that ask for changes.
+using ProposeChange = std::function<void(const topology::MapChange&, ProposalDone)>;
 
 }  // namespace quoris::control

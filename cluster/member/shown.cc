@@ -183,7 +183,7 @@ std::vector<ShownLink> Member::open_links() const {
 std::optional<ShownRaft> Member::raft() const {
   const raft::Raft* raft = control_->raft();
   if (raft == nullptr) return std::nullopt;
-  const control::Control::Figures& figures = control_->figures();
+  const control::Statistics& figures = control_->figures();
   return ShownRaft{.role = name_of(raft->role()),
                    .term = raft->term(),
                    .leader = raft->leader(),

@@ -1,12 +1,12 @@
-// Control: the cluster time. Feeds membership::ClusterTime with gossip's samples of the members'
-// clocks, and logs what an operator has to know about them.
+#include "cluster/control/timekeeper.h"
+
 #include <algorithm>
 #include <cstdlib>
+#include <utility>
 #include <vector>
 
 #include "base/planted.h"
 #include "base/units.h"
-#include "cluster/control/control.h"
 
 namespace quoris::control {
 
@@ -17,13 +17,14 @@ constexpr uint64_t kUnknownTimeWarningUs = 5'000'000;
 
 }  // namespace
 
-membership::Moment Control::moment() const {
-  membership::Moment now{.monotonic_us = now_us(), .wall_us = parts_.env.clock.wall_us()};
+membership::Moment Timekeeper::moment() const {
+  membership::Moment now{.monotonic_us = context_.now_us(),
+                         .wall_us = context_.env.clock.wall_us()};
   now.cluster_us = time_.read(now);
   return now;
 }
 
-std::optional<int64_t> Control::cluster_time_us() const {
+std::optional<int64_t> Timekeeper::cluster_time_us() const {
   const membership::Moment now = moment();
   const bool uses_wall =
       (now.cluster_us && QUORIS_PLANTED("control: a member's time follows its own wall clock")) ||
@@ -31,61 +32,61 @@ std::optional<int64_t> Control::cluster_time_us() const {
   return uses_wall ? now.wall_us : now.cluster_us;
 }
 
-void Control::adjust_time() {
-  if (gossip_ == nullptr) return;
+bool Timekeeper::adjust(membership::Gossip& gossip, const raft::Raft& raft,
+                        const topology::ClusterMap& known_map) {
   const membership::Moment now = moment();
-  const std::vector<membership::PeerClocks> clocks = gossip_->clocks(now);
+  const std::vector<membership::PeerClocks> clocks = gossip.clocks(now);
   const auto knows_time = [](const auto& peer) { return peer.cluster_time.has_value(); };
   const bool is_cold_start = !time_.is_known() && std::ranges::none_of(clocks, knows_time);
   // A cold start does not wait for non-voters that are down. Otherwise a cluster with a leader
   // could stay without leases, and so without the moves that remove its lost members.
   const auto counts = [&](const topology::Member& member) {
     return !is_cold_start || member.state != topology::MemberState::down ||
-           member.number == number_ || raft_->configuration().is_voter(member.number) ||
-           gossip_->clock(member.number, now).has_value();
+           member.number == context_.self.number || raft.configuration().is_voter(member.number) ||
+           gossip.clock(member.number, now).has_value();
   };
-  const auto members = std::ranges::count_if(peers_.known_map().members, counts);
+  const auto members = std::ranges::count_if(known_map.members, counts);
   const int64_t step_us = time_.update(clocks, static_cast<size_t>(members), now);
   if (const auto since_us = time_.wants_samples_since_us(now.monotonic_us)) {
-    gossip_->sample_clocks(*since_us, now);
+    gossip.sample_clocks(*since_us, now);
   }
   if (step_us != 0) {
-    parts_.log.write(LogLevel::warning,
-                     "cluster: the cluster time steps by {} ms, as a majority of the clocks says",
-                     step_us / int64_t{kUsPerMs});
+    context_.log.write(LogLevel::warning,
+                       "cluster: the cluster time steps by {} ms, as a majority of the clocks says",
+                       step_us / int64_t{kUsPerMs});
   }
-  // The lease has waited for the time.
-  if (!now.cluster_us && time_.is_known()) lease_due_us_ = 0;
-  log_clock(now);
+  log_clock(now, raft.leader() != raft::kNobody);
+  return !now.cluster_us && time_.is_known();
 }
 
-void Control::log_clock(const membership::Moment& now) {
+void Timekeeper::log_clock(const membership::Moment& now, bool has_leader) {
   const std::optional<int64_t> time_us = time_.read(now);
   if (!time_us) {
     if (!time_warning_due_us_) time_warning_due_us_ = now.monotonic_us + kUnknownTimeWarningUs;
-    if (now.monotonic_us < *time_warning_due_us_ || leader() == raft::kNobody) return;
+    if (now.monotonic_us < *time_warning_due_us_ || !has_leader) return;
     time_warning_due_us_ = UINT64_MAX;
-    parts_.log.write(LogLevel::warning,
-                     "cluster: no majority of the members' clocks agrees within {} ms; this node "
-                     "serves no data until they do",
-                     options_.clock_limit_us / int64_t{kUsPerMs});
+    context_.log.write(LogLevel::warning,
+                       "cluster: no majority of the members' clocks agrees within {} ms; this node "
+                       "serves no data until they do",
+                       context_.options.clock_limit_us / int64_t{kUsPerMs});
     return;
   }
   const int64_t off_us = now.wall_us - *time_us;
   // A clock near the limit is not reported again and again.
-  const bool is_off = std::abs(off_us) > options_.clock_limit_us / (is_wall_clock_off_ ? 2 : 1);
+  const bool is_off =
+      std::abs(off_us) > context_.options.clock_limit_us / (is_wall_clock_off_ ? 2 : 1);
   if (std::exchange(is_wall_clock_off_, is_off) == is_off) return;
   if (is_off) {
-    parts_.log.write(LogLevel::warning,
-                     "cluster: this node's wall clock is {} ms off the cluster time",
-                     off_us / int64_t{kUsPerMs});
+    context_.log.write(LogLevel::warning,
+                       "cluster: this node's wall clock is {} ms off the cluster time",
+                       off_us / int64_t{kUsPerMs});
   } else {
-    parts_.log.write(LogLevel::notice,
-                     "cluster: this node's wall clock agrees with the cluster time again");
+    context_.log.write(LogLevel::notice,
+                       "cluster: this node's wall clock agrees with the cluster time again");
   }
 }
 
-int64_t Control::against_cluster_time(int64_t wall_offset_us) const {
+int64_t Timekeeper::against_cluster_time(int64_t wall_offset_us) const {
   // A peer's clock may read anything.
   constexpr int64_t kOffsetMax = int64_t{1} << 61;
   const membership::Moment now = moment();

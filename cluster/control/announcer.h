@@ -1,0 +1,42 @@
+// Announcer: brings the map up to date after restarts. Proposes this node's new boot number,
+// addresses and TLS port, and the addresses of members that it has found elsewhere. Also saves a
+// new cluster secret once a member has accepted it.
+#pragma once
+
+#include "cluster/control/peer_directory.h"
+#include "cluster/control/proposal_result.h"
+
+namespace quoris::control {
+
+class Announcer {
+ public:
+  Announcer(const Context& context, Self& self, const bus::Links& links, PeerDirectory& peers,
+            ProposeChange propose)
+      : context_(context),
+        self_(self),
+        links_(links),
+        peers_(peers),
+        propose_(std::move(propose)) {}
+
+  void set_tls_port(uint16_t port) { tls_port_ = port; }
+
+  // Called periodically on a member.
+  void run(bool has_leader);
+
+ private:
+  void save_secret();
+  void announce_self();
+  void correct_addresses();
+
+  const Context& context_;
+  Self& self_;
+  const bus::Links& links_;
+  PeerDirectory& peers_;
+  ProposeChange propose_;
+  uint16_t tls_port_ = 0;
+  uint64_t retry_due_us_ = 0;   // after a refused announcement
+  bool is_announcing_ = false;  // a proposal of announce_self() is pending
+  bool is_correcting_ = false;  // a proposal of correct_addresses() is pending
+};
+
+}  // namespace quoris::control

@@ -1,0 +1,139 @@
+#include "cluster/control/duty_runner.h"
+
+#include <algorithm>
+
+#include "base/planted.h"
+
+namespace quoris::control {
+
+using topology::Member;
+using topology::MemberState;
+
+class DutyRunner::View final : public LeaderView {
+ public:
+  View(const DutyRunner& runner, const raft::Raft& raft, const membership::Gossip& gossip)
+      : runner_(runner), raft_(raft), gossip_(gossip), now_us_(runner.context_.now_us()) {}
+
+  [[nodiscard]] MemberView look(NodeNumber node) const override {
+    const Context& context = runner_.context_;
+    MemberView view;
+    view.is_lease_over = runner_.grants_.is_over(node, now_us_);
+    const auto& followers = raft_.followers();
+    if (const auto found = followers.find(node); found != followers.end()) {
+      const uint64_t match = raw(found->second.match());
+      const uint64_t heard_us = found->second.heard_us;
+      view.silent_us = now_us_ - std::min(now_us_, heard_us);
+      view.lacks_map = match < raw(context.map.version);
+      view.has_caught_up = match != 0 && match + raft::kPromoteLagMax >= raw(raft_.last_index()) &&
+                           view.silent_us <= context.options.raft.election_timeout_us;
+    }
+    const membership::Member* seen = gossip_.find(node);
+    if (seen == nullptr) return view;
+    view.health = seen->standing.health;
+    view.was_heard = seen->was_heard();
+    view.boot = seen->standing.boot;
+    view.incarnation = seen->standing.incarnation;
+    view.flags = seen->notes.flags;
+    if (seen->notes_version > 0) view.keys = seen->notes.keys;
+    if (node == context.self.number) view.keys = runner_.status_.counts().keys;
+    if ((view.flags & membership::Notes::kClockKnown) != 0) {
+      view.clock_offset_us = seen->notes.clock_offset_us;
+    }
+    if (const auto clock = gossip_.clock(node, runner_.time_.moment())) {
+      view.clock_to_leader_us = runner_.time_.against_cluster_time(clock->offset_us);
+    }
+    const uint64_t since_us = std::max<uint64_t>(1, now_us_ - seen->since_us);
+    if (seen->is_down()) view.down_us = since_us;
+    if (view.health == membership::Health::alive) view.alive_us = since_us;
+    return view;
+  }
+
+ private:
+  const DutyRunner& runner_;
+  const raft::Raft& raft_;
+  const membership::Gossip& gossip_;
+  uint64_t now_us_;
+};
+
+void DutyRunner::on_leader_change() {
+  duties_.reset();
+  leads_since_us_ = context_.now_us();
+  proposed_ = LogIndex{0};
+}
+
+bool DutyRunner::may_lead(const raft::Raft& raft) const {
+  if (!raft.is_settled_leader() || context_.map.version != raft.commit_index()) return false;
+  return context_.now_us() >= raft.may_act_from_us() ||
+         QUORIS_PLANTED("control: a new leader acts at once");
+}
+
+bool DutyRunner::run(raft::Raft* raft, const membership::Gossip* gossip) {
+  const Options& options = context_.options;
+  const uint64_t now = context_.now_us();
+  const bool is_due = due_us_ <= now;
+  if (is_due) due_us_ = now - now % options.duty_us + options.duty_us;
+  if (!is_due && context_.map.version == decided_) return false;
+  if (raft == nullptr || !may_lead(*raft) || has_unapplied_proposals()) return false;
+  decided_ = context_.map.version;
+  const bool has_led_long = now > leads_since_us_ + options.lead_min_us;
+  Orders orders = duties_.decide(context_.map, raft->configuration(), View(*this, *raft, *gossip),
+                                 context_.self.number,
+                                 {.clock_limit_us = options.clock_limit_us,
+                                  .voter_away_us = options.voter_away_us,
+                                  .moves_at_once = options.moves_at_once,
+                                  .between_plans_us = options.between_plans_us,
+                                  .link_away_us = has_led_long ? options.link_away_us : 0,
+                                  .now_us = now});
+  for (const Member& member : context_.map.members) {
+    const bool is_withheld =
+        std::ranges::find(orders.withhold, member.number) != orders.withhold.end();
+    if (is_withheld) {
+      grants_.withhold(member.number);
+    } else {
+      grants_.allow(member.number);
+    }
+  }
+  forming_.add_merge(orders.changes);
+  forming_.add_end_of_forming(orders.changes, raft->configuration().voters.size());
+  bool has_proposed = false;
+  for (const topology::MapChange& change : orders.changes) {
+    const Result<LogIndex, raft::Refusal> index =
+        raft->propose(now, topology::encode_change(change));
+    if (!index) break;
+    proposed_ = *index;
+    has_proposed = true;
+  }
+  if (orders.configuration) {
+    if (const auto index = raft->propose_change(now, *orders.configuration)) {
+      proposed_ = *index;
+      has_proposed = true;
+    }
+  }
+  if (orders.hand_over) {
+    // A successor that is no better would hand leadership back, but a stopping node accepts any.
+    const NodeNumber successor = best_successor(*raft, *gossip);
+    if (successor != raft::kNobody || context_.phase == Phase::stopping) {
+      static_cast<void>(raft->hand_over(now, successor));
+    }
+  }
+  return has_proposed;
+}
+
+NodeNumber DutyRunner::best_successor(const raft::Raft& raft,
+                                      const membership::Gossip& gossip) const {
+  using membership::Notes;
+  constexpr uint32_t kHarmless = Notes::kClockKnown | Notes::kHasLoaded | Notes::kOwesWrites |
+                                 Notes::kBehind | Notes::kSpare | Notes::kDamaged;
+  const View view(*this, raft, gossip);
+  for (const NodeNumber voter : raft.configuration().voters) {
+    const Member* member = context_.map.find(voter);
+    const MemberView seen = view.look(voter);
+    const bool is_here = member != nullptr && member->state == MemberState::up &&
+                         !member->departs && seen.health == membership::Health::alive &&
+                         (seen.flags & ~kHarmless) == 0 && seen.has_caught_up;
+    if (voter != context_.self.number && is_here) return voter;
+  }
+  return raft::kNobody;
+}
+
+}  // namespace quoris::control

@@ -1,0 +1,110 @@
+#include "cluster/control/event_log.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cluster/topology/cluster_views.h"
+
+namespace quoris::control {
+
+using topology::Member;
+
+namespace {
+
+// A cluster of two with a joining member does not count, because more nodes may be about to join.
+bool is_pair(const topology::ClusterMap& map) {
+  return map.members.size() == 2 && std::ranges::none_of(map.members, [](const Member& member) {
+           return member.state == topology::MemberState::joining;
+         });
+}
+
+std::string name_for_log(const topology::ClusterMap& map, NodeNumber node) {
+  const Member* member = map.find(node);
+  return member == nullptr ? fmt::format("node {}", raw(node)) : member->name;
+}
+
+// The reason is taken from what gossip says now.
+std::string why_stale(const Member& member, const membership::Gossip& gossip,
+                      const Timekeeper& time) {
+  if (member.state != topology::MemberState::stale) return {};
+  const membership::Member* seen = gossip.find(member.number);
+  if (seen == nullptr) return {};
+  if ((seen->notes.flags & membership::Notes::kDiskFailing) != 0) return ": its disk fails";
+  if ((seen->notes.flags & membership::Notes::kStuck) != 0) return ": a script blocks it";
+  if ((seen->notes.flags & membership::Notes::kLoading) != 0) return ": it is loading its data";
+  int64_t offset_us = seen->notes.clock_offset_us;
+  if ((seen->notes.flags & membership::Notes::kClockKnown) == 0) {
+    const auto clock = gossip.clock(member.number, time.moment());
+    if (!clock) return {};
+    offset_us = time.against_cluster_time(clock->offset_us);
+  }
+  return fmt::format(": its clock is off by {} ms", offset_us / 1000);
+}
+
+}  // namespace
+
+void log_member_changes(const Context& context, const topology::ClusterMap& before,
+                        const membership::Gossip& gossip, const Timekeeper& time) {
+  for (const Member& member : context.map.members) {
+    const Member* old = before.find(member.number);
+    if (old != nullptr && old->state == member.state && old->departs == member.departs) continue;
+    context.log.write(LogLevel::notice, "cluster: {} (node {}) is {}{}{}", member.name,
+                      raw(member.number), topology::state_name(member.state),
+                      member.departs ? " and departs" : "", why_stale(member, gossip, time));
+  }
+  for (const Member& old : before.members) {
+    if (context.map.find(old.number) != nullptr) continue;
+    context.log.write(LogLevel::notice, "cluster: {} (node {}) is no member any more", old.name,
+                      raw(old.number));
+  }
+  if (!is_pair(before)) warn_if_two_members(context);
+}
+
+void warn_if_two_members(const Context& context) {
+  if (!is_pair(context.map)) return;
+  context.log.write(
+      LogLevel::warning,
+      "cluster: it has two nodes and needs both: one failure stops it until that node "
+      "is back; with a third one it goes on");
+}
+
+void log_leader(const Context& context, NodeNumber leader, Term term) {
+  if (leader == raft::kNobody) {
+    context.log.write(LogLevel::notice, "cluster: there is no leader (term {})", raw(term));
+  } else {
+    context.log.write(
+        LogLevel::notice, "cluster: {} leads (term {})",
+        leader == context.self.number ? "this node" : name_for_log(context.map, leader), raw(term));
+  }
+}
+
+void log_gossip_event(const Context& context, const membership::Event& event) {
+  using membership::EventKind;
+  const std::string name = name_for_log(context.map, event.member);
+  switch (event.kind) {
+    case EventKind::seems_down:
+      context.log.write(LogLevel::notice, "gossip: {} seems to be down", name);
+      break;
+    case EventKind::accused:
+      context.log.write(LogLevel::notice, "gossip: this node was suspected, and has refuted it");
+      break;
+    case EventKind::suspected:
+      context.log.topic(LogTopic::gossip, "{} is suspected by node {}", name, raw(event.told_by));
+      break;
+    case EventKind::refuted:
+      context.log.topic(LogTopic::gossip, "{} has refuted", name);
+      break;
+    case EventKind::back:
+      context.log.write(LogLevel::notice, "gossip: {} is back", name);
+      break;
+    case EventKind::joined:
+      context.log.topic(LogTopic::gossip, "{} is heard of", name);
+      break;
+    case EventKind::superseded:
+    case EventKind::notes_changed:
+      break;
+  }
+}
+
+}  // namespace quoris::control

@@ -1,0 +1,15 @@
+// The log lines that tell an operator about changes of members, leadership and gossip's opinion.
+#pragma once
+
+#include "cluster/control/timekeeper.h"
+
+namespace quoris::control {
+
+// Logs how the members differ from those in `before`.
+void log_member_changes(const Context& context, const topology::ClusterMap& before,
+                        const membership::Gossip& gossip, const Timekeeper& time);
+void warn_if_two_members(const Context& context);
+void log_leader(const Context& context, NodeNumber leader, Term term);
+void log_gossip_event(const Context& context, const membership::Event& event);
+
+}  // namespace quoris::control

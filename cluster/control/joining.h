@@ -1,0 +1,76 @@
+// The two sides of JOIN. A newcomer asks any member, which proposes AddMember and, once that is
+// applied, answers with the newcomer's number and the map.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "base/log_limiter.h"
+#include "cluster/control/peer_directory.h"
+#include "cluster/control/proposal_result.h"
+
+namespace quoris::control {
+
+// The newcomer's side.
+class Joiner {
+ public:
+  // The cluster's map once this node is admitted and has saved its number; until then nothing.
+  // An error means that it could not save the number and has to exit.
+  using Progress = Result<std::optional<topology::ClusterMap>>;
+
+  Joiner(const Context& context, Self& self, bus::Links& links)
+      : context_(context), self_(self), links_(links), channel_(links) {}
+
+  [[nodiscard]] uint64_t due_us() const { return due_us_; }
+
+  void ask_soon() { due_us_ = 0; }
+
+  void ask();
+  [[nodiscard]] Progress on_answer(const bus::Sender& from, const JoinAnswer& answer);
+
+  void on_link_down(bus::PeerId peer) { arriving_maps_.erase(peer); }
+
+  // False if the last refusal gave the same reason, so that each is logged once.
+  [[nodiscard]] bool is_new_refusal(const std::string& why) {
+    return std::exchange(last_refusal_, why) != why;
+  }
+
+ private:
+  [[nodiscard]] Progress accept_map(const bus::Sender& from, std::string_view encoded_map);
+
+  const Context& context_;
+  Self& self_;
+  bus::Links& links_;
+  bus::Channel<ControlMessages> channel_;
+  uint64_t due_us_ = 0;
+  std::string last_refusal_;
+  std::map<bus::PeerId, std::string> arriving_maps_;  // the pieces received so far
+};
+
+// The member's side.
+class JoinHandler {
+ public:
+  JoinHandler(const Context& context, Self& self, bus::Links& links, ProposeChange propose)
+      : context_(context),
+        self_(self),
+        links_(links),
+        channel_(links),
+        propose_(std::move(propose)) {}
+
+  void on_request(const bus::Sender& from, const JoinRequest& request);
+
+ private:
+  void answer(bus::PeerId guest, const ProposalResult& result);
+  void refuse(bus::PeerId guest, const JoinAnswer& refusal);
+  void send_map(bus::PeerId guest, NodeNumber number);
+
+  const Context& context_;
+  Self& self_;
+  bus::Links& links_;
+  bus::Channel<ControlMessages> channel_;
+  ProposeChange propose_;
+  std::set<std::string> joining_;  // identities whose AddMember is pending
+  LogLimiter refused_;             // by newcomer and reason
+};
+
+}  // namespace quoris::control
