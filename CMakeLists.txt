@@ -36,11 +36,29 @@ quoris_library(control DIR cluster/control COLD DEPS base resp persistence fault
                                                      topology)
 quoris_library(member DIR cluster/member DEPS base store persistence fault bus raft membership topology
                                               control contract data)
-quoris_library(server DIR src/server DEPS base resp store persistence rdb command script access
-                                          topology contract member)
+quoris_library(settings DIR src/server/settings COLD DEPS base store command access topology)
+quoris_library(stats DIR src/server/stats DEPS base resp store settings)
+quoris_library(runtime DIR src/server/runtime DEPS base resp persistence command topology contract
+               member settings stats)
+quoris_library(storage DIR src/server/storage DEPS base store persistence command member settings
+               stats runtime)
+quoris_library(connection DIR src/server/connection DEPS base resp store persistence command
+               contract member settings stats runtime storage)
+quoris_library(exec DIR src/server/exec DEPS base resp store persistence rdb command script access
+               contract member settings stats runtime storage connection)
+quoris_library(routing DIR src/server/routing DEPS base resp store persistence command access
+               topology contract member settings stats runtime storage connection exec)
+quoris_library(interop DIR src/server/interop DEPS base resp rdb command script topology contract
+               member settings stats runtime storage connection exec routing)
+quoris_library(admin DIR src/server/admin DEPS base resp store persistence command script access
+               topology contract member settings stats runtime storage connection exec routing
+               interop)
+quoris_library(node DIR src/server/node DEPS base member settings stats runtime storage connection
+               exec routing interop admin)
 quoris_library(sim_env DIR src/sim/env COLD DEPS base)
 quoris_library(sim DIR src/sim COLD DEPS base resp store persistence command fault bus raft membership
-                                         topology control data member server sim_env)
+                                         topology control data member sim_env
+               settings stats runtime storage connection exec routing interop admin node)
 quoris_library(restore DIR src/restore COLD DEPS base resp store persistence rdb raft topology
                                                  control data)
 quoris_library(importing DIR src/importing COLD DEPS base resp store rdb command persistence raft
@@ -59,14 +77,14 @@ target_link_libraries(quoris_http PRIVATE Boost::headers PkgConfig::libcrypto)
 # Boost.Beast's headers are slow to compile, so no other file shares a translation unit with them.
 set_source_files_properties(src/http/request_parser.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 quoris_page(http src/http/page)
-target_link_libraries(quoris_server PUBLIC cxxopts::cxxopts)
-target_compile_definitions(quoris_server PUBLIC QUORIS_VERSION="${PROJECT_VERSION}")
+target_link_libraries(quoris_settings PUBLIC cxxopts::cxxopts)
+target_compile_definitions(quoris_settings PUBLIC QUORIS_VERSION="${PROJECT_VERSION}")
 target_link_libraries(quoris_net PUBLIC PkgConfig::libuv spdlog::spdlog PRIVATE quoris_allocator)
 
 add_executable(quoris src/main.cc src/program/client_edge.cc src/program/cluster_edge.cc
                       src/program/encryption.cc src/program/http_edge.cc src/program/ports.cc
                       src/program/server.cc src/program/sim_edge.cc src/program/tcp_port.cc)
-target_link_libraries(quoris PRIVATE quoris_server quoris_http quoris_sim quoris_restore
+target_link_libraries(quoris PRIVATE quoris_node quoris_http quoris_sim quoris_restore
                                      quoris_importing quoris_net quoris_tls
                                      quoris_options quoris_allocator)
 target_link_options(quoris PRIVATE LINKER:-z,relro,-z,now)

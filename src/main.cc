@@ -109,7 +109,7 @@ int print(const std::string& text) {
 }
 
 int run(const CommandLine& line) {
-  server::Settings settings;
+  server::Settings settings{server::command_table()};
   if (const Status status = load_settings(line, settings); !status) return fail(status.error());
   const Result<std::unique_ptr<program::Server>> server = program::Server::open(settings);
   if (!server) return fail(server.error());
@@ -142,7 +142,7 @@ Status check_encryption(const server::Settings& settings) {
 }
 
 int run_check_config(const CommandLine& line) {
-  server::Settings settings;
+  server::Settings settings{server::command_table()};
   const Status status = load_settings(line, settings);
   for (const std::string& warning : settings.warnings()) {
     complain("warning: " + warning);

@@ -45,7 +45,7 @@ inline constexpr std::string_view kMinReplicasSetting = "min-replicas-to-write";
 
 // --- users --------------------------------------------------------------------------------------
 
-// It is there if the map has the cluster's users (server/cluster/map_users.h).
+// It is there if the map has the cluster's users (server/admin/map/map_users.h).
 inline constexpr std::string_view kUsersSetting = "acl-users";
 
 // It is there since a user of the map has had a rate or consistency levels.

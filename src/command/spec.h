@@ -52,6 +52,11 @@ enum CommandFlag : uint32_t {
   may_replicate = 1U << 26,
   // Allowed to a RESP2 connection that is subscribed to something.
   while_subscribed = 1U << 25,
+  // Each marks one node command that the request path has to recognize.
+  runs_queue = 1U << 27,   // EXEC
+  watches = 1U << 28,      // WATCH
+  sets_levels = 1U << 29,  // CONSISTENCY
+  traces = 1U << 30,       // TRACE
 };
 
 // ACL categories, in the order in which COMMAND INFO prints them. @read, @write, @admin,

@@ -9,21 +9,22 @@ HttpEdge::HttpEdge(net::EventLoop& loop, Clock& clock, Timers& timers, Encryptio
     : encryption_(encryption),
       http_({.clock = clock,
              .timers = timers,
-             .clients = node.clients(),
+             .clients = node.connections().clients(),
              .node = node,
              .facts = [&node] { return facts_of(node); }}),
       tls_(encryption.around(timers), encryption.context(), encryption.http_terms(), http_),
       tcp_({.loop = loop,
             .acceptor = tls_,
-            .log = node.log(),
+            .log = node.runtime().log(),
             .accepts_per_turn = kTlsAcceptsPerTurn}) {
   loop.set_turn_handler(http_);
 }
 
 http::Port::Facts HttpEdge::facts_of(server::Node& node) {
-  return {.body_max = node.data_settings().proto_max_bulk_len,
-          .is_protected = node.values().protected_mode && node.rights().needs_no_password(),
-          .unready = std::string(server::why_not_ready(node))};
+  return {.body_max = node.storage().data_settings().proto_max_bulk_len,
+          .is_protected =
+              node.runtime().values().protected_mode && node.exec().rights().needs_no_password(),
+          .unready = std::string(server::why_not_ready(node.modules()))};
 }
 
 }  // namespace quoris::program

@@ -26,12 +26,15 @@ TcpPort::Place place_of(int64_t port, const SettingValues& values) {
 
 Ports::Ports(const Context& context)
     : context_(context),
-      plain_({.loop = context.loop, .acceptor = context.node.clients(), .log = context.node.log()}),
+      plain_({.loop = context.loop,
+              .acceptor = context.node.connections().clients(),
+              .log = context.node.runtime().log()}),
       tls_acceptor_(context.encryption.around(context.timers), context.encryption.context(),
-                    context.encryption.client_terms(kAnswerToPlain), context.node.clients()),
+                    context.encryption.client_terms(kAnswerToPlain),
+                    context.node.connections().clients()),
       tls_({.loop = context.loop,
             .acceptor = tls_acceptor_,
-            .log = context.node.log(),
+            .log = context.node.runtime().log(),
             .accepts_per_turn = kTlsAcceptsPerTurn}) {}
 
 void Ports::make_http() {
@@ -43,7 +46,7 @@ void Ports::tell_http() const {
   std::vector<std::string> addresses;
   if (http_) http_->port().add_addresses(addresses);
   if (addresses.empty()) return;
-  context_.node.log().write(LogLevel::notice, "HTTP on {}", fmt::join(addresses, ", "));
+  context_.node.runtime().log().write(LogLevel::notice, "HTTP on {}", fmt::join(addresses, ", "));
 }
 
 Status Ports::open(const SettingValues& values) {
@@ -56,11 +59,13 @@ Status Ports::open(const SettingValues& values) {
   if (!opened) return opened;
   tell_http();
   if (values.unixsocket.empty()) return ok();
-  auto listener = net::Listener::open_unix(
-      {.loop = context_.loop, .acceptor = context_.node.clients(), .log = context_.node.log()},
-      {.path = values.unixsocket,
-       .permissions = static_cast<unsigned>(values.unixsocketperm),
-       .backlog = static_cast<int>(values.tcp_backlog)});
+  auto listener =
+      net::Listener::open_unix({.loop = context_.loop,
+                                .acceptor = context_.node.connections().clients(),
+                                .log = context_.node.runtime().log()},
+                               {.path = values.unixsocket,
+                                .permissions = static_cast<unsigned>(values.unixsocketperm),
+                                .backlog = static_cast<int>(values.tcp_backlog)});
   if (!listener) return listener.error();
   unix_ = std::move(listener).value();
   return ok();
@@ -97,7 +102,7 @@ Status Ports::move(const SettingValues& wished) {
     return moved;
   }
   if (changes.empty()) return ok();
-  context_.node.log().write(LogLevel::notice, "listening on {}", addresses());
+  context_.node.runtime().log().write(LogLevel::notice, "listening on {}", addresses());
   tell_http();
   return ok();
 }

@@ -79,7 +79,7 @@ class Server final : public server::NodeEdge {
 
   [[nodiscard]] const server::SettingValues& values() const { return settings_.values(); }
 
-  [[nodiscard]] Log& log() { return node_->log(); }
+  [[nodiscard]] Log& log() { return node_->runtime().log(); }
 
   // --- the start, in this order
   [[nodiscard]] Status start();

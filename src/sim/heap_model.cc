@@ -6,13 +6,14 @@
 namespace quoris::sim {
 
 uint64_t modeled_heap_bytes(server::Node& node) {
-  uint64_t bytes = node.store().memory() + node.durability().memory();
-  for (const server::Session* session : node.clients().all()) bytes += session->memory();
+  uint64_t bytes = node.storage().store().memory() + node.storage().durability().memory();
+  for (const server::Session* session : node.connections().clients().all())
+    bytes += session->memory();
   if (node.shared_data() == nullptr) return bytes;
   bytes += node.shared_data()->replication().memory();
-  for (const topology::Member& member : node.cluster()->map().members) {
+  for (const topology::Member& member : node.runtime().cluster()->map().members) {
     for (const bus::LinkKind link : bus::kLinkKinds) {
-      bytes += node.cluster()->links().queued_bytes(member.number, link);
+      bytes += node.runtime().cluster()->links().queued_bytes(member.number, link);
     }
   }
   return bytes;

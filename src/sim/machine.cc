@@ -123,8 +123,8 @@ void Machine::start() {
                           .directory = life->directory.get(),
                           .cluster = life->member.get()});
   life_ = std::move(life);
-  life_->node->outbox().add_listener(*this);
-  world_.network().listen(host_, kClientPort, life_->node->clients());
+  life_->node->storage().outbox().add_listener(*this);
+  world_.network().listen(host_, kClientPort, life_->node->connections().clients());
   loop_.set_turn_handler(this);
   life_->node->start();
   if (life_->member != nullptr) {
@@ -326,7 +326,7 @@ void Machine::run_unmetered(const std::function<void()>& reader) {
 
 std::string Machine::status() {
   std::string text;
-  run_unmetered([&] { text = server::status_text(*life_->node, nullptr); });
+  run_unmetered([&] { text = server::status_text(life_->node->modules(), nullptr); });
   return text;
 }
 
@@ -474,7 +474,7 @@ void Machine::note(ProcessEvent event) { world_.note_process(*this, event); }
 void Machine::after_turn() {
   if (!is_shown() || state_ != State::running) return;
   if (member() != nullptr && topology::is_forming(member()->map())) world_.note_forming();
-  const server::Durability& durability = life_->node->durability();
+  const server::Durability& durability = life_->node->storage().durability();
   if (!is_ready_ && durability.is_ready()) {
     is_ready_ = true;
     ready_at_us_ = clock_.now_us();

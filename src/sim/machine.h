@@ -22,6 +22,7 @@
 #include "cluster/control/control.h"
 #include "cluster/member/member.h"
 #include "persistence/data_directory.h"
+#include "server/admin/rows/rows.h"
 #include "server/node/node.h"
 #include "sim/env/sim_host.h"
 #include "sim/env/sim_loop.h"
@@ -207,7 +208,7 @@ class Machine final : private server::NodeEdge,
 
  private:
   struct Life {
-    server::Settings settings;
+    server::Settings settings{server::command_table()};
     std::unique_ptr<persistence::DataDirectory> directory;
     std::optional<Log> member_log;
     std::unique_ptr<member::Member> member;  // null: there is no cluster

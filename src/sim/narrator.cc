@@ -69,7 +69,7 @@ class Narrator final : public Observer {
   }
 
   void tell_ready(Machine& machine) {
-    const auto* report = machine.node()->durability().recovered();
+    const auto* report = machine.node()->storage().durability().recovered();
     if (machine.lives() == 1) {
       return say("{} runs, with an empty data directory, and takes clients.", machine.name());
     }

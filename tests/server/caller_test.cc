@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "server/exec/watching.h"
 #include "tests/server/durable_machine.h"
 #include "tests/server/node_fixture.h"
 
@@ -16,25 +17,25 @@ class Forwarded {
   std::string ask(std::initializer_list<std::string_view> words) {
     const std::vector<std::string_view> arguments(words);
     return reply_of([&](resp::ReplyWriter& reply) {
-      node_.dispatcher().run_for(caller, *node_.commands().find_request(arguments), arguments,
-                                 reply);
+      node_.exec().dispatcher().run_for(caller, *node_.runtime().commands().find_request(arguments),
+                                        arguments, reply);
     });
   }
 
   void queue(std::initializer_list<std::string_view> words) {
     const std::vector<std::string_view> arguments(words);
-    const command::Command& command = *node_.commands().find_request(arguments);
+    const command::Command& command = *node_.runtime().commands().find_request(arguments);
     transaction.add(command, arguments, command.spec->flags);
   }
 
   void watch(std::string_view key) {
-    const store::HashedKey hashed = node_.store().db(caller.db).hashed(key);
-    watched.add(caller.db, hashed, version_now(node_, caller.db, hashed));
+    const store::HashedKey hashed = node_.storage().store().db(caller.db).hashed(key);
+    watched.add(caller.db, hashed, version_now(node_.exec(), caller.db, hashed));
   }
 
   std::string exec() {
     return reply_of([&](resp::ReplyWriter& reply) {
-      node_.dispatcher().run_for(caller, transaction, watched, reply);
+      node_.exec().dispatcher().run_for(caller, transaction, watched, reply);
     });
   }
 
@@ -47,7 +48,7 @@ class Forwarded {
   std::string reply_of(const Run& run) {
     ByteChain bytes;
     resp::ReplyWriter reply(bytes, caller.protocol);
-    node_.dispatcher().begin_batch();
+    node_.exec().dispatcher().begin_batch();
     run(reply);
     std::string text;
     bytes.copy_to(text);
@@ -141,8 +142,8 @@ TEST_CASE("caller: a forwarded command tells how far the log must be before its 
   // The reply says only that the key has changed: it waits for that change.
   CHECK(far.exec() == "*-1\r\n");
   CHECK(far.caller.take_awaited() == Durability::kThisTurn);
-  machine.node().outbox().end_turn();
-  const Caller::Position end = machine.node().durability().end_of_turn();
+  machine.node().storage().outbox().end_turn();
+  const Caller::Position end = machine.node().storage().durability().end_of_turn();
   far.ask({"GET", "k"});
   CHECK(far.caller.take_awaited() == end);
   machine.advance_ms(500);

@@ -33,7 +33,7 @@ TEST_CASE("maxmemory-clients: the largest clients are closed, and no more than i
   CHECK_FALSE(other.stream().destroyed);
   CHECK_FALSE(medium.stream().destroyed);
   CHECK(small.ask({"PING"}) == "+PONG\r\n");
-  CHECK(node.node().stats().evicted_clients == 1);
+  CHECK(node.node().runtime().stats().evicted_clients == 1);
 }
 
 TEST_CASE("maxmemory-clients: a limit that is set later holds for those who are there",
@@ -56,7 +56,7 @@ TEST_CASE("maxmemory-clients: a limit that is set later holds for those who are 
   CHECK_FALSE(spared.stream().destroyed);
   REQUIRE(node.set("maxmemory-clients", "0"));
   begin_request(spared, 0);
-  CHECK(node.node().stats().evicted_clients == 1);
+  CHECK(node.node().runtime().stats().evicted_clients == 1);
 }
 
 }  // namespace

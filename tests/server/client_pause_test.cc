@@ -11,7 +11,7 @@ namespace {
 TEST_CASE("client pause: WRITE holds back commands that write, and no others", "[server]") {
   TestNode node;
   TestClient client = node.connect();
-  const ClientPause& pause = node.node().client_pause();
+  const ClientPause& pause = node.node().connections().client_pause();
   CHECK_FALSE(pause.holds_back(command::write));
   client.ask({"CLIENT", "PAUSE", "1000", "WRITE"});
   CHECK(pause.holds_back(command::write));

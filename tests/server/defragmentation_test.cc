@@ -51,7 +51,7 @@ class Fixture {
 
  private:
   uint64_t seen() {
-    const Defragmentation& defragmentation = node.node().defragmentation();
+    const Defragmentation& defragmentation = node.node().storage().defragmentation();
     return defragmentation.moved() + defragmentation.left();
   }
 

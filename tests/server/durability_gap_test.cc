@@ -124,7 +124,7 @@ TEST_CASE("gap: a disk that is full of flushed data is emptied, whenever the pow
     machine.disk().set_capacity(machine.disk().bytes_used());
     machine.ask({"APPEND", "text", "b"});
     machine.advance_ms(2'000);
-    REQUIRE(machine.node().durability().log_fails());
+    REQUIRE(machine.node().storage().durability().log_fails());
   };
   for (const std::string_view appendonly : {"no", "yes"}) {
     const auto texts = texts_after_crashes(appendonly, fill, [](Machine& machine) {
@@ -190,9 +190,9 @@ TEST_CASE("gap: without a smallest size of the log, no data is saved once", "[se
   machine.append("a");
   REQUIRE(machine.ask({"FLUSHALL"}) == "+OK\r\n");
   machine.advance_ms(5'000);
-  const uint64_t saves = machine.node().durability().saving().figures().saves;
+  const uint64_t saves = machine.node().storage().durability().saving().figures().saves;
   machine.advance_ms(10'000);
-  CHECK(machine.node().durability().saving().figures().saves == saves);
+  CHECK(machine.node().storage().durability().saving().figures().saves == saves);
 }
 
 TEST_CASE("gap: a power cut while `appendonly` is switched on", "[server]") {
@@ -279,7 +279,7 @@ TEST_CASE("gap: a snapshot's manifest says where the log ends, and is not writte
   // The third file that would be replaced, after snapshot and manifest.
   machine.env.disk().fail(sim::SimDisk::Operation::rename, {.after = 2});
   REQUIRE(machine.ask({"SAVE"}) == "+OK\r\n");
-  CHECK(machine.node().durability().log() == nullptr);
+  CHECK(machine.node().storage().durability().log() == nullptr);
   CHECK(machine.manifest().log_end == machine.manifest().snapshots[0].end);
 }
 
@@ -289,7 +289,7 @@ TEST_CASE("gap: if the snapshot behind one fails another is made", "[server]") {
   machine.env.disk().fail(sim::SimDisk::Operation::rename, {});
   machine.set("appendonly", "yes");
   machine.advance_ms(2'000);
-  REQUIRE(machine.node().durability().saving().has_failed());
+  REQUIRE(machine.node().storage().durability().saving().has_failed());
   CHECK(machine.manifest().log_end);
   machine.advance_ms(8'000);
   CHECK_FALSE(machine.manifest().log_end);
@@ -309,11 +309,11 @@ TEST_CASE("gap: what was logged for a snapshot that failed doesn't count", "[ser
     auto client = machine.connect();
     machine.at_once(client, {"BGSAVE"});
     machine.at_once(client, {"APPEND", "text", "c"});
-    REQUIRE(machine.node().durability().log()->figures().unsynced > 0);
+    REQUIRE(machine.node().storage().durability().log()->figures().unsynced > 0);
     machine.advance_ms(2'000);
     CHECK(machine.text() == "abc");
-    REQUIRE(machine.node().durability().saving().has_failed());
-    REQUIRE(machine.node().durability().log() == nullptr);
+    REQUIRE(machine.node().storage().durability().saving().has_failed());
+    REQUIRE(machine.node().storage().durability().log() == nullptr);
     CHECK(machine.manifest().log_end == machine.manifest().snapshots[0].end);
     machine.append("d");
     machine.crash();
@@ -340,16 +340,17 @@ TEST_CASE("gap: who goes on writing doesn't keep the log open", "[server]") {
     }
   };
   write_for_ms(100);
-  CHECK(machine.node().durability().saving().figures().saves == 2);
-  CHECK(machine.node().durability().log() == nullptr);
+  CHECK(machine.node().storage().durability().saving().figures().saves == 2);
+  CHECK(machine.node().storage().durability().log() == nullptr);
   // The next one begins while the one before is being closed.
   REQUIRE(machine.ask({"BGSAVE"})[0] == '+');
-  for (int i = 0; i < 100 && !machine.node().durability().is_closing_log(); ++i) write_for_ms(1);
-  REQUIRE(machine.node().durability().is_closing_log());
+  for (int i = 0; i < 100 && !machine.node().storage().durability().is_closing_log(); ++i)
+    write_for_ms(1);
+  REQUIRE(machine.node().storage().durability().is_closing_log());
   CHECK(machine.ask({"BGSAVE"}) == "+Background saving started\r\n");
-  CHECK(machine.node().durability().saving().is_running());
+  CHECK(machine.node().storage().durability().saving().is_running());
   write_for_ms(100);
-  CHECK(machine.node().durability().saving().figures().saves == 4);
+  CHECK(machine.node().storage().durability().saving().figures().saves == 4);
   const std::string text = machine.text();
   machine.crash();
   REQUIRE(machine.start("no"));
@@ -365,11 +366,11 @@ TEST_CASE("gap: `appendonly` comes back while the log is being closed", "[server
   machine.env.disk().fail(sim::SimDisk::Operation::rename, {.count = 2});
   machine.set("appendonly", "no");
   machine.advance_ms(1'100);
-  REQUIRE(machine.node().durability().is_closing_log());
+  REQUIRE(machine.node().storage().durability().is_closing_log());
   machine.append("b");
   machine.set("appendonly", "yes");
   machine.advance_ms(5'000);
-  CHECK_FALSE(machine.node().durability().is_closing_log());
+  CHECK_FALSE(machine.node().storage().durability().is_closing_log());
   machine.append("c");
   machine.advance_ms(2'000);
   machine.crash();
@@ -385,11 +386,11 @@ TEST_CASE("gap: where the log ends is told as soon as the manifest can be", "[se
   machine.env.disk().fail(sim::SimDisk::Operation::rename, {});
   machine.set("appendonly", "no");
   machine.advance_ms(1'000);
-  REQUIRE(machine.node().durability().log() != nullptr);
+  REQUIRE(machine.node().storage().durability().log() != nullptr);
   CHECK_FALSE(machine.manifest().log_end);
   machine.append("b");
   machine.advance_ms(5'000);
-  REQUIRE(machine.node().durability().log() == nullptr);
+  REQUIRE(machine.node().storage().durability().log() == nullptr);
   machine.append("c");
   machine.crash();
   REQUIRE(machine.start("no"));
@@ -404,10 +405,10 @@ TEST_CASE("gap: versions never go back across a restart", "[server]") {
   REQUIRE(machine.start());
   auto client = machine.connect();
   CHECK(machine.ask(client, {"SET", "a", "1"}) == "+OK\r\n");
-  const store::Version before = machine.node().store().versions().last();
+  const store::Version before = machine.node().storage().store().versions().last();
   machine.kill();
   REQUIRE(machine.start());
-  CHECK(machine.node().store().versions().last() >= before);
+  CHECK(machine.node().storage().store().versions().last() >= before);
 }
 
 }  // namespace quoris::server::durability_gap_test

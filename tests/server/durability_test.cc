@@ -366,7 +366,7 @@ TEST_CASE("durability: a snapshot that a full disk stopped is made as soon as th
   machine.disk().fail(Operation::write, {.code = Errc::no_space, .count = 1'000'000});
   CHECK(machine.at_once(client, {"BGSAVE"}) == "+Background saving started\r\n");
   machine.advance_ms(1'000);
-  REQUIRE(machine.node().durability().saving().has_failed());
+  REQUIRE(machine.node().storage().durability().saving().has_failed());
   machine.disk().stop_failing(Operation::write);
   machine.disk().fail(Operation::sync, {.code = Errc::io, .count = 1'000'000});
   // Nothing but the node itself asks for another one.
@@ -389,8 +389,8 @@ TEST_CASE("durability: a log that can be written again doesn't promise what a sn
   machine.disk().fail(Operation::write, {.code = Errc::no_space, .count = 1'000'000});
   CHECK(machine.at_once(client, {"SET", "a", "2"}).empty());
   machine.advance_ms(5'000);
-  REQUIRE(machine.node().durability().saving().has_failed());
-  REQUIRE(machine.node().durability().log()->has_failed());
+  REQUIRE(machine.node().storage().durability().saving().has_failed());
+  REQUIRE(machine.node().storage().durability().log()->has_failed());
   machine.disk().stop_failing(Operation::write);
   machine.advance_ms(5'000);
   CHECK(in_short(client.received()) == "-UNCERTAIN\r\n");
@@ -453,7 +453,7 @@ TEST_CASE("durability: a log that is written beside a snapshot alone holds no re
   CHECK(machine.at_once(client, {"SET", "a", "1"}) == kOk);
   CHECK(machine.at_once(client, {"BGSAVE"}) == "+Background saving started\r\n");
   machine.disk().fail(Operation::sync, {.code = Errc::io, .count = 1'000});
-  REQUIRE(machine.node().durability().log() != nullptr);
+  REQUIRE(machine.node().storage().durability().log() != nullptr);
   CHECK(machine.at_once(client, {"SET", "b", "1"}) == kOk);
   CHECK(machine.at_once(client, {"GET", "b"}) == "$1\r\n1\r\n");
 }
@@ -480,7 +480,7 @@ TEST_CASE("durability: a snapshot whose log can't be written fails, as nobody wa
     machine.disk().fail(Operation::sync, {.code = Errc::io, .count = 1'000});
   }
   machine.advance_ms(10'000);
-  CHECK(machine.node().durability().saving().has_failed());
+  CHECK(machine.node().storage().durability().saving().has_failed());
   CHECK(machine.at_once(client, {"SET", "b", "1"}).starts_with("-MISCONF"));
   machine.disk().stop_failing(Operation::sync);
   machine.advance_ms(20'000);
@@ -560,10 +560,10 @@ TEST_CASE("durability: a torn tail behind an idle time is cut", "[durability]") 
   const auto [path, whole] = last_segment(machine);
   machine.disk().put(path, whole + std::string(100, 'x'));
   REQUIRE(machine.start());
-  CHECK(machine.node().durability().recovered()->log.torn_bytes == 100);
+  CHECK(machine.node().storage().durability().recovered()->log.torn_bytes == 100);
   CHECK(machine.ask({"GET", "a"}) == "$1\r\n1\r\n");
   // What was cut is kept, and whoever looks for it is told where.
-  const std::string& kept = machine.node().durability().recovered()->kept_tail;
+  const std::string& kept = machine.node().storage().durability().recovered()->kept_tail;
   const auto content = machine.disk().content(persistence::join(Machine::kDirectory, kept));
   REQUIRE(content);
   CHECK(content->ends_with(std::string(100, 'x')));
@@ -588,7 +588,7 @@ TEST_CASE("durability: an idle node writes nothing", "[durability]") {
     return std::pair(machine.disk().count(Operation::sync), last_segment(machine).second.size());
   };
   const auto before = changes();
-  CHECK(machine.node().stats().keyspace.changes == 1);
+  CHECK(machine.node().runtime().stats().keyspace.changes == 1);
   machine.advance_ms(20'000);
   CHECK(changes() == before);
   // Nor does it when it starts.
@@ -609,15 +609,15 @@ TEST_CASE("durability: what waits for the disk does not count towards maxmemory"
   auto writer = machine.connect();
   machine.disk().set_latency_us(10'000'000);
   for (int i = 0; i < 200; ++i) machine.at_once(writer, {"SET", "a", std::string(10'000, 'v')});
-  const uint64_t waiting = machine.node().durability().memory();
+  const uint64_t waiting = machine.node().storage().durability().memory();
   CHECK(waiting > 2'000'000);
   machine.host().heap_bytes = kLimit + waiting;
   auto reader = machine.connect();
   CHECK(machine.at_once(reader, {"INFO", "memory"})
             .find(fmt::format("mem_not_counted_for_evict:{}", waiting)) != std::string::npos);
-  CHECK_FALSE(machine.node().over_memory_limit());
+  CHECK_FALSE(machine.node().storage().over_memory_limit());
   machine.host().heap_bytes += 1;
-  CHECK(machine.node().over_memory_limit());
+  CHECK(machine.node().storage().over_memory_limit());
 }
 
 TEST_CASE("durability: files of snapshots that nobody names go with the next good one",
@@ -678,8 +678,8 @@ TEST_CASE("durability: a snapshot lets the log go and is what the next start loa
   machine.advance_ms(1'000);
   machine.kill();
   REQUIRE(machine.start());
-  REQUIRE(machine.node().durability().recovered() != nullptr);
-  CHECK(machine.node().durability().recovered()->snapshot_entries == 1001);
+  REQUIRE(machine.node().storage().durability().recovered() != nullptr);
+  CHECK(machine.node().storage().durability().recovered()->snapshot_entries == 1001);
   auto again = machine.connect();
   CHECK(machine.ask(again, {"DBSIZE"}) == ":1001\r\n");
 }
@@ -707,7 +707,7 @@ TEST_CASE("durability: who overwrites few keys leaves little more than auto-aof-
   CHECK(most < 110 * kMegabyte);
   CHECK(machine.disk().bytes_used() < 90 * kMegabyte);
   // One for each half of 64 MiB, and not many more.
-  CHECK(machine.node().durability().saving().figures().saves <= 6);
+  CHECK(machine.node().storage().durability().saving().figures().saves <= 6);
 }
 
 TEST_CASE("durability: what is asked for while a snapshot runs depends on who began it",
@@ -723,15 +723,15 @@ TEST_CASE("durability: what is asked for while a snapshot runs depends on who be
         "-ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE "
         "in order to schedule a BGSAVE whenever possible.\r\n");
   CHECK(machine.at_once(client, {"BGSAVE", "SCHEDULE"}) == "+Background saving scheduled\r\n");
-  const uint64_t before = machine.node().durability().saving().figures().saves;
+  const uint64_t before = machine.node().storage().durability().saving().figures().saves;
   machine.advance_ms(1'000);
-  CHECK(machine.node().durability().saving().figures().saves == before + 2);
+  CHECK(machine.node().storage().durability().saving().figures().saves == before + 2);
 
   CHECK(machine.ask(client, {"BGSAVE"}) == "+Background saving started\r\n");
   CHECK(machine.at_once(client, {"BGREWRITEAOF"}) ==
         "+Background append only file rewriting scheduled\r\n");
   machine.advance_ms(1'000);
-  CHECK(machine.node().durability().saving().figures().saves == before + 4);
+  CHECK(machine.node().storage().durability().saving().figures().saves == before + 4);
 }
 
 TEST_CASE("durability: a clock that is set back holds up no snapshot", "[durability]") {
@@ -743,7 +743,7 @@ TEST_CASE("durability: a clock that is set back holds up no snapshot", "[durabil
   machine.env.clock().jump_wall_us(-3'600'000'000);
   CHECK(machine.ask(client, {"SET", "a", std::string(2'000, 'x')}) == kOk);
   machine.advance_ms(2'000);
-  CHECK(machine.node().durability().saving().figures().saves == 1);
+  CHECK(machine.node().storage().durability().saving().figures().saves == 1);
 }
 
 TEST_CASE("durability: SHUTDOWN leaves a clean end", "[durability]") {

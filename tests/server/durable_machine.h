@@ -40,7 +40,7 @@ class DurableMachine {
     edge_.stopped_with = -1;
     life_.emplace(*this);
     advance_ms(1'000);
-    return edge_.stopped_with == -1 && node().durability().is_ready();
+    return edge_.stopped_with == -1 && node().storage().durability().is_ready();
   }
 
   void kill() {
@@ -76,7 +76,8 @@ class DurableMachine {
   // Until the node's end.
   Client connect() {
     auto record = std::make_shared<MemoryStream::Record>();
-    StreamHandler* handler = node().clients().accept(std::make_unique<MemoryStream>(record));
+    StreamHandler* handler =
+        node().connections().clients().accept(std::make_unique<MemoryStream>(record));
     return {handler, std::move(record)};
   }
 
@@ -164,7 +165,7 @@ class DurableMachine {
   TestHost host_;
   TestEdge edge_;
   CollectingSink sink_;
-  Settings settings_;
+  Settings settings_{command_table()};
   std::optional<Life> life_;
 };
 

@@ -13,7 +13,7 @@ TEST_CASE("full disk: SHUTDOWN NOSAVE ends the node, SHUTDOWN alone doesn't", "[
   machine.advance_ms(2'000);
   machine.disk().set_capacity(machine.disk().bytes_used());
   CHECK(machine.ask({"SET", "b", "1"}).starts_with("-UNCERTAIN "));
-  REQUIRE(machine.node().durability().log_fails());
+  REQUIRE(machine.node().storage().durability().log_fails());
   CHECK(machine.ask({"SHUTDOWN"}).starts_with("-ERR Errors trying to SHUTDOWN"));
   CHECK(machine.edge().stopped_with == -1);
   auto client = machine.connect();

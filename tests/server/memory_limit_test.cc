@@ -30,9 +30,9 @@ class Full {
     return client.ask({"EXISTS", "key" + std::to_string(number)}) == ":1\r\n";
   }
 
-  [[nodiscard]] uint64_t used() { return node.node().used_memory(); }
+  [[nodiscard]] uint64_t used() { return node.node().storage().used_memory(); }
 
-  [[nodiscard]] uint64_t evicted() { return node.node().stats().keyspace.evicted; }
+  [[nodiscard]] uint64_t evicted() { return node.node().runtime().stats().keyspace.evicted; }
 
   TestNode node;
   TestClient client;

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "server/admin/rows/rows.h"
 #include "server/node/node.h"
 #include "sim/env/sim_env.h"
 #include "sim/env/sim_host.h"
@@ -250,7 +251,8 @@ class TestNode {
   TestClient connect(bool local = true) {
     auto record = std::make_shared<MemoryStream::Record>();
     record->local = local;
-    StreamHandler* handler = node_.clients().accept(std::make_unique<MemoryStream>(record));
+    StreamHandler* handler =
+        node_.connections().clients().accept(std::make_unique<MemoryStream>(record));
     return {*this, handler, std::move(record)};
   }
 
@@ -300,7 +302,7 @@ class TestNode {
   TestHost host_;
   TestEdge edge_;
   CollectingSink sink_;
-  Settings settings_;
+  Settings settings_{command_table()};
   Node node_;
 };
 

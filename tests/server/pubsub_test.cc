@@ -149,13 +149,13 @@ TEST_CASE("RESET ends subscriptions and the RESP2 restrictions with them", "[ser
 
 TEST_CASE("without subscribers keyspace events cost nothing but a branch", "[server]") {
   Fixture f;
-  CHECK(f.node.node().listeners().events == nullptr);
+  CHECK(f.node.node().exec().listeners().events == nullptr);
   f.node.set("notify-keyspace-events", "KEA");
-  CHECK(f.node.node().listeners().events == nullptr);
+  CHECK(f.node.node().exec().listeners().events == nullptr);
   f.a.ask({"SUBSCRIBE", "c"});
-  CHECK(f.node.node().listeners().events != nullptr);
+  CHECK(f.node.node().exec().listeners().events != nullptr);
   f.node.set("notify-keyspace-events", "A");
-  CHECK(f.node.node().listeners().events == nullptr);
+  CHECK(f.node.node().exec().listeners().events == nullptr);
 }
 
 TEST_CASE("active expiry tells subscribers", "[server]") {

@@ -15,17 +15,17 @@ std::vector<SlotId> opened_slots;
 // LATER [<channel> <message>]: a reply that comes when the test brings it. Publishes the message
 // after it has opened_slots its slot.
 void handle_later(NodeContext& context) {
-  opened_slots.push_back(context.node().replies().open_slot(context.session()));
+  opened_slots.push_back(context.node().connections.replies().open_slot(context.session()));
   if (context.count() < 3) return;
-  context.node().pubsub().publish(context.argument(1), context.argument(2));
+  context.node().exec.pubsub().publish(context.argument(1), context.argument(2));
 }
 
 // BRING <index> <text>: fills a slot of another session within a turn.
 void handle_bring(NodeContext& context) {
   ByteChain bytes;
   bytes.append(context.argument(2));
-  context.node().replies().fill(opened_slots.at(std::stoul(std::string(context.argument(1)))),
-                                std::move(bytes));
+  context.node().connections.replies().fill(
+      opened_slots.at(std::stoul(std::string(context.argument(1)))), std::move(bytes));
   context.reply().ok();
 }
 
@@ -43,7 +43,7 @@ struct Pipeline {
   void fill(size_t index, std::string_view text) {
     ByteChain bytes;
     bytes.append(text);
-    node.node().replies().fill(opened_slots.at(index), std::move(bytes));
+    node.node().connections().replies().fill(opened_slots.at(index), std::move(bytes));
   }
 
   // What the client has got when the turn after the filling is over.
@@ -94,7 +94,7 @@ TEST_CASE("replies: with close-on-uncertain the connection ends where the error 
   Pipeline f;
   const std::string_view error = "-UNCERTAIN the primary was lost\r\n";
   const auto fail = [&](size_t index) {
-    f.node.node().replies().fill(opened_slots.at(index), error);
+    f.node.node().connections().replies().fill(opened_slots.at(index), error);
     f.node.turn();
   };
   f.client.send("LATER\r\n");
@@ -123,7 +123,8 @@ TEST_CASE("replies: close-on-uncertain takes no reply back that is on its way", 
   f.client.stream().takes_nothing = true;
   f.client.send("ECHO a\r\nLATER\r\n");
   f.node.turn();
-  f.node.node().replies().fill(opened_slots.at(0), "-UNCERTAIN the primary was lost\r\n");
+  f.node.node().connections().replies().fill(opened_slots.at(0),
+                                             "-UNCERTAIN the primary was lost\r\n");
   f.node.turn();
   CHECK_FALSE(f.client.stream().destroyed);
   CHECK(f.client.stream().closed_after_write);
@@ -320,7 +321,7 @@ TEST_CASE("replies: slots and the log hold each other's replies back", "[replies
   const auto fill = [&](size_t index) {
     ByteChain bytes;
     bytes.append("+late\r\n");
-    machine.node().replies().fill(opened_slots.at(index), std::move(bytes));
+    machine.node().connections().replies().fill(opened_slots.at(index), std::move(bytes));
     machine.turn();
   };
 
@@ -355,7 +356,7 @@ TEST_CASE("replies: slots and the log hold each other's replies back", "[replies
   machine.send(writer, {"SET", "a", "4"});
   machine.node().run_turn();
   machine.send(writer, {"SET", "a", "5"});
-  machine.node().replies().await_log(opened_slots.at(3), Durability::kThisTurn);
+  machine.node().connections().replies().await_log(opened_slots.at(3), Durability::kThisTurn);
   fill(3);
   CHECK(client.received().empty());
   machine.advance_ms(kLongerThanSync);

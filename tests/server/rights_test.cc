@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "server/admin/rows/rows.h"
 #include "server/admin/start_users.h"
 #include "tests/server/node_fixture.h"
 
@@ -43,10 +44,10 @@ Request request_of(const Command& command) {
 }
 
 // All that have something to run.
-std::vector<const Command*> commands_of(const Node& node) {
+std::vector<const Command*> commands_of(Node& node) {
   std::vector<const Command*> found;
-  for (uint32_t i = 0; i < node.commands().size(); ++i) {
-    const Command& command = node.commands().at(i);
+  for (uint32_t i = 0; i < node.runtime().commands().size(); ++i) {
+    const Command& command = node.runtime().commands().at(i);
     if (!command.is_container() && !command.has(command::no_auth)) found.push_back(&command);
   }
   return found;
@@ -91,7 +92,7 @@ TEST_CASE("rights: no command runs without the right to it, at once, in MULTI or
     ++seen;
   }
   CHECK(seen > 250);
-  CHECK(node.node().stats().keyspace.changes == 0);
+  CHECK(node.node().runtime().stats().keyspace.changes == 0);
 }
 
 TEST_CASE("rights: no key is reached without the right to it", "[server][rights]") {
@@ -134,7 +135,7 @@ TEST_CASE("rights: a right that goes between MULTI and EXEC is missed there", "[
     ++seen;
   }
   CHECK(seen > 250);
-  CHECK(node.node().stats().keyspace.changes == 0);
+  CHECK(node.node().runtime().stats().keyspace.changes == 0);
 }
 
 TEST_CASE("rights: connections follow the rules of their user", "[server][rights]") {
@@ -225,7 +226,7 @@ TEST_CASE("rates: what comes too fast is refused, but not from administrators",
   CHECK(client.ask({"PING"}).starts_with("-RATELIMITED"));
   CHECK(has(client.ask({"CONFIG", "SET", "rate-limit-address", "0"}), "+OK"));
   CHECK_FALSE(client.session().is_limited);
-  CHECK(node.node().stats().rate_limited == 3);
+  CHECK(node.node().runtime().stats().rate_limited == 3);
 }
 
 TEST_CASE("rates: a user's own holds for all his connections, and from the moment it is set",
@@ -262,7 +263,7 @@ TEST_CASE("rates: a command inside CONSISTENCY or TRACE is one request with it",
   CHECK(bob.ask({"CONSISTENCY", "ONE", "GET", "k"}) == "$1\r\nv\r\n");
   CHECK(bob.ask({"TRACE", "GET", "k"}).starts_with("*2\r\n$1\r\nv\r\n"));
   CHECK(bob.ask({"CONSISTENCY", "ONE", "GET", "k"}).starts_with("-RATELIMITED"));
-  CHECK(node.node().stats().rate_limited == 1);
+  CHECK(node.node().runtime().stats().rate_limited == 1);
 }
 
 TEST_CASE("rates: a command that waits for the end of CLIENT PAUSE is counted once",
@@ -321,7 +322,7 @@ TEST_CASE("start users: lines and an ACL file, and what is wrong with them", "[s
     if (path == "/broken.acl") return std::string("user carol +nosuch\n");
     return Error{Errc::not_found, path + ": no such file"};
   };
-  Settings lines;
+  Settings lines{command_table()};
   REQUIRE(give(lines, "user", {"bob", "on", "+get", "(~a", "+set)"}));
   CHECK_FALSE(give(lines, "user", {"bob"}));
   CHECK_FALSE(give(lines, "user", {"eve", "+nosuch"}));
@@ -332,7 +333,7 @@ TEST_CASE("start users: lines and an ACL file, and what is wrong with them", "[s
   REQUIRE(give(lines, "aclfile", {"users.acl"}));
   CHECK_FALSE(load_users(lines, read));
 
-  Settings file;
+  Settings file{command_table()};
   REQUIRE(give(file, "aclfile", {"users.acl"}));
   REQUIRE(load_users(file, read));
   CHECK(file.values().users.size() == 1);

@@ -170,7 +170,7 @@ TEST_CASE("session: the soft and hard limits of the output buffer close a slow r
   for (int i = 0; i < 10 && !greedy.stream().destroyed; ++i) greedy.ask({"GET", "big"});
   CHECK(greedy.stream().destroyed);
   CHECK(fast.ask({"PING"}) == "+PONG\r\n");
-  CHECK(node.node().stats().output_buffer_limit_disconnections == 2);
+  CHECK(node.node().runtime().stats().output_buffer_limit_disconnections == 2);
 }
 
 TEST_CASE("session: a query buffer past its limit closes the connection", "[server]") {
@@ -183,7 +183,7 @@ TEST_CASE("session: a query buffer past its limit closes the connection", "[serv
     node.turn();
   }
   CHECK(client.stream().destroyed);
-  CHECK(node.node().stats().query_buffer_limit_disconnections == 1);
+  CHECK(node.node().runtime().stats().query_buffer_limit_disconnections == 1);
 }
 
 TEST_CASE("session: no more than its share is read of one client in a turn", "[server]") {
@@ -208,8 +208,8 @@ TEST_CASE("session: maxclients and protected mode refuse at the door", "[server]
   TestClient second = node.connect();
   CHECK(second.refused());
   CHECK(second.received() == "-ERR max number of clients reached\r\n");
-  CHECK(node.node().stats().connections_rejected == 2);
-  CHECK(node.node().stats().connections_received == 1);
+  CHECK(node.node().runtime().stats().connections_rejected == 2);
+  CHECK(node.node().runtime().stats().connections_received == 1);
 }
 
 TEST_CASE("session: idle clients are closed after `timeout` seconds, busy ones are not",
@@ -250,8 +250,8 @@ TEST_CASE("session: a client whose commands wait is read on, up to the limit of 
   CHECK_FALSE(waiting.stream().destroyed);
   for (int i = 0; i < 8; ++i) waiting.send_all(megabyte);
   CHECK(waiting.stream().destroyed);
-  CHECK(node.node().stats().query_buffer_limit_disconnections == 1);
-  CHECK(node.node().clients().blocked_count() == 0);
+  CHECK(node.node().runtime().stats().query_buffer_limit_disconnections == 1);
+  CHECK(node.node().connections().clients().blocked_count() == 0);
 }
 
 TEST_CASE("session: behind a protocol error input is dropped, also while a command waits",
@@ -300,7 +300,7 @@ TEST_CASE("session: one that is not logged in is dropped once 16 KiB of errors w
   slow.stream().takes_nothing = true;
   for (int i = 0; i < 10 && !slow.stream().destroyed; ++i) ask_often(slow, 100);
   CHECK(slow.stream().destroyed);
-  CHECK(node.node().stats().output_buffer_limit_disconnections == 2);
+  CHECK(node.node().runtime().stats().output_buffer_limit_disconnections == 2);
   TestClient member = node.connect();
   member.ask({"AUTH", "sesame"});
   ask_often(member, 6000);
@@ -339,7 +339,7 @@ TEST_CASE("session: the output limit holds within an EXEC", "[server]") {
   client.ask({"SET", "reached", "yes"});
   CHECK(client.ask({"EXEC"}).empty());
   CHECK(client.stream().destroyed);
-  CHECK(node.node().stats().output_buffer_limit_disconnections == 1);
+  CHECK(node.node().runtime().stats().output_buffer_limit_disconnections == 1);
   TestClient other = node.connect();
   CHECK(other.ask({"GET", "reached"}) == "$3\r\nyes\r\n");
 }

@@ -18,7 +18,7 @@ struct Fixture {
     reader.ask({"CLIENT", "TRACKING", "ON"});
   }
 
-  [[nodiscard]] Tracking& tracking() { return node.node().tracking(); }
+  [[nodiscard]] Tracking& tracking() { return node.node().exec().tracking(); }
 
   TestNode node;
   TestClient reader = node.connect();

@@ -29,7 +29,7 @@ TEST_CASE("transaction: MULTI queues, EXEC runs all and answers an array", "[ser
 TEST_CASE("transaction: the effects of an EXEC are one batch, those of MSET too", "[server]") {
   TestNode node;
   RecordingListener listener;
-  node.node().outbox().add_listener(listener);
+  node.node().storage().outbox().add_listener(listener);
   TestClient client = node.connect();
   client.send("MULTI\r\nSET a 1\r\nGET a\r\nMSET b 2 c 3\r\nEXEC\r\nMSET d 4 e 5\r\nGET a\r\n");
   node.turn();
@@ -139,7 +139,7 @@ TEST_CASE("pause: keys that expire meanwhile are hidden, and neither removed nor
     RecordingListener listener;
     TestClient client = node.connect();
     for (const std::string_view key : {"a", "b", "c"}) client.ask({"SET", key, "v", "PX", "50"});
-    node.node().outbox().add_listener(listener);
+    node.node().storage().outbox().add_listener(listener);
     CHECK(client.ask({"CLIENT", "PAUSE", "10000", kind}) == "+OK\r\n");
     node.advance_ms(1'000);
     if (kind == "WRITE") {
@@ -150,10 +150,10 @@ TEST_CASE("pause: keys that expire meanwhile are hidden, and neither removed nor
       CHECK(client.ask({"TTL", "a"}) == ":-2\r\n");
       CHECK(client.ask({"DBSIZE"}) == ":3\r\n");
     }
-    CHECK(node.node().stats().keyspace.expired == 0);
+    CHECK(node.node().runtime().stats().keyspace.expired == 0);
     CHECK(listener.sizes.empty());
     node.advance_ms(10'000);
-    CHECK(node.node().stats().keyspace.expired == 3);
+    CHECK(node.node().runtime().stats().keyspace.expired == 3);
     CHECK_FALSE(listener.sizes.empty());
   }
 }
@@ -283,14 +283,14 @@ TEST_CASE("passwords: those of refused commands don't reach MONITOR and the slow
   client.send("MULTI\r\nAUTH secret\r\nHELLO 2 AUTH secret\r\nEXEC\r\n");
   node.turn();
   CHECK(watcher.received().find("secret") == std::string::npos);
-  CHECK(node.node().slowlog().entries().size() >= 15);
-  for (const SlowlogEntry& entry : node.node().slowlog().entries()) {
+  CHECK(node.node().runtime().slowlog().entries().size() >= 15);
+  for (const SlowlogEntry& entry : node.node().runtime().slowlog().entries()) {
     for (const std::string& argument : entry.arguments) CHECK(argument != "secret");
   }
   // What is no secret stays.
   client.ask({"CONFIG", "SET", "maxmemory", "1234567", "hz", "20"});
-  CHECK(node.node().slowlog().entries().front().arguments.back() == "20");
-  CHECK(node.node().slowlog().entries().front().arguments[3] == "1234567");
+  CHECK(node.node().runtime().slowlog().entries().front().arguments.back() == "20");
+  CHECK(node.node().runtime().slowlog().entries().front().arguments[3] == "1234567");
 }
 
 TEST_CASE("auth: nothing but AUTH, HELLO, QUIT and RESET runs before the password", "[server]") {
@@ -328,7 +328,7 @@ TEST_CASE("expiry: what is due is removed without anybody asking for it", "[serv
   CHECK(client.ask({"DBSIZE"}) == ":1001\r\n");
   node.advance_ms(1'200);
   CHECK(client.ask({"DBSIZE"}) == ":1\r\n");
-  CHECK(node.node().stats().keyspace.expired == 1000);
+  CHECK(node.node().runtime().stats().keyspace.expired == 1000);
 }
 
 }  // namespace

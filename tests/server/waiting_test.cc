@@ -102,14 +102,14 @@ TEST_CASE("those who wait for a key are served in the order in which they came",
   Fixture f;
   CHECK(f.b.ask({"TAKE", "k", "0"}).empty());
   CHECK(f.a.ask({"TAKE", "k", "0"}).empty());
-  CHECK(f.node.node().clients().blocked_count() == 2);
+  CHECK(f.node.node().connections().clients().blocked_count() == 2);
   CHECK(f.c.ask({"FILL", "k", "1"}) == "+OK\r\n");
   CHECK(f.b.received() == "$1\r\nk\r\n");
   CHECK(f.a.received().empty());
   f.c.ask({"FILL", "k", "5"});
   CHECK(f.a.received() == "$1\r\nk\r\n");
-  CHECK(f.node.node().clients().blocked_count() == 0);
-  CHECK(f.node.node().waiting().listener() == nullptr);
+  CHECK(f.node.node().connections().clients().blocked_count() == 0);
+  CHECK(f.node.node().exec().waiting().listener() == nullptr);
 }
 
 TEST_CASE("what a served command takes is an event of latency", "[server]") {
@@ -161,7 +161,7 @@ TEST_CASE("a transaction is over before anybody is served", "[server]") {
   f.b.ask({"DEL", "k"});
   f.b.ask({"EXEC"});
   CHECK(f.a.received().empty());
-  CHECK(f.node.node().clients().blocked_count() == 1);
+  CHECK(f.node.node().connections().clients().blocked_count() == 1);
 }
 
 TEST_CASE("in a transaction nothing waits", "[server]") {
@@ -214,7 +214,7 @@ TEST_CASE("a wait ends when its time is up", "[server]") {
   CHECK(f.a.received().empty());
   f.node.advance_ms(1);
   CHECK(f.a.received() == "*-1\r\n");
-  CHECK(f.node.node().waiting().listener() == nullptr);
+  CHECK(f.node.node().exec().waiting().listener() == nullptr);
   f.b.ask({"FILL", "k", "1"});
   CHECK(f.a.received().empty());
   f.a.ask({"HELLO", "3"});
@@ -246,8 +246,8 @@ TEST_CASE("one that has left, or is being closed, takes nothing", "[server]") {
   f.node.turn();
   CHECK(f.c.received() == ":1\r\n+OK\r\n");
   CHECK(f.c.ask({"EXISTS", "k"}) == ":1\r\n");
-  CHECK(f.node.node().clients().blocked_count() == 0);
-  CHECK(f.node.node().waiting().listener() == nullptr);
+  CHECK(f.node.node().connections().clients().blocked_count() == 0);
+  CHECK(f.node.node().exec().waiting().listener() == nullptr);
 }
 
 TEST_CASE("what a waiting connection sent meanwhile runs after it was served", "[server]") {
@@ -337,7 +337,7 @@ struct Batches final : store::BatchListener {
 TEST_CASE("what a served command writes is a batch of its own", "[server]") {
   Fixture f;
   Batches batches;
-  f.node.node().outbox().add_listener(batches);
+  f.node.node().storage().outbox().add_listener(batches);
   f.a.ask({"TAKE", "k", "0"});
   CHECK(batches.sizes.empty());
   f.b.ask({"FILL", "k", "1"});

@@ -8,6 +8,18 @@ import functools
 import os
 import re
 
+# The modules of src/server. Each may use those before it, so only the assembly sees node.h.
+SERVER = [
+    "settings", "stats", "runtime", "storage", "connection", "exec", "routing", "interop", "admin",
+    "node",
+]
+
+
+def server_room(name, others):
+    """The row of a module of the server that uses these rooms outside it."""
+    return f"src/server/{name}", [*others.split(), *SERVER[:SERVER.index(name)]]
+
+
 # room: (folder, rooms it may use). A room that is not built yet may stand here already.
 ROOMS = {
     "base": ("src/base", []),
@@ -37,20 +49,29 @@ ROOMS = {
         ],
     ),
     "access": ("src/access", ["base", "command"]),
-    "server": (
-        "src/server",
-        [
-            "base", "resp", "store", "persistence", "rdb", "command", "script", "topology",
-            "contract", "member", "access",
-        ],
+    "settings": server_room("settings", "base store command access topology"),
+    "stats": server_room("stats", "base resp store"),
+    "runtime": server_room("runtime", "base resp persistence command topology contract member"),
+    "storage": server_room("storage", "base store persistence command member"),
+    "connection": server_room("connection", "base resp store persistence command contract member"),
+    "exec": server_room(
+        "exec", "base resp store persistence rdb command script access contract member"
     ),
+    "routing": server_room(
+        "routing", "base resp store persistence command access topology contract member"
+    ),
+    "interop": server_room("interop", "base resp rdb command script topology contract member"),
+    "admin": server_room(
+        "admin", "base resp store persistence command script access topology contract member"
+    ),
+    "node": server_room("node", "base member"),
     "http": ("src/http", ["base", "resp"]),
     "sim_env": ("src/sim/env", ["base"]),
     "sim": (
         "src/sim",
         [
             "base", "resp", "store", "persistence", "command", "fault", "bus", "raft", "membership",
-            "topology", "control", "data", "member", "server", "sim_env",
+            "topology", "control", "data", "member", "sim_env", *SERVER,
         ],
     ),
     "restore": (
@@ -69,7 +90,7 @@ ROOMS = {
 }
 
 # room: another one of which it sees nothing, not even by way of headers that it may include.
-HIDDEN = {"server": "data"}
+HIDDEN = dict.fromkeys(SERVER, "data")
 
 # The edge: the only code that may touch the outside world.
 EDGE = ("src/net/", "src/program/", "src/main.cc")
@@ -109,6 +130,8 @@ def way_to(room, header, root):
 def check_includes(path, lines, root):
     """Includes by full path, of a file that exists, in a room that this one may use."""
     room = room_of(path)
+    if room is None and path.startswith("src/server/"):
+        yield 1, "a file of the server belongs into one of its modules"
     hidden = HIDDEN.get(room)
     for number, line in enumerate(lines, 1):
         match = INCLUDE.match(line)

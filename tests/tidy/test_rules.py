@@ -55,17 +55,27 @@ class Rooms(unittest.TestCase):
     def test_the_server_sees_member_and_topology_of_the_cluster(self):
         text = ('#include "cluster/member/contract/request.h"\n#include "cluster/member/member.h"\n'
                 '#include "cluster/topology/slot.h"')
-        self.assertEqual(self.includes("src/server/node/node.cc", text), [])
+        self.assertEqual(self.includes("src/server/routing/router.cc", text), [])
         text = '#include "cluster/data/copy.h"\n#include "cluster/bus/bus.h"'
-        self.assertEqual(self.includes("src/server/node/node.cc", text), [1, 2])
-        seen = [rooms.ROOMS[room][0] for room in rooms.ROOMS["server"][1]]
+        self.assertEqual(self.includes("src/server/routing/router.cc", text), [1, 2])
+        seen = [rooms.ROOMS[room][0] for room in rooms.ROOMS["routing"][1]]
         self.assertEqual([folder for folder in seen if folder.startswith("cluster/")],
                          ["cluster/topology", "cluster/member/contract", "cluster/member"])
 
     def test_a_hidden_room_that_comes_with_a_header_is_found(self):
         text = '#include "cluster/member/member.h"\n#include "cluster/member/leak.h"'
-        self.assertEqual(self.includes("src/server/node/node.cc", text), [2])
+        for module in rooms.SERVER:
+            self.assertIn(2, self.includes(f"src/server/{module}/any.cc", text), module)
         self.assertEqual(self.includes("src/sim/world.cc", text), [])
+
+    def test_only_the_assembly_of_the_server_includes_the_node(self):
+        text = '#include "server/node/node.h"'
+        for module in rooms.SERVER:
+            expected = [] if module == "node" else [1]
+            self.assertEqual(self.includes(f"src/server/{module}/any.cc", text), expected, module)
+
+    def test_a_server_file_outside_the_modules_is_found(self):
+        self.assertEqual(self.includes("src/server/stray.cc", '#include "base/ids.h"'), [1])
 
     def test_main_and_tests_may_include_every_room(self):
         text = '#include "server/node/node.h"\n#include "resp/reply_writer.h"'
@@ -82,7 +92,7 @@ class Rooms(unittest.TestCase):
     def test_cmake_that_agrees_passes(self):
         text = ("quoris_library(base DIR src/base DEPS)\n"
                 "quoris_library(store DIR src/store DEPS base)\n"
-                "quoris_library(server DIR src/server DEPS store base)\n")
+                "quoris_library(rdb DIR src/rdb DEPS store base)\n")
         self.assertEqual(list(rooms.check_cmake(text)), [])
 
     def test_cmake_with_another_edge_folder_or_room_is_found(self):

@@ -5,7 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "server/node/node.h"
+#include "server/connection/connections.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
@@ -25,11 +26,11 @@ uint64_t limit_of(const SettingValues& values) {
 void ClientMemory::forget(const Session& session) { total_ -= session.counted_memory; }
 
 void ClientMemory::settings_changed() {
-  const uint64_t limit = limit_of(node_.values());
+  const uint64_t limit = limit_of(runtime_.values());
   if (limit == limit_) return;
   limit_ = limit;
   if (limit == 0) return;
-  for (Session* session : node_.clients().all()) count(*session);
+  for (Session* session : connections_.clients().all()) count(*session);
 }
 
 void ClientMemory::count(Session& session) {
@@ -40,17 +41,17 @@ void ClientMemory::count(Session& session) {
 }
 
 void ClientMemory::evict() {
-  std::vector<Session*> sessions = node_.clients().all();
+  std::vector<Session*> sessions = connections_.clients().all();
   std::erase_if(sessions, [](const Session* each) { return each->no_evict || each->closes_now(); });
   std::ranges::stable_sort(sessions, std::greater(), &Session::counted_memory);
   for (Session* session : sessions) {
     if (total_ < limit_) return;
-    node_.log().write(LogLevel::notice,
-                      "closing client id={} addr={}: it holds {} bytes, and all clients more than "
-                      "maxmemory-clients",
-                      raw(session->id()), session->stream().peer_address(),
-                      session->counted_memory);
-    ++node_.stats().evicted_clients;
+    runtime_.log().write(
+        LogLevel::notice,
+        "closing client id={} addr={}: it holds {} bytes, and all clients more than "
+        "maxmemory-clients",
+        raw(session->id()), session->stream().peer_address(), session->counted_memory);
+    ++runtime_.stats().evicted_clients;
     total_ -= std::exchange(session->counted_memory, 0);
     session->close_now();
   }

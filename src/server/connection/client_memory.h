@@ -11,12 +11,14 @@
 
 namespace quoris::server {
 
-class Node;
+class Connections;
+class Runtime;
 class Session;
 
 class ClientMemory {
  public:
-  explicit ClientMemory(Node& node) : node_(node) {}
+  ClientMemory(Runtime& runtime, Connections& connections)
+      : runtime_(runtime), connections_(connections) {}
 
   // The session may hold more or less than before. May close it, or others.
   void note(Session& session) {
@@ -32,7 +34,8 @@ class ClientMemory {
   void count(Session& session);
   void evict();
 
-  Node& node_;
+  Runtime& runtime_;
+  Connections& connections_;
   uint64_t limit_ = 0;  // 0: none
   uint64_t total_ = 0;
 };

@@ -10,24 +10,22 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
-class Node;
+class Connections;
 class Session;
 
 class ClientPause {
  public:
-  enum class Kind : uint8_t { none, write, all };
-
-  explicit ClientPause(Node& node) : node_(node) {}
+  ClientPause(Runtime& runtime, Connections& connections)
+      : runtime_(runtime), connections_(connections) {}
 
   // Begins a pause. As in Redis, a second one may lengthen and widen the first, never shorten or
   // narrow it.
-  void begin(Kind kind, int64_t until_ms);
+  void begin(Pause kind, int64_t until_ms);
   void end();
-
-  [[nodiscard]] bool is_on() const { return kind_ != Kind::none; }
 
   // True if commands with these flags have to wait.
   [[nodiscard]] bool holds_back(uint32_t flags) const;
@@ -45,8 +43,9 @@ class ClientPause {
   [[nodiscard]] size_t postponed_count() const { return postponed_.size(); }
 
  private:
-  Node& node_;
-  Kind kind_ = Kind::none;
+  Runtime& runtime_;
+  Connections& connections_;
+
   int64_t until_ms_ = 0;
   TimerId timer_{0};
   std::vector<SessionId> postponed_;

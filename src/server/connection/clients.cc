@@ -8,9 +8,9 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/contract/request.h"
-#include "server/admin/map/map_watch.h"
-#include "server/node/node.h"
-#include "server/routing/shared_data.h"
+#include "server/connection/backpressure.h"
+#include "server/connection/connections.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 namespace {
@@ -45,35 +45,35 @@ constexpr std::string_view kProtected =
 
 StreamHandler* Clients::accept(std::unique_ptr<Stream> stream) {
   const auto refuse = [&](std::string_view why) -> StreamHandler* {
-    ++node_.stats().connections_rejected;
+    ++runtime_.stats().connections_rejected;
     ByteChain bytes;
     bytes.append(why);
     stream->write(std::move(bytes));  // what fits into the socket's buffer; nobody waits for more
     return nullptr;
   };
-  if (node_.is_leaving() || node_.env().clock.monotonic_ns() < refuses_until_ns_) return nullptr;
-  // Of a cluster's users those of the map count, from the first client on.
-  if (node_.map_watch() != nullptr) node_.map_watch()->users.look();
-  const SettingValues& values = node_.values();
+  if (runtime_.is_leaving() || runtime_.env().clock.monotonic_ns() < refuses_until_ns_)
+    return nullptr;
+  connections_.owner().before_accept();
+  const SettingValues& values = runtime_.values();
   if (count() >= static_cast<size_t>(values.maxclients)) return refuse(kTooManyClients);
-  if (values.protected_mode && node_.rights().needs_no_password() && !stream->is_local()) {
+  if (values.protected_mode && connections_.owner().needs_no_password() && !stream->is_local()) {
     return refuse(kProtected);
   }
-  ++node_.stats().connections_received;
+  ++runtime_.stats().connections_received;
   return &open(std::move(stream));
 }
 
-void Clients::on_unserved() { ++node_.stats().connections_unserved; }
+void Clients::on_unserved() { ++runtime_.stats().connections_unserved; }
 
 Session& Clients::open(std::unique_ptr<Stream> stream) {
   const SessionId id{next_id_++};
-  auto session = std::make_unique<Session>(node_, id, std::move(stream));
-  node_.rights().admit(*session);
-  session->created_s = node_.now_us() / 1'000'000;
-  session->last_active_ms = node_.now_ms();
+  auto session = std::make_unique<Session>(connections_, id, std::move(stream));
+  connections_.owner().on_open(*session);
+  session->created_s = runtime_.now_us() / 1'000'000;
+  session->last_active_ms = runtime_.now_ms();
   Session& kept = *session;
-  node_.log().topic(LogTopic::network, "client id={} addr={} connected", raw(id),
-                    kept.stream().peer_address());
+  runtime_.log().topic(LogTopic::network, "client id={} addr={} connected", raw(id),
+                       kept.stream().peer_address());
   sessions_.emplace(id, std::move(session));
   return kept;
 }
@@ -90,9 +90,14 @@ Session* Clients::find(SessionId id) {
   return found == sessions_.end() ? nullptr : found->second.get();
 }
 
+void Clients::mark_ready(Session& session) {
+  if (std::exchange(session.progress.is_ready, true)) return;
+  ready_.push_back(&session);
+}
+
 void Clients::wake(Session& session) {
-  node_.replies().mark(session);                // its reply, and reading that was stopped
-  node_.command_batches().mark_ready(session);  // commands that came meanwhile
+  connections_.replies().mark(session);  // its reply, and reading that was stopped
+  mark_ready(session);                   // commands that came meanwhile
 }
 
 void Clients::reap() {
@@ -102,7 +107,7 @@ void Clients::reap() {
     Session* session = find(id);
     if (session == nullptr) continue;
     // What a client sent before it hung up is executed, be it in later turns.
-    if (session->progress.is_behind && !session->closing() && !node_.is_sealed()) {
+    if (session->progress.is_behind && !session->closing() && !runtime_.is_sealed()) {
       closed_.push_back(id);
     } else {
       destroy(*session);
@@ -111,28 +116,24 @@ void Clients::reap() {
 }
 
 void Clients::destroy(Session& session) {
-  node_.client_memory().forget(session);
+  connections_.client_memory().forget(session);
   remove_monitor(session);
-  node_.pubsub().forget(session);
-  node_.tracking().forget(session);
+  connections_.owner().on_close(session);
   if (session.is_blocked()) {
-    node_.waiting().forget(session);
-    SharedData* const shared = node_.shared_data();
-    if (shared != nullptr) shared->router().waits().forget(session.id());
-    node_.env().timers.cancel(session.blocked().timer);
+    runtime_.env().timers.cancel(session.blocked().timer);
     --blocked_;
   }
-  node_.client_pause().forget(session);
-  node_.log().topic(LogTopic::network, "client id={} is gone", raw(session.id()));
-  node_.command_batches().forget(session);
-  if (SharedData* const shared = node_.shared_data()) shared->backpressure().forget(session);
-  node_.replies().forget(session);
+  connections_.client_pause().forget(session);
+  runtime_.log().topic(LogTopic::network, "client id={} is gone", raw(session.id()));
+  if (session.progress.is_ready) std::erase(ready_, &session);
+  if (connections_.backpressure() != nullptr) connections_.backpressure()->forget(session);
+  connections_.replies().forget(session);
   sessions_.erase(session.id());
 }
 
 void Clients::tick() {
   // All of them once a second: a tenth (for `hz` 10) per tick, from where the last one ended.
-  const auto hz = static_cast<size_t>(node_.values().hz);
+  const auto hz = static_cast<size_t>(runtime_.values().hz);
   size_t left = (sessions_.size() + hz - 1) / hz;
   auto next = sessions_.upper_bound(checked_);
   for (; left > 0; --left, ++next) {
@@ -144,22 +145,22 @@ void Clients::tick() {
 
 void Clients::check(Session& session) {
   if (session.closes_now()) return;
-  node_.replies().check_limit(session);
-  node_.client_memory().note(session);
-  LastingStats& stats = node_.stats().lasting;
-  const int64_t now_s = node_.now_us() / 1'000'000;
+  connections_.replies().check_limit(session);
+  connections_.client_memory().note(session);
+  LastingStats& stats = runtime_.stats().lasting;
+  const int64_t now_s = runtime_.now_us() / 1'000'000;
   stats.recent_input.note(session.reader().memory(), now_s);
   stats.recent_output.note(session.output_memory(), now_s);
   // A slow reader of a large reply is not idle, nor is who sends a large value by HTTP.
-  if (session.has_progressed()) session.last_active_ms = node_.now_ms();
-  const int64_t idle_ms = node_.now_ms() - session.last_active_ms;
+  if (session.has_progressed()) session.last_active_ms = runtime_.now_ms();
+  const int64_t idle_ms = runtime_.now_ms() - session.last_active_ms;
   if (idle_ms > kShrinkAfterMs) session.reader().shrink();
-  const int64_t timeout_ms = node_.values().timeout_s * 1000;
+  const int64_t timeout_ms = runtime_.values().timeout_s * 1000;
   const bool exempt = session.is_inner || session.is_waiting() || session.output().queue ||
                       session.monitor || session.is_subscribed();
   if (timeout_ms == 0 || exempt || idle_ms <= timeout_ms) return;
-  node_.log().write(LogLevel::verbose, "closing client id={}: idle for more than `timeout`",
-                    raw(session.id()));
+  runtime_.log().write(LogLevel::verbose, "closing client id={}: idle for more than `timeout`",
+                       raw(session.id()));
   session.close_now();
 }
 
@@ -176,8 +177,8 @@ void Clients::block(Session& session, int64_t timeout_ms,
   if (timeout_ms <= 0) return;
   const SessionId id = session.id();
   const uint64_t timeout_us = static_cast<uint64_t>(timeout_ms) * 1000;
-  blocked.timer = node_.env().timers.schedule(timeout_us, [this, id] {
-    node_.refresh_time();
+  blocked.timer = runtime_.env().timers.schedule(timeout_us, [this, id] {
+    runtime_.refresh_time();
     Session* waiting = find(id);
     if (waiting == nullptr || !waiting->is_blocked()) return;
     waiting->blocked().timer = TimerId{0};
@@ -189,17 +190,19 @@ void Clients::unblock(Session& session, UnblockReason reason) {
   QUORIS_ASSERT(session.is_blocked());
   const std::unique_ptr<Blocked> blocked = session.end_wait();
   --blocked_;
-  node_.env().timers.cancel(blocked->timer);
+  runtime_.env().timers.cancel(blocked->timer);
   ByteChain dropped;
   resp::ReplyWriter reply(blocked->muted ? dropped : session.out(), session.protocol);
   blocked->on_end(reply, reason);
-  if (reply.errors() > 0) node_.count_error(reply.last_error_code());
+  if (reply.errors() > 0) runtime_.count_error(reply.last_error_code());
   if (blocked->is_last) session.close_after_reply();
-  session.last_active_ms = node_.now_ms();
+  session.last_active_ms = runtime_.now_ms();
   wake(session);
 }
 
-size_t Clients::blocked_count() const { return blocked_ + node_.client_pause().postponed_count(); }
+size_t Clients::blocked_count() const {
+  return blocked_ + connections_.client_pause().postponed_count();
+}
 
 // --- MONITOR -------------------------------------------------------------------------------------
 
@@ -216,9 +219,10 @@ void Clients::remove_monitor(Session& session) {
 }
 
 void Clients::feed_monitors(const Caller& from, std::span<const std::string_view> arguments) {
-  const int64_t now_us = node_.now_us();
-  std::string line = fmt::format("+{}.{:06} [{} {}]", now_us / 1'000'000, now_us % 1'000'000,
-                                 node_.shared_data() != nullptr ? 0 : raw(from.db), from.address());
+  const int64_t now_us = runtime_.now_us();
+  std::string line =
+      fmt::format("+{}.{:06} [{} {}]", now_us / 1'000'000, now_us % 1'000'000,
+                  runtime_.replication() != nullptr ? 0 : raw(from.db), from.address());
   for (const std::string_view argument : arguments) {
     line += ' ';
     line += quote_for_display(argument);
@@ -227,37 +231,36 @@ void Clients::feed_monitors(const Caller& from, std::span<const std::string_view
   for (Session* session : monitors_) {
     if (session->closing() || session->muted()) continue;
     session->out().append(line);
-    node_.replies().mark(*session);
+    connections_.replies().mark(*session);
   }
 }
 
 // --- dismissal -----------------------------------------------------------------------------------
 
-void Clients::dismiss() { dismissed_by_ns_ = node_.env().clock.monotonic_ns() + kDismissNs; }
+void Clients::dismiss() { dismissed_by_ns_ = runtime_.env().clock.monotonic_ns() + kDismissNs; }
 
 bool Clients::finish_dismissal() {
   QUORIS_ASSERT(is_dismissing());
-  if (close_answered() && node_.env().clock.monotonic_ns() < dismissed_by_ns_) return false;
+  if (close_answered() && runtime_.env().clock.monotonic_ns() < dismissed_by_ns_) return false;
   dismissed_by_ns_ = 0;
   return true;
 }
 
 bool Clients::close_answered() {
-  SharedData* const shared = node_.shared_data();
   bool waits = false;
   for (const auto& [id, session] : sessions_) {
     // The end of the process is what SHUTDOWN answers.
     if (session->is_blocked() && session->blocked().is_for_work) continue;
     waits = true;
     const bool has_more = session->progress.is_ready || !session->reader().commands().empty();
-    const bool gets_something = shared != nullptr && shared->router().waits().asks(id);
+    const bool gets_something = connections_.owner().expects_reply(id);
     if (!session->closing() && !has_more && !gets_something) session->close_after_reply();
   }
   return waits;
 }
 
 bool Clients::let_go() {
-  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   if (now_ns >= refuses_until_ns_) let_go_by_ns_ = now_ns + kDismissNs;
   refuses_until_ns_ = now_ns + kRefuseNs;
   return close_answered() && now_ns < let_go_by_ns_;

@@ -22,11 +22,13 @@
 
 namespace quoris::server {
 
-class Node;
+class Connections;
+class Runtime;
 
 class Clients final : public StreamAcceptor {
  public:
-  explicit Clients(Node& node) : node_(node) {}
+  Clients(Runtime& runtime, Connections& connections)
+      : runtime_(runtime), connections_(connections) {}
 
   // --- StreamAcceptor ---------------------------------------------------------------------------
   StreamHandler* accept(std::unique_ptr<Stream> stream) override;
@@ -43,6 +45,16 @@ class Clients final : public StreamAcceptor {
 
   // The session with this id. Null: it is gone.
   [[nodiscard]] Session* find(SessionId id);
+
+  // Adds a session that has parsed commands: they run in this turn if it still runs commands, else
+  // in the next one.
+  void mark_ready(Session& session);
+
+  // The sessions that have commands to run. CommandBatches takes them out.
+  [[nodiscard]] std::vector<Session*>& ready() { return ready_; }
+
+  // Destroys all sessions without notice, because the node is being destroyed.
+  void drop_all() { sessions_.clear(); }
 
   // Lets the session read and execute again, and its reply leave.
   void wake(Session& session);
@@ -99,8 +111,10 @@ class Clients final : public StreamAcceptor {
   // Closes each connection when all that came over it is answered. False: none is left.
   [[nodiscard]] bool close_answered();
 
-  Node& node_;
+  Runtime& runtime_;
+  Connections& connections_;
   std::map<SessionId, std::unique_ptr<Session>> sessions_;
+  std::vector<Session*> ready_;
   std::vector<SessionId> closed_;
   std::vector<Session*> monitors_;
   size_t blocked_ = 0;

@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "base/planted.h"
-#include "server/node/node.h"
+#include "server/connection/connections.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 namespace {
@@ -51,14 +53,14 @@ SlotId Replies::open_slot(Session& session) {
 }
 
 void Replies::await_log(SlotId slot, Position position) {
-  Session* session = node_.clients().find(slot.session);
+  Session* session = connections_.clients().find(slot.session);
   if (session == nullptr || !session->output().queue) return;
   session->output().queue->await_log(slot.number, position);
   mark(*session);
 }
 
 void Replies::fill(SlotId slot, ByteChain&& bytes) {
-  Session* session = node_.clients().find(slot.session);
+  Session* session = connections_.clients().find(slot.session);
   // A session that is closed at once has no queue any more.
   if (session == nullptr || !session->output().queue) return;
   ReplyQueue& queue = *session->output().queue;
@@ -69,20 +71,20 @@ void Replies::fill(SlotId slot, ByteChain&& bytes) {
 }
 
 void Replies::put(SlotId slot, ByteChain&& bytes) {
-  Session* session = node_.clients().find(slot.session);
+  Session* session = connections_.clients().find(slot.session);
   if (session == nullptr || !session->output().queue) return;
   session->output().queue->put(slot.number, std::move(bytes));
   note_room(*session);
 }
 
 void Replies::retract(SlotId slot) {
-  Session* session = node_.clients().find(slot.session);
+  Session* session = connections_.clients().find(slot.session);
   if (session == nullptr || !session->output().queue) return;
   session->output().queue->retract(slot.number);
 }
 
 void Replies::fill(SlotId slot, std::string_view bytes) {
-  const bool ends = node_.values().close_on_uncertain && bytes.starts_with(kUncertainHead);
+  const bool ends = runtime_.values().close_on_uncertain && bytes.starts_with(kUncertainHead);
   if (ends && cut(slot)) return;
   ByteChain chain;
   chain.append(bytes);
@@ -90,7 +92,7 @@ void Replies::fill(SlotId slot, std::string_view bytes) {
 }
 
 bool Replies::cut(SlotId slot) {
-  Session* session = node_.clients().find(slot.session);
+  Session* session = connections_.clients().find(slot.session);
   if (session == nullptr || session->is_inner || !session->output().queue) return false;
   if (!session->output().queue->cut(slot.number)) return false;
   mark(*session);
@@ -103,7 +105,7 @@ void Replies::note_room(Session& session) {
   const bool has_open = output.queue && output.queue->open_slots() > 0;
   output.is_on_hold = output.is_on_hold && has_open;
   const bool is_full = output.is_on_hold || (output.queue && output.queue->is_full());
-  if (std::exchange(output.is_full, is_full) && !is_full) node_.clients().wake(session);
+  if (std::exchange(output.is_full, is_full) && !is_full) connections_.clients().wake(session);
 }
 
 void Replies::charge(Session& session, size_t bytes) {
@@ -162,7 +164,7 @@ void Replies::flush_early() {
   size_t waiting = 0;
   for (Session* session : marked_) waiting += session->out().size();
   if (waiting < kEarlyFlush) return;
-  node_.outbox().end_turn();
+  storage_.outbox().end_turn();
   for (Session* session : marked_) flush(*session);
 }
 
@@ -174,8 +176,9 @@ void Replies::flush(Session& session) {
     output.queue.reset();
     return;
   }
-  const Durability& durability = node_.durability();
-  node_.stats().lasting.recent_output.note(session.output_memory(), node_.now_us() / 1'000'000);
+  const Durability& durability = storage_.durability();
+  runtime_.stats().lasting.recent_output.note(session.output_memory(),
+                                              runtime_.now_us() / 1'000'000);
   Position awaits = output.bytes.empty() ? Position{0} : session.take_awaited();
   if (awaits == Durability::kThisTurn) awaits = durability.end_of_turn();
   if (QUORIS_PLANTED("server: a reply leaves before the log has it")) awaits = {};
@@ -193,11 +196,11 @@ void Replies::flush(Session& session) {
   }
   output.bytes.clear();
   check_limit(session);
-  node_.client_memory().note(session);
+  connections_.client_memory().note(session);
 }
 
 void Replies::send(Session& session, ByteChain&& bytes) {
-  NodeStats& stats = node_.stats();
+  NodeStats& stats = runtime_.stats();
   stats.output_bytes += bytes.size();
   ++stats.writes;
   session.stream().write(std::move(bytes));
@@ -206,11 +209,11 @@ void Replies::send(Session& session, ByteChain&& bytes) {
 void Replies::send_ready(Session& session) {
   SessionOutput& output = session.output();
   ByteChain ready;
-  const Durability& durability = node_.durability();
+  const Durability& durability = storage_.durability();
   if (durability.gives_up()) [[unlikely]] {
     const std::string error = durability.uncertainty();
     const size_t replies = output.queue->take_uncertain(durability.acknowledged(), error, ready);
-    for (size_t i = 0; i < replies; ++i) node_.count_error(error.substr(0, error.find(' ')));
+    for (size_t i = 0; i < replies; ++i) runtime_.count_error(error.substr(0, error.find(' ')));
   } else {
     output.queue->take_ready(durability.acknowledged(), ready);
   }
@@ -232,10 +235,10 @@ void Replies::send_ready(Session& session) {
 }
 
 void Replies::release() {
-  const Position acknowledged = node_.durability().acknowledged();
-  const bool gives_up = node_.durability().gives_up();
+  const Position acknowledged = storage_.durability().acknowledged();
+  const bool gives_up = storage_.durability().gives_up();
   std::erase_if(held_, [&](SessionId id) {
-    Session* session = node_.clients().find(id);
+    Session* session = connections_.clients().find(id);
     if (session == nullptr) return true;
     SessionOutput& output = session->output();
     const bool waits =
@@ -251,10 +254,10 @@ void Replies::check_limit(Session& session) {
   if (session.closes_now()) return;
   const size_t pending = session.output_memory();
   if (pending == 0) return;
-  const SettingValues& values = node_.values();
+  const SettingValues& values = runtime_.values();
   const OutputLimit& limit = values.client_output_buffer_limit[session.is_subscribed() ? 2 : 0];
-  const int64_t now_s = node_.now_us() / 1'000'000;
-  const bool stranger = node_.rights().is_stranger(session);
+  const int64_t now_s = runtime_.now_us() / 1'000'000;
+  const bool stranger = connections_.is_stranger(session);
   const size_t unsent = session.out().size() + session.stream().unsent();
   bool close = limit.hard != 0 && pending > limit.hard;
   close = close || (stranger && unsent > kStrangersOutputMax);
@@ -265,8 +268,8 @@ void Replies::check_limit(Session& session) {
     session.over_soft_limit_since_s = 0;
   }
   if (!close) return;
-  ++node_.stats().output_buffer_limit_disconnections;
-  node_.log().write(
+  ++runtime_.stats().output_buffer_limit_disconnections;
+  runtime_.log().write(
       LogLevel::warning,
       "closing client id={} addr={}: {} bytes of replies wait for it, past the limit of {}",
       raw(session.id()), session.stream().peer_address(), pending,

@@ -20,8 +20,10 @@
 
 namespace quoris::server {
 
-class Node;
+class Connections;
+class Runtime;
 class Session;
+class Storage;
 
 // A slot of a session. Numbers are not used twice by a session.
 struct SlotId {
@@ -36,7 +38,8 @@ class Replies {
   // Replies of this many bytes are checked against the limits as each command ends.
   static constexpr size_t kCheckBytes = 1024UL * 1024;
 
-  explicit Replies(Node& node) : node_(node) {}
+  Replies(Runtime& runtime, Storage& storage, Connections& connections)
+      : runtime_(runtime), storage_(storage), connections_(connections) {}
 
   // --- slots ------------------------------------------------------------------------------------
   // Takes a place in the session's output: everything written before leaves before it, everything
@@ -109,7 +112,9 @@ class Replies {
   [[nodiscard]] ReplyQueue& queue_of(Session& session);
   void note_room(Session& session);
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
+  Connections& connections_;
   std::vector<Session*> marked_;
   std::vector<SessionId> held_;  // those whose next reply waits for the log
   uint64_t next_part_ = 1;       // above the numbers of all queues that are gone

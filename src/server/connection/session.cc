@@ -4,7 +4,10 @@
 
 #include "base/assert.h"
 #include "base/log_limiter.h"
-#include "server/node/node.h"
+#include "cluster/member/replication.h"
+#include "server/connection/connections.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
@@ -22,15 +25,17 @@ bool may_log_greeting(uint64_t now_ns) {
 
 }  // namespace
 
-Session::Session(Node& node, SessionId id, std::unique_ptr<Stream> stream)
-    : Caller(this), node_(node), id_(id), stream_(std::move(stream)) {}
+Session::Session(Connections& connections, SessionId id, std::unique_ptr<Stream> stream)
+    : Caller(this), connections_(connections), id_(id), stream_(std::move(stream)) {}
 
 Session::~Session() = default;
+
+Runtime& Session::runtime() const { return connections_.runtime_; }
 
 std::span<char> Session::read_buffer() {
   if (closing_ || progress.is_behind || read_this_turn_ >= kReadPerTurnMax || output_.is_full) {
     reading_stopped_ = true;
-    node_.replies().mark(*this);
+    connections_.replies().mark(*this);
     return {};
   }
   return reader_.prepare();
@@ -39,39 +44,42 @@ std::span<char> Session::read_buffer() {
 void Session::on_read(size_t count) {
   if (closing_) return;
   read_this_turn_ += count;
-  last_active_ms = node_.now_ms();
-  NodeStats& stats = node_.stats();
+  last_active_ms = runtime().now_ms();
+  NodeStats& stats = runtime().stats();
   stats.input_bytes += count;
   ++stats.reads;
   parse(count);
 }
 
 void Session::parse(size_t count) {
-  const SettingValues& values = node_.values();
-  const resp::RequestLimits limits{.bulk_max = node_.data_settings().proto_max_bulk_len,
-                                   .buffer_max = values.client_query_buffer_limit,
-                                   .authenticated = !node_.rights().is_stranger(*this)};
+  const SettingValues& values = runtime().values();
+  const resp::RequestLimits limits{
+      .bulk_max = connections_.storage_.data_settings().proto_max_bulk_len,
+      .buffer_max = values.client_query_buffer_limit,
+      .authenticated = !connections_.is_stranger(*this)};
   const resp::ReadStatus status = reader_.commit(count, limits);
-  node_.stats().lasting.recent_input.note(reader_.memory(), node_.now_us() / 1'000'000);
+  runtime().stats().lasting.recent_input.note(reader_.memory(), runtime().now_us() / 1'000'000);
   if (status == resp::ReadStatus::over_limit) {
-    ++node_.stats().query_buffer_limit_disconnections;
-    node_.log().write(LogLevel::warning,
-                      "closing client id={} addr={}: its query buffer passed the limit of {} bytes",
-                      raw(id_), stream_->peer_address(), limits.buffer_max);
+    ++runtime().stats().query_buffer_limit_disconnections;
+    runtime().log().write(
+        LogLevel::warning,
+        "closing client id={} addr={}: its query buffer passed the limit of {} bytes", raw(id_),
+        stream_->peer_address(), limits.buffer_max);
     close_now();
     return;
   }
   if (reader_.error().ends_with("speak TLS") &&
-      may_log_greeting(node_.env().clock.monotonic_ns())) {
-    node_.log().write(LogLevel::warning,
-                      "client addr={} speaks TLS to a port without it, and is refused (the same is "
-                      "not logged again for a minute)",
-                      stream_->peer_address());
+      may_log_greeting(runtime().env().clock.monotonic_ns())) {
+    runtime().log().write(
+        LogLevel::warning,
+        "client addr={} speaks TLS to a port without it, and is refused (the same is "
+        "not logged again for a minute)",
+        stream_->peer_address());
   }
   if (!reader_.commands().empty() || !reader_.error().empty()) {
-    node_.command_batches().mark_ready(*this);
+    connections_.clients().mark_ready(*this);
   }
-  node_.client_memory().note(*this);
+  connections_.client_memory().note(*this);
 }
 
 void Session::go_on_reading() {
@@ -85,7 +93,7 @@ void Session::go_on_reading() {
 bool Session::on_end() {
   input_ended_ = true;
   reading_stopped_ = true;  // for good: so it is looked at after each turn that runs its commands
-  node_.replies().mark(*this);
+  connections_.replies().mark(*this);
   return true;
 }
 
@@ -99,7 +107,7 @@ void Session::on_drained() { over_soft_limit_since_s = 0; }
 
 void Session::on_closed() {
   peer_gone_ = true;
-  node_.clients().note_closed(*this);
+  connections_.clients().note_closed(*this);
 }
 
 std::string_view Session::name() const {
@@ -164,8 +172,10 @@ ClientTracking& Session::make_tracking() {
 }
 
 uint64_t Session::number_for_others() const {
+  member::Replication* const replication = runtime().replication();
   const bool is_wanted = tracking_ && tracking_->is_on && tracking_->is_no_loop;
-  return is_wanted && node_.tracking().may_number_clients() ? raw(id_) : 0;
+  return is_wanted && replication != nullptr && replication->requests().is_told_by_all() ? raw(id_)
+                                                                                         : 0;
 }
 
 size_t Session::output_memory() const {
@@ -182,13 +192,13 @@ bool Session::has_progressed() {
 
 void Session::close_after_reply() {
   closing_ = true;
-  node_.replies().mark(*this);
+  connections_.replies().mark(*this);
 }
 
 void Session::close_now() {
   closing_ = true;
   close_dropping_ = true;
-  node_.clients().note_closed(*this);
+  connections_.clients().note_closed(*this);
 }
 
 std::string Session::flags_text(bool watched_changed) const {

@@ -37,7 +37,8 @@
 
 namespace quoris::server {
 
-class Node;
+class Connections;
+class Runtime;
 
 // Why a blocked command ended.
 enum class UnblockReason : uint8_t {
@@ -90,7 +91,7 @@ class Session final : public StreamHandler, public Caller {
  public:
   static constexpr size_t kReadPerTurnMax = 256UL * 1024;
 
-  Session(Node& node, SessionId id, std::unique_ptr<Stream> stream);
+  Session(Connections& connections, SessionId id, std::unique_ptr<Stream> stream);
   ~Session() override;
 
   // --- StreamHandler --------------------------------------------------------------------------
@@ -314,13 +315,14 @@ class Session final : public StreamHandler, public Caller {
 
   mutable std::unique_ptr<const std::string> address_;
 
+  [[nodiscard]] Runtime& runtime() const;
   // Parses what `count` more bytes have brought.
   void parse(size_t count);
 
   // Its input has ended, and all of it was executed that is going to be.
   [[nodiscard]] bool is_through() const;
 
-  Node& node_;
+  Connections& connections_;
   SessionId id_;
   std::unique_ptr<Stream> stream_;
   resp::RequestReader reader_;

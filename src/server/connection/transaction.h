@@ -1,4 +1,4 @@
-// Transaction: the commands that wait for EXEC, and running them as one.
+// Transaction: the commands that wait for EXEC.
 #pragma once
 
 #include <cstddef>
@@ -15,9 +15,6 @@
 #include "store/version.h"
 
 namespace quoris::server {
-
-class Caller;
-class Node;
 
 // A command that waits, with memory of its own.
 struct QueuedCommand {
@@ -59,24 +56,5 @@ struct Transaction {
     }
   }
 };
-
-// The version of a key as WATCH and EXEC compare it. Counts as no access to the key, and emits
-// nothing: an expired key is seen as absent without being removed.
-[[nodiscard]] store::Version version_now(Node& node, DbIndex db, const store::HashedKey& key);
-
-// True if one of the keys has another version than it had when it was watched.
-[[nodiscard]] bool have_changed(Node& node, const WatchedKeys& watched);
-
-// The caller's reply says no more than that what was watched has changed. It waits for what
-// happened to the keys, as a reader of them would.
-void await_change(Node& node, Caller& caller, const WatchedKeys& watched);
-
-// Runs the queue of a caller without a session and replies with an array, or with a null array if a
-// watched key has changed. REQUIRES: a batch of the outbox is open; all commands are on data; the
-// transaction is not broken. `ends`, if it is given: where the reply of each command ends in
-// reply.out().
-void run_transaction(Node& node, Caller& caller, const Transaction& transaction,
-                     const WatchedKeys& watched, resp::ReplyWriter& reply,
-                     std::vector<size_t>* ends = nullptr);
 
 }  // namespace quoris::server

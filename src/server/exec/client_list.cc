@@ -4,29 +4,13 @@
 
 #include <iterator>
 
+#include "access/user.h"
 #include "base/text.h"
-#include "server/admin/commands/transaction_commands.h"
-#include "server/exec/node_context.h"
-#include "server/node/node.h"
+#include "server/connection/session.h"
+#include "server/exec/watching.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
-namespace {
-
-RunningCommand running(NodeContext& context, const Session& session) {
-  if (&session != &context.session()) return running_command(session);
-  RunningCommand found;
-  if (session.in_exec()) {
-    constexpr std::string_view kExec = "exec";
-    return {.command = kExec, .argument_bytes = kExec.size()};
-  }
-  found.command = context.command().full_name;
-  for (const std::string_view argument : context.arguments()) {
-    found.argument_bytes += argument.size();
-  }
-  return found;
-}
-
-}  // namespace
 
 RunningCommand running_command(const Session& session) {
   RunningCommand found;
@@ -34,19 +18,17 @@ RunningCommand running_command(const Session& session) {
   return found;
 }
 
-std::string client_line(NodeContext& context, Session& session) {
-  return client_line(context.node(), session, running(context, session)) + '\n';
-}
-
-std::string client_line(Node& node, Session& session, const RunningCommand& command) {
+std::string client_line(Runtime& runtime, Exec& exec, Session& session,
+                        const RunningCommand& command) {
   const Stream& stream = session.stream();
   const Transaction* transaction = session.transaction();
   const size_t pending = stream.pending();
   std::string line = fmt::format(
       "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={}", raw(session.id()),
       stream.peer_address(), stream.local_address(), stream.descriptor(), session.name(),
-      node.now_ms() / 1000 - session.created_s, (node.now_ms() - session.last_active_ms) / 1000,
-      session.flags_text(watched_keys_changed(node, session)), raw(session.db));
+      runtime.now_ms() / 1000 - session.created_s,
+      (runtime.now_ms() - session.last_active_ms) / 1000,
+      session.flags_text(watched_keys_changed(runtime, exec, session)), raw(session.db));
   auto out = std::back_inserter(line);
   const Subscriptions none;
   const Subscriptions& subscriptions =

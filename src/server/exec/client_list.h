@@ -10,8 +10,9 @@
 
 namespace quoris::server {
 
-class Node;
-class NodeContext;
+class Exec;
+class Runtime;
+
 class Session;
 
 // What a line tells of the command that a connection runs or ran last.
@@ -24,10 +25,7 @@ struct RunningCommand {
 [[nodiscard]] RunningCommand running_command(const Session& session);
 
 // The line of `session`, without a line end.
-[[nodiscard]] std::string client_line(Node& node, Session& session, const RunningCommand& running);
-
-// The line of `session`, with its line end. `context` is of the command that asks: a session that
-// asks about itself shows that command.
-[[nodiscard]] std::string client_line(NodeContext& context, Session& session);
+[[nodiscard]] std::string client_line(Runtime& runtime, Exec& exec, Session& session,
+                                      const RunningCommand& running);
 
 }  // namespace quoris::server

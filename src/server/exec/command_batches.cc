@@ -5,19 +5,21 @@
 #include <array>
 #include <utility>
 
-#include "server/node/node.h"
+#include "server/connection/connections.h"
+#include "server/exec/exec.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 #include "store/large_value.h"
 
 namespace quoris::server {
 
-void CommandBatches::mark_ready(Session& session) {
-  if (std::exchange(session.progress.is_ready, true)) return;
-  ready_.push_back(&session);
-}
-
-void CommandBatches::forget(Session& session) {
-  if (session.progress.is_ready) std::erase(ready_, &session);
-}
+CommandBatches::CommandBatches(Runtime& runtime, Storage& storage, Connections& connections,
+                               Exec& exec)
+    : runtime_(runtime),
+      storage_(storage),
+      connections_(connections),
+      exec_(exec),
+      ready_(connections.clients().ready()) {}
 
 void CommandBatches::run() {
   while (gather()) execute();
@@ -38,9 +40,9 @@ bool CommandBatches::gather() {
     }
     if (!may_run || planned == commands.size()) ++position_;
   }
-  Dispatcher& dispatcher = node_.dispatcher();
+  Dispatcher& dispatcher = exec_.dispatcher();
   for (Planned& planned : batch_) dispatcher.plan(planned);
-  store::Store& store = node_.store();
+  store::Store& store = storage_.store();
   for (const Planned& planned : batch_) {
     if (planned.key.argument == 0) continue;
     store.db(planned.session->db).prefetch_entry(planned.key.hash);
@@ -60,7 +62,7 @@ void CommandBatches::prefetch_elements() {
   // NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): filled below, up to `count`
   std::array<Lookup, kBatch> lookups;
   size_t count = 0;
-  store::Store& store = node_.store();
+  store::Store& store = storage_.store();
   for (const Planned& planned : batch_) {
     if (planned.key.argument == 0) continue;
     const size_t element = planned.command->spec->element_argument;
@@ -77,8 +79,8 @@ void CommandBatches::prefetch_elements() {
 }
 
 void CommandBatches::execute() {
-  Dispatcher& dispatcher = node_.dispatcher();
-  Replies& replies = node_.replies();
+  Dispatcher& dispatcher = exec_.dispatcher();
+  Replies& replies = connections_.replies();
   dispatcher.begin_batch();
   for (const Planned& planned : batch_) {
     Session& session = *planned.session;
@@ -87,14 +89,14 @@ void CommandBatches::execute() {
       session.progress.planned = session.progress.executed;  // comes again when it goes on
       continue;
     }
-    session.last_active_ms = node_.now_ms();
+    session.last_active_ms = runtime_.now_ms();
     const uint64_t began_ns = dispatcher.clock_ns();
     if (!dispatcher.execute(planned)) {
       if (session.is_waiting()) {
         session.progress.planned = session.progress.executed;
         continue;
       }
-      node_.client_pause().postpone(session);
+      connections_.client_pause().postpone(session);
       continue;
     }
     session.progress.ran_ns += dispatcher.clock_ns() - began_ns;
@@ -112,7 +114,7 @@ void CommandBatches::finish_reading() {
     resp::RequestReader& reader = session->reader();
     reader.drop(session->progress.executed);
     session->progress = Progress();
-    if (session->has_stopped_reading()) node_.replies().mark(*session);  // it may go on now
+    if (session->has_stopped_reading()) connections_.replies().mark(*session);  // it may go on now
     if (session->closing() || session->is_waiting()) continue;
     // What was parsed while nobody knew whether its AUTH would succeed goes on now.
     if (reader.stalled()) session->parse_on();
@@ -120,14 +122,14 @@ void CommandBatches::finish_reading() {
       // It had its share of the turn, or was woken in the very turn in which it began to wait: the
       // rest goes on in the next one.
       session->progress.is_behind = true;
-      mark_ready(*session);
+      connections_.clients().mark_ready(*session);
       continue;
     }
     if (reader.error().empty()) continue;
     ByteChain dropped;
     resp::ReplyWriter reply(session->muted() ? dropped : session->out(), session->protocol);
     reply.error(fmt::format("ERR {}", reader.error()));
-    node_.count_error(reply.last_error_code());
+    runtime_.count_error(reply.last_error_code());
     session->close_after_reply();
   }
   if (!ready_.empty()) return;

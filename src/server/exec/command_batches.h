@@ -15,19 +15,15 @@
 
 namespace quoris::server {
 
-class Node;
+class Connections;
+class Exec;
+class Runtime;
 class Session;
+class Storage;
 
 class CommandBatches {
  public:
-  explicit CommandBatches(Node& node) : node_(node) {}
-
-  // Adds a session that has parsed commands: they run in this turn if it still runs commands, else
-  // in the next one.
-  void mark_ready(Session& session);
-
-  // Drops a session that is about to be destroyed.
-  void forget(Session& session);
+  CommandBatches(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec);
 
   // True if no session has commands to run.
   [[nodiscard]] bool is_idle() const { return ready_.empty(); }
@@ -51,9 +47,12 @@ class CommandBatches {
   void finish_reading();
   void answer_while_busy(Session& session);
 
-  Node& node_;
-  std::vector<Session*> ready_;
-  size_t position_ = 0;  // in ready_: what stands before it has had its share of the turn
+  Runtime& runtime_;
+  Storage& storage_;
+  Connections& connections_;
+  Exec& exec_;
+  std::vector<Session*>& ready_;  // Clients::ready()
+  size_t position_ = 0;           // in ready_: what stands before it has had its share of the turn
   std::vector<Planned> batch_;
 };
 

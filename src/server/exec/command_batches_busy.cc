@@ -1,6 +1,8 @@
 // CommandBatches: what clients are told while a script holds the loop.
+#include "server/connection/connections.h"
 #include "server/exec/command_batches.h"
-#include "server/node/node.h"
+#include "server/exec/exec.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
@@ -18,8 +20,8 @@ bool may_run_script(const Session& session) {
 }  // namespace
 
 void CommandBatches::serve_while_busy() {
-  node_.edge().accept_now();
-  for (Session* const session : node_.clients().all()) {
+  runtime_.edge().accept_now();
+  for (Session* const session : connections_.clients().all()) {
     if (session->closing() || session->is_waiting() || session->is_source) continue;
     // Behind what has run in this turn everything waits, as those replies do.
     const bool is_in_turn = session->progress.is_ready;
@@ -40,7 +42,7 @@ void CommandBatches::serve_while_busy() {
 }
 
 void CommandBatches::answer_while_busy(Session& session) {
-  Dispatcher& dispatcher = node_.dispatcher();
+  Dispatcher& dispatcher = exec_.dispatcher();
   resp::RequestReader& reader = session.reader();
   size_t executed = 0;
   for (const resp::RequestReader::Command& command : reader.commands()) {
@@ -51,8 +53,8 @@ void CommandBatches::answer_while_busy(Session& session) {
     ++executed;
   }
   reader.drop(executed);
-  node_.replies().flush(session);
-  node_.replies().mark(session);
+  connections_.replies().flush(session);
+  connections_.replies().mark(session);
 }
 
 }  // namespace quoris::server

@@ -9,15 +9,17 @@
 #include "base/units.h"
 #include "command/errors.h"
 #include "command/valkey_errors.h"
-#include "server/admin/commands/admin_commands.h"
-#include "server/admin/commands/quoris_commands.h"
-#include "server/admin/commands/transaction_commands.h"
+#include "server/connection/backpressure.h"
+#include "server/connection/connections.h"
+#include "server/exec/access_level.h"
+#include "server/exec/exec.h"
 #include "server/exec/expiring_reads.h"
+#include "server/exec/link_gate.h"
 #include "server/exec/min_replicas.h"
 #include "server/exec/node_context.h"
-#include "server/interop/replicaof/replicaof.h"
-#include "server/node/node.h"
-#include "server/routing/shared_data.h"
+#include "server/exec/watching.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 namespace {
@@ -27,7 +29,7 @@ namespace errors = command::errors;
 // A command that took longer has made the cached time stale.
 constexpr uint64_t kStaleAfterNs = kNsPerMs;
 
-bool is_exec(const command::Command& command) { return command.spec->name == "EXEC"; }
+bool is_exec(const command::Command& command) { return command.has(command::runs_queue); }
 
 // As much of an argument as an error shows: like a C string, it ends at a NUL.
 std::string_view shown_part(std::string_view argument, size_t size_max) {
@@ -54,16 +56,16 @@ std::string first_arguments(std::span<const std::string_view> arguments) {
 // What a command that may wait is run with for the first time.
 class KeepingBlocker final : public command::Blocker {
  public:
-  KeepingBlocker(Node& node, Session& session, const command::Command& command,
+  KeepingBlocker(Exec& exec, Session& session, const command::Command& command,
                  std::span<const std::string_view> arguments)
-      : node_(node), session_(session), command_(command), arguments_(arguments) {}
+      : exec_(exec), session_(session), command_(command), arguments_(arguments) {}
 
   void wait(const command::WaitRequest& request) override {
-    node_.waiting().add(session_, command_, arguments_, request);
+    exec_.waiting().add(session_, command_, arguments_, request);
   }
 
  private:
-  Node& node_;
+  Exec& exec_;
   Session& session_;
   const command::Command& command_;
   std::span<const std::string_view> arguments_;
@@ -87,9 +89,9 @@ bool may_read_all(const Caller& caller, const command::Command& command,
 }
 
 // The error for a write while the node follows another server.
-std::string write_refusal(const Replicaof& replica, const Session& session) {
+std::string write_refusal(const Upstream& upstream, const Session& session) {
   if (!session.follows_redirects) return std::string(errors::kReadOnlyReplica);
-  return errors::redirect(replica.source().host, replica.source().port);
+  return errors::redirect(upstream.source->address.host, upstream.source->address.port);
 }
 
 // The bytes written since the output had `size_before`. Output that exceeds a limit may shrink.
@@ -98,11 +100,12 @@ size_t bytes_written(resp::ReplyWriter& reply, size_t size_before) {
 }
 
 // Why a command that has waited may not go on: what has changed since. Empty: it may.
-std::string refusal_since(Node& node, const Session& session, const Rerun& rerun) {
-  if (rerun.command.spec->has(command::write) && node.replica().refuses_writes_of(session)) {
-    return write_refusal(node.replica(), session);
+std::string refusal_since(Runtime& runtime, Exec& exec, const Session& session,
+                          const Rerun& rerun) {
+  if (rerun.command.spec->has(command::write) && runtime.refuses_writes_of(session)) {
+    return write_refusal(runtime.upstream(), session);
   }
-  return node.rights().refusal(session, Rights::Way::direct, rerun.command, rerun.sent);
+  return exec.rights().refusal(session, Rights::Way::direct, rerun.command, rerun.sent);
 }
 
 // It writes, or is an EXEC of what does.
@@ -148,13 +151,13 @@ class ReplyBehindMessages {
 }  // namespace
 
 uint64_t Dispatcher::read_clock() {
-  clock_ns_ = node_.env().clock.monotonic_ns();
+  clock_ns_ = runtime_.env().clock.monotonic_ns();
   return clock_ns_;
 }
 
 template <class Work>
 void Dispatcher::run_batch(Caller& caller, const Work& work) {
-  store::Outbox& outbox = node_.outbox();
+  store::Outbox& outbox = storage_.outbox();
   const uint64_t batches = outbox.batches();
   outbox.begin();
   work();
@@ -164,33 +167,33 @@ void Dispatcher::run_batch(Caller& caller, const Work& work) {
 
 void Dispatcher::plan(Planned& planned) {
   const std::span<const std::string_view> arguments = planned.arguments;
-  const command::Command* found = node_.commands().find(arguments[0]);
+  const command::Command* found = runtime_.commands().find(arguments[0]);
   if (found == nullptr && planned.session->says_own_names()) {
-    found = node_.commands().find_original(arguments[0]);
+    found = runtime_.commands().find_original(arguments[0]);
   }
   if (found != nullptr && found->is_container() && arguments.size() > 1) {
-    const command::Command* inner = node_.commands().find_subcommand(*found, arguments[1]);
+    const command::Command* inner = runtime_.commands().find_subcommand(*found, arguments[1]);
     if (inner != nullptr) found = inner;
   }
   planned.command = found;
   if (found == nullptr) return;
   const uint32_t key = found->prefetch_key;
   if (key == 0 || key >= arguments.size()) return;
-  const SharedData* const shared = node_.shared_data();
-  const DbIndex db = shared == nullptr ? planned.session->db : shared->database_of(arguments[key]);
-  store::Keyspace& keyspace = node_.store().db(db);
+  const DbIndex db = runtime_.replication() == nullptr ? planned.session->db
+                                                       : runtime_.database_of(arguments[key]);
+  store::Keyspace& keyspace = storage_.store().db(db);
   planned.key = {.argument = key, .hash = keyspace.hashed(arguments[key]).hash, .db = db};
   keyspace.prefetch_bucket(planned.key.hash);
 }
 
 bool Dispatcher::execute(const Planned& planned) {
   const bool is_through = run(planned);
-  if (node_.tracking().is_on()) [[unlikely]] {
-    node_.tracking().end(*planned.session);
+  if (exec_.tracking().is_on()) [[unlikely]] {
+    exec_.tracking().end(*planned.session);
     if (is_through) Tracking::end_caching(*planned.session, planned.command);
   }
-  if (is_through && node_.waiting().has_ready()) [[unlikely]]
-    node_.waiting().serve();
+  if (is_through && exec_.waiting().has_ready()) [[unlikely]]
+    exec_.waiting().serve();
   return is_through;
 }
 
@@ -205,31 +208,32 @@ bool Dispatcher::run(const Planned& planned) {
   session.last_command = is_known ? planned.command : nullptr;
   if (!refused(planned, reply)) {
     const command::Command& command = *planned.command;
-    const ClientPause& pause = node_.client_pause();
-    const FormationGate& gate = node_.formation_gate();
-    if ((pause.is_on() && pause.holds_back(flags_to_run(session, command, planned.arguments))) ||
+
+    const FormationGate& gate = runtime_.formation_gate();
+    if ((runtime_.is_paused() && connections_.client_pause().holds_back(
+                                     flags_to_run(session, command, planned.arguments))) ||
         (gate.is_closed() && gate.holds_back(command, planned.arguments))) {
       session.has_counted_next = true;
       return false;
     }
-    if (node_.tracking().is_on()) [[unlikely]]
-      node_.tracking().begin(session);
+    if (exec_.tracking().is_on()) [[unlikely]]
+      exec_.tracking().begin(session);
     if (session.in_multi() && !command.spec->has(command::immediate_in_multi)) {
       queue(session, command, planned.arguments, reply);
     } else {
-      const ReplyBehindMessages order(node_.replies(), session);
+      const ReplyBehindMessages order(connections_.replies(), session);
       const Routed routed = route(session, command, planned.arguments, planned.key, reply);
       if (routed == Routed::here) {
         run_batch(session, [&] { call(session, command, planned.arguments, planned.key, reply); });
       }
-      if (SharedData* const shared = node_.shared_data()) {
-        shared->backpressure().after_command(session, planned.arguments);
+      if (Backpressure* const backpressure = connections_.backpressure()) {
+        backpressure->after_command(session, planned.arguments);
       }
     }
   }
 
-  if (session.is_source) [[unlikely]]
-    node_.replica().end_command(reply);
+  if (session.is_source && runtime_.upstream().link != nullptr) [[unlikely]]
+    runtime_.upstream().link->end_command(reply);
   if (muted) {
     // CLIENT REPLY ON answers although it came in while replies were off.
     if (session.reply_mode == ReplyMode::on) session.out().splice(std::move(discarded_));
@@ -238,22 +242,22 @@ bool Dispatcher::run(const Planned& planned) {
   if (session.reply_mode == ReplyMode::skip_this) session.reply_mode = ReplyMode::on;
   if (session.reply_mode == ReplyMode::skip_next) session.reply_mode = ReplyMode::skip_this;
   if (!session.authenticated) [[unlikely]]
-    node_.replies().check_limit(session);
+    connections_.replies().check_limit(session);
   return true;
 }
 
 Routed Dispatcher::route(Session& session, const command::Command& command,
                          std::span<const std::string_view> arguments, PlannedKey key,
                          resp::ReplyWriter& reply) {
-  SharedData* const shared = node_.shared_data();
-  if (shared == nullptr) [[likely]]
+  CommandRouter* const routing = exec_.routing();
+  if (routing == nullptr) [[likely]]
     return Routed::here;
   arguments = in_own_name(command, arguments);
   const uint64_t errors_before = reply.errors();
   const uint64_t began_ns = clock_ns_;
-  const Routed routed = shared->router().route(session, command, arguments, key, reply);
+  const Routed routed = routing->route(session, command, arguments, key, reply);
   if (reply.errors() != errors_before) {
-    node_.count_error(reply.last_error_code());
+    runtime_.count_error(reply.last_error_code());
     note_failed_watch(session, command, reply.last_error_code());
   }
   if (routed == Routed::away) ++session.commands_executed;
@@ -269,12 +273,12 @@ void Dispatcher::execute_while_busy(const Planned& planned) {
   const command::Command* const command = planned.command;
   // Others look at keys, which other nodes may have.
   const bool is_possible =
-      node_.shared_data() == nullptr || command == nullptr || !command::takes_keys(*command);
+      runtime_.replication() == nullptr || command == nullptr || !command::takes_keys(*command);
   if (command == nullptr || !command->has(command::allow_busy) || !is_possible) {
-    reject(session, command, reply, node_.scripts().busy_error());
+    reject(session, command, reply, exec_.scripts().busy_error());
   } else if (!command->arity_fits(planned.arguments.size())) {
     reject(session, command, reply, errors::wrong_arity(command->full_name));
-  } else if (const std::string late = node_.rights().rates().refusal(session, *command);
+  } else if (const std::string late = exec_.rights().rates().refusal(session, *command);
              !late.empty()) {
     reject(session, command, reply, late);
   } else if (const std::string error = right_error(session, *command, planned.arguments, {});
@@ -299,30 +303,32 @@ void Dispatcher::run_for(Caller& caller, const command::Command& command,
                          PlannedKey key) {
   QUORIS_ASSERT(command.spec->handler != nullptr);
   has_only_read_ = true;
-  const uint32_t flags = node_.scripts().flags_of(command, arguments);
+  const uint32_t flags = exec_.scripts().flags_of(command, arguments);
   const std::string error = data_error(*command.spec, flags, caller.db);
   if (!error.empty()) return refuse(&command, reply, error);
-  if (node_.replica().hides_partition_from(caller)) [[unlikely]]
+  if (hides_partition_from(runtime_, storage_, caller)) [[unlikely]]
     return refuse(&command, reply, errors::kCopyingSource);
   run_batch(caller, [&] { call(caller, command, arguments, key, reply); });
-  if (node_.waiting().has_ready()) node_.waiting().serve();
+  if (exec_.waiting().has_ready()) exec_.waiting().serve();
 }
 
 void Dispatcher::run_for(Caller& caller, const Transaction& transaction, const WatchedKeys& watched,
                          resp::ReplyWriter& reply, std::vector<size_t>* ends) {
-  const command::Command& exec = *node_.commands().find_original("EXEC");
+  const command::Command& exec = *runtime_.commands().find_original("EXEC");
   has_only_read_ = true;
   const std::string error = data_error(*exec.spec, transaction.flags_of_all, caller.db);
   if (!error.empty()) return refuse(&exec, reply, error);
-  if (node_.replica().hides_partition_from(caller)) [[unlikely]]
+  if (hides_partition_from(runtime_, storage_, caller)) [[unlikely]]
     return refuse(&exec, reply, errors::kCopyingSource);
-  run_batch(caller, [&] { run_transaction(node_, caller, transaction, watched, reply, ends); });
-  if (node_.waiting().has_ready()) node_.waiting().serve();
+  run_batch(caller, [&] {
+    run_transaction(runtime_, storage_, exec_, caller, transaction, watched, reply, ends);
+  });
+  if (exec_.waiting().has_ready()) exec_.waiting().serve();
 }
 
 uint32_t Dispatcher::flags_to_run(Session& session, const command::Command& command,
                                   std::span<const std::string_view> arguments) {
-  const uint32_t flags = node_.scripts().flags_of(command, arguments);
+  const uint32_t flags = exec_.scripts().flags_of(command, arguments);
   if (!session.in_multi()) [[likely]]
     return flags;
   if (is_exec(command)) return flags | session.transaction()->flags_of_all;
@@ -336,10 +342,11 @@ bool Dispatcher::refused(const Planned& planned, resp::ReplyWriter& reply) {
   const command::Command* command = planned.command;
   if (command == nullptr) {
     if (is_http(arguments[0])) {
-      node_.log().write(LogLevel::warning,
-                        "closing client addr={}: it sent an HTTP request; a web page may have made "
-                        "a browser do that",
-                        session.stream().peer_address());
+      runtime_.log().write(
+          LogLevel::warning,
+          "closing client addr={}: it sent an HTTP request; a web page may have made "
+          "a browser do that",
+          session.stream().peer_address());
       session.close_now();
       return true;
     }
@@ -361,7 +368,7 @@ bool Dispatcher::refused(const Planned& planned, resp::ReplyWriter& reply) {
   std::string error;
   const bool is_counted = planned.is_counted || std::exchange(session.has_counted_next, false);
   if (session.is_limited && !is_counted) [[unlikely]]
-    error = node_.rights().rates().refusal(session, *command);
+    error = exec_.rights().rates().refusal(session, *command);
   if (error.empty()) error = error_of(session, *command, arguments);
   if (error.empty()) return false;
   reject(session, command, reply, error);
@@ -371,11 +378,11 @@ bool Dispatcher::refused(const Planned& planned, resp::ReplyWriter& reply) {
 std::string Dispatcher::right_error(Session& session, const command::Command& command,
                                     std::span<const std::string_view> arguments,
                                     std::string other) {
-  if (node_.rights().is_stranger(session) && !command.has(command::no_auth)) {
+  if (exec_.rights().is_stranger(session) && !command.has(command::no_auth)) {
     return std::string(errors::kNoAuth);
   }
   if (!other.empty()) return other;
-  return node_.rights().refusal(
+  return exec_.rights().refusal(
       session, session.in_multi() ? Rights::Way::queued : Rights::Way::direct, command, arguments);
 }
 
@@ -384,12 +391,12 @@ std::string Dispatcher::error_of(Session& session, const command::Command& comma
   std::string error = permission_error(session, command);
   if (session.is_limited) [[unlikely]]
     error = right_error(session, command, arguments, std::move(error));
-  if (error.empty() && node_.formation_gate().is_closed()) [[unlikely]]
-    error = node_.formation_gate().refusal(command);
+  if (error.empty() && runtime_.formation_gate().is_closed()) [[unlikely]]
+    error = runtime_.formation_gate().refusal(command);
   if (!error.empty()) return error;
   // What shared data is asked passes the gates of the data where it runs.
-  const bool runs_away =
-      command.spec->handler != nullptr && node_.shared_data() != nullptr && !node_.is_merging();
+  const bool runs_away = command.spec->handler != nullptr && runtime_.replication() != nullptr &&
+                         !runtime_.is_merging();
   if (!runs_away) {
     std::string data = data_error(*command.spec, flags_to_run(session, command, arguments));
     if (!data.empty()) return data;
@@ -404,10 +411,10 @@ std::string Dispatcher::permission_error(Session& session, const command::Comman
     case command::Guard::none:
       break;
     case command::Guard::debug:
-      if (is_allowed(node_.values().enable_debug_command, session)) break;
+      if (is_allowed(runtime_.values().enable_debug_command, session)) break;
       return std::string(errors::kDebugNotAllowed);
     case command::Guard::fault:
-      if (is_allowed(node_.values().enable_fault_command, session)) break;
+      if (is_allowed(runtime_.values().enable_fault_command, session)) break;
       return std::string(errors::kFaultNotAllowed);
   }
   return {};
@@ -416,29 +423,30 @@ std::string Dispatcher::permission_error(Session& session, const command::Comman
 std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t flags, DbIndex db) {
   std::string error = data_error(spec, flags);
   const bool may_grow =
-      (flags & command::denyoom) == 0 || node_.memory_limit().copies_have_room(db);
+      (flags & command::denyoom) == 0 || storage_.memory_limit().copies_have_room(db);
   if (error.empty() && !may_grow) error = errors::kOutOfMemory;
-  if (requires_replicas(node_.values()) && (flags & command::write) != 0) [[unlikely]] {
-    if (error.empty() && lacks_good_replicas(node_, db)) error = errors::kTooFewReplicas;
+  if (requires_replicas(runtime_.values()) && (flags & command::write) != 0) [[unlikely]] {
+    if (error.empty() && lacks_good_replicas(runtime_, db)) error = errors::kTooFewReplicas;
   }
   return error;
 }
 
 std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t flags) {
-  if (node_.durability().is_loading()) [[unlikely]] {
+  if (storage_.durability().is_loading()) [[unlikely]] {
     return spec.has(command::loading) ? std::string() : std::string(errors::kLoading);
   }
-  if (node_.is_newcomer() || node_.is_merging()) [[unlikely]] {
+  if (runtime_.is_newcomer() || runtime_.is_merging()) [[unlikely]] {
     if (spec.handler != nullptr || saves_data(spec)) {
-      return std::string(node_.is_newcomer() ? errors::kNewcomer : errors::kLoading);
+      return std::string(runtime_.is_newcomer() ? errors::kNewcomer : errors::kLoading);
     }
   }
-  is_out_of_memory_ = !node_.memory_limit().make_room();
+  is_out_of_memory_ = !storage_.memory_limit().make_room();
   if (is_out_of_memory_ && (flags & command::denyoom) != 0) {
     return std::string(errors::kOutOfMemory);
   }
-  if (node_.durability().refuses()) [[unlikely]] {
-    if ((flags & command::write) != 0 || spec.name == "PING") return node_.durability().refusal();
+  if (storage_.durability().refuses()) [[unlikely]] {
+    if ((flags & command::write) != 0 || spec.name == "PING")
+      return storage_.durability().refusal();
   }
   return {};
 }
@@ -446,15 +454,15 @@ std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t fl
 std::string Dispatcher::mode_error(Session& session, const command::Command& command) {
   const command::CommandSpec& spec = *command.spec;
   // With shared data the primary of the keys checks it.
-  if (requires_replicas(node_.values()) && node_.shared_data() == nullptr) [[unlikely]] {
-    if (has_write(session, command) && lacks_good_replicas(node_, session.db)) {
+  if (requires_replicas(runtime_.values()) && runtime_.replication() == nullptr) [[unlikely]] {
+    if (has_write(session, command) && lacks_good_replicas(runtime_, session.db)) {
       return std::string(errors::kTooFewReplicas);
     }
   }
-  if (node_.replica().refuses_writes_of(session) && has_write(session, command)) {
-    return write_refusal(node_.replica(), session);
+  if (runtime_.refuses_writes_of(session) && has_write(session, command)) {
+    return write_refusal(runtime_.upstream(), session);
   }
-  if (node_.replica().hides_node_from(session)) [[unlikely]] {
+  if (runtime_.upstream().hides_node_from(session)) [[unlikely]] {
     const bool is_on_data = spec.handler != nullptr && !spec.has(command::loading);
     if (is_on_data || is_exec(command)) return std::string(errors::kCopyingSource);
   }
@@ -480,7 +488,7 @@ void Dispatcher::reject(Session& session, const command::Command* command, resp:
 
 void Dispatcher::refuse(const command::Command* command, resp::ReplyWriter& reply,
                         std::string_view error) {
-  if (command != nullptr) ++node_.stats().commands[command->index].rejected;
+  if (command != nullptr) ++runtime_.stats().commands[command->index].rejected;
   if (command != nullptr && is_exec(*command)) {
     constexpr std::string_view kCode = "ERR ";
     if (error.starts_with(kCode)) error.remove_prefix(kCode.size());
@@ -488,13 +496,13 @@ void Dispatcher::refuse(const command::Command* command, resp::ReplyWriter& repl
   } else {
     reply.error(error);
   }
-  node_.count_error(reply.last_error_code());
+  runtime_.count_error(reply.last_error_code());
   read_clock();  // it took time of the session's share
 }
 
 std::span<const std::string_view> Dispatcher::in_own_name(
     const command::Command& command, std::span<const std::string_view> arguments) {
-  if (!node_.commands().has_renamed()) [[likely]]
+  if (!runtime_.commands().has_renamed()) [[likely]]
     return arguments;
   renamed_.assign(arguments.begin(), arguments.end());
   const command::Command& first = command.parent != nullptr ? *command.parent : command;
@@ -506,25 +514,25 @@ void Dispatcher::queue(Session& session, const command::Command& command,
                        std::span<const std::string_view> arguments, resp::ReplyWriter& reply) {
   if (Scripts::is_debugged(session, command)) [[unlikely]]
     return reject(session, &command, reply, errors::kNoDebugInMulti);
-  SharedData* const shared = node_.shared_data();
-  if (shared != nullptr) arguments = in_own_name(command, arguments);
-  if (shared != nullptr && shared->router().lies_apart(command, arguments)) {
+  const CommandRouter* const routing = exec_.routing();
+  if (routing != nullptr) arguments = in_own_name(command, arguments);
+  if (routing != nullptr && routing->lies_apart(command, arguments)) {
     return reject(session, &command, reply, errors::kCrossSlot);
   }
   // The primary runs the queue as one change, which is answered as a whole.
-  if (shared != nullptr && runs_at_level(command, arguments)) {
+  if (routing != nullptr && runs_at_level(command, arguments)) {
     return reject(session, &command, reply, errors::kNotInMulti);
   }
   Transaction& transaction = *session.transaction();
   size_t bytes = 0;
   for (const std::string_view argument : arguments) bytes += argument.size();
-  if (transaction.bytes + bytes > node_.values().client_query_buffer_limit) {
+  if (transaction.bytes + bytes > runtime_.values().client_query_buffer_limit) {
     // As the query buffer is bounded, so is what was taken out of it.
     reject(session, &command, reply, errors::kTransactionTooLarge);
     return;
   }
   if (!transaction.broken && !transaction.outdated) {
-    transaction.add(command, arguments, node_.scripts().flags_of(command, arguments));
+    transaction.add(command, arguments, exec_.scripts().flags_of(command, arguments));
   }
   reply.raw("+QUEUED\r\n");
   read_clock();
@@ -536,10 +544,10 @@ void Dispatcher::call_queued(Caller& caller, const command::Command& command,
   if (caller.bound_by == nullptr) [[likely]]
     return call(caller, command, arguments, {}, reply);
   const std::string error =
-      node_.rights().refusal(caller, Rights::Way::in_exec, command, arguments);
+      exec_.rights().refusal(caller, Rights::Way::in_exec, command, arguments);
   if (error.empty()) return call(caller, command, arguments, {}, reply);
   reply.error(error);
-  node_.count_error(reply.last_error_code());
+  runtime_.count_error(reply.last_error_code());
 }
 
 void Dispatcher::call(Caller& caller, const command::Command& command,
@@ -549,81 +557,82 @@ void Dispatcher::call(Caller& caller, const command::Command& command,
   const uint64_t errors_before = reply.errors();
   const size_t size_before = reply.out().size();
   const uint64_t started = clock_ns_;
-  const bool was_monitored = node_.clients().has_monitors();
+  const bool was_monitored = connections_.clients().has_monitors();
   Session* session = caller.session();
   redacted_.clear();
   if (spec.handler != nullptr) {
-    if (node_.hot_keys().is_due()) [[unlikely]]
+    if (runtime_.hot_keys().is_due()) [[unlikely]]
       note_use(command, arguments);
     if (spec.has(command::blocking) && session != nullptr && !caller.in_exec()) {
-      KeepingBlocker blocker(node_, *session, command, arguments);
+      KeepingBlocker blocker(exec_, *session, command, arguments);
       run_data(caller, command, arguments, key, reply, &blocker);
     } else {
       run_data(caller, command, arguments, key, reply, caller.in_exec() ? nullptr : caller.blocker);
     }
   } else {
     QUORIS_ASSERT(session != nullptr);
-    NodeContext context(node_, *session, command, arguments, reply, redacted_);
+    NodeContext context(exec_.modules(), *session, command, arguments, reply, redacted_);
     spec.node_handler(context);
     reply.set_protocol(session->protocol);
   }
-  if (node_.tracking().is_on()) [[unlikely]]
-    node_.tracking().note_call(command, arguments);
+  if (exec_.tracking().is_on()) [[unlikely]]
+    exec_.tracking().note_call(command, arguments);
   const uint64_t took = read_clock() - started;
   const size_t reply_bytes = bytes_written(reply, size_before);
 
-  CommandStats& stats = node_.stats().commands[command.index];
+  CommandStats& stats = runtime_.stats().commands[command.index];
   ++stats.calls;
   stats.nanoseconds += took;
-  ++node_.stats().commands_processed;
+  ++runtime_.stats().commands_processed;
   if (reply.errors() != errors_before) {
     ++stats.failed;
-    node_.count_error(reply.last_error_code());
+    runtime_.count_error(reply.last_error_code());
   }
   if (session != nullptr) {
     ++session->commands_executed;
-    if (reply.out().size() >= Replies::kCheckBytes) node_.replies().check_limit(*session);
+    if (reply.out().size() >= Replies::kCheckBytes) connections_.replies().check_limit(*session);
   }
   note_latency(spec, spec.has(command::fast) ? "fast-command" : "command", took);
   if (session != nullptr && session->is_blocked()) {
-    node_.waiting().note_spent(*session, took);  // slow log and histogram follow when it ends
+    exec_.waiting().note_spent(*session, took);  // slow log and histogram follow when it ends
   } else {
     note_duration(caller, command, arguments, took, reply_bytes);
   }
   constexpr uint32_t kNotShown = command::skip_monitor | command::admin;
-  if (was_monitored && node_.clients().has_monitors() && !spec.has(kNotShown)) {
-    node_.clients().feed_monitors(caller, redacted(arguments));
+  if (was_monitored && connections_.clients().has_monitors() && !spec.has(kNotShown)) {
+    connections_.clients().feed_monitors(caller, redacted(arguments));
   }
-  if (took > kStaleAfterNs && !caller.in_exec()) node_.refresh_time();
+  if (took > kStaleAfterNs && !caller.in_exec()) runtime_.refresh_time();
 }
 
 void Dispatcher::run_data(Caller& caller, const command::Command& command,
                           std::span<const std::string_view> arguments, PlannedKey key,
                           resp::ReplyWriter& reply, command::Blocker* blocker) {
   const command::CommandSpec& spec = *command.spec;
-  if (spec.routing == command::Routing::refused && node_.cluster() != nullptr) [[unlikely]] {
+  if (spec.routing == command::Routing::refused && runtime_.cluster() != nullptr) [[unlikely]] {
     return reply.error(errors::not_in_cluster(spec.name));
   }
   if (spec.has(command::write)) has_only_read_ = false;
   // While CLIENT PAUSE keeps the data as it is, reads don't remove what has expired.
   const bool keeps_expired =
-      caller.keeps_expired || node_.client_pause().is_on() || node_.durability().refuses();
+      caller.keeps_expired || runtime_.is_paused() || storage_.durability().refuses();
   store::ExpiredKeys expired =
       keeps_expired ? store::ExpiredKeys::hide : store::ExpiredKeys::remove;
-  if (node_.replica().is_active()) [[unlikely]] {
+  if (runtime_.upstream().is_active()) [[unlikely]] {
     expired = spec.has(command::write) ? store::ExpiredKeys::keep : store::ExpiredKeys::hide;
   }
-  store::Writer writer = node_.writer(caller.db, expired);
-  if (node_.shared_data() != nullptr && node_.store().format() >= store::DataFormat::field_times &&
-      spec.has(command::readonly)) [[unlikely]] {
+  store::Writer writer = exec_.writer(caller.db, expired);
+  if (runtime_.replication() != nullptr &&
+      storage_.store().format() >= store::DataFormat::field_times && spec.has(command::readonly))
+      [[unlikely]] {
     remove_expired_fields(writer, command, arguments);
   }
-  ScriptStarter scripts(node_.scripts(), caller);
+  ScriptStarter scripts(exec_.scripts(), caller);
   command::DataContext context({.writer = writer,
                                 .reply = reply,
-                                .rng = node_.env().rng,
-                                .settings = node_.data_settings(),
-                                .breather = &node_.breather(),
+                                .rng = runtime_.env().rng,
+                                .settings = storage_.data_settings(),
+                                .breather = &runtime_.breather(),
                                 .blocker = blocker,
                                 .no_touch = caller.no_touch,
                                 .scripts = &scripts,
@@ -632,7 +641,7 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
   context.know_hash(key.argument, key.hash);
   spec.handler(context);
   // A reader's reply is no safer than what it tells of.
-  const Durability& durability = node_.durability();
+  const Durability& durability = storage_.durability();
   if (QUORIS_PLANTED("server: a reader does not wait for what it saw")) return;
   if (durability.is_behind()) [[unlikely]] {
     caller.await_log(spec.keys.empty() ? durability.awaited_by_all()
@@ -641,19 +650,19 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
 }
 
 bool Dispatcher::run_again(Session& session, const Rerun& rerun) {
-  if (!node_.tracking().is_on()) [[likely]]
+  if (!exec_.tracking().is_on()) [[likely]]
     return run_waiting(session, rerun);
-  node_.tracking().begin(session);
+  exec_.tracking().begin(session);
   const bool is_through = run_waiting(session, rerun);
-  node_.tracking().end(session);
+  exec_.tracking().end(session);
   return is_through;
 }
 
 bool Dispatcher::run_waiting(Session& session, const Rerun& rerun) {
-  const ReplyBehindMessages order(node_.replies(), session);
+  const ReplyBehindMessages order(connections_.replies(), session);
   resp::ReplyWriter reply(session.is_blocked_muted() ? discarded_ : session.out(),
                           session.protocol);
-  const std::string refusal = refusal_since(node_, session, rerun);
+  const std::string refusal = refusal_since(runtime_, exec_, session, rerun);
   if (!refusal.empty()) {
     reply.error(refusal);
     discarded_.clear();
@@ -669,13 +678,13 @@ bool Dispatcher::run_waiting(Session& session, const Rerun& rerun) {
   discarded_.clear();
   if (blocker.waits_on) return false;
   const uint64_t took = read_clock() - started;
-  CommandStats& stats = node_.stats().commands[rerun.command.index];
+  CommandStats& stats = runtime_.stats().commands[rerun.command.index];
   stats.nanoseconds += took;
   if (reply.errors() > 0) {
     ++stats.failed;
-    node_.count_error(reply.last_error_code());
+    runtime_.count_error(reply.last_error_code());
   }
-  if (reply.out().size() >= Replies::kCheckBytes) node_.replies().check_limit(session);
+  if (reply.out().size() >= Replies::kCheckBytes) connections_.replies().check_limit(session);
   note_latency(*rerun.command.spec, "command-unblocking", took);
   note_duration(session, rerun.command, rerun.sent, rerun.spent_ns + took, reply_bytes);
   return true;
@@ -702,8 +711,8 @@ std::span<const std::string_view> Dispatcher::redacted(
 void Dispatcher::note_duration(const Caller& caller, const command::Command& command,
                                std::span<const std::string_view> arguments, uint64_t nanoseconds,
                                size_t reply_bytes) {
-  const SettingValues& values = node_.values();
-  CommandStats& stats = node_.stats().commands[command.index];
+  const SettingValues& values = runtime_.values();
+  CommandStats& stats = runtime_.stats().commands[command.index];
   if (values.latency_tracking) {
     if (!stats.latency) [[unlikely]]
       stats.latency = std::make_unique<Histogram>();
@@ -714,16 +723,16 @@ void Dispatcher::note_duration(const Caller& caller, const command::Command& com
   if (!CommandLogs::may_reach_threshold(values, finished)) [[likely]]
     return;
   if (command.spec->has(command::skip_slowlog)) return;
-  node_.command_logs().note(values, finished,
-                            {.caller = caller,
-                             .shown_arguments = redacted(arguments),
-                             .time_s = node_.now_us() / 1'000'000,
-                             .is_from_script = node_.scripts().is_running()});
+  runtime_.command_logs().note(values, finished,
+                               {.caller = caller,
+                                .shown_arguments = redacted(arguments),
+                                .time_s = runtime_.now_us() / 1'000'000,
+                                .is_from_script = exec_.scripts().is_running()});
 }
 
 void Dispatcher::note_use(const command::Command& command,
                           std::span<const std::string_view> arguments) {
-  HotKeys& hot_keys = node_.hot_keys();
+  HotKeys& hot_keys = runtime_.hot_keys();
   hot_keys.draw();
   // What a script does with its keys counts, not that they were given to it.
   if (command.spec->group == command::CommandGroup::scripting) return;
@@ -737,9 +746,9 @@ void Dispatcher::note_use(const command::Command& command,
 
 void Dispatcher::note_latency(const command::CommandSpec& spec, std::string_view event,
                               uint64_t nanoseconds) {
-  const auto threshold = static_cast<uint64_t>(node_.values().latency_monitor_threshold_ms);
+  const auto threshold = static_cast<uint64_t>(runtime_.values().latency_monitor_threshold_ms);
   if (threshold == 0 || spec.has(command::skip_slowlog)) return;
-  node_.latency().note(event, nanoseconds / kNsPerMs, threshold, node_.now_us() / 1'000'000);
+  runtime_.latency().note(event, nanoseconds / kNsPerMs, threshold, runtime_.now_us() / 1'000'000);
 }
 
 }  // namespace quoris::server

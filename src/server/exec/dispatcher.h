@@ -15,12 +15,15 @@
 #include "command/data_context.h"
 #include "command/table.h"
 #include "server/connection/session.h"
+#include "server/exec/command_router.h"
 #include "server/exec/planned_key.h"
-#include "server/routing/router.h"
 
 namespace quoris::server {
 
-class Node;
+class Connections;
+class Exec;
+class Runtime;
+class Storage;
 
 // A command about to run, looked up and prefetched. The arguments lie in the session's reader.
 struct Planned {
@@ -42,7 +45,8 @@ struct Rerun {
 
 class Dispatcher {
  public:
-  explicit Dispatcher(Node& node) : node_(node) {}
+  Dispatcher(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec)
+      : runtime_(runtime), storage_(storage), connections_(connections), exec_(exec) {}
 
   // Called before a batch runs. A command's time begins where the last one's ended: one look at the
   // clock for each.
@@ -170,7 +174,10 @@ class Dispatcher {
   template <class Work>
   void run_batch(Caller& caller, const Work& work);
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
+  Connections& connections_;
+  Exec& exec_;
   uint64_t clock_ns_ = 0;  // as last read
   bool is_out_of_memory_ = false;
   bool has_only_read_ = false;

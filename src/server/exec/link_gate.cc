@@ -1,11 +1,16 @@
 #include "server/exec/link_gate.h"
 
+#include <algorithm>
+#include <array>
+
 #include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/field_codec.h"
 #include "base/planted.h"
-#include "server/interop/replicaof/replicaof.h"
-#include "server/node/node.h"
+#include "cluster/member/member.h"
+#include "resp/refusals.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 #include "store/link_marker_key.h"
 
 namespace quoris::server {
@@ -13,25 +18,26 @@ namespace quoris::server {
 namespace {
 
 // A partition without a marker is at position zero.
-LinkMarker read_link_marker(Node& node, DbIndex partition) {
-  store::Keyspace& keyspace = node.store().db(partition);
+LinkMarker read_link_marker(Storage& storage, DbIndex partition) {
+  store::Keyspace& keyspace = storage.store().db(partition);
   const store::Entry* const entry = keyspace.find(keyspace.hashed(store::kLinkMarkerKey));
   if (entry == nullptr || entry->type() != store::Type::string) return {};
   return decode_fields<LinkMarker>(entry->string().bytes).value_or(LinkMarker());
 }
 
-void write_link_marker(Node& node, DbIndex partition, const LinkMarker& marker) {
+void write_link_marker(Runtime& runtime, Storage& storage, DbIndex partition,
+                       const LinkMarker& marker) {
   const std::string value = encode_fields(marker);
   const store::Mutation mutation{.kind = store::MutationKind::put_string,
                                  .db = partition,
                                  .encoding = store::Encoding::raw,
-                                 .version = node.store().versions().next(node.data_time_ms()),
+                                 .version = storage.store().versions().next(runtime.data_time_ms()),
                                  .expire_at_ms = store::kLinkMarkerExpiryMs,
                                  .key = store::kLinkMarkerKey,
                                  .value = value};
-  const bool is_applied = store::apply(node.store(), mutation);
+  const bool is_applied = store::apply(storage.store(), mutation);
   QUORIS_ASSERT(is_applied);
-  node.outbox().emit(mutation);
+  storage.outbox().emit(mutation);
 }
 
 // Moves `marker` forward to `next`. Returns false if it is there already.
@@ -67,25 +73,52 @@ LinkAnswer::Verdict link_verdict(uint64_t generation, const LinkMarker& marker,
   return Verdict::ran;
 }
 
+bool is_within_full_copy(Storage& storage, DbIndex partition) {
+  const LinkPosition position = read_link_marker(storage, partition).position;
+  return position != LinkPosition() && !position.is_in_stream;
+}
+
+// What passes by itself for a client that can wait, beside what all of them may try again.
+constexpr auto kPassingToo = std::to_array<std::string_view>({"OOM", "BUSY", "MOVED"});
+
 }  // namespace
 
-LinkAnswer admit_link_request(Node& node, DbIndex partition, const LinkStamp& stamp,
-                              const LinkRequest& run) {
-  LinkAnswer answer{.marker = read_link_marker(node, partition)};
-  answer.verdict = link_verdict(node.replica().generation(), answer.marker, stamp);
-  node.outbox().begin();
+LinkAnswer admit_link_request(Runtime& runtime, Storage& storage, DbIndex partition,
+                              const LinkStamp& stamp, const LinkRequest& run) {
+  LinkAnswer answer{.marker = read_link_marker(storage, partition)};
+  answer.verdict = link_verdict(runtime.upstream().generation(), answer.marker, stamp);
+  storage.outbox().begin();
   const bool has_run = answer.verdict == LinkAnswer::Verdict::ran && run(answer.reply);
   const bool is_applied = has_run || answer.verdict == LinkAnswer::Verdict::duplicate;
   if (is_applied && advance_link_marker(answer.marker, stamp.marker)) {
-    write_link_marker(node, partition, answer.marker);
+    write_link_marker(runtime, storage, partition, answer.marker);
   }
-  node.outbox().end();
+  storage.outbox().end();
   return answer;
 }
 
-bool is_within_full_copy(Node& node, DbIndex partition) {
-  const LinkPosition position = read_link_marker(node, partition).position;
-  return position != LinkPosition() && !position.is_in_stream;
+bool is_partition_incomplete(Runtime& runtime, Storage& storage, const Caller& caller) {
+  if (caller.is_source || QUORIS_PLANTED("server: readers see a full copy in progress")) {
+    return false;
+  }
+  // A node without a lease answers reads at ONE although its map may lack the source.
+  return (runtime.upstream().is_active() || !runtime.cluster()->has_lease()) &&
+         is_within_full_copy(storage, caller.db);
+}
+
+bool is_worth_another_try(std::string_view error) {
+  const std::string_view code = error.substr(0, error.find(' '));
+  return resp::passes(error) || std::ranges::find(kPassingToo, code) != kPassingToo.end();
+}
+
+std::string_view cause_of_error(std::string_view error) {
+  constexpr std::string_view kAborted = "EXECABORT Transaction discarded because of: ";
+  if (error.starts_with(kAborted)) error.remove_prefix(kAborted.size());
+  return error;
+}
+
+bool is_passing_refusal(std::string_view reply) {
+  return reply.starts_with('-') && is_worth_another_try(cause_of_error(reply.substr(1)));
 }
 
 }  // namespace quoris::server

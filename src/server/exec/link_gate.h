@@ -10,19 +10,37 @@
 
 #include "base/ids.h"
 #include "server/exec/link_protocol.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
-class Node;
+class Storage;
 
 // Runs the request and writes its reply. Returns false if it was refused for a passing reason.
 using LinkRequest = std::function<bool(std::string& reply)>;
 
 // REQUIRES: this node leads the partition, and no batch of the outbox is open.
-[[nodiscard]] LinkAnswer admit_link_request(Node& node, DbIndex partition, const LinkStamp& stamp,
-                                            const LinkRequest& run);
+[[nodiscard]] LinkAnswer admit_link_request(Runtime& runtime, Storage& storage, DbIndex partition,
+                                            const LinkStamp& stamp, const LinkRequest& run);
 
-// Returns true if this node's replica of the partition holds only a part of a source's snapshot.
-[[nodiscard]] bool is_within_full_copy(Node& node, DbIndex partition);
+// The slow path of hides_partition_from().
+[[nodiscard]] bool is_partition_incomplete(Runtime& runtime, Storage& storage,
+                                           const Caller& caller);
+
+// The caller gets -LOADING, because its partition is in the middle of a full copy.
+[[nodiscard]] inline bool hides_partition_from(Runtime& runtime, Storage& storage,
+                                               const Caller& caller) {
+  return (runtime.upstream().is_active() || caller.keeps_expired) &&
+         is_partition_incomplete(runtime, storage, caller);
+}
+
+// The error in a reply says nothing of the command, and another try may do.
+[[nodiscard]] bool is_worth_another_try(std::string_view error);
+
+// Returns the error that made an EXEC fail; any other error as it is.
+[[nodiscard]] std::string_view cause_of_error(std::string_view error);
+
+// The reply, in RESP, is an error that is worth another try.
+[[nodiscard]] bool is_passing_refusal(std::string_view reply);
 
 }  // namespace quoris::server

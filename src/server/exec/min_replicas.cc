@@ -4,35 +4,35 @@
 #include <optional>
 
 #include "base/units.h"
-#include "server/interop/replicaof/replicaof.h"
-#include "server/node/node.h"
-#include "server/routing/shared_data.h"
+#include "cluster/member/replication.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
 namespace {
 
-size_t good_replicas(Node& node, DbIndex db) {
-  SharedData* const shared = node.shared_data();
-  if (shared == nullptr || !shared->is_led_here(db)) return 0;
+size_t good_replicas(Runtime& runtime, DbIndex db) {
+  member::Replication* const replication = runtime.replication();
+  if (replication == nullptr || !replication->is_led_here(PartitionIndex{raw(db)})) return 0;
   const auto lag_max_us =
-      static_cast<uint64_t>(node.values().min_replicas_max_lag_s) * kUsPerSecond;
-  return shared->replication().good_replicas(PartitionIndex{raw(db)}, lag_max_us);
+      static_cast<uint64_t>(runtime.values().min_replicas_max_lag_s) * kUsPerSecond;
+  return replication->good_replicas(PartitionIndex{raw(db)}, lag_max_us);
 }
 
 }  // namespace
 
-bool lacks_good_replicas(Node& node, DbIndex db) {
-  if (!requires_replicas(node.values()) || node.replica().is_active()) return false;
-  return good_replicas(node, db) < static_cast<size_t>(node.values().min_replicas_to_write);
+bool lacks_good_replicas(Runtime& runtime, DbIndex db) {
+  if (!requires_replicas(runtime.values()) || runtime.upstream().is_active()) return false;
+  return good_replicas(runtime, db) < static_cast<size_t>(runtime.values().min_replicas_to_write);
 }
 
-size_t fewest_good_replicas(Node& node) {
+size_t fewest_good_replicas(Runtime& runtime, Storage& storage) {
   std::optional<size_t> fewest;
-  for (size_t i = 0; i < node.databases(); ++i) {
+  for (size_t i = 0; i < storage.databases(); ++i) {
     const auto db = static_cast<DbIndex>(i);
-    if (!node.owns(db)) continue;
-    const size_t good = good_replicas(node, db);
+    if (!storage.owns(db)) continue;
+    const size_t good = good_replicas(runtime, db);
     fewest = std::min(fewest.value_or(good), good);
   }
   return fewest.value_or(0);

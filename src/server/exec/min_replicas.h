@@ -12,7 +12,8 @@
 
 namespace quoris::server {
 
-class Node;
+class Runtime;
+class Storage;
 
 // Either setting at 0 turns the check off.
 [[nodiscard]] inline bool requires_replicas(const SettingValues& values) {
@@ -20,9 +21,9 @@ class Node;
 }
 
 // True if a write to this database, which in a cluster is a partition, gets -NOREPLICAS.
-[[nodiscard]] bool lacks_good_replicas(Node& node, DbIndex db);
+[[nodiscard]] bool lacks_good_replicas(Runtime& runtime, DbIndex db);
 
 // Returns the lowest number of good replicas among the partitions that this node is primary of.
-[[nodiscard]] size_t fewest_good_replicas(Node& node);
+[[nodiscard]] size_t fewest_good_replicas(Runtime& runtime, Storage& storage);
 
 }  // namespace quoris::server

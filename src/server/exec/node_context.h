@@ -14,11 +14,11 @@
 
 namespace quoris::server {
 
-class Node;
+struct Modules;  // admin/modules.h; opaque here
 
 class NodeContext {
  public:
-  NodeContext(Node& node, Session& session, const command::Command& command,
+  NodeContext(Modules& node, Session& session, const command::Command& command,
               std::span<const std::string_view> arguments, resp::ReplyWriter& reply,
               std::vector<size_t>& redacted)
       : node_(node),
@@ -28,7 +28,7 @@ class NodeContext {
         reply_(reply),
         redacted_(redacted) {}
 
-  [[nodiscard]] Node& node() { return node_; }
+  [[nodiscard]] Modules& node() { return node_; }
 
   [[nodiscard]] Session& session() { return session_; }
 
@@ -56,7 +56,7 @@ class NodeContext {
   [[nodiscard]] bool may_block() const { return !session_.in_exec(); }
 
  private:
-  Node& node_;
+  Modules& node_;
   Session& session_;
   const command::Command& command_;
   std::span<const std::string_view> arguments_;

@@ -4,11 +4,24 @@
 
 #include "base/assert.h"
 #include "base/text.h"
+#include "cluster/member/replication.h"
 #include "resp/reply_writer.h"
-#include "server/node/node.h"
-#include "server/routing/shared_data.h"
+#include "server/connection/connections.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
+
+namespace {
+
+// Sends a message to the subscribers of all other nodes, if there are any.
+void tell_other_nodes(Runtime& runtime, member::Word::Kind kind, std::string_view channel,
+                      std::string_view message) {
+  if (runtime.replication() == nullptr) return;
+  runtime.replication()->tell_all(
+      {.kind = kind, .subject = std::string(channel), .text = std::string(message)});
+}
+
+}  // namespace
 
 Subscriptions::Names& PubSub::names(Subscriptions& subscriptions, Kind kind) {
   switch (kind) {
@@ -66,18 +79,16 @@ size_t PubSub::subscribers(Kind kind, std::string_view name) const {
 
 bool PubSub::has_subscribers() const {
   if (!channels(Kind::channel).empty() || !channels(Kind::pattern).empty()) return true;
-  return node_.shared_data() != nullptr;  // maybe those of other nodes
+  return runtime_.replication() != nullptr;  // maybe those of other nodes
 }
 
 size_t PubSub::publish(std::string_view channel, std::string_view message) {
-  SharedData* const shared = node_.shared_data();
-  if (shared != nullptr) shared->news().tell_message(Kind::channel, channel, message);
+  tell_other_nodes(runtime_, member::Word::Kind::message, channel, message);
   return deliver(channel, message);
 }
 
 size_t PubSub::publish_to_shard(std::string_view channel, std::string_view message) {
-  SharedData* const shared = node_.shared_data();
-  if (shared != nullptr) shared->news().tell_message(Kind::shard_channel, channel, message);
+  tell_other_nodes(runtime_, member::Word::Kind::shard_message, channel, message);
   return deliver_to_shard(channel, message);
 }
 
@@ -113,8 +124,8 @@ size_t PubSub::send(const Subscribers& subscribers, std::initializer_list<std::s
     ByteChain& out = session->subscriptions()->inbox(session->out());
     resp::ReplyWriter(out, session->protocol).push(parts.size());
     for (const std::string_view piece : pieces) out.append(piece);
-    node_.replies().mark(*session);
-    if (out.size() >= Replies::kCheckBytes) node_.replies().check_limit(*session);
+    connections_.replies().mark(*session);
+    if (out.size() >= Replies::kCheckBytes) connections_.replies().check_limit(*session);
   }
   return sent;
 }

@@ -18,7 +18,8 @@
 
 namespace quoris::server {
 
-class Node;
+class Connections;
+class Runtime;
 
 class PubSub {
  public:
@@ -27,7 +28,8 @@ class PubSub {
   using Subscribers = std::map<SessionId, Session*>;
   using Channels = std::map<std::string, Subscribers, std::less<>>;
 
-  explicit PubSub(Node& node) : node_(node) {}
+  PubSub(Runtime& runtime, Connections& connections)
+      : runtime_(runtime), connections_(connections) {}
 
   // Nothing happens if the session is subscribed (not subscribed) already.
   void subscribe(Session& session, Kind kind, std::string_view name);
@@ -61,7 +63,8 @@ class PubSub {
  private:
   size_t send(const Subscribers& subscribers, std::initializer_list<std::string_view> parts);
 
-  Node& node_;
+  Runtime& runtime_;
+  Connections& connections_;
   std::array<Channels, 3> channels_;
 };
 

@@ -5,7 +5,10 @@
 
 #include "base/assert.h"
 #include "command/errors.h"
-#include "server/node/node.h"
+#include "server/connection/connections.h"
+#include "server/exec/exec.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 void Waiting::add(Session& session, const command::Command& command,
@@ -35,7 +38,7 @@ void Waiting::add(Session& session, const command::Command& command,
   const SessionId id = session.id();
   if (!waiter.again.claim().empty()) claimers_.insert(id);
   waiters_.emplace(id, std::move(waiter));
-  node_.clients().block(
+  connections_.clients().block(
       session, request.timeout_ms,
       [this, id](resp::ReplyWriter& reply, UnblockReason reason) { end(id, reply, reason); },
       bytes);
@@ -78,8 +81,8 @@ void Waiting::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason) 
     reply.null_array();
   }
   if (reason != UnblockReason::ready) {
-    node_.dispatcher().note_wait_ended(*node_.clients().find(id), waiter.request, waiter.spent_ns,
-                                       reply.out().size() - size_before);
+    exec_.dispatcher().note_wait_ended(*connections_.clients().find(id), waiter.request,
+                                       waiter.spent_ns, reply.out().size() - size_before);
   }
   drop(found);
 }
@@ -102,9 +105,9 @@ void Waiting::dbs_swapped(DbIndex a, DbIndex b) {
 }
 
 bool Waiting::is_filled(const Key& key) const {
-  store::Keyspace& keyspace = node_.store().db(key.db);
+  store::Keyspace& keyspace = storage_.store().db(key.db);
   const store::Entry* entry = keyspace.find(keyspace.hashed(key.name));
-  return entry != nullptr && entry->type() == key.type && !entry->is_expired(node_.now_ms());
+  return entry != nullptr && entry->type() == key.type && !entry->is_expired(runtime_.now_ms());
 }
 
 void Waiting::serve() {
@@ -147,7 +150,7 @@ void Waiting::serve_key(const Key& key) {
 }
 
 bool Waiting::serve_waiter(SessionId id, const std::string& ready_key) {
-  Session* session = node_.clients().find(id);
+  Session* session = connections_.clients().find(id);
   QUORIS_ASSERT(session != nullptr);
   if (session->is_leaving()) return true;
   const Waiter& waiter = waiters_.at(id);
@@ -156,11 +159,11 @@ bool Waiting::serve_waiter(SessionId id, const std::string& ready_key) {
   std::vector<std::string_view> arguments = sent;
   for (const uint32_t index : waiter.key_arguments) arguments[index] = ready_key;
   if (waiter.again.is_set()) arguments = waiter.again.arguments(ready_key);
-  const bool replied = node_.dispatcher().run_again(*session, {.command = *waiter.request.command,
+  const bool replied = exec_.dispatcher().run_again(*session, {.command = *waiter.request.command,
                                                                .arguments = arguments,
                                                                .sent = sent,
                                                                .spent_ns = waiter.spent_ns});
-  if (replied) node_.clients().unblock(*session, UnblockReason::ready);
+  if (replied) connections_.clients().unblock(*session, UnblockReason::ready);
   return replied;
 }
 

@@ -29,11 +29,15 @@
 
 namespace quoris::server {
 
-class Node;
+class Connections;
+class Exec;
+class Runtime;
+class Storage;
 
 class Waiting final : public store::KeyWaiters {
  public:
-  explicit Waiting(Node& node) : node_(node) {}
+  Waiting(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec)
+      : runtime_(runtime), storage_(storage), connections_(connections), exec_(exec) {}
 
   // Null while nobody waits: filling a key costs one branch then.
   [[nodiscard]] store::KeyWaiters* listener() { return waiters_.empty() ? nullptr : this; }
@@ -104,7 +108,10 @@ class Waiting final : public store::KeyWaiters {
   void end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason);
   void drop(Waiters::iterator found);
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
+  Connections& connections_;
+  Exec& exec_;
   Waiters waiters_;
   std::set<SessionId> claimers_;  // the waiters with CLAIM
   std::map<Key, Queue, KeyOrder> queues_;

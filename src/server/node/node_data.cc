@@ -1,4 +1,4 @@
-// Node: its data: from the start until it is served, and who may change it.
+// Node: its data: from the start until it is served.
 #include "cluster/member/member.h"
 #include "server/admin/monitoring/keyspace_figures.h"
 #include "server/node/node.h"
@@ -7,60 +7,54 @@
 namespace quoris::server {
 
 void Node::prepare(persistence::Recovery::Options& recovery) {
-  if (cluster_ != nullptr) cluster_->set_loading(true);
+  if (runtime_.cluster() != nullptr) runtime_.cluster()->set_loading(true);
   if (shared_data_) shared_data_->watch(recovery);
 }
 
 void Node::data_is_ready() {
-  refresh_time();
-  has_loaded_ = true;
+  runtime_.refresh_time();
+  runtime_.enter(DataPhase::ready);
   if (shared_data_) {
     if (shared_data_->is_wanted()) {
       share_data();
-    } else {
-      is_merging_ = shared_data_->has_found_copies();
+    } else if (shared_data_->has_found_copies()) {
+      runtime_.enter(DataPhase::merging);
     }
-    cluster_->set_keys(held_keys(*this));
-    cluster_->set_loading(false);
+    runtime_.cluster()->set_keys(held_keys(modules_));
+    runtime_.cluster()->set_loading(false);
   }
-  if (!is_merging_) tell_ready();
+  if (!runtime_.is_merging()) tell_ready();
   // It may take as long as until other members are there.
-  edge_.on_serving();
+  runtime_.edge().on_serving();
 }
 
-void Node::tell_ready() { log_.write(LogLevel::notice, "Ready to accept connections"); }
+void Node::tell_ready() { runtime_.log().write(LogLevel::notice, "Ready to accept connections"); }
 
 void Node::share_data() {
   shared_data_->begin();
-  serves_shared_data_ = true;
-  notifications_.name_one_database();
-  tracking_.follow_others();
-  is_merging_ = cluster_->map().is_merging();
+  modules_.shared_data = shared_data_.get();
+  runtime_.serve(shared_data_->replication());
+  connections_.serve(shared_data_->backpressure());
+  exec_.serve(shared_data_->router());
+  runtime_.enter(runtime_.cluster()->map().is_merging() ? DataPhase::merging : DataPhase::ready);
 }
 
 // Members that have answered from their own keys may begin to bring them together while they run,
 // and all of them see in the map when that is over.
 void Node::look_for_merge() {
-  if (!shared_data_ || !has_loaded_ || sealed_) return;
-  if (!serves_shared_data_) {
-    if (stopping_ || !shared_data_->is_wanted()) return;
+  if (!shared_data_ || runtime_.data_phase() < DataPhase::merging || runtime_.is_sealed()) return;
+  if (shared_data() == nullptr) {
+    if (runtime_.is_stopping() || !shared_data_->is_wanted()) return;
     // What clients have begun was about other data.
-    for (Session* session : clients_.all()) session->close_now();
+    for (Session* session : connections_.clients().all()) session->close_now();
     share_data();
-    outbox_.end_turn();
-    if (!is_merging_) tell_ready();
-  } else if (is_merging_ && !cluster_->map().is_merging()) {
-    is_merging_ = false;
+    storage_.outbox().end_turn();
+    if (!runtime_.is_merging()) tell_ready();
+  } else if (runtime_.is_merging() && !runtime_.cluster()->map().is_merging()) {
+    runtime_.enter(DataPhase::ready);
     shared_data_->handover().end();
     tell_ready();
   }
-}
-
-// Expiry, eviction and defragmentation by themselves: not while the data is loaded, nor when its
-// changes can't be kept.
-bool Node::may_change_data() const {
-  if (is_loading() || sealed_) return false;
-  return !durability_.log_fails();
 }
 
 }  // namespace quoris::server

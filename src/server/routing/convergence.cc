@@ -5,11 +5,12 @@
 #include <utility>
 
 #include "base/units.h"
-#include "server/node/node.h"
+#include "server/connection/connections.h"
 #include "server/routing/far_request.h"
 #include "server/routing/gathering.h"
 #include "server/routing/router.h"
 #include "server/routing/shared_data.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
@@ -31,21 +32,21 @@ bool cannot_tell(const Gathering::Part& part) {
 
 void Convergence::wait(Session& session, int64_t timeout_ms) {
   const auto waiter = std::make_shared<Waiter>();
-  waiter->slot = node_.replies().open_slot(session);
+  waiter->slot = connections_.replies().open_slot(session);
   const auto partitions = static_cast<uint16_t>(router_.partitions());
   for (uint16_t i = 0; i < partitions; ++i) waiter->left.push_back(PartitionIndex{i});
-  node_.replies().hold(session);
+  connections_.replies().hold(session);
   ask(waiter, waiter->left.size());
   if (timeout_ms <= 0) {
-    return node_.shared_data()->isolation().watch_wait(
+    return shared_.isolation().watch_wait(
         session, [this, waiter](std::string_view error) { answer(*waiter, error); });
   }
-  static_cast<void>(node_.env().timers.schedule(static_cast<uint64_t>(timeout_ms) * kUsPerMs,
-                                                [this, waiter] { answer(*waiter, ":0\r\n"); }));
+  static_cast<void>(runtime_.env().timers.schedule(static_cast<uint64_t>(timeout_ms) * kUsPerMs,
+                                                   [this, waiter] { answer(*waiter, ":0\r\n"); }));
 }
 
 void Convergence::ask(const Shared& waiter, size_t count) {
-  Session* const session = node_.clients().find(waiter->slot.session);
+  Session* const session = connections_.clients().find(waiter->slot.session);
   if (session == nullptr || waiter->is_answered) return;
   const auto gathering =
       Gathering::of(count, [this, waiter](const std::vector<Gathering::Part>& parts) {
@@ -60,7 +61,7 @@ void Convergence::ask(const Shared& waiter, size_t count) {
         if (waiter->left.empty()) return answer(*waiter, ":1\r\n");
         if (were_well) return ask(waiter, waiter->left.size());
         static_cast<void>(
-            node_.env().timers.schedule(kAskCopiesAgainUs, [this, waiter] { ask(waiter, 1); }));
+            runtime_.env().timers.schedule(kAskCopiesAgainUs, [this, waiter] { ask(waiter, 1); }));
       });
   const std::string content = FarRequestWriter(FarKind::in_line, *session).take();
   for (size_t i = 0; i < count; ++i) {
@@ -70,7 +71,7 @@ void Convergence::ask(const Shared& waiter, size_t count) {
 
 void Convergence::answer(Waiter& waiter, std::string_view reply) {
   if (std::exchange(waiter.is_answered, true)) return;
-  node_.replies().fill(waiter.slot, reply);
+  connections_.replies().fill(waiter.slot, reply);
 }
 
 }  // namespace quoris::server

@@ -18,12 +18,15 @@
 
 namespace quoris::server {
 
-class Node;
+class Connections;
 class Router;
+class Runtime;
+class SharedData;
 
 class Convergence {
  public:
-  Convergence(Node& node, Router& router) : node_(node), router_(router) {}
+  Convergence(Runtime& runtime, Connections& connections, SharedData& shared, Router& router)
+      : runtime_(runtime), connections_(connections), shared_(shared), router_(router) {}
 
   // Answers 1 once it is so, or 0 when the time is up. 0 ms: never. An error if a primary can't
   // tell.
@@ -42,7 +45,9 @@ class Convergence {
   void ask(const Shared& waiter, size_t count);
   void answer(Waiter& waiter, std::string_view reply);
 
-  Node& node_;
+  Runtime& runtime_;
+  Connections& connections_;
+  SharedData& shared_;
   Router& router_;
 };
 

@@ -6,12 +6,13 @@
 
 #include "base/units.h"
 #include "cluster/member/member.h"
-#include "server/node/node.h"
+#include "server/connection/connections.h"
 #include "server/routing/far_request.h"
 #include "server/routing/gathering.h"
 #include "server/routing/merging.h"
 #include "server/routing/router.h"
 #include "server/routing/shared_data.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
@@ -26,22 +27,22 @@ void CopyWait::write_reply(resp::ReplyWriter& reply, const CopyCount& count) con
 void CopyCounts::wait(Session& session, const CopyWait& request) {
   const int64_t timeout_ms = request.timeout_ms;
   const auto waiter = std::make_shared<Waiter>();
-  waiter->slot = node_.replies().open_slot(session);
+  waiter->slot = connections_.replies().open_slot(session);
   waiter->request = request;
-  node_.replies().hold(session);
+  connections_.replies().hold(session);
   ask(waiter, Level::quorum);
   if (timeout_ms <= 0) {
-    return node_.shared_data()->isolation().watch_wait(
-        session, [this, waiter](std::string_view error) {
-          if (!std::exchange(waiter->is_answered, true)) node_.replies().fill(waiter->slot, error);
-        });
+    return shared_.isolation().watch_wait(session, [this, waiter](std::string_view error) {
+      if (!std::exchange(waiter->is_answered, true))
+        connections_.replies().fill(waiter->slot, error);
+    });
   }
-  static_cast<void>(node_.env().timers.schedule(static_cast<uint64_t>(timeout_ms) * kUsPerMs,
-                                                [this, waiter] { answer(*waiter); }));
+  static_cast<void>(runtime_.env().timers.schedule(static_cast<uint64_t>(timeout_ms) * kUsPerMs,
+                                                   [this, waiter] { answer(*waiter); }));
 }
 
 void CopyCounts::ask(const std::shared_ptr<Waiter>& waiter, Level level) {
-  Session* const session = node_.clients().find(waiter->slot.session);
+  Session* const session = connections_.clients().find(waiter->slot.session);
   if (session == nullptr || waiter->is_answered) return;
   const std::vector<PartitionIndex> partitions = router_.asked_partitions(*session);
   if (partitions.empty()) return;
@@ -50,7 +51,7 @@ void CopyCounts::ask(const std::shared_ptr<Waiter>& waiter, Level level) {
                     [this, waiter, level, partitions](const std::vector<Gathering::Part>& parts) {
                       if (error_of(parts, false)) return ask(waiter, level);
                       if (!waiter->request.needs_fsync) return on_confirmed(waiter, level);
-                      waiter->tally.emplace(node_.cluster()->map(), partitions);
+                      waiter->tally.emplace(runtime_.cluster()->map(), partitions);
                       ask_for_fsync(waiter);
                     });
   constexpr std::string_view kSize = "DBSIZE";
@@ -64,7 +65,7 @@ void CopyCounts::ask(const std::shared_ptr<Waiter>& waiter, Level level) {
 
 void CopyCounts::on_confirmed(const std::shared_ptr<Waiter>& waiter, Level level) {
   size_t copies = topology::kReplicationFactorMax;
-  for (const topology::Partition& partition : node_.cluster()->map().partitions) {
+  for (const topology::Partition& partition : runtime_.cluster()->map().partitions) {
     copies = std::min(copies, partition.replicas.size());
   }
   const size_t have_it = level == Level::all ? copies : copies / 2 + 1;
@@ -79,19 +80,19 @@ void CopyCounts::on_confirmed(const std::shared_ptr<Waiter>& waiter, Level level
 void CopyCounts::ask_for_fsync(const std::shared_ptr<Waiter>& waiter) {
   constexpr unsigned kDoublingsMax = 5;
   constexpr uint64_t kFirstPauseUs = 10 * kUsPerMs;
-  if (node_.clients().find(waiter->slot.session) == nullptr || waiter->is_answered) return;
+  if (connections_.clients().find(waiter->slot.session) == nullptr || waiter->is_answered) return;
   const unsigned doublings = std::min(waiter->fsync_rounds++, kDoublingsMax);
   const auto on_reports = [this, waiter, doublings](const std::vector<std::string>& answers) {
     QUORIS_ASSERT(waiter->tally.has_value());
     waiter->known = waiter->tally->count(answers);
     if (waiter->request.is_met_by(waiter->known)) return answer(*waiter);
-    static_cast<void>(node_.env().timers.schedule(kFirstPauseUs << doublings,
-                                                  [this, waiter] { ask_for_fsync(waiter); }));
+    static_cast<void>(runtime_.env().timers.schedule(kFirstPauseUs << doublings,
+                                                     [this, waiter] { ask_for_fsync(waiter); }));
   };
-  Inquiries& inquiries = node_.shared_data()->inquiries();
+  Inquiries& inquiries = shared_.inquiries();
   // Release 0.1.0 treats this question as a malformed message and closes the link.
   std::vector<NodeNumber> nodes = inquiries.answering_nodes();
-  for (const NodeNumber older : node_.cluster()->members_of_first_release()) {
+  for (const NodeNumber older : runtime_.cluster()->members_of_first_release()) {
     std::erase(nodes, older);
   }
   inquiries.ask(member::Word::Kind::fsync, {}, nodes, on_reports,
@@ -103,7 +104,7 @@ void CopyCounts::answer(Waiter& waiter) {
   ByteChain bytes;
   resp::ReplyWriter reply(bytes, resp::Protocol::resp2);  // integers and arrays are alike in RESP3
   waiter.request.write_reply(reply, waiter.known);
-  node_.replies().fill(waiter.slot, std::move(bytes));
+  connections_.replies().fill(waiter.slot, std::move(bytes));
 }
 
 }  // namespace quoris::server

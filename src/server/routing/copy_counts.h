@@ -15,8 +15,10 @@
 
 namespace quoris::server {
 
-class Node;
+class Connections;
 class Router;
+class Runtime;
+class SharedData;
 
 // The arguments of WAIT or WAITAOF.
 struct CopyWait {
@@ -33,7 +35,8 @@ struct CopyWait {
 
 class CopyCounts {
  public:
-  CopyCounts(Node& node, Router& router) : node_(node), router_(router) {}
+  CopyCounts(Runtime& runtime, Connections& connections, SharedData& shared, Router& router)
+      : runtime_(runtime), connections_(connections), shared_(shared), router_(router) {}
 
   // Answers the session once enough copies have it all, or the time is up.
   void wait(Session& session, const CopyWait& request);
@@ -53,7 +56,9 @@ class CopyCounts {
   void ask_for_fsync(const std::shared_ptr<Waiter>& waiter);
   void answer(Waiter& waiter);
 
-  Node& node_;
+  Runtime& runtime_;
+  Connections& connections_;
+  SharedData& shared_;
   Router& router_;
 };
 

@@ -7,15 +7,18 @@
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "base/units.h"
+#include "cluster/member/replication.h"
 #include "command/errors.h"
-#include "server/admin/commands/admin_commands.h"
+#include "server/exec/debug_object.h"
+#include "server/exec/exec.h"
 #include "server/exec/expiring_reads.h"
 #include "server/exec/link_gate.h"
 #include "server/exec/wait_again.h"
-#include "server/interop/replicaof/repeats.h"
-#include "server/node/node.h"
+#include "server/exec/watching.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
@@ -91,46 +94,46 @@ class FarClientRuns {
 }  // namespace
 
 void Executor::begin(FarRequestReader& request, PartitionIndex partition, ForwardedCaller& caller) {
-  QUORIS_ASSERT(node_.knows_time());  // the first lease has waited for it
+  QUORIS_ASSERT(runtime_.knows_time());  // the first lease has waited for it
   caller.db = DbIndex{raw(partition)};
   caller.protocol = request.protocol();
   caller.no_touch = request.no_touch();
   if (request.user()) [[unlikely]]
-    caller.bound_by = node_.rights().rules_of(*request.user());
-  node_.dispatcher().begin_batch();
+    caller.bound_by = exec_.rights().rules_of(*request.user());
+  exec_.dispatcher().begin_batch();
 }
 
 void Executor::execute(PartitionIndex partition, std::string_view content, std::string& reply) {
   // Many short requests in one frame hold the loop as long as one slow command does.
-  if (node_.dispatcher().clock_ns() > breathed_ns_ + kNsPerMs) {
-    breathed_ns_ = node_.dispatcher().clock_ns();
-    node_.breather().breathe();
+  if (exec_.dispatcher().clock_ns() > breathed_ns_ + kNsPerMs) {
+    breathed_ns_ = exec_.dispatcher().clock_ns();
+    runtime_.breather().breathe();
   }
   FarRequestReader request(content);
-  const FarClientRuns client(node_.tracking(), {.node = origin_, .client = request.client()});
+  const FarClientRuns client(exec_.tracking(), {.node = origin_, .client = request.client()});
   if (request.trace() != 0) [[unlikely]]
     return run_traced(request, partition, reply);
   run(request, partition, reply);
 }
 
 void Executor::run_traced(FarRequestReader& request, PartitionIndex partition, std::string& reply) {
-  const member::Replication& replication = node_.shared_data()->replication();
+  const member::Replication& replication = *runtime_.replication();
   const uint64_t before = replication.copy(partition).place.count;
-  TracedRuns& runs = node_.tracer().runs();
+  TracedRuns& runs = shared_.tracer().runs();
   const uint64_t number = runs.begin(origin_, request.trace(), partition);
   run(request, partition, reply);
   runs.end(number, replication.copy(partition).place.count != before);
 }
 
-bool Executor::has_only_read() const { return node_.dispatcher().has_only_read(); }
+bool Executor::has_only_read() const { return exec_.dispatcher().has_only_read(); }
 
-uint64_t Executor::take_traced() { return node_.tracer().runs().take_last(); }
+uint64_t Executor::take_traced() { return shared_.tracer().runs().take_last(); }
 
-void Executor::on_answered(uint64_t run) { node_.tracer().runs().note_answered(run); }
+void Executor::on_answered(uint64_t run) { shared_.tracer().runs().note_answered(run); }
 
-member::Asker Executor::asker() const { return node_.tracking().asker(); }
+member::Asker Executor::asker() const { return exec_.tracking().asker(); }
 
-void Executor::on_changed(const member::Changed& changed) { node_.tracking().on_changed(changed); }
+void Executor::on_changed(const member::Changed& changed) { exec_.tracking().on_changed(changed); }
 
 void Executor::run_from_link(FarRequestReader& request, PartitionIndex partition,
                              std::string& reply) {
@@ -143,7 +146,8 @@ void Executor::run_from_link(FarRequestReader& request, PartitionIndex partition
     const auto answer = decode_fields<TransactionAnswer>(inner_reply);
     return answer && (answer->ran || !is_passing_refusal(answer->replies.front()));
   };
-  reply = encode_fields(admit_link_request(node_, DbIndex{raw(partition)}, *stamp, run_inner));
+  reply = encode_fields(
+      admit_link_request(runtime_, storage_, DbIndex{raw(partition)}, *stamp, run_inner));
 }
 
 void Executor::run(FarRequestReader& request, PartitionIndex partition, std::string& reply,
@@ -157,13 +161,13 @@ void Executor::run(FarRequestReader& request, PartitionIndex partition, std::str
   if (request.kind() == FarKind::transaction) return run_transaction(request, caller, reply);
   if (request.kind() == FarKind::taker) return run_taker(request, caller, reply);
   if (request.kind() == FarKind::in_line) {
-    if (node_.shared_data()->replication().has_all_copies(partition)) reply = kInLine;
+    if (runtime_.replication()->has_all_copies(partition)) reply = kInLine;
     return;
   }
   ByteChain bytes;
   resp::ReplyWriter writer(bytes, caller.protocol);
   if (request.kind() == FarKind::debug_object) {
-    write_debug_object(node_, caller.db, request.word(), writer);
+    write_debug_object(runtime_, storage_, caller.db, request.word(), writer);
   } else {
     run_command(request, caller, writer);
   }
@@ -180,9 +184,10 @@ bool Executor::read(PartitionIndex partition, std::string_view content, std::str
   run_command(request, caller, writer, command::readonly);
   bytes.copy_to(reply);
   const command::Command* const command =
-      arguments_.empty() ? nullptr : node_.commands().find_original_request(arguments_);
+      arguments_.empty() ? nullptr : runtime_.commands().find_original_request(arguments_);
   if (command == nullptr || !command->arity_fits(arguments_.size())) return true;
-  if (!meets_expired(node_.store().db(caller.db), *command, arguments_, node_.data_time_ms())) {
+  if (!meets_expired(storage_.store().db(caller.db), *command, arguments_,
+                     runtime_.data_time_ms())) {
     return true;
   }
   QUORIS_REACHED("server: a replica leaves the read of an expired key to the primary");
@@ -191,27 +196,27 @@ bool Executor::read(PartitionIndex partition, std::string_view content, std::str
 
 void Executor::settle(const member::Ticket& ticket, PartitionIndex partition,
                       member::Outcome outcome, std::string&& content) {
-  node_.shared_data()->router().settle(ticket, partition, outcome, std::move(content));
+  shared_.router().settle(ticket, partition, outcome, std::move(content));
 }
 
 void Executor::run_command(FarRequestReader& request, ForwardedCaller& caller,
                            resp::ReplyWriter& reply, uint32_t needs) {
   request.words(arguments_);
   const command::Command* command =
-      arguments_.empty() ? nullptr : node_.commands().find_original_request(arguments_);
+      arguments_.empty() ? nullptr : runtime_.commands().find_original_request(arguments_);
   // Only a node with another version asks for what this one doesn't have.
   if (command == nullptr || command->spec->handler == nullptr ||
       !command->arity_fits(arguments_.size()) || (command->flags & needs) != needs) {
     return reply.error(command::errors::kNotKnownThere);
   }
-  node_.dispatcher().run_for(caller, *command, arguments_, reply);
+  exec_.dispatcher().run_for(caller, *command, arguments_, reply);
 }
 
 void Executor::run_taker(FarRequestReader& request, ForwardedCaller& caller, std::string& reply) {
   TakerAnswer answer;
   const NodeNumber asker{static_cast<uint16_t>(request.number())};
   const uint64_t awaited = request.number();
-  NotingBlocker blocker(node_.shared_data()->router().waits(), asker, caller.db, arguments_, answer,
+  NotingBlocker blocker(shared_.router().waits(), asker, caller.db, arguments_, answer,
                         awaited != 0);
   caller.blocker = &blocker;
   ByteChain bytes;
@@ -221,10 +226,10 @@ void Executor::run_taker(FarRequestReader& request, ForwardedCaller& caller, std
     arguments_.clear();
     const std::string_view key = request.word();
     const bool is_stream = awaited == raw(store::Type::stream) + uint64_t{1};
-    store::Keyspace& keyspace = node_.store().db(caller.db);
+    store::Keyspace& keyspace = storage_.store().db(caller.db);
     const store::Entry* const entry = keyspace.find(keyspace.hashed(key));
     const bool is_filled = entry != nullptr && raw(entry->type()) + uint64_t{1} == awaited &&
-                           !entry->is_expired(node_.now_ms());
+                           !entry->is_expired(runtime_.now_ms());
     if (!is_filled && !is_stream) {
       blocker.wait({.keys = {&key, 1}, .type = static_cast<store::Type>(awaited - 1)});
       reply = encode_fields(answer);
@@ -239,7 +244,7 @@ void Executor::run_taker(FarRequestReader& request, ForwardedCaller& caller, std
 void Executor::run_transaction(FarRequestReader& request, ForwardedCaller& caller,
                                std::string& reply) {
   WatchedKeys watched;
-  const store::Keyspace& keyspace = node_.store().db(caller.db);
+  const store::Keyspace& keyspace = storage_.store().db(caller.db);
   for (uint64_t left = request.number(); left > 0 && request.is_good(); --left) {
     const std::string_view key = request.word();
     watched.add(caller.db, keyspace.hashed(key), store::Version{request.number()});
@@ -248,18 +253,18 @@ void Executor::run_transaction(FarRequestReader& request, ForwardedCaller& calle
   while (request.is_good() && !request.at_end()) {
     request.words(arguments_);
     const command::Command* command =
-        arguments_.empty() ? nullptr : node_.commands().find_original_request(arguments_);
+        arguments_.empty() ? nullptr : runtime_.commands().find_original_request(arguments_);
     if (command == nullptr || command->spec->handler == nullptr ||
         !command->arity_fits(arguments_.size())) {
       break;
     }
-    transaction.add(*command, arguments_, node_.scripts().flags_of(*command, arguments_));
+    transaction.add(*command, arguments_, exec_.scripts().flags_of(*command, arguments_));
   }
   ByteChain bytes;
   resp::ReplyWriter writer(bytes, caller.protocol);
   std::vector<size_t> ends;
   if (request.is_good() && request.at_end()) {
-    node_.dispatcher().run_for(caller, transaction, watched, writer, &ends);
+    exec_.dispatcher().run_for(caller, transaction, watched, writer, &ends);
   } else {
     writer.error(command::errors::kNotKnownThere);
   }
@@ -282,19 +287,19 @@ void Executor::run_transaction(FarRequestReader& request, ForwardedCaller& calle
 
 void Executor::take_writes(FarRequestReader& request, PartitionIndex partition,
                            std::string& reply) {
-  if (node_.shared_data()->replication().own_keys().take(partition, request.word())) return;
+  if (runtime_.replication()->own_keys().take(partition, request.word())) return;
   reply = "no writes";
-  node_.log().write(LogLevel::warning,
-                    "cluster: writes that another node gave to partition {} make no sense",
-                    raw(partition));
+  runtime_.log().write(LogLevel::warning,
+                       "cluster: writes that another node gave to partition {} make no sense",
+                       raw(partition));
 }
 
 void Executor::tell_versions(FarRequestReader& request, DbIndex db, std::string& reply) {
-  const store::Keyspace& keyspace = node_.store().db(db);
+  const store::Keyspace& keyspace = storage_.store().db(db);
   request.words(arguments_);
   std::vector<uint64_t> versions;
   for (const std::string_view key : arguments_) {
-    versions.push_back(raw(version_now(node_, db, keyspace.hashed(key))));
+    versions.push_back(raw(version_now(exec_, db, keyspace.hashed(key))));
   }
   reply = encode_fields(versions);
 }

@@ -13,11 +13,15 @@
 
 namespace quoris::server {
 
-class Node;
+class Exec;
+class Runtime;
+class SharedData;
+class Storage;
 
 class Executor final : public member::Executor {
  public:
-  explicit Executor(Node& node) : node_(node) {}
+  Executor(Runtime& runtime, Storage& storage, Exec& exec, SharedData& shared)
+      : runtime_(runtime), storage_(storage), exec_(exec), shared_(shared) {}
 
   void execute(PartitionIndex partition, std::string_view content, std::string& reply) override;
   [[nodiscard]] bool read(PartitionIndex partition, std::string_view content,
@@ -56,7 +60,10 @@ class Executor final : public member::Executor {
   // The same for a request that is traced.
   void run_traced(FarRequestReader& request, PartitionIndex partition, std::string& reply);
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
+  Exec& exec_;
+  SharedData& shared_;
   NodeNumber origin_{0};  // of the request that runs
   uint64_t breathed_ns_ = 0;
   std::vector<std::string_view> arguments_;

@@ -7,10 +7,13 @@
 
 #include "base/field_codec.h"
 #include "command/errors.h"
-#include "server/node/node.h"
+#include "server/connection/connections.h"
+#include "server/exec/exec.h"
 #include "server/routing/gathering.h"
 #include "server/routing/router.h"
 #include "server/routing/sort_patterns.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
@@ -35,14 +38,14 @@ const access::User* user_of_queue(Session& session) {
 }
 
 // Watches `keys` at the versions that their primary has reported in `part`.
-void add_watched(Node& node, WatchedKeys& watched, std::span<const std::string> keys,
+void add_watched(Storage& storage, WatchedKeys& watched, std::span<const std::string> keys,
                  const Gathering::Part& part) {
   std::vector<uint64_t> versions;
   FieldReader reader(part.reply);
   const bool is_answer = part.outcome == member::Outcome::done && reader.get(versions);
   if (!is_answer || versions.size() != keys.size()) return watched.spoil();
   for (size_t i = 0; i < keys.size(); ++i) {
-    const store::HashedKey key = node.store().db(DbIndex{0}).hashed(keys[i]);
+    const store::HashedKey key = storage.store().db(DbIndex{0}).hashed(keys[i]);
     if (watched.contains(DbIndex{0}, key)) continue;
     watched.add(DbIndex{0}, key, store::Version{versions[i]});
   }
@@ -60,20 +63,22 @@ void FarTransactions::watch(Session& session, std::span<const std::string_view> 
   std::vector<std::vector<std::string>> asked;
   asked.reserve(shares.size());
   for (auto& [partition, share] : shares) asked.push_back(share);
-  const SlotId slot = node_.replies().open_slot(session);
-  node_.replies().hold(session);
-  const auto gathering = Gathering::of(shares.size(), [this, slot,
-                                                       asked](std::vector<Gathering::Part>& parts) {
-    // Not by the replies: they are binary, and one may begin like an error.
-    const auto failed = std::ranges::find_if(
-        parts, [](const Gathering::Part& part) { return part.outcome != member::Outcome::done; });
-    if (Session* const watcher = node_.clients().find(slot.session)) {
-      for (size_t i = 0; i < parts.size(); ++i) {
-        add_watched(node_, watcher->watched(), asked[i], parts[i]);
-      }
-    }
-    node_.replies().fill(slot, failed == parts.end() ? "+OK\r\n" : std::string_view(failed->reply));
-  });
+  const SlotId slot = connections_.replies().open_slot(session);
+  connections_.replies().hold(session);
+  const auto gathering =
+      Gathering::of(shares.size(), [this, slot, asked](std::vector<Gathering::Part>& parts) {
+        // Not by the replies: they are binary, and one may begin like an error.
+        const auto failed = std::ranges::find_if(parts, [](const Gathering::Part& part) {
+          return part.outcome != member::Outcome::done;
+        });
+        if (Session* const watcher = connections_.clients().find(slot.session)) {
+          for (size_t i = 0; i < parts.size(); ++i) {
+            add_watched(storage_, watcher->watched(), asked[i], parts[i]);
+          }
+        }
+        connections_.replies().fill(
+            slot, failed == parts.end() ? "+OK\r\n" : std::string_view(failed->reply));
+      });
   size_t index = 0;
   for (const auto& [partition, share] : shares) {
     FarRequestWriter request(FarKind::versions, session);
@@ -144,19 +149,19 @@ bool FarTransactions::execute(Session& session, resp::ReplyWriter& reply) {
   session.transaction()->for_each([&](const command::Command& command, auto arguments) {
     const size_t place = next++;
     if (!is_about_data(command)) return;
-    std::string error = node_.rights().refusal(session, Rights::Way::in_exec, command, arguments);
+    std::string error = exec_.rights().refusal(session, Rights::Way::in_exec, command, arguments);
     if (!error.empty()) {
       answered->refused.emplace(place, std::move(error));
       return;
     }
-    request.words(node_.scripts().for_others(command, arguments, scratch));
+    request.words(exec_.scripts().for_others(command, arguments, scratch));
     is_read = is_read && !command.may_change_data();
   });
   answered->transaction = std::move(*session.transaction());
   session.end_transaction();
   session.unwatch();
-  answered->slot = node_.replies().open_slot(session);
-  node_.replies().hold(session);
+  answered->slot = connections_.replies().open_slot(session);
+  connections_.replies().hold(session);
   auto ended = [this, answered](member::Outcome outcome, std::string&& reply_bytes) {
     FieldReader reader(reply_bytes);
     const bool is_answer = outcome == member::Outcome::done && reader.get(answered->answer);
@@ -173,7 +178,8 @@ bool FarTransactions::execute(Session& session, resp::ReplyWriter& reply) {
 
 void FarTransactions::finish(Answered& answered) {
   if (!answered.answer.ran) {
-    return node_.replies().fill(answered.slot, std::string_view(answered.answer.replies.front()));
+    return connections_.replies().fill(answered.slot,
+                                       std::string_view(answered.answer.replies.front()));
   }
   if (answered.answer.replies.size() != answered.transaction.queue.size()) {
     waiting_.push_back(std::move(answered));
@@ -182,22 +188,22 @@ void FarTransactions::finish(Answered& answered) {
   ByteChain all;
   all.append('*' + std::to_string(answered.answer.replies.size()) + "\r\n");
   for (const std::string& one : answered.answer.replies) all.append(one);
-  node_.replies().fill(answered.slot, std::move(all));
+  connections_.replies().fill(answered.slot, std::move(all));
 }
 
 void FarTransactions::run_waiting() {
   std::vector<Answered> waiting;
   waiting.swap(waiting_);
   for (Answered& answered : waiting) {
-    Session* const session = node_.clients().find(answered.slot.session);
+    Session* const session = connections_.clients().find(answered.slot.session);
     if (session == nullptr) continue;
     ByteChain all;
-    node_.outbox().begin();
+    storage_.outbox().begin();
     session->set_in_exec(true);
     run_here(*session, answered, all);
     session->set_in_exec(false);
-    node_.outbox().end();
-    node_.replies().fill(answered.slot, std::move(all));
+    storage_.outbox().end();
+    connections_.replies().fill(answered.slot, std::move(all));
   }
 }
 
@@ -210,9 +216,9 @@ void FarTransactions::run_here(Session& session, Answered& answered, ByteChain& 
     const auto refused = answered.refused.find(place++);
     if (refused != answered.refused.end()) {
       reply.error(refused->second);
-      node_.count_error(reply.last_error_code());
+      runtime_.count_error(reply.last_error_code());
     } else if (!is_about_data(command)) {
-      node_.dispatcher().call_queued(session, command, arguments, reply);
+      exec_.dispatcher().call_queued(session, command, arguments, reply);
     } else if (next != answered.answer.replies.end()) {
       reply.raw(*next++);
     }

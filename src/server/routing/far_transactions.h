@@ -19,13 +19,22 @@
 
 namespace quoris::server {
 
-class Node;
+class Connections;
+class Exec;
 class Router;
+class Runtime;
 class Session;
+class Storage;
 
 class FarTransactions {
  public:
-  FarTransactions(Node& node, Router& router) : node_(node), router_(router) {}
+  FarTransactions(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec,
+                  Router& router)
+      : runtime_(runtime),
+        storage_(storage),
+        connections_(connections),
+        exec_(exec),
+        router_(router) {}
 
   // WATCH: the connection goes on when the versions are known.
   void watch(Session& session, std::span<const std::string_view> keys);
@@ -54,7 +63,10 @@ class FarTransactions {
   void finish(Answered& answered);
   void run_here(Session& session, Answered& answered, ByteChain& out);
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
+  Connections& connections_;
+  Exec& exec_;
   Router& router_;
   std::vector<Answered> waiting_;
 };

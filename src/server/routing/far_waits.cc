@@ -11,10 +11,11 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "command/errors.h"
-#include "server/interop/replicaof/replicaof.h"
-#include "server/node/node.h"
+#include "server/connection/connections.h"
+#include "server/exec/exec.h"
 #include "server/routing/router.h"
 #include "server/routing/shared_data.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
@@ -27,13 +28,13 @@ constexpr uint64_t kAskAgainUs = 1'000'000;
 constexpr uint64_t kRetryClaimsUs = 100'000;
 
 // The error for a client whose user may no longer do what it waits for. Empty: he may.
-std::string refusal_of_waiter(Node& node, const Session& session,
+std::string refusal_of_waiter(Runtime& runtime, Exec& exec, const Session& session,
                               const std::vector<std::string>& words) {
   if (session.bound_by == nullptr) return {};
   const std::vector<std::string_view> request(words.begin(), words.end());
-  const command::Command* const command = node.commands().find_original_request(request);
+  const command::Command* const command = runtime.commands().find_original_request(request);
   const std::string refusal =
-      node.rights().refusal(session, Rights::Way::direct, *command, request);
+      exec.rights().refusal(session, Rights::Way::direct, *command, request);
   return refusal.empty() ? refusal : fmt::format("-{}\r\n", refusal);
 }
 
@@ -44,7 +45,7 @@ std::string refusal_of_waiter(Node& node, const Session& session,
 void FarWaits::ask(Session& session, PartitionIndex partition, const command::Command& command,
                    std::span<const std::string_view> arguments) {
   FarRequestWriter request(FarKind::taker, session);
-  request.number(raw(node_.cluster()->number()));
+  request.number(raw(runtime_.cluster()->number()));
   request.number(0);
   request.words(arguments);
   Wait wait{.ticket = ++last_ticket_,
@@ -56,8 +57,8 @@ void FarWaits::ask(Session& session, PartitionIndex partition, const command::Co
             .is_read = !command.may_change_data(),
             .is_muted = session.muted(),
             .reply = {}};
-  const SlotId slot = node_.replies().open_slot(session);
-  node_.replies().hold(session);
+  const SlotId slot = connections_.replies().open_slot(session);
+  connections_.replies().hold(session);
   const bool is_read = wait.is_read;
   beginning_.emplace(last_ticket_, std::move(wait));
   router_.ask(session, partition, is_read, request.take(),
@@ -76,8 +77,8 @@ void FarWaits::ask(Session& session, PartitionIndex partition, const command::Co
 }
 
 void FarWaits::begin(SlotId slot, Wait wait, const TakerAnswer& answer) {
-  node_.replies().fill(slot, std::string_view(answer.reply));
-  Session* const session = node_.clients().find(slot.session);
+  connections_.replies().fill(slot, std::string_view(answer.reply));
+  Session* const session = connections_.clients().find(slot.session);
   if (!answer.waits || session == nullptr || session->is_leaving() || session->is_blocked()) return;
   const SessionId id = slot.session;
   const uint64_t ticket = wait.ticket;
@@ -94,7 +95,7 @@ void FarWaits::begin(SlotId slot, Wait wait, const TakerAnswer& answer) {
   std::deque<std::string> for_line;
   if (!wait.is_reader()) for_line.swap(wait.filled);
   waits_.insert_or_assign(id, std::move(wait));
-  node_.clients().block(
+  connections_.clients().block(
       *session, 0,
       [this, id](resp::ReplyWriter& reply, UnblockReason reason) { end(id, reply, reason); },
       bytes);
@@ -109,12 +110,12 @@ void FarWaits::begin(SlotId slot, Wait wait, const TakerAnswer& answer) {
 }
 
 void FarWaits::end_after(uint64_t timeout_us, SessionId id, uint64_t ticket) {
-  static_cast<void>(node_.env().timers.schedule(timeout_us, [this, id, ticket] {
+  static_cast<void>(runtime_.env().timers.schedule(timeout_us, [this, id, ticket] {
     const auto found = waits_.find(id);
     if (found == waits_.end() || found->second.ticket != ticket) return;
-    node_.refresh_time();
+    runtime_.refresh_time();
     if (end_when_answered(id, UnblockReason::timeout)) return;
-    node_.clients().unblock(*node_.clients().find(id), UnblockReason::timeout);
+    connections_.clients().unblock(*connections_.clients().find(id), UnblockReason::timeout);
   }));
 }
 
@@ -131,13 +132,13 @@ void FarWaits::fail_all() {
     if (wait.is_read || !end_when_answered(id, UnblockReason::isolated)) failed.push_back(id);
   }
   for (const SessionId id : failed) {
-    node_.clients().unblock(*node_.clients().find(id), UnblockReason::isolated);
+    connections_.clients().unblock(*connections_.clients().find(id), UnblockReason::isolated);
   }
 }
 
 void FarWaits::look_again_later() {
   if (waits_.empty() || std::exchange(looks_again_, true)) return;
-  static_cast<void>(node_.env().timers.schedule(kAskAgainUs, [this] {
+  static_cast<void>(runtime_.env().timers.schedule(kAskAgainUs, [this] {
     looks_again_ = false;
     if (!QUORIS_PLANTED("server: a blocked client relies on notifications")) look_again();
     look_again_later();
@@ -146,7 +147,7 @@ void FarWaits::look_again_later() {
 
 void FarWaits::retry_claims_later() {
   if (std::exchange(retries_claims_, true)) return;
-  static_cast<void>(node_.env().timers.schedule(kRetryClaimsUs, [this] {
+  static_cast<void>(runtime_.env().timers.schedule(kRetryClaimsUs, [this] {
     retries_claims_ = false;
     const auto claims = [](const auto& each) { return !each.second.again.claim().empty(); };
     if (std::ranges::none_of(waits_, claims)) return;
@@ -160,9 +161,9 @@ void FarWaits::look_again(bool claims_only) {
   std::map<uint64_t, SessionId> asking;  // by ticket
   for (auto at = waits_.begin(); at != waits_.end(); ++at) {
     Wait& wait = at->second;
-    if (node_.clients().find(at->first)->is_leaving()) continue;
+    if (connections_.clients().find(at->first)->is_leaving()) continue;
     const bool claims = !wait.again.claim().empty();
-    if (claims ? node_.client_pause().is_on() : claims_only) continue;
+    if (claims ? runtime_.is_paused() : claims_only) continue;
     for (const size_t key : wait.keys) {
       if (wait.is_reader()) {
         wait.note_filled(wait.words[key]);
@@ -204,7 +205,7 @@ void FarWaits::wake_line(std::string_view key, const Line& line, uint64_t behind
     if (first != waits_.end() && wait.ticket > first->second.ticket) continue;
     if (wait.again.group() != line.group || wait.again.claim() != line.claim) continue;
     if (!wait.awaits(key)) continue;
-    if (wait.may_take() || !node_.clients().find(at->first)->is_leaving()) first = at;
+    if (wait.may_take() || !connections_.clients().find(at->first)->is_leaving()) first = at;
   }
   if (first == waits_.end()) return;
   first->second.note_filled(key);
@@ -240,28 +241,28 @@ std::vector<std::string_view> FarWaits::words_for(const Wait& wait, const std::s
 
 // Asks for the key that was filled first, which stands in place of all. One question at a time.
 void FarWaits::ask_again(SessionId id) {
-  Session* const session = node_.clients().find(id);
+  Session* const session = connections_.clients().find(id);
   const auto found = waits_.find(id);
   if (session == nullptr || found == waits_.end()) return;
   Wait& wait = found->second;
   if (wait.asks || (wait.filled.empty() && wait.unseen.empty())) return;
   if (session->is_leaving()) return;  // an element would be lost with it
-  if (!wait.is_read && node_.replica().refuses_writes_of(*session)) return;
+  if (!wait.is_read && runtime_.refuses_writes_of(*session)) return;
   wait.asks = true;
   wait.only_looks = wait.filled.empty();
   std::deque<std::string>& keys = wait.only_looks ? wait.unseen : wait.filled;
   wait.asked = std::move(keys.front());
   keys.pop_front();
-  std::string refusal = refusal_of_waiter(node_, *session, wait.words);
+  std::string refusal = refusal_of_waiter(runtime_, exec_, *session, wait.words);
   if (!refusal.empty()) {  // later: whoever waits behind him asks then, and may be refused as well
-    static_cast<void>(node_.env().timers.schedule(
+    static_cast<void>(runtime_.env().timers.schedule(
         0, [this, id, ticket = wait.ticket, refusal = std::move(refusal)]() mutable {
           on_answer(id, ticket, member::Outcome::uncertain, std::move(refusal));
         }));
     return;
   }
   FarRequestWriter request(FarKind::taker, *session);
-  request.number(raw(node_.cluster()->number()));
+  request.number(raw(runtime_.cluster()->number()));
   request.number(wait.type + uint64_t{1});
   request.word(wait.asked);
   auto ended = [this, id, ticket = wait.ticket](member::Outcome outcome, std::string&& reply) {
@@ -295,7 +296,8 @@ void FarWaits::on_answer(SessionId id, uint64_t ticket, member::Outcome outcome,
     // Its level lacks a copy, which those behind it may not need.
     wake_line(wait.asked, wait.line(), ticket);
   }
-  if (wait.over) return node_.clients().unblock(*node_.clients().find(id), *wait.over);
+  if (wait.over)
+    return connections_.clients().unblock(*connections_.clients().find(id), *wait.over);
   ask_again(id);
 }
 
@@ -308,7 +310,7 @@ void FarWaits::serve(SessionId id, std::string&& reply) {
   if (!wait.is_reader()) {
     for (const size_t index : wait.keys) keys.push_back(wait.words[index]);
   }
-  node_.clients().unblock(*node_.clients().find(id), UnblockReason::ready);
+  connections_.clients().unblock(*connections_.clients().find(id), UnblockReason::ready);
   // There may be more than it took.
   for (const std::string& key : keys) wake_line(key, line);
 }
@@ -319,9 +321,9 @@ void FarWaits::forget(SessionId id) {
   const Wait& wait = left.mapped();
   if (wait.is_reader()) return;
   // Where it was to ask, the next of the line does in the node's next turn.
-  News& news = node_.shared_data()->news();
-  if (wait.may_take()) news.tell_filled(node_.cluster()->number(), wait.asked);
-  for (const std::string& key : wait.filled) news.tell_filled(node_.cluster()->number(), key);
+  News& news = shared_.news();
+  if (wait.may_take()) news.tell_filled(runtime_.cluster()->number(), wait.asked);
+  for (const std::string& key : wait.filled) news.tell_filled(runtime_.cluster()->number(), key);
 }
 
 void FarWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason) {
@@ -331,7 +333,7 @@ void FarWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason)
   } else if (reason == UnblockReason::client_unblock) {
     reply.error(command::errors::kUnblocked);
   } else if (reason == UnblockReason::isolated) {
-    reply.error(router_.cut_off_error(*node_.clients().find(id)));
+    reply.error(router_.cut_off_error(*connections_.clients().find(id)));
   } else {
     reply.null_array();
   }
@@ -344,6 +346,7 @@ void FarWaits::note_interest(NodeNumber node, DbIndex db, std::span<const std::s
   for (const std::string_view key : keys) {
     if (interests_.size() >= kInterestsMax) return;
     interests_[{db, std::string(key)}].insert(node);
+    exec_.set_remote_waiters(this);
   }
 }
 
@@ -352,7 +355,8 @@ void FarWaits::key_filled(DbIndex db, std::string_view key) {
   if (found == interests_.end()) return;
   const std::set<NodeNumber> nodes = std::move(found->second);
   interests_.erase(found);
-  for (const NodeNumber node : nodes) node_.shared_data()->news().tell_filled(node, key);
+  if (interests_.empty()) exec_.set_remote_waiters(nullptr);
+  for (const NodeNumber node : nodes) shared_.news().tell_filled(node, key);
 }
 
 }  // namespace quoris::server

@@ -41,12 +41,21 @@
 
 namespace quoris::server {
 
-class Node;
+class Connections;
+class Exec;
 class Router;
+class Runtime;
+class SharedData;
 
 class FarWaits final : public store::KeyWaiters {
  public:
-  FarWaits(Node& node, Router& router) : node_(node), router_(router) {}
+  FarWaits(Runtime& runtime, Connections& connections, Exec& exec, SharedData& shared,
+           Router& router)
+      : runtime_(runtime),
+        connections_(connections),
+        exec_(exec),
+        shared_(shared),
+        router_(router) {}
 
   // --- where the client is ----------------------------------------------------------------------
   // REQUIRES: the session is not blocked.
@@ -75,9 +84,6 @@ class FarWaits final : public store::KeyWaiters {
 
   // --- where the keys are -----------------------------------------------------------------------
   void note_interest(NodeNumber node, DbIndex db, std::span<const std::string_view> keys);
-
-  // Null while nobody waits.
-  [[nodiscard]] store::KeyWaiters* listener() { return interests_.empty() ? nullptr : this; }
 
   // --- KeyWaiters
   void key_filled(DbIndex db, std::string_view key) override;
@@ -147,7 +153,10 @@ class FarWaits final : public store::KeyWaiters {
   void wake_line(std::string_view key, const Line& line, uint64_t behind = 0);
   void end_after(uint64_t timeout_us, SessionId id, uint64_t ticket);
 
-  Node& node_;
+  Runtime& runtime_;
+  Connections& connections_;
+  Exec& exec_;
+  SharedData& shared_;
   Router& router_;
   Waits waits_;
   uint64_t last_ticket_ = 0;

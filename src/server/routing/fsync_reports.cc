@@ -6,8 +6,10 @@
 
 #include "base/field_codec.h"
 #include "cluster/member/member.h"
-#include "server/node/node.h"
+#include "cluster/member/replication.h"
 #include "server/routing/shared_data.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 namespace {
@@ -32,14 +34,15 @@ struct FsyncReport {
       kFields{};
 };
 
-std::vector<ReplicaPosition> replica_positions(Node& node) {
-  const member::Replication& replication = node.shared_data()->replication();
+std::vector<ReplicaPosition> replica_positions(Runtime& runtime) {
+  const member::Replication& replication = *runtime.replication();
   std::vector<ReplicaPosition> positions;
   if (!replication.has_begun()) return positions;
-  for (size_t i = 0; i < node.shared_data()->partitions(); ++i) {
+  for (size_t i = 0; i < runtime.partitions(); ++i) {
     const PartitionIndex partition{static_cast<uint16_t>(i)};
     const member::CopyHere copy = replication.copy(partition);
-    const bool is_replica = std::ranges::count(copy.entry.replicas, node.cluster()->number()) > 0;
+    const bool is_replica =
+        std::ranges::count(copy.entry.replicas, runtime.cluster()->number()) > 0;
     if (!copy.is_whole || !(is_replica || copy.is_led)) continue;
     positions.push_back({.partition = partition,
                          .epoch = copy.entry.epoch,
@@ -93,11 +96,13 @@ CopyCount FsyncTally::count(const std::vector<std::string>& answers) {
   return targets_.empty() ? CopyCount{} : fewest;
 }
 
-void answer_fsync(Node& node, const member::Word& question) {
-  FsyncReport report{.node = node.cluster()->number(), .replicas = replica_positions(node)};
-  node.durability().sync([&node, question, report = std::move(report)](bool is_durable) mutable {
+void answer_fsync(Runtime& runtime, Storage& storage, SharedData& shared,
+                  const member::Word& question) {
+  FsyncReport report{.node = runtime.cluster()->number(), .replicas = replica_positions(runtime)};
+  storage.durability().sync([&inquiries = shared.inquiries(), question,
+                             report = std::move(report)](bool is_durable) mutable {
     report.is_durable = is_durable;
-    node.shared_data()->inquiries().answer(question, encode_fields(report));
+    inquiries.answer(question, encode_fields(report));
   });
 }
 

@@ -17,7 +17,9 @@
 
 namespace quoris::server {
 
-class Node;
+class Runtime;
+class SharedData;
+class Storage;
 
 // How many copies have a client's writes, in the partition that has the fewest.
 struct CopyCount {
@@ -46,6 +48,7 @@ class FsyncTally {
 };
 
 // Answers Word::Kind::fsync.
-void answer_fsync(Node& node, const member::Word& question);
+void answer_fsync(Runtime& runtime, Storage& storage, SharedData& shared,
+                  const member::Word& question);
 
 }  // namespace quoris::server

@@ -11,9 +11,9 @@
 #include "cluster/member/replication.h"
 #include "cluster/topology/cluster_views.h"
 #include "cluster/topology/merge.h"
-#include "server/node/node.h"
 #include "server/routing/far_request.h"
-#include "server/routing/shared_data.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
@@ -37,13 +37,13 @@ constexpr uint64_t kConnection = 0;
 
 void Handover::begin() {
   has_begun_ = true;
-  began_ns_ = logged_ns_ = node_.env().clock.monotonic_ns();
+  began_ns_ = logged_ns_ = runtime_.env().clock.monotonic_ns();
   keys_ = replication_.own_keys().size();
   if (keys_ == 0) return;
-  node_.log().write(LogLevel::notice,
-                    "cluster: handing over the {} keys that this node had of its own; data "
-                    "commands are answered with -LOADING until all members are through",
-                    keys_);
+  runtime_.log().write(LogLevel::notice,
+                       "cluster: handing over the {} keys that this node had of its own; data "
+                       "commands are answered with -LOADING until all members are through",
+                       keys_);
 }
 
 void Handover::go_on() {
@@ -58,7 +58,7 @@ void Handover::go_on() {
 }
 
 void Handover::end_turn() {
-  persistence::AppendLog* const log = node_.durability().log();
+  persistence::AppendLog* const log = storage_.durability().log();
   if (log != nullptr && log->synced() < log->appended()) log->request_sync();
 }
 
@@ -87,7 +87,7 @@ void Handover::offer_slice() {
 // The log has it behind what this node has taken itself.
 void Handover::remove_taken() {
   for (const std::vector<std::string>& keys : std::exchange(taken_, {})) {
-    replication_.own_keys().remove(keys, node_.data_time_ms());
+    replication_.own_keys().remove(keys, runtime_.data_time_ms());
   }
 }
 
@@ -95,26 +95,26 @@ void Handover::remove_taken() {
 
 // What others gave this node, too. Where no log is kept that takes a snapshot.
 bool Handover::is_safe() {
-  Durability& durability = node_.durability();
+  Durability& durability = storage_.durability();
   if (durability.directory() == nullptr) return true;
-  if (node_.values().appendonly) {
+  if (runtime_.values().appendonly) {
     return durability.log() != nullptr &&
            durability.log()->synced() >= durability.log()->appended();
   }
-  const bool rests = node_.env().clock.monotonic_ns() < save_at_ns_;
+  const bool rests = runtime_.env().clock.monotonic_ns() < save_at_ns_;
   if (is_saved_ || is_saving_ || rests) return is_saved_;
   is_saving_ = true;
   save([this](const Error* error) {
     is_saving_ = false;
     is_saved_ = error == nullptr;
     save_pause_ns_ = std::clamp(2 * save_pause_ns_, kSaveAgainNs, kSaveAgainMaxNs);
-    save_at_ns_ = node_.env().clock.monotonic_ns() + save_pause_ns_;
+    save_at_ns_ = runtime_.env().clock.monotonic_ns() + save_pause_ns_;
   });
   return false;
 }
 
 void Handover::save(Saving::Waiter done) {
-  Saving& saving = node_.durability().saving();
+  Saving& saving = storage_.durability().saving();
   if (saving.is_running()) {
     saving.schedule_another(Saving::Kind::snapshot, std::move(done));
   } else {
@@ -130,7 +130,7 @@ void Handover::declare() {
     return cluster_.propose(topology::handed_over(cluster_.number()),
                             [this](const member::ProposalResult&) { is_declaring_ = false; });
   }
-  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   if (now_ns < logged_ns_ + kLogProgressNs) return;
   std::string names;
   for (const NodeNumber number : topology::awaited_members(map)) {
@@ -139,31 +139,33 @@ void Handover::declare() {
                          topology::state_name(member.state));
   }
   if (names.empty() || !awaited_.may_log(names, now_ns)) return;
-  node_.log().write(LogLevel::notice,
-                    "cluster: data commands are answered with -LOADING until these have handed "
-                    "over their keys: {}. One that won't come back is given up with CLUSTER REMOVE "
-                    "<node> FORCE",
-                    names);
+  runtime_.log().write(
+      LogLevel::notice,
+      "cluster: data commands are answered with -LOADING until these have handed "
+      "over their keys: {}. One that won't come back is given up with CLUSTER REMOVE "
+      "<node> FORCE",
+      names);
 }
 
 void Handover::log_progress() {
-  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   if (now_ns < logged_ns_ + kLogProgressNs) return;
   logged_ns_ = now_ns;
   const uint64_t left = replication_.own_keys().size();
-  node_.log().write(LogLevel::notice, "cluster: {} of {} keys are handed over",
-                    keys_ - std::min(left, keys_), keys_);
+  runtime_.log().write(LogLevel::notice, "cluster: {} of {} keys are handed over",
+                       keys_ - std::min(left, keys_), keys_);
 }
 
 void Handover::end() {
   has_ended_ = true;
   // What came since this node has said that it is through is in no snapshot yet.
-  if (node_.durability().directory() != nullptr && !node_.values().appendonly) save({});
-  const uint64_t took_ns = node_.env().clock.monotonic_ns() - began_ns_;
-  node_.log().write(LogLevel::notice,
-                    "cluster: the members' keys are brought together ({:.3f} seconds); from now on "
-                    "each node answers for all",
-                    static_cast<double>(took_ns) / static_cast<double>(kNsPerSecond));
+  if (storage_.durability().directory() != nullptr && !runtime_.values().appendonly) save({});
+  const uint64_t took_ns = runtime_.env().clock.monotonic_ns() - began_ns_;
+  runtime_.log().write(
+      LogLevel::notice,
+      "cluster: the members' keys are brought together ({:.3f} seconds); from now on "
+      "each node answers for all",
+      static_cast<double>(took_ns) / static_cast<double>(kNsPerSecond));
 }
 
 }  // namespace quoris::server

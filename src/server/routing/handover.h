@@ -22,12 +22,14 @@ class Replication;
 
 namespace quoris::server {
 
-class Node;
+class Runtime;
+class Storage;
 
 class Handover {
  public:
-  Handover(Node& node, member::Member& cluster, member::Replication& replication)
-      : node_(node), cluster_(cluster), replication_(replication) {}
+  Handover(Runtime& runtime, Storage& storage, member::Member& cluster,
+           member::Replication& replication)
+      : runtime_(runtime), storage_(storage), cluster_(cluster), replication_(replication) {}
 
   // In each turn of a merge, before requests are executed.
   void go_on();
@@ -50,7 +52,8 @@ class Handover {
   void save(Saving::Waiter done);
   void log_progress();
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
   member::Member& cluster_;
   member::Replication& replication_;
   bool has_begun_ = false;

@@ -5,7 +5,7 @@
 
 #include "base/field_codec.h"
 #include "cluster/member/member.h"
-#include "server/node/node.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
@@ -25,7 +25,7 @@ struct Question {
 
 std::vector<NodeNumber> Inquiries::answering_nodes() const {
   std::vector<NodeNumber> nodes;
-  for (const topology::Member& member : node_.cluster()->map().members) {
+  for (const topology::Member& member : runtime_.cluster()->map().members) {
     if (member.state != topology::MemberState::down) nodes.push_back(member.number);
   }
   return nodes;
@@ -35,14 +35,15 @@ void Inquiries::ask(Word::Kind kind, std::string_view subject, const std::vector
                     Ended ended, uint64_t answer_time_us) {
   // A late answer to an earlier process of this node must not match.
   constexpr unsigned kBootShift = 40;
-  const uint64_t number = (uint64_t{raw(node_.cluster()->boot())} << kBootShift) | ++last_;
+  const uint64_t number = (uint64_t{raw(runtime_.cluster()->boot())} << kBootShift) | ++last_;
   open_[number] = {.nodes = nodes.size(), .heard = {}, .answers = {}, .ended = std::move(ended)};
-  const Question question{.number = number, .from = node_.cluster()->number()};
+  const Question question{.number = number, .from = runtime_.cluster()->number()};
   for (const NodeNumber node : nodes) {
     replication_.tell(
         node, {.kind = kind, .subject = std::string(subject), .text = encode_fields(question)});
   }
-  static_cast<void>(node_.env().timers.schedule(answer_time_us, [this, number] { end(number); }));
+  static_cast<void>(
+      runtime_.env().timers.schedule(answer_time_us, [this, number] { end(number); }));
 }
 
 void Inquiries::answer(const Word& question, const std::string& answer) {

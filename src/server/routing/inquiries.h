@@ -15,15 +15,15 @@
 
 namespace quoris::server {
 
-class Node;
+class Runtime;
 
 class Inquiries {
  public:
   // Gets the answers that came, each node's once.
   using Ended = std::function<void(const std::vector<std::string>& answers)>;
 
-  Inquiries(Node& node, member::Replication& replication)
-      : node_(node), replication_(replication) {}
+  Inquiries(Runtime& runtime, member::Replication& replication)
+      : runtime_(runtime), replication_(replication) {}
 
   // Longer: a slow node is shown with what it has. Shorter: less waiting for one that is gone.
   static constexpr uint64_t kAnswerTimeUs = 500'000;
@@ -49,7 +49,7 @@ class Inquiries {
 
   void end(uint64_t number);
 
-  Node& node_;
+  Runtime& runtime_;
   member::Replication& replication_;
   std::map<uint64_t, Open> open_;
   uint64_t last_ = 0;

@@ -9,8 +9,9 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
-#include "server/node/node.h"
+#include "server/connection/connections.h"
 #include "server/routing/router.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
@@ -30,16 +31,17 @@ constexpr uint32_t kChecksPerSweep = 5;
 }  // namespace
 
 void Isolation::check() {
-  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   if (now_ns - checked_ns_ < kIsolationCheckNs) return;
   checked_ns_ = now_ns - now_ns % kIsolationCheckNs;
-  const member::Member& cluster = *node_.cluster();
+  const member::Member& cluster = *runtime_.cluster();
   const bool hears_majority = cluster.has_lease() || cluster.is_held_back();
   checks_without_lease_ =
       hears_majority ? 0 : std::min(checks_without_lease_ + 1, kChecksUntilIsolated);
   if (++checks_ % kChecksPerSweep != 0) return;
-  std::erase_if(waits_,
-                [this](const auto& wait) { return node_.clients().find(wait.first) == nullptr; });
+  std::erase_if(waits_, [this](const auto& wait) {
+    return connections_.clients().find(wait.first) == nullptr;
+  });
   if (!is_isolated()) return;
   QUORIS_REACHED("server: an isolated node sends clients away");
   fail_waits();
@@ -49,7 +51,7 @@ void Isolation::check() {
 bool Isolation::is_isolated() const {
   if (checks_without_lease_ < kChecksUntilIsolated) return false;
   // A node that hears the others but is not heard by them learns that they have declared it down.
-  const topology::Member* const self = node_.cluster()->map().find(node_.cluster()->number());
+  const topology::Member* const self = runtime_.cluster()->map().find(runtime_.cluster()->number());
   return replication_.is_cut_off() || self == nullptr || self->state == topology::MemberState::down;
 }
 
@@ -60,18 +62,18 @@ void Isolation::watch_wait(const Session& session, Fail fail) {
 void Isolation::fail_waits() {
   router_.waits().fail_all();
   for (const auto& [id, fail] : std::exchange(waits_, {})) {
-    fail(fmt::format("-{}\r\n", router_.cut_off_error(*node_.clients().find(id))));
+    fail(fmt::format("-{}\r\n", router_.cut_off_error(*connections_.clients().find(id))));
   }
 }
 
 void Isolation::disconnect_subscribers() {
-  for (Session* const session : node_.clients().all()) {
+  for (Session* const session : connections_.clients().all()) {
     if (!session->is_subscribed() || session->consistency.read == Level::any) continue;
     // A RESP3 subscriber may be blocked as well. It gets that reply first.
     if (session->closing() || session->is_blocked()) continue;
-    node_.log().write(LogLevel::verbose,
-                      "closing subscriber id={}: this node is cut off from the majority",
-                      raw(session->id()));
+    runtime_.log().write(LogLevel::verbose,
+                         "closing subscriber id={}: this node is cut off from the majority",
+                         raw(session->id()));
     session->close_after_reply();
   }
 }

@@ -20,15 +20,17 @@ class Replication;
 
 namespace quoris::server {
 
-class Node;
+class Connections;
 class Router;
+class Runtime;
 class Session;
 
 class Isolation {
  public:
   // All three outlive this.
-  Isolation(Node& node, member::Replication& replication, Router& router)
-      : node_(node), replication_(replication), router_(router) {}
+  Isolation(Runtime& runtime, Connections& connections, member::Replication& replication,
+            Router& router)
+      : runtime_(runtime), connections_(connections), replication_(replication), router_(router) {}
 
   // Called in every turn. REQUIRES: no command runs.
   void check();
@@ -46,7 +48,8 @@ class Isolation {
   void fail_waits();
   void disconnect_subscribers();
 
-  Node& node_;
+  Runtime& runtime_;
+  Connections& connections_;
   member::Replication& replication_;
   Router& router_;
   uint64_t checked_ns_ = 0;

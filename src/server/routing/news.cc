@@ -1,53 +1,47 @@
 #include "server/routing/news.h"
 
 #include "cluster/member/member.h"
-#include "server/admin/cluster/cluster_commands.h"
-#include "server/node/node.h"
+#include "server/exec/exec.h"
 #include "server/routing/fsync_reports.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
 using member::Word;
 
-void News::tell_message(PubSub::Kind kind, std::string_view channel, std::string_view message) {
-  const bool is_shard = kind == PubSub::Kind::shard_channel;
-  replication_.tell_all({.kind = is_shard ? Word::Kind::shard_message : Word::Kind::message,
-                         .subject = std::string(channel),
-                         .text = std::string(message)});
-}
-
 void News::tell_filled(NodeNumber node, std::string_view key) {
   replication_.tell(node, {.kind = Word::Kind::filled, .subject = std::string(key), .text = {}});
 }
 
-void News::receive() {
+void News::receive(ClusterObserver& observer) {
   for (const Word& word : replication_.take_words()) {
     switch (word.kind) {
       case Word::Kind::message:
-        node_.pubsub().deliver(word.subject, word.text);
+        exec_.pubsub().deliver(word.subject, word.text);
         break;
       case Word::Kind::shard_message:
-        node_.pubsub().deliver_to_shard(word.subject, word.text);
+        exec_.pubsub().deliver_to_shard(word.subject, word.text);
         break;
       case Word::Kind::filled:
-        node_.shared_data()->router().waits().wake(word.subject);
+        shared_.router().waits().wake(word.subject);
         break;
       case Word::Kind::question:
-        node_.shared_data()->explainer().on_question(word);
+        observer.on_explain(word);
         break;
       case Word::Kind::report:
-        node_.shared_data()->inquiries().on_answer(word);
+        shared_.inquiries().on_answer(word);
         break;
       case Word::Kind::hot_keys:
-        answer_hot_keys(node_, word);
+        observer.on_hot_keys(word);
         break;
       case Word::Kind::fsync:
-        answer_fsync(node_, word);
+        answer_fsync(runtime_, storage_, shared_, word);
         break;
       case Word::Kind::traced:
-        node_.tracer().on_report(word.text);
+        shared_.tracer().on_report(word.text);
         break;
     }
   }

@@ -8,27 +8,48 @@
 #include <string_view>
 
 #include "cluster/member/replication.h"
-#include "server/exec/pubsub.h"
 
 namespace quoris::server {
 
-class Node;
+class Exec;
+class Runtime;
+class SharedData;
+class Storage;
+
+// Answers the questions of other nodes that serve commands for operators. The admin module
+// implements it.
+class ClusterObserver {
+ public:
+  virtual ~ClusterObserver() = default;
+
+  virtual void on_explain(const member::Word& question) = 0;
+  virtual void on_hot_keys(const member::Word& question) = 0;
+
+  // Called each turn, after what other nodes have sent was taken in.
+  virtual void look() = 0;
+};
 
 class News {
  public:
-  News(Node& node, member::Replication& replication) : node_(node), replication_(replication) {}
-
-  // A message for subscribers of all other nodes.
-  void tell_message(PubSub::Kind kind, std::string_view channel, std::string_view message);
+  News(Runtime& runtime, Storage& storage, Exec& exec, SharedData& shared,
+       member::Replication& replication)
+      : runtime_(runtime),
+        storage_(storage),
+        exec_(exec),
+        shared_(shared),
+        replication_(replication) {}
 
   // The key was filled, says its primary. `node` may be this one.
   void tell_filled(NodeNumber node, std::string_view key);
 
   // Takes what has come since the last turn. REQUIRES: no command runs.
-  void receive();
+  void receive(ClusterObserver& observer);
 
  private:
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
+  Exec& exec_;
+  SharedData& shared_;
   member::Replication& replication_;
 };
 

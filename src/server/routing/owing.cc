@@ -8,11 +8,13 @@
 #include "cluster/member/replication.h"
 #include "command/args.h"
 #include "command/errors.h"
+#include "server/connection/connections.h"
+#include "server/exec/exec.h"
 #include "server/exec/min_replicas.h"
-#include "server/node/node.h"
 #include "server/routing/gathering.h"
 #include "server/routing/merging.h"
-#include "server/routing/shared_data.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
@@ -80,7 +82,7 @@ bool Owing::run(Session& session, const command::Command& command, Arguments arg
 }
 
 PartitionIndex Owing::partition_of(std::string_view key) const {
-  return PartitionIndex{raw(node_.shared_data()->database_of(key))};
+  return PartitionIndex{raw(runtime_.database_of(key))};
 }
 
 bool Owing::is_any_away(const std::vector<std::string_view>& keys) const {
@@ -108,7 +110,7 @@ bool Owing::would_pass(const Session& session, const std::vector<std::string_vie
 
 bool Owing::is_any_full(const std::vector<std::string_view>& keys) const {
   return std::ranges::any_of(keys, [this](std::string_view key) {
-    return !node_.memory_limit().copies_have_room(node_.shared_data()->database_of(key));
+    return !storage_.memory_limit().copies_have_room(runtime_.database_of(key));
   });
 }
 
@@ -116,7 +118,7 @@ void Owing::run_in(DbIndex db, Session& session, const command::Command& command
                    Arguments arguments, resp::ReplyWriter& reply) {
   LocalCaller caller(session, db);
   caller.keeps_expired = true;
-  node_.dispatcher().run_for(caller, command, arguments, reply);
+  exec_.dispatcher().run_for(caller, command, arguments, reply);
   session.await_log(caller.take_awaited());
 }
 
@@ -128,8 +130,8 @@ bool Owing::write(Session& session, const command::Command& command, Arguments a
   const bool is_put = is_blind_put(name, arguments);
   if (!is_put && !is_removal(name)) return false;
   // Only the primary can count its replicas.
-  if (!replication_.requests().may_owe() || requires_replicas(node_.values())) return false;
-  if (!node_.knows_time()) [[unlikely]] {
+  if (!replication_.requests().may_owe() || requires_replicas(runtime_.values())) return false;
+  if (!runtime_.knows_time()) [[unlikely]] {
     // No expiry time can be computed. The stamp would lose against all that was written while this
     // node was away, so the write goes to its primary if there is any way to it.
     if (sets_expiry(name, arguments) || !replication_.is_cut_off()) return false;
@@ -158,16 +160,16 @@ void Owing::put(Session& session, const command::Command& command, Arguments arg
                 resp::ReplyWriter& reply) {
   member::Requests& requests = replication_.requests();
   const uint64_t errors = reply.errors();
-  node_.outbox().begin();
+  storage_.outbox().begin();
   run_in(requests.owed_database(), session, command, arguments, reply);
   if (reply.errors() == errors) {
     // A time that is over already leaves no key.
-    store::Keyspace& owed = node_.store().db(requests.owed_database());
+    store::Keyspace& owed = storage_.store().db(requests.owed_database());
     for (const std::string_view key : keys_in(command, arguments)) {
       if (owed.find(owed.hashed(key)) == nullptr) requests.owe_removal(key, {});
     }
   }
-  node_.outbox().end();
+  storage_.outbox().end();
   session.await_log(Durability::kThisTurn);
 }
 
@@ -183,19 +185,19 @@ void Owing::remove(Session& session, const command::Command& command, Arguments 
   for (const std::string_view key : keys) were_seen.push_back(is_seen(key));
   ByteChain bytes;
   resp::ReplyWriter scratch(bytes, session.protocol);
-  node_.outbox().begin();
+  storage_.outbox().begin();
   run_in(requests.owed_database(), session, command, arguments, scratch);
   if (scratch.errors() > 0) {
     reply.out().splice(std::move(bytes));
   } else {
-    const SlotId slot = node_.replies().open_slot(session);
-    node_.replies().await_log(slot, Durability::kThisTurn);
+    const SlotId slot = connections_.replies().open_slot(session);
+    connections_.replies().await_log(slot, Durability::kThisTurn);
     const auto removing = std::make_shared<Removing>(Removing{.left = keys.size()});
     const auto note = [this, slot, removing](bool was_there) {
       removing->removed += was_there ? 1 : 0;
       if (--removing->left > 0) return;
       const std::string count = std::to_string(removing->removed);
-      node_.replies().fill(slot, std::string_view(':' + count + "\r\n"));
+      connections_.replies().fill(slot, std::string_view(':' + count + "\r\n"));
     };
     for (size_t i = 0; i < keys.size(); ++i) {
       const bool was_seen = were_seen[i];
@@ -210,7 +212,7 @@ void Owing::remove(Session& session, const command::Command& command, Arguments 
       }
     }
   }
-  node_.outbox().end();
+  storage_.outbox().end();
 }
 
 // --- reads --------------------------------------------------------------------------------------
@@ -218,7 +220,7 @@ void Owing::remove(Session& session, const command::Command& command, Arguments 
 std::optional<DbIndex> Owing::seen_in(std::string_view key) const {
   const member::Requests& requests = replication_.requests();
   if (requests.is_owed(key)) return requests.owed_database();
-  const DbIndex db = node_.shared_data()->database_of(key);
+  const DbIndex db = runtime_.database_of(key);
   if (!replication_.copy(PartitionIndex{raw(db)}).is_whole) return std::nullopt;
   return db;
 }
@@ -226,9 +228,9 @@ std::optional<DbIndex> Owing::seen_in(std::string_view key) const {
 bool Owing::is_seen(std::string_view key) const {
   const std::optional<DbIndex> db = seen_in(key);
   if (!db) return false;
-  store::Keyspace& keyspace = node_.store().db(*db);
+  store::Keyspace& keyspace = storage_.store().db(*db);
   const store::Entry* entry = keyspace.find(keyspace.hashed(key));
-  return entry != nullptr && !entry->is_expired(node_.data_time_ms());
+  return entry != nullptr && !entry->is_expired(runtime_.data_time_ms());
 }
 
 bool Owing::read(Session& session, const command::Command& command, Arguments arguments,
@@ -245,7 +247,8 @@ bool Owing::read(Session& session, const command::Command& command, Arguments ar
   for (const std::string_view key : keys) {
     const std::optional<DbIndex> db = seen_in(key);
     if (!db) return false;
-    if (!node_.knows_time() && has_expiry(node_.store().db(*db), key, node_.data_time_ms())) {
+    if (!runtime_.knows_time() &&
+        has_expiry(storage_.store().db(*db), key, runtime_.data_time_ms())) {
       return false;
     }
     databases.push_back(*db);

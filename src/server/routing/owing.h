@@ -26,14 +26,23 @@ class Replication;
 
 namespace quoris::server {
 
-class Node;
+class Connections;
+class Exec;
+class Runtime;
 class Session;
+class Storage;
 
 class Owing {
  public:
   using Arguments = std::span<const std::string_view>;
 
-  Owing(Node& node, member::Replication& replication) : node_(node), replication_(replication) {}
+  Owing(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec,
+        member::Replication& replication)
+      : runtime_(runtime),
+        storage_(storage),
+        connections_(connections),
+        exec_(exec),
+        replication_(replication) {}
 
   // False: the command is none for this node alone, and nothing was done. Else its reply is
   // written, or comes later. REQUIRES: it is about data.
@@ -67,7 +76,10 @@ class Owing {
   void run_in(DbIndex db, Session& session, const command::Command& command, Arguments arguments,
               resp::ReplyWriter& reply);
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
+  Connections& connections_;
+  Exec& exec_;
   member::Replication& replication_;
 };
 

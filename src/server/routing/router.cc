@@ -11,13 +11,15 @@
 #include "cluster/member/replication.h"
 #include "cluster/topology/tls_ports.h"
 #include "command/errors.h"
-#include "server/admin/cluster/cluster_view.h"
-#include "server/admin/commands/transaction_commands.h"
-#include "server/interop/replicaof/replicaof.h"
-#include "server/node/node.h"
+#include "server/connection/connections.h"
+#include "server/exec/exec.h"
+#include "server/routing/client_address.h"
 #include "server/routing/far_request.h"
+#include "server/routing/shared_data.h"
 #include "server/routing/sort_patterns.h"
 #include "server/routing/tracing/tracer.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
@@ -102,7 +104,7 @@ uint32_t Router::partitions() const {
 }
 
 bool Router::serves_slots() const {
-  return node_.values().cluster_client_mode == ClusterClientMode::slots;
+  return runtime_.values().cluster_client_mode == ClusterClientMode::slots;
 }
 
 bool Router::serves_slots(const Session& session) const {
@@ -136,14 +138,14 @@ Routed Router::route(Session& session, const command::Command& command,
                      resp::ReplyWriter& reply) {
   using command::Routing;
   const command::CommandSpec& spec = *command.spec;
-  if (spec.node_handler == &handle_exec) {
-    if (node_.tracking().is_on() && session.in_multi()) [[unlikely]] {
+  if (spec.has(command::runs_queue)) {
+    if (exec_.tracking().is_on() && session.in_multi()) [[unlikely]] {
       session.transaction()->for_each(
           [&](const command::Command& queued, auto words) { note_sent(session, queued, words); });
     }
     return transactions_.execute(session, reply) ? Routed::away : Routed::here;
   }
-  if (spec.node_handler == &handle_watch && !session.in_multi()) {
+  if (spec.has(command::watches) && !session.in_multi()) {
     // What it promises is the primary's to keep, whatever reads may do here.
     if (refuse_if_cut_off(session, true, reply)) return Routed::away;
     transactions_.watch(session, arguments.subspan(1));
@@ -154,9 +156,9 @@ Routed Router::route(Session& session, const command::Command& command,
   const bool is_debugged = Scripts::is_debugged(session, command);
   if (!serves_slots(session) && !is_debugged && owing_.run(session, command, arguments, reply)) {
     count(asked_at(session.consistency, command.may_change_data()), member::Outcome::done,
-          since(node_.dispatcher().clock_ns()));
-    if (node_.tracking().is_on()) [[unlikely]]
-      node_.tracking().note_unfollowed(session, command, arguments);
+          since(exec_.dispatcher().clock_ns()));
+    if (exec_.tracking().is_on()) [[unlikely]]
+      exec_.tracking().note_unfollowed(session, command, arguments);
     return Routed::away;
   }
   if (refuse_if_cut_off(session, command.may_change_data(), reply)) return Routed::away;
@@ -188,8 +190,8 @@ Routed Router::route(Session& session, const command::Command& command,
 
 Routed Router::note_sent(Session& session, const command::Command& command,
                          std::span<const std::string_view> arguments) {
-  if (node_.tracking().is_on()) [[unlikely]]
-    node_.tracking().note_sent(session, command, arguments);
+  if (exec_.tracking().is_on()) [[unlikely]]
+    exec_.tracking().note_sent(session, command, arguments);
   return Routed::away;
 }
 
@@ -236,19 +238,19 @@ bool Router::lies_apart(const command::Command& command,
 void Router::debug_object(Session& session, std::string_view key) {
   FarRequestWriter request(FarKind::debug_object, session);
   request.word(key);
-  const SlotId slot = node_.replies().open_slot(session);
+  const SlotId slot = connections_.replies().open_slot(session);
   ask(session, topology::partition_of(topology::slot_of(key), partitions()), true, request.take(),
       [this, slot](member::Outcome /*outcome*/, std::string&& reply) {
-        node_.replies().fill(slot, std::string_view(reply));
+        connections_.replies().fill(slot, std::string_view(reply));
       });
 }
 
 void Router::send(Session& session, PartitionIndex partition, const command::Command& command,
                   std::span<const std::string_view> arguments) {
-  const SlotId slot = node_.replies().open_slot(session);
+  const SlotId slot = connections_.replies().open_slot(session);
   ask(session, partition, command, arguments,
       [this, slot](member::Outcome /*outcome*/, std::string&& reply) {
-        node_.replies().fill(slot, std::string_view(reply));
+        connections_.replies().fill(slot, std::string_view(reply));
       });
 }
 
@@ -256,7 +258,7 @@ void Router::ask(const Session& session, PartitionIndex partition, const command
                  std::span<const std::string_view> arguments, Ended ended) {
   FarRequestWriter content(FarKind::command, session, user_of(session, command));
   std::vector<std::string_view> scratch;
-  content.words(node_.scripts().for_others(command, arguments, scratch));
+  content.words(exec_.scripts().for_others(command, arguments, scratch));
   member::Command request = request_of(session.id(), session.consistency, partition,
                                        !command.may_change_data(), content.take());
   // Copies don't tell what changes.
@@ -293,7 +295,7 @@ void Router::name_keys(const Session& session, member::Command& request,
 std::optional<member::LocalRun> Router::begin_run(const Session& session, PartitionIndex partition,
                                                   bool is_read) {
   // Within another command's batch (CONSISTENCY ALL SET k v) nobody could tell what it changed.
-  if (node_.outbox().is_open()) return std::nullopt;
+  if (storage_.outbox().is_open()) return std::nullopt;
   if (session.is_source) return std::nullopt;  // submit() stamps its requests
   return replication_.requests().begin_run(partition, raw(session.id()), session.consistency.read,
                                            write_level(session.consistency), is_read);
@@ -318,20 +320,20 @@ void Router::run_here(Session& session, PartitionIndex partition, const member::
                         session.consistency.read == Level::quorum ||
                         session.consistency.read == Level::all;
   const size_t begin = reply.out().size();
-  const uint64_t began_ns = node_.dispatcher().clock_ns();
+  const uint64_t began_ns = exec_.dispatcher().clock_ns();
   resp::ReplyWriter writer(is_apart ? apart : reply.out(), session.protocol);
-  node_.dispatcher().run_for(caller, command, arguments, writer, key);
+  exec_.dispatcher().run_for(caller, command, arguments, writer, key);
   const AskedAt asked = asked_at(session.consistency, command.may_change_data());
-  const uint64_t now_us = node_.dispatcher().clock_ns() / kNsPerUs;
+  const uint64_t now_us = exec_.dispatcher().clock_ns() / kNsPerUs;
   member::Requests& requests = replication_.requests();
   if (requests.is_settled(partition, run, raw(session.id()), now_us)) {
-    count(asked, member::Outcome::done, node_.dispatcher().clock_ns() - began_ns);
+    count(asked, member::Outcome::done, exec_.dispatcher().clock_ns() - began_ns);
     if (is_apart) reply.out().splice(std::move(apart));
     return;
   }
   if (!is_apart) apart = reply.out().take_behind(begin);
-  const SlotId slot = node_.replies().open_slot(session);
-  node_.replies().put(slot, std::move(apart));
+  const SlotId slot = connections_.replies().open_slot(session);
+  connections_.replies().put(slot, std::move(apart));
   std::string content;
   const access::User* const user = user_of(session, command);
   const bool may_run_again =
@@ -339,7 +341,7 @@ void Router::run_here(Session& session, PartitionIndex partition, const member::
   if (may_run_again) {
     FarRequestWriter request(FarKind::command, session, user);
     std::vector<std::string_view> scratch;
-    request.words(node_.scripts().for_others(command, arguments, scratch));
+    request.words(exec_.scripts().for_others(command, arguments, scratch));
     content = request.take();
   }
   const TicketPlace place{
@@ -357,19 +359,19 @@ void Router::settle(const member::Ticket& ticket, PartitionIndex partition, memb
   const AskedAt asked = asked_at(place.levels, place.is_write);
   if (outcome == member::Outcome::done) {
     count(asked, outcome, since(ticket.began_ns));
-    return node_.replies().fill(slot, std::string_view());
+    return connections_.replies().fill(slot, std::string_view());
   }
-  node_.replies().retract(slot);
+  connections_.replies().retract(slot);
   // A read may have expired a key, but it leaves its client nothing to be uncertain about.
   if (!place.is_write) outcome = member::Outcome::refused;
-  if (content.empty() || node_.clients().find(slot.session) == nullptr) {
+  if (content.empty() || connections_.clients().find(slot.session) == nullptr) {
     count(asked, outcome, since(ticket.began_ns));
-    return node_.replies().fill(slot, error_of(outcome));
+    return connections_.replies().fill(slot, error_of(outcome));
   }
   // A write that has changed nothing may change something when it runs again.
   submit(request_of(slot.session, place.levels, partition, !place.is_write, std::move(content)),
          asked, [this, slot](member::Outcome /*outcome*/, std::string&& reply) {
-           node_.replies().fill(slot, std::string_view(reply));
+           connections_.replies().fill(slot, std::string_view(reply));
          });
 }
 
@@ -426,11 +428,11 @@ void Router::look(const Session& session, PartitionIndex partition, std::string 
 }
 
 void Router::submit(member::Command command, std::optional<AskedAt> counted, Ended ended) {
-  if (LinkSequencer* const link = node_.replica().sequencer_of(command.connection)) [[unlikely]]
+  if (LinkStamper* const link = runtime_.upstream().link) [[unlikely]]
     ended = link->stamp(command, std::move(ended));
-  if (node_.tracer().is_between()) [[unlikely]]
-    ended = node_.tracer().sent(command, std::move(ended));
-  const uint64_t began_ns = node_.env().clock.monotonic_ns();
+  if (shared_.tracer().is_between()) [[unlikely]]
+    ended = shared_.tracer().sent(command, std::move(ended));
+  const uint64_t began_ns = runtime_.env().clock.monotonic_ns();
   auto answer = [this, counted, began_ns, ended = std::move(ended)](member::Outcome outcome,
                                                                     std::string&& reply) {
     if (counted) count(*counted, outcome, since(began_ns));
@@ -441,15 +443,15 @@ void Router::submit(member::Command command, std::optional<AskedAt> counted, End
 }
 
 uint64_t Router::since(uint64_t began_ns) const {
-  return node_.env().clock.monotonic_ns() - began_ns;
+  return runtime_.env().clock.monotonic_ns() - began_ns;
 }
 
 void Router::count(const AskedAt& asked, member::Outcome outcome, uint64_t took_ns) {
-  LevelCounts::Ends& ends = node_.stats().levels.at(asked);
+  LevelCounts::Ends& ends = runtime_.stats().levels.at(asked);
   switch (outcome) {
     case member::Outcome::done:
       ++ends.answered;
-      if (node_.values().latency_tracking) ends.note_latency(took_ns);
+      if (runtime_.values().latency_tracking) ends.note_latency(took_ns);
       break;
     case member::Outcome::uncertain:
       ++ends.uncertain;

@@ -19,6 +19,7 @@
 #include "command/table.h"
 #include "resp/reply_writer.h"
 #include "server/connection/replies.h"
+#include "server/exec/command_router.h"
 #include "server/exec/planned_key.h"
 #include "server/routing/convergence.h"
 #include "server/routing/copy_counts.h"
@@ -35,32 +36,36 @@ class Replication;
 
 namespace quoris::server {
 
-class Node;
+class Connections;
+class Exec;
+class Runtime;
 class Session;
+class SharedData;
+class Storage;
 
-// What became of a command.
-enum class Routed : uint8_t {
-  here,  // it is not about shared data: this node runs it
-  away,  // its reply comes by itself, or an error was written
-};
-
-class Router {
+class Router final : public CommandRouter {
  public:
-  Router(Node& node, member::Member& cluster, member::Replication& replication)
-      : node_(node),
+  Router(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec,
+         SharedData& shared, member::Member& cluster, member::Replication& replication)
+      : runtime_(runtime),
+        storage_(storage),
+        connections_(connections),
+        exec_(exec),
+        shared_(shared),
         cluster_(cluster),
         replication_(replication),
-        scatter_(node, *this),
-        transactions_(node, *this),
-        waits_(node, *this),
-        copy_counts_(node, *this),
-        owing_(node, replication),
-        convergence_(node, *this) {}
+        scatter_(runtime, connections, *this),
+        transactions_(runtime, storage, connections, exec, *this),
+        waits_(runtime, connections, exec, shared, *this),
+        copy_counts_(runtime, connections, shared, *this),
+        owing_(runtime, storage, connections, exec, replication),
+        convergence_(runtime, connections, shared, *this) {}
 
-  // REQUIRES: the command has passed the gates of its connection and isn't queued.
   [[nodiscard]] Routed route(Session& session, const command::Command& command,
                              std::span<const std::string_view> arguments, PlannedKey key,
-                             resp::ReplyWriter& reply);
+                             resp::ReplyWriter& reply) override;
+  [[nodiscard]] bool lies_apart(const command::Command& command,
+                                std::span<const std::string_view> arguments) const override;
 
   // Where all keys of the request lie; nothing, and an error is written, if they lie apart or make
   // no sense. REQUIRES: it has a key, or there is one partition only.
@@ -70,11 +75,6 @@ class Router {
 
   // DEBUG OBJECT.
   void debug_object(Session& session, std::string_view key);
-
-  // The command has keys in several slots, and the cluster several partitions: no transaction can
-  // hold it.
-  [[nodiscard]] bool lies_apart(const command::Command& command,
-                                std::span<const std::string_view> arguments) const;
 
   // Sends a request to a partition's primary. `ended` gets what the executor answered, or an error
   // of the cluster's as it is to be sent.
@@ -157,7 +157,11 @@ class Router {
   // What the client is told instead of a reply.
   [[nodiscard]] std::string_view error_of(member::Outcome outcome) const;
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
+  Connections& connections_;
+  Exec& exec_;
+  SharedData& shared_;
   member::Member& cluster_;
   member::Replication& replication_;
   Scatter scatter_;

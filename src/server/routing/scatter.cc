@@ -7,10 +7,11 @@
 
 #include "command/errors.h"
 #include "command/scan_options.h"
-#include "server/node/node.h"
+#include "server/connection/connections.h"
 #include "server/routing/far_request.h"
 #include "server/routing/merging.h"
 #include "server/routing/router.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
@@ -86,12 +87,14 @@ std::string Scatter::request(const Session& session, Arguments arguments) const 
 }
 
 SlotId Scatter::begin_rounds(Session& session) {
-  const SlotId slot = node_.replies().open_slot(session);
-  node_.replies().hold(session);
+  const SlotId slot = connections_.replies().open_slot(session);
+  connections_.replies().hold(session);
   return slot;
 }
 
-void Scatter::answer(SlotId slot, std::string_view reply) { node_.replies().fill(slot, reply); }
+void Scatter::answer(SlotId slot, std::string_view reply) {
+  connections_.replies().fill(slot, reply);
+}
 
 // --- keys that lie apart ------------------------------------------------------------------------
 
@@ -122,7 +125,7 @@ void Scatter::split_keys(Session& session, const command::Command& command, Argu
   for (auto& [partition, share] : shares) places.push_back(std::move(share.places));
   const bool is_write = command.may_change_data();
   const std::string_view name = command.spec->name;
-  const SlotId slot = node_.replies().open_slot(session);
+  const SlotId slot = connections_.replies().open_slot(session);
   const auto gathering =
       Gathering::of(shares.size(), [this, slot, name, is_write, places = std::move(places),
                                     count = keys->size()](std::vector<Gathering::Part>& parts) {
@@ -141,7 +144,7 @@ void Scatter::split_keys(Session& session, const command::Command& command, Argu
 void Scatter::ask_all(Session& session, const command::Command& command, Arguments arguments) {
   const bool is_write = command.may_change_data();
   const std::string_view name = command.spec->name;
-  const SlotId slot = node_.replies().open_slot(session);
+  const SlotId slot = connections_.replies().open_slot(session);
   const std::vector<PartitionIndex> partitions = router_.asked_partitions(session);
   if (partitions.empty()) return answer(slot, answer_of_none(name));
   const auto gathering = Gathering::of(
@@ -193,7 +196,7 @@ void Scatter::walk_on(const Session& session, const std::shared_ptr<Walk>& walk)
           walk->place = reply.next;
           if (reply.next != 0 || walk->found >= walk->wanted) return end_walk(*walk);
         }
-        const Session* const asker = node_.clients().find(id);
+        const Session* const asker = connections_.clients().find(id);
         if (asker != nullptr) walk_on(*asker, walk);
       });
   std::vector<std::string_view> words(walk->words.begin(), walk->words.end());
@@ -228,12 +231,12 @@ void Scatter::pick_random(const Session& session, const Pick& pick) {
 }
 
 void Scatter::pick_in(const Pick& pick, std::span<const PartitionIndex> partitions, Parts sizes) {
-  const Session* const session = node_.clients().find(pick.slot.session);
+  const Session* const session = connections_.clients().find(pick.slot.session);
   if (session == nullptr) return;
   const std::string_view null = null_of(*session);
   const auto keys = static_cast<uint64_t>(number_of(sum_of(sizes)));
   if (keys == 0 || pick.tries_left == 0) return answer(pick.slot, null);
-  uint64_t chosen = node_.env().rng.below(keys);
+  uint64_t chosen = runtime_.env().rng.below(keys);
   size_t index = 0;
   while (chosen >= static_cast<uint64_t>(number_of(sizes[index].reply))) {
     chosen -= static_cast<uint64_t>(number_of(sizes[index++].reply));
@@ -241,7 +244,7 @@ void Scatter::pick_in(const Pick& pick, std::span<const PartitionIndex> partitio
   constexpr std::string_view kPick = "RANDOMKEY";
   router_.read(*session, partitions[index], pick.level, request(*session, {&kPick, 1}),
                [this, pick, null](member::Outcome /*outcome*/, std::string&& reply) {
-                 const Session* const asker = node_.clients().find(pick.slot.session);
+                 const Session* const asker = connections_.clients().find(pick.slot.session);
                  if (reply != null || asker == nullptr) return answer(pick.slot, reply);
                  pick_random(
                      *asker,

@@ -23,13 +23,15 @@
 
 namespace quoris::server {
 
-class Node;
+class Connections;
 class Router;
+class Runtime;
 class Session;
 
 class Scatter {
  public:
-  Scatter(Node& node, Router& router) : node_(node), router_(router) {}
+  Scatter(Runtime& runtime, Connections& connections, Router& router)
+      : runtime_(runtime), connections_(connections), router_(router) {}
 
   // `command`'s row says Routing::scattered.
   void run(Session& session, const command::Command& command,
@@ -72,7 +74,8 @@ class Scatter {
   [[nodiscard]] std::string request(const Session& session, Arguments arguments) const;
   void answer(SlotId slot, std::string_view reply);
 
-  Node& node_;
+  Runtime& runtime_;
+  Connections& connections_;
   Router& router_;
 };
 

@@ -11,23 +11,26 @@
 
 #include "cluster/member/replication.h"
 #include "persistence/recovery.h"
-#include "server/admin/cluster/explainer.h"
-#include "server/admin/sentinel/master_queries.h"
-#include "server/admin/sentinel/master_switches.h"
 #include "server/connection/backpressure.h"
 #include "server/routing/executor.h"
 #include "server/routing/handover.h"
+#include "server/routing/inquiries.h"
 #include "server/routing/isolation.h"
 #include "server/routing/news.h"
 #include "server/routing/router.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
-class Node;
+class Connections;
+class Exec;
+class Storage;
+class Tracer;
 
 class SharedData final : private member::Journal {
  public:
-  SharedData(Node& node, member::Member& cluster);
+  SharedData(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec,
+             member::Member& cluster, Tracer& tracer);
   SharedData(const SharedData&) = delete;
   SharedData& operator=(const SharedData&) = delete;
 
@@ -52,16 +55,18 @@ class SharedData final : private member::Journal {
 
   // The partition of a key.
   [[nodiscard]] DbIndex database_of(std::string_view key) const {
-    return DbIndex{raw(topology::partition_of(topology::slot_of(key), partitions()))};
+    return runtime_.database_of(key);
   }
 
   // Databases that hold keys of clients: one for each partition. The marks stand behind them.
-  [[nodiscard]] uint16_t partitions() const;
+  [[nodiscard]] uint16_t partitions() const { return runtime_.partitions(); }
 
   // The node's next turn has something to do.
   [[nodiscard]] bool has_work() const {
     return replication_.has_work() || router_.transactions().has_waiting() || handover_.has_news();
   }
+
+  [[nodiscard]] Tracer& tracer() { return tracer_; }
 
   [[nodiscard]] Handover& handover() { return handover_; }
 
@@ -75,16 +80,10 @@ class SharedData final : private member::Journal {
 
   [[nodiscard]] Inquiries& inquiries() { return inquiries_; }
 
-  [[nodiscard]] Explainer& explainer() { return explainer_; }
-
-  [[nodiscard]] MasterSwitches& master_switches() { return master_switches_; }
-
-  [[nodiscard]] MasterQueries& master_queries() { return master_queries_; }
-
   [[nodiscard]] Isolation& isolation() { return isolation_; }
 
   // Takes what has come from other nodes since the last turn. REQUIRES: no command runs.
-  void receive();
+  void receive(ClusterObserver& observer);
 
  private:
   // --- member::Journal
@@ -94,19 +93,19 @@ class SharedData final : private member::Journal {
   void request_sync() override;
   [[nodiscard]] uint64_t room() const override;
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
+  Connections& connections_;
   member::Member& cluster_;
+  Tracer& tracer_;
   Executor executor_;
   member::Replication replication_;
   Router router_;
   News news_;
   Backpressure backpressure_;
   Inquiries inquiries_;
-  Explainer explainer_;
   Handover handover_;
-  MasterSwitches master_switches_;
-  MasterQueries master_queries_{node_};
-  Isolation isolation_{node_, replication_, router_};
+  Isolation isolation_{runtime_, connections_, replication_, router_};
 };
 
 }  // namespace quoris::server

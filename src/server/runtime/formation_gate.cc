@@ -6,8 +6,7 @@
 #include "cluster/member/member.h"
 #include "cluster/topology/formation.h"
 #include "command/errors.h"
-#include "server/admin/commands/quoris_commands.h"
-#include "server/node/node.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
@@ -26,19 +25,24 @@ bool saves_data(const command::CommandSpec& spec) {
   return spec.has(command::no_async_loading) && !spec.has(command::stale);
 }
 
+bool runs_at_level(const command::Command& command, std::span<const std::string_view> arguments) {
+  return command.has(command::sets_levels) && arguments.size() > 2 &&
+         parse_level(arguments[1]).has_value();
+}
+
 FormationGate::State FormationGate::state_by_map() {
-  if (node_.is_newcomer()) return State::refusing;
-  const topology::ClusterMap& map = node_.cluster()->map();
+  if (runtime_.is_newcomer()) return State::refusing;
+  const topology::ClusterMap& map = runtime_.cluster()->map();
   if (!topology::is_forming(map)) return State::open;
   if (topology::expected_members(map) > 1) return State::refusing;
-  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   if (!holds_until_ns_) holds_until_ns_ = now_ns + kFormationHoldNs;
   return now_ns < *holds_until_ns_ ? State::holding : State::refusing;
 }
 
-void FormationGate::follow_map() {
+bool FormationGate::follow_map() {
   const State before = std::exchange(state_, state_by_map());
-  if (before == State::holding && state_ != before) node_.client_pause().retry_postponed();
+  return before == State::holding && state_ != before;
 }
 
 // CONSISTENCY and TRACE wait as a whole: the command inside them cannot.
@@ -46,12 +50,12 @@ bool FormationGate::holds_back(const command::Command& command,
                                std::span<const std::string_view> arguments) const {
   return state_ == State::holding &&
          (uses_data(*command.spec) || runs_at_level(command, arguments) ||
-          command.spec->node_handler == &handle_trace);
+          command.has(command::traces));
 }
 
 std::string FormationGate::refusal(const command::Command& command) const {
   if (state_ != State::refusing || !uses_data(*command.spec)) return {};
-  if (node_.is_newcomer()) return std::string(command::errors::kNewcomer);
+  if (runtime_.is_newcomer()) return std::string(command::errors::kNewcomer);
   return std::string(command::errors::kForming);
 }
 

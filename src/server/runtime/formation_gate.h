@@ -16,21 +16,22 @@
 
 namespace quoris::server {
 
-class Node;
+class Runtime;
 
 // True for commands that write the data set out, such as SAVE and SYNC.
 [[nodiscard]] bool saves_data(const command::CommandSpec& spec);
 
+// True for CONSISTENCY ALL SET k v: a request that runs another one.
+[[nodiscard]] bool runs_at_level(const command::Command& command,
+                                 std::span<const std::string_view> arguments);
+
 class FormationGate {
  public:
-  FormationGate(Node& node, bool is_in_cluster)
-      : node_(node), state_(is_in_cluster ? State::refusing : State::open) {}
+  FormationGate(Runtime& runtime, bool is_in_cluster)
+      : runtime_(runtime), state_(is_in_cluster ? State::refusing : State::open) {}
 
-  // Follows the map, and lets waiting commands go on.
-  void update() {
-    if (is_closed()) [[unlikely]]
-      follow_map();
-  }
+  // Follows the map. True: the commands that it held back may try again.
+  [[nodiscard]] bool update() { return is_closed() && follow_map(); }
 
   [[nodiscard]] bool is_closed() const { return state_ != State::open; }
 
@@ -44,10 +45,10 @@ class FormationGate {
  private:
   enum class State : uint8_t { refusing, holding, open };
 
-  void follow_map();
+  [[nodiscard]] bool follow_map();
   [[nodiscard]] State state_by_map();
 
-  Node& node_;
+  Runtime& runtime_;
   State state_;
   std::optional<uint64_t> holds_until_ns_;
 };

@@ -5,7 +5,7 @@
 
 #include "access/user.h"
 #include "base/text.h"
-#include "server/admin/rows/rows.h"
+#include "command/table.h"
 #include "server/settings/settings_table.h"
 #include "server/settings/special_settings.h"
 
@@ -31,7 +31,7 @@ Outcome parse_user(SettingValues& values, const Custom::Input& input) {
     return std::string("Duplicate user found. A user can only be defined once in config files");
   }
   // What channels are open from the beginning may be said further down: that is looked at later.
-  const access::RuleContext context{.commands = command_table()};
+  const access::RuleContext context{.commands = *input.commands};
   const std::vector<std::string_view> rules(input.words.begin() + 1, input.words.end());
   const auto applied = access::User(name, context).apply_all(rules, context);
   if (!applied) return applied.error();
@@ -56,7 +56,7 @@ Outcome parse_renamed(SettingValues& values, const Custom::Input& input) {
   if (input.words.size() != 2) return std::string("wrong number of arguments");
   const std::string& name = input.words[0];
   const std::string& other = input.words[1];
-  const command::CommandTable& table = command_table();
+  const command::CommandTable& table = *input.commands;
   const command::Command* const command = table.find_original(name);
   if (command == nullptr && access::is_only_in_redis(name)) return Done{};
   const auto is_renamed = [&](const auto& each) { return table.find(each.first) == command; };

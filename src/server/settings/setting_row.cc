@@ -281,9 +281,10 @@ std::string describe_unknown(std::string_view name, std::string_view thing,
 }
 
 Outcome parse_setting(const SettingRow& row, SettingValues& values,
-                      std::span<const std::string> words, bool add) {
+                      std::span<const std::string> words, bool add,
+                      const command::CommandTable* commands) {
   if (const auto* custom = std::get_if<Custom>(&row.kind); custom && row.has(multi_word)) {
-    return custom->parse(values, {.words = words, .add = add});
+    return custom->parse(values, {.words = words, .add = add, .commands = commands});
   }
   if (words.size() != 1) return std::string(kWrongCount);
   return std::visit([&](const auto& kind) { return parse(kind, values, words[0]); }, row.kind);

@@ -15,6 +15,10 @@
 
 #include "server/settings/settings.h"
 
+namespace quoris::command {
+class CommandTable;
+}
+
 namespace quoris::server {
 
 enum class SettingGroup : uint8_t {
@@ -93,6 +97,7 @@ struct Custom {
   struct Input {
     std::span<const std::string> words;
     bool add = false;  // adds_up, and not the first of its source: joins what is there
+    const command::CommandTable* commands = nullptr;  // for the settings that name commands
   };
 
   Result<Done, std::string> (*parse)(SettingValues& values, const Input& input);
@@ -143,9 +148,10 @@ struct SettingRow {
 // --- operations on a row -------------------------------------------------------------------------
 
 // Sets the row's value from words. The error is a reason without the setting's name. The values
-// are unchanged after an error. `add`: see Custom::Input.
-[[nodiscard]] Result<Done, std::string> parse_setting(const SettingRow& row, SettingValues& values,
-                                                      std::span<const std::string> words, bool add);
+// are unchanged after an error. `add`, `commands`: see Custom::Input.
+[[nodiscard]] Result<Done, std::string> parse_setting(
+    const SettingRow& row, SettingValues& values, std::span<const std::string> words, bool add,
+    const command::CommandTable* commands = nullptr);
 
 // As CONFIG GET shows it.
 [[nodiscard]] std::string format_setting(const SettingRow& row, const SettingValues& values);

@@ -106,7 +106,8 @@ std::vector<std::string> words_of(const SettingRow& row, std::string_view value)
   }
 }
 
-Settings::Settings() : sources_(setting_rows().size(), SettingSource::built_in) {}
+Settings::Settings(const command::CommandTable& commands)
+    : commands_(&commands), sources_(setting_rows().size(), SettingSource::built_in) {}
 
 Status Settings::apply(const Assignment& assignment) {
   if (!assignment.problem.empty()) {
@@ -128,7 +129,7 @@ Status Settings::apply(const Assignment& assignment) {
   const bool add = row->has(adds_up) && sources_[index_of(*row)] == assignment.source;
   const auto parsed = assignment.words.empty()
                           ? Result<Done, std::string>(std::string("a value is missing"))
-                          : parse_setting(*row, values_, words, add);
+                          : parse_setting(*row, values_, words, add, commands_);
   if (!parsed) {
     return Error{Errc::invalid_argument,
                  fmt::format("{}{}: {}", assignment.where, shown_words(*row, assignment.words),
@@ -251,14 +252,14 @@ Result<std::vector<Settings::Picked>> Settings::pick(std::span<const Change> cha
 }
 
 bool Settings::take_over(const SettingRow& row, std::string_view value) {
-  return parse_setting(row, values_, words_of(row, value), false).has_value();
+  return parse_setting(row, values_, words_of(row, value), false, commands_).has_value();
 }
 
 Result<std::string> Settings::parsed(const Change& change) const {
   const SettingRow* row = find_setting(change.name);
   QUORIS_ASSERT(row != nullptr);
   SettingValues wanted = values_;
-  const auto done = parse_setting(*row, wanted, words_of(*row, change.value), false);
+  const auto done = parse_setting(*row, wanted, words_of(*row, change.value), false, commands_);
   if (!done) return config_set_failed(change.name, done.error());
   return format_setting(*row, wanted);
 }
@@ -269,7 +270,7 @@ Status Settings::change(std::span<const Change> changes, const Hook& hook) {
   SettingValues wanted = values_;
   for (const Picked& each : *picked) {
     const std::vector<std::string> words = words_of(*each.row, each.value);
-    const auto parsed = parse_setting(*each.row, wanted, words, false);
+    const auto parsed = parse_setting(*each.row, wanted, words, false, commands_);
     if (!parsed) return config_set_failed(each.name, parsed.error());
   }
   std::swap(values_, wanted);  // `wanted` holds the old values from here on

@@ -48,7 +48,8 @@ struct Assignment {
 
 class Settings {
  public:
-  Settings();
+  // `commands`: what `user` and `rename-command` may name. It outlives this.
+  explicit Settings(const command::CommandTable& commands);
 
   [[nodiscard]] const SettingValues& values() const { return values_; }
 
@@ -130,6 +131,7 @@ class Settings {
   [[nodiscard]] Result<std::vector<Picked>> pick(std::span<const Change> changes) const;
   void keep_without_effect(std::string_view name, std::string_view value);
 
+  const command::CommandTable* commands_;
   SettingValues values_;
   std::vector<SettingSource> sources_;  // by row: where its value comes from
   // Values given to settings that only Redis has, by the newer of their names.

@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "base/text.h"
-#include "server/exec/notifications.h"
+#include "server/settings/event_mask.h"
 
 namespace quoris::server::special {
 namespace {

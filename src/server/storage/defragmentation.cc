@@ -2,7 +2,8 @@
 
 #include <algorithm>
 
-#include "server/node/node.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
@@ -21,8 +22,8 @@ constexpr uint64_t kGrownOneIn = 4;
 }  // namespace
 
 uint64_t Defragmentation::waste_worth_it() const {
-  const SettingValues& values = node_.values();
-  const AllocatorStats stats = node_.host().allocator_stats();
+  const SettingValues& values = runtime_.values();
+  const AllocatorStats stats = runtime_.host().allocator_stats();
   if (stats.active <= stats.allocated) return 0;
   const uint64_t waste = stats.active - stats.allocated;
   const bool is_worth_it = waste > values.active_defrag_ignore_bytes &&
@@ -32,30 +33,30 @@ uint64_t Defragmentation::waste_worth_it() const {
 }
 
 void Defragmentation::begin_if_due() {
-  if (running_ || !node_.values().activedefrag || node_.host().relocator() == nullptr) return;
+  if (running_ || !runtime_.values().activedefrag || runtime_.host().relocator() == nullptr) return;
   const uint64_t waste = waste_worth_it();
   if (waste == 0) return;
-  const bool rests = node_.now_us() < rests_until_us_;
+  const bool rests = runtime_.now_us() < rests_until_us_;
   if (rests && waste <= hopeless_ + hopeless_ / kGrownOneIn) return;
   running_ = true;
   spent_before_ns_ = spent_ns_;
   begin_pass(waste);
-  node_.log().write(LogLevel::verbose, "active defragmentation begins");
+  runtime_.log().write(LogLevel::verbose, "active defragmentation begins");
   schedule(0);
 }
 
 void Defragmentation::slice() {
-  if (!node_.values().activedefrag) {
+  if (!runtime_.values().activedefrag) {
     running_ = false;
     return;
   }
-  Relocator& relocator = *node_.host().relocator();
-  Clock& clock = node_.env().clock;
+  Relocator& relocator = *runtime_.host().relocator();
+  Clock& clock = runtime_.env().clock;
   const uint64_t started = clock.monotonic_ns();
   bool pass_ended = false;
   uint64_t took = 0;
   while (!pass_ended && took < kSliceNs) {
-    pass_ended = defragmenter_.step(node_.store(), relocator, kStep);
+    pass_ended = defragmenter_.step(storage_.store(), relocator, kStep);
     took = clock.monotonic_ns() - started;
   }
   spent_ns_ += took;
@@ -78,15 +79,15 @@ void Defragmentation::end_of_pass() {
   begin_pass(waste);
   if (waste != 0 && moved_now > seen / kWorthOneIn) return;
   running_ = false;
-  rests_until_us_ = node_.now_us() + kRestUs;
-  node_.log().write(LogLevel::verbose, "active defragmentation has ended");
+  rests_until_us_ = runtime_.now_us() + kRestUs;
+  runtime_.log().write(LogLevel::verbose, "active defragmentation has ended");
 }
 
 // So that slices take their share of the time.
 void Defragmentation::schedule(uint64_t worked_ns) {
-  const auto share = static_cast<uint64_t>(node_.values().active_defrag_cycle_max);
+  const auto share = static_cast<uint64_t>(runtime_.values().active_defrag_cycle_max);
   const uint64_t pause_us = worked_ns / 1000 * (kPercent - share) / share;
-  static_cast<void>(node_.env().timers.schedule(pause_us, [this] { slice(); }));
+  static_cast<void>(runtime_.env().timers.schedule(pause_us, [this] { slice(); }));
 }
 
 }  // namespace quoris::server

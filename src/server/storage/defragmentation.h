@@ -14,11 +14,12 @@
 
 namespace quoris::server {
 
-class Node;
+class Runtime;
+class Storage;
 
 class Defragmentation {
  public:
-  explicit Defragmentation(Node& node) : node_(node) {}
+  Defragmentation(Runtime& runtime, Storage& storage) : runtime_(runtime), storage_(storage) {}
 
   // Called once a second. Begins to walk the store if that is worth it.
   void begin_if_due();
@@ -42,7 +43,8 @@ class Defragmentation {
   void end_of_pass();
   void schedule(uint64_t worked_ns);
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
   store::Defragmenter defragmenter_;
   bool running_ = false;
   uint64_t moved_before_ = 0;  // at the beginning of the pass

@@ -7,7 +7,8 @@
 #include "base/planted.h"
 #include "base/units.h"
 #include "command/errors.h"
-#include "server/node/node.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 namespace {
@@ -47,63 +48,67 @@ bool removes(const store::Mutation& mutation) {
 
 }  // namespace
 
-Durability::Durability(Node& node, persistence::DataDirectory* directory)
-    : node_(node), directory_(directory), saving_(node, *this) {}
+Durability::Durability(Runtime& runtime, Storage& storage, persistence::DataDirectory* directory)
+    : runtime_(runtime),
+      storage_(storage),
+      directory_(directory),
+      saving_(runtime, storage, *this) {}
 
 Durability::~Durability() = default;
 
 // --- the start ----------------------------------------------------------------------------------
 
 void Durability::start() {
-  if (directory_ == nullptr) return node_.data_is_ready();
-  node_.store().versions().observe(directory_->ceiling());
-  load_began_s_ = node_.now_us() / 1'000'000;
-  load_began_ns_ = node_.env().clock.monotonic_ns();
+  if (directory_ == nullptr) return storage_.owner().data_is_ready();
+  storage_.store().versions().observe(directory_->ceiling());
+  load_began_s_ = runtime_.now_us() / 1'000'000;
+  load_began_ns_ = runtime_.env().clock.monotonic_ns();
   Recovery::Options options{.directory = directory_->path(),
                             .manifest = directory_->manifest(),
                             .synced = directory_->identity().synced(),
-                            .now_ms = node_.data_time_ms(),
+                            .now_ms = runtime_.data_time_ms(),
                             .same_boot = directory_->is_same_boot()};
-  node_.prepare(options);
-  recovery_ = std::make_unique<Recovery>(node_.env().disk, node_.store(), std::move(options));
+  storage_.owner().prepare(options);
+  recovery_ = std::make_unique<Recovery>(runtime_.env().disk, storage_.store(), std::move(options));
   load_slice();
 }
 
 void Durability::load_slice() {
-  const uint64_t began = node_.env().clock.monotonic_ns();
+  const uint64_t began = runtime_.env().clock.monotonic_ns();
   do {
     const Result<bool> through = recovery_->step();
     if (!through) return fail_start(through.error());
     if (*through) return end_loading();
-  } while (node_.env().clock.monotonic_ns() - began < kLoadSliceNs);
-  static_cast<void>(node_.env().timers.schedule(0, [this] {
-    node_.refresh_time();
+  } while (runtime_.env().clock.monotonic_ns() - began < kLoadSliceNs);
+  static_cast<void>(runtime_.env().timers.schedule(0, [this] {
+    runtime_.refresh_time();
     load_slice();
   }));
 }
 
 // What needs room comes after all was read.
 void Durability::fail_start(const Error& error) {
-  node_.log().write(LogLevel::warning, "{}: {}",
-                    error.code == Errc::no_space
-                        ? "the data is sound, but the disk is too full for the node to start"
-                        : "the data cannot be read, and nothing was changed",
-                    error.message);
+  runtime_.log().write(LogLevel::warning, "{}: {}",
+                       error.code == Errc::no_space
+                           ? "the data is sound, but the disk is too full for the node to start"
+                           : "the data cannot be read, and nothing was changed",
+                       error.message);
   // is_loading() stays: nothing is served.
-  node_.stop_now(EXIT_FAILURE);
+  runtime_.stop_now(EXIT_FAILURE);
 }
 
 void Durability::report_torn_tail(const Recovery::Report& report) {
-  node_.log().write(LogLevel::warning,
-                    "the log had a torn tail of {} bytes, which was cut: writes that were under "
-                    "way when the machine stopped{}{}",
-                    report.log.torn_bytes, report.kept_tail.empty() ? "" : "; they are kept in ",
-                    report.kept_tail);
+  runtime_.log().write(LogLevel::warning,
+                       "the log had a torn tail of {} bytes, which was cut: writes that were under "
+                       "way when the machine stopped{}{}",
+                       report.log.torn_bytes, report.kept_tail.empty() ? "" : "; they are kept in ",
+                       report.kept_tail);
   if (!report.log.torn_has_good) return;
-  node_.log().write(LogLevel::warning,
-                    "{} holds whole writes behind damaged ones: unless the machine was restarted, "
-                    "something else has damaged the log",
-                    report.kept_tail);
+  runtime_.log().write(
+      LogLevel::warning,
+      "{} holds whole writes behind damaged ones: unless the machine was restarted, "
+      "something else has damaged the log",
+      report.kept_tail);
 }
 
 void Durability::end_loading() {
@@ -111,31 +116,33 @@ void Durability::end_loading() {
   recovery_.reset();
   const Recovery::Report& report = *report_;
   for (const std::string& dropped : report.dropped) {
-    node_.log().write(LogLevel::warning, "a snapshot is damaged and was left aside: {}", dropped);
+    runtime_.log().write(LogLevel::warning, "a snapshot is damaged and was left aside: {}",
+                         dropped);
   }
   if (report.log.torn_bytes > 0) report_torn_tail(report);
   if (report.log.unused_bytes > 0) {
-    node_.log().write(LogLevel::notice,
-                      "{} bytes of the log were left out: they were written beside a snapshot, "
-                      "and what came before them was not",
-                      report.log.unused_bytes);
+    runtime_.log().write(LogLevel::notice,
+                         "{} bytes of the log were left out: they were written beside a snapshot, "
+                         "and what came before them was not",
+                         report.log.unused_bytes);
   }
-  const uint64_t took_ns = node_.env().clock.monotonic_ns() - load_began_ns_;
-  node_.log().write(LogLevel::notice, "DB loaded from disk: {:.3f} seconds, {} keys",
-                    static_cast<double>(took_ns) / static_cast<double>(kNsPerSecond), report.keys);
+  const uint64_t took_ns = runtime_.env().clock.monotonic_ns() - load_began_ns_;
+  runtime_.log().write(LogLevel::notice, "DB loaded from disk: {:.3f} seconds, {} keys",
+                       static_cast<double>(took_ns) / static_cast<double>(kNsPerSecond),
+                       report.keys);
   log_start_.end = report.log.end;
   for (const persistence::LogFile& file : report.files.chain)
     log_start_.segments.push_back(file.head);
 
   saving_.begin_with(directory_->manifest(), report);
-  ceiling_ = std::make_unique<persistence::CeilingKeeper>(node_.env().disk, directory_->path(),
+  ceiling_ = std::make_unique<persistence::CeilingKeeper>(runtime_.env().disk, directory_->path(),
                                                           directory_->ceiling());
   // One that is never used brings the clock to the present, and so the ceiling past it.
-  Status status = ceiling_->raise_now(node_.store().versions().next(node_.data_time_ms()));
-  const bool is_logged = node_.values().appendonly;
+  Status status = ceiling_->raise_now(storage_.store().versions().next(runtime_.data_time_ms()));
+  const bool is_logged = runtime_.values().appendonly;
   // If this start is interrupted, the next one must know that it can trust the hints in the log.
   const bool has_full_log = is_logged && !directory_->was_unlogged() && !report.log.follows_repair;
-  if (has_full_log && node_.cluster() != nullptr) {
+  if (has_full_log && runtime_.cluster() != nullptr) {
     awaited_marked_ = persistence::Awaited::starting;
   }
   if (status) status = directory_->mark_running(report.log.end, awaited_marked_);
@@ -144,24 +151,24 @@ void Durability::end_loading() {
   }
   if (status && is_logged) status = open_log();
   if (!status) return fail_start(status.error());
-  node_.store().need_format(directory_->format());
-  node_.data_is_ready();
-  if (node_.shared_data() == nullptr || !log_) return;
-  node_.outbox().end_turn();
+  storage_.store().need_format(directory_->format());
+  storage_.owner().data_is_ready();
+  if (runtime_.replication() == nullptr || !log_) return;
+  storage_.outbox().end_turn();
   start_end_ = log_->appended();
   log_->request_sync();
 }
 
 persistence::Awaited Durability::awaited() const {
-  if (!node_.values().appendonly) return persistence::Awaited::nothing;
-  return node_.values().appendfsync == AppendFsync::always ? persistence::Awaited::synced
-                                                           : persistence::Awaited::written;
+  if (!runtime_.values().appendonly) return persistence::Awaited::nothing;
+  return runtime_.values().appendfsync == AppendFsync::always ? persistence::Awaited::synced
+                                                              : persistence::Awaited::written;
 }
 
 // The next start asks what it can rely on. This life counts for nothing until what its start made
 // of the one before is safe: else a crash between the two would make a loss unseen.
 void Durability::note_awaited() {
-  if (!is_ready() || node_.shared_data() == nullptr) return;
+  if (!is_ready() || runtime_.replication() == nullptr) return;
   awaited_least_ = std::min(awaited_least_, awaited());
   const bool is_start_safe = log_ && log_->synced() >= start_end_;
   if (!is_start_safe && awaited_least_ != persistence::Awaited::nothing) return;
@@ -169,15 +176,15 @@ void Durability::note_awaited() {
   if (const Status marked = directory_->mark_running(report_->log.end, awaited_least_); marked) {
     awaited_marked_ = awaited_least_;
   } else {
-    node_.log().write(LogLevel::warning, "{}", marked.error().message);
+    runtime_.log().write(LogLevel::warning, "{}", marked.error().message);
   }
 }
 
 void Durability::note_format() {
-  if (node_.store().format() <= directory_->format()) [[likely]]
+  if (storage_.store().format() <= directory_->format()) [[likely]]
     return;
-  const Status noted = directory_->raise_format(node_.store().format());
-  if (!noted) node_.log().write(LogLevel::warning, "{}", noted.error().message);
+  const Status noted = directory_->raise_format(storage_.store().format());
+  if (!noted) runtime_.log().write(LogLevel::warning, "{}", noted.error().message);
 }
 
 persistence::Recovery::Progress Durability::load_progress() const {
@@ -188,28 +195,28 @@ persistence::Recovery::Progress Durability::load_progress() const {
 
 Status Durability::open_log() {
   QUORIS_ASSERT(!is_closing_log_);
-  is_wanted_ = node_.values().appendonly;
+  is_wanted_ = runtime_.values().appendonly;
   note_format();
   if (log_) return ok();
   auto opened = AppendLog::open(
-      node_.env(), *this,
-      {.directory = directory_->path(), .policy = policy_of(node_.values().appendfsync)},
+      runtime_.env(), *this,
+      {.directory = directory_->path(), .policy = policy_of(runtime_.values().appendfsync)},
       log_start_);
   if (!opened) return opened.error();
   log_ = std::move(opened).value();
-  acknowledged_version_ = node_.store().versions().last();
-  node_.outbox().add_first_listener(*this);
+  acknowledged_version_ = storage_.store().versions().last();
+  storage_.outbox().add_first_listener(*this);
   return ok();
 }
 
 void Durability::close_log_if_unwanted() {
   if (!log_) return;
   if (!is_closing_log_) {
-    if (node_.values().appendonly || saving_.is_running()) return;
+    if (runtime_.values().appendonly || saving_.is_running()) return;
     // Clients that go on writing don't keep it open.
     is_closing_log_ = true;
-    node_.outbox().end_turn();
-    node_.outbox().remove_listener(*this);
+    storage_.outbox().end_turn();
+    storage_.outbox().remove_listener(*this);
     log_->request_sync();
   }
   end_closing();
@@ -217,14 +224,14 @@ void Durability::close_log_if_unwanted() {
 
 uint64_t Durability::keys() const {
   uint64_t keys = 0;
-  for (size_t db = 0; db < node_.databases(); ++db) {
-    keys += node_.store().db(DbIndex{static_cast<uint16_t>(db)}).size();
+  for (size_t db = 0; db < storage_.databases(); ++db) {
+    keys += storage_.store().db(DbIndex{static_cast<uint16_t>(db)}).size();
   }
   return keys;
 }
 
 bool Durability::is_empty() const {
-  return node_.shared_data() == nullptr && !node_.is_merging() && keys() == 0;
+  return runtime_.replication() == nullptr && !runtime_.is_merging() && keys() == 0;
 }
 
 // Changes that follow are in no log.
@@ -237,9 +244,10 @@ Status Durability::end_log() {
   }
   if (Status begun = saving_.begin_anew(end); !begun) return begun;
   log_start_ = {.end = end, .segments = {}};
-  node_.log().write(LogLevel::notice,
-                    "the log can't be written, and all keys were deleted: the data directory's log "
-                    "and snapshots are removed");
+  runtime_.log().write(
+      LogLevel::notice,
+      "the log can't be written, and all keys were deleted: the data directory's log "
+      "and snapshots are removed");
   return ok();
 }
 
@@ -248,8 +256,8 @@ void Durability::end_closing() {
   // On a disk that is full of data that was flushed it would never become idle.
   if (!log_->is_idle() && (!log_->is_stuck() || !is_empty())) return;
   if (const Status ended = end_log(); !ended) {
-    node_.log().write(LogLevel::warning, "cannot save the position at which the log ends: {}",
-                      ended.error().message);
+    runtime_.log().write(LogLevel::warning, "cannot save the position at which the log ends: {}",
+                         ended.error().message);
     return;  // until the next tick
   }
   log_.reset();
@@ -257,24 +265,24 @@ void Durability::end_closing() {
   unacknowledged_.clear();
   gives_up_ = false;
   turn_has_batches_ = false;
-  node_.release_replies();
+  storage_.owner().release_replies();
   saving_.log_closed();
   settings_changed();
 }
 
 void Durability::settings_changed() {
-  was_unwanted_ = was_unwanted_ || (is_wanted_ && !node_.values().appendonly);
-  is_wanted_ = node_.values().appendonly;
+  was_unwanted_ = was_unwanted_ || (is_wanted_ && !runtime_.values().appendonly);
+  is_wanted_ = runtime_.values().appendonly;
   if (!is_ready()) return;
   note_awaited();
   if (is_closing_log_) return;  // it is called again
-  if (node_.values().appendonly && !log_) {
+  if (runtime_.values().appendonly && !log_) {
     // What is there already isn't in the log: a snapshot has to begin with it.
     if (!saving_.is_running()) saving_.begin(Saving::Kind::rewrite, {});
     return;
   }
   if (!log_) return;
-  log_->set_policy(policy_of(node_.values().appendfsync));
+  log_->set_policy(policy_of(runtime_.values().appendfsync));
   release_acknowledged();
 }
 
@@ -301,7 +309,8 @@ void Durability::on_turn_end() {
   turn_has_batches_ = false;
   note_format();
   log_->finish_turn();
-  unacknowledged_.push_back({.end = log_->appended(), .newest = node_.store().versions().last()});
+  unacknowledged_.push_back(
+      {.end = log_->appended(), .newest = storage_.store().versions().last()});
   release_acknowledged();
   serve_sync_waiters();
   look_after_size();
@@ -312,8 +321,8 @@ void Durability::look_after_size() {
   if (distance(size_seen_, log_->appended()) < kLookAfterBytes) return;
   size_seen_ = log_->appended();
   // A snapshot begins behind the turn.
-  static_cast<void>(node_.env().timers.schedule(0, [this] {
-    node_.refresh_time();
+  static_cast<void>(runtime_.env().timers.schedule(0, [this] {
+    runtime_.refresh_time();
     saving_.tick();
   }));
 }
@@ -329,7 +338,7 @@ void Durability::release_acknowledged() {
   if (some) gives_up_ = false;
   some = some || was_unwanted_;
   if (some && !QUORIS_PLANTED("server: who waits for the log is not woken")) {
-    node_.release_replies();
+    storage_.owner().release_replies();
   }
 }
 
@@ -341,10 +350,11 @@ void Durability::look_after_waiting() {
   if (!waits_on || gives_up_ || !log_) return;
   if (ticks_waited_ < (log_->has_failed() ? kTicksFailing : kTicksSilent)) return;
   gives_up_ = true;
-  node_.log().write(LogLevel::warning,
-                    "clients that wait for the log are told that what they wrote may be lost: {}",
-                    disk_problem());
-  node_.release_replies();
+  runtime_.log().write(
+      LogLevel::warning,
+      "clients that wait for the log are told that what they wrote may be lost: {}",
+      disk_problem());
+  storage_.owner().release_replies();
 }
 
 void Durability::on_log_advanced() {
@@ -353,29 +363,30 @@ void Durability::on_log_advanced() {
   serve_sync_waiters();
   note_awaited();
   // What members hand over waits for an fsync under every policy.
-  if (node_.is_merging()) node_.release_replies();
+  if (runtime_.is_merging()) storage_.owner().release_replies();
   finish_if_durable();
   // Not from inside the log's own calls.
   if (is_closing_log_) {
-    static_cast<void>(node_.env().timers.schedule(0, [this] {
-      node_.refresh_time();
+    static_cast<void>(runtime_.env().timers.schedule(0, [this] {
+      runtime_.refresh_time();
       close_log_if_unwanted();
     }));
   }
 }
 
 void Durability::on_log_failed(const Error& error) {
-  node_.log().write(LogLevel::warning,
-                    "the log cannot be written: {}; writes are refused until it can",
-                    error.message);
+  runtime_.log().write(LogLevel::warning,
+                       "the log cannot be written: {}; writes are refused until it can",
+                       error.message);
 }
 
 void Durability::on_log_recovered() {
   saving_.log_recovered();
   const bool refuses = !saving_.refusal().empty();
-  node_.log().write(LogLevel::notice, "the log can be written again; {}",
-                    refuses ? "writes are refused until a snapshot succeeds, which is tried at once"
-                            : "writes are accepted");
+  runtime_.log().write(LogLevel::notice, "the log can be written again; {}",
+                       refuses
+                           ? "writes are refused until a snapshot succeeds, which is tried at once"
+                           : "writes are accepted");
 }
 
 // --- replies ------------------------------------------------------------------------------------
@@ -408,7 +419,7 @@ bool Durability::is_log_complete() const {
 }
 
 bool Durability::is_synced() const {
-  return is_log_complete() && !turn_has_batches_ && node_.outbox().open_batch().empty() &&
+  return is_log_complete() && !turn_has_batches_ && storage_.outbox().open_batch().empty() &&
          log_->synced() >= log_->appended();
 }
 
@@ -426,9 +437,9 @@ void Durability::serve_sync_waiters() {
     log_->request_sync();
   }
   while (!sync_waiters_.empty() && (fails || sync_waiters_.front().end <= log_->synced())) {
-    static_cast<void>(
-        node_.env().timers.schedule(0, [this, fails, done = std::move(sync_waiters_.front().done)] {
-          node_.refresh_time();
+    static_cast<void>(runtime_.env().timers.schedule(
+        0, [this, fails, done = std::move(sync_waiters_.front().done)] {
+          runtime_.refresh_time();
           done(!fails);
         }));
     sync_waiters_.pop_front();
@@ -454,13 +465,13 @@ void Durability::finish_if_durable() {
 }
 
 void Durability::mark_clean(Position end) {
-  Status marked = ceiling_ ? ceiling_->settle(node_.store().versions().last()) : ok();
+  Status marked = ceiling_ ? ceiling_->settle(storage_.store().versions().last()) : ok();
   if (marked) marked = directory_->mark_clean(end);
-  if (!marked) node_.log().write(LogLevel::warning, "{}", marked.error().message);
+  if (!marked) runtime_.log().write(LogLevel::warning, "{}", marked.error().message);
 }
 
 void Durability::tick() {
-  if (ceiling_) ceiling_->tick(node_.store().versions().last());
+  if (ceiling_) ceiling_->tick(storage_.store().versions().last());
   look_after_waiting();
   serve_sync_waiters();
   // A snapshot may wait for it.

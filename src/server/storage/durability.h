@@ -28,12 +28,13 @@
 
 namespace quoris::server {
 
-class Node;
+class Runtime;
+class Storage;
 
 class Durability final : public store::BatchListener, private persistence::LogOwner {
  public:
   // `directory` may be null; it outlives this.
-  Durability(Node& node, persistence::DataDirectory* directory);
+  Durability(Runtime& runtime, Storage& storage, persistence::DataDirectory* directory);
   ~Durability() override;
   Durability(const Durability&) = delete;
   Durability& operator=(const Durability&) = delete;
@@ -192,7 +193,8 @@ class Durability final : public store::BatchListener, private persistence::LogOw
     std::function<void(bool)> done;
   };
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
   persistence::DataDirectory* directory_;
   std::unique_ptr<persistence::Recovery> recovery_;
   std::optional<persistence::Recovery::Report> report_;

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "server/interop/replicaof/replicaof.h"
-#include "server/node/node.h"
-#include "server/routing/shared_data.h"
+#include "cluster/member/replication.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
@@ -54,10 +54,10 @@ std::optional<store::EvictionRule> rule_of(EvictionPolicy policy) {
 }
 
 // Nothing: no key may go.
-std::optional<store::EvictionRule> rule_of(Node& node) {
+std::optional<store::EvictionRule> rule_of(Runtime& runtime) {
   // The source's next INCR would recreate an evicted key with a wrong value.
-  if (node.replica().is_active()) return std::nullopt;
-  const SettingValues& values = node.values();
+  if (runtime.upstream().is_active()) return std::nullopt;
+  const SettingValues& values = runtime.values();
   auto rule = rule_of(values.maxmemory_policy);
   if (rule) rule->samples = static_cast<size_t>(values.maxmemory_samples);
   return rule;
@@ -66,19 +66,19 @@ std::optional<store::EvictionRule> rule_of(Node& node) {
 }  // namespace
 
 member::Relief* MemoryLimit::relief() const {
-  SharedData* const shared = node_.shared_data();
-  const bool has_begun = shared != nullptr && shared->has_begun();
-  return has_begun ? &shared->replication().relief() : nullptr;
+  member::Replication* const replication = runtime_.replication();
+  const bool has_begun = replication != nullptr && replication->has_begun();
+  return has_begun ? &replication->relief() : nullptr;
 }
 
 bool MemoryLimit::may_evict_now() const {
   // Recovery goes on with what it has loaded, and keys that members bring together are not yet all
   // there. CLIENT PAUSE keeps the data as it is. The first command behind either makes room.
-  return !node_.is_loading() && !node_.client_pause().is_on();
+  return !storage_.is_loading() && !runtime_.is_paused();
 }
 
 bool MemoryLimit::make_room() {
-  if (!node_.over_memory_limit()) [[likely]]
+  if (!storage_.over_memory_limit()) [[likely]]
     return true;
   if (!may_evict_now()) return true;
   const Outcome outcome = evict();
@@ -88,30 +88,30 @@ bool MemoryLimit::make_room() {
 }
 
 MemoryLimit::Outcome MemoryLimit::evict() {
-  const uint64_t limit_us = time_limit_us(node_.values().maxmemory_eviction_tenacity);
-  const uint64_t started = node_.env().clock.monotonic_ns();
+  const uint64_t limit_us = time_limit_us(runtime_.values().maxmemory_eviction_tenacity);
+  const uint64_t started = runtime_.env().clock.monotonic_ns();
   Outcome outcome = Outcome::below;
-  node_.outbox().begin();
-  for (unsigned keys = 1; node_.over_memory_limit(); ++keys) {
+  storage_.outbox().begin();
+  for (unsigned keys = 1; storage_.over_memory_limit(); ++keys) {
     outcome = free_some();
     if (outcome != Outcome::running) break;
     if (keys % kKeysPerLook != 0) continue;
-    if ((node_.env().clock.monotonic_ns() - started) / 1000 >= limit_us) break;
+    if ((runtime_.env().clock.monotonic_ns() - started) / 1000 >= limit_us) break;
   }
-  node_.outbox().end();
-  return node_.over_memory_limit() ? outcome : Outcome::below;
+  storage_.outbox().end();
+  return storage_.over_memory_limit() ? outcome : Outcome::below;
 }
 
 MemoryLimit::Outcome MemoryLimit::free_some() {
   // What is gone already comes first: it frees memory and costs nobody a key.
-  if (node_.store().free_some(kFreeStep) > 0) return Outcome::running;
+  if (storage_.store().free_some(kFreeStep) > 0) return Outcome::running;
   member::Relief* const others = relief();
-  if (others != nullptr) others->note_excess(node_.memory_excess());
-  auto rule = rule_of(node_);
+  if (others != nullptr) others->note_excess(storage_.memory_excess());
+  auto rule = rule_of(runtime_);
   if (!rule) return Outcome::stuck;
   if (others != nullptr && others->own_share() == 0) return Outcome::shared;
-  rule->may_evict = [this](DbIndex db) { return node_.owns(db); };
-  const auto victim = evictor_.pick(node_.store(), *rule, node_.env().rng, node_.now_ms());
+  rule->may_evict = [this](DbIndex db) { return storage_.owns(db); };
+  const auto victim = evictor_.pick(storage_.store(), *rule, runtime_.env().rng, runtime_.now_ms());
   if (!victim) {
     const bool helps = others != nullptr && others->awaits_others();
     return helps ? Outcome::shared : Outcome::stuck;
@@ -121,9 +121,9 @@ MemoryLimit::Outcome MemoryLimit::free_some() {
 }
 
 void MemoryLimit::evict(const store::Victim& victim) {
-  const store::Keyspace& keyspace = node_.store().db(victim.db);
+  const store::Keyspace& keyspace = storage_.store().db(victim.db);
   const size_t before = keyspace.memory();
-  node_.writer(victim.db).evict(*victim.entry);
+  storage_.writer(victim.db, storage_.owner().listeners()).evict(*victim.entry);
   member::Relief* const others = relief();
   if (others == nullptr) return;
   others->note_evicted(PartitionIndex{raw(victim.db)},
@@ -133,7 +133,7 @@ void MemoryLimit::evict(const store::Victim& victim) {
 // --- for other nodes -----------------------------------------------------------------------------
 
 void MemoryLimit::serve_copies() {
-  if (node_.over_memory_limit()) {
+  if (storage_.over_memory_limit()) {
     static_cast<void>(make_room());
   } else {
     relief()->note_excess(0);
@@ -144,28 +144,29 @@ void MemoryLimit::serve_copies() {
 void MemoryLimit::evict_for_copies() {
   member::Relief& others = *relief();
   if (others.next_full() && may_evict_now()) {
-    const uint64_t limit_us = time_limit_us(node_.values().maxmemory_eviction_tenacity);
-    const uint64_t started = node_.env().clock.monotonic_ns();
-    node_.outbox().begin();
+    const uint64_t limit_us = time_limit_us(runtime_.values().maxmemory_eviction_tenacity);
+    const uint64_t started = runtime_.env().clock.monotonic_ns();
+    storage_.outbox().begin();
     for (unsigned keys = 1; const auto node = others.next_full(); ++keys) {
       if (!evict_for(*node)) others.note_stuck(*node);
       if (keys % kKeysPerLook != 0) continue;
-      if ((node_.env().clock.monotonic_ns() - started) / 1000 < limit_us) continue;
+      if ((runtime_.env().clock.monotonic_ns() - started) / 1000 < limit_us) continue;
       go_on_later();
       break;
     }
-    node_.outbox().end();
+    storage_.outbox().end();
   }
   others.answer();
 }
 
 bool MemoryLimit::evict_for(NodeNumber node) {
-  auto rule = rule_of(node_);
+  auto rule = rule_of(runtime_);
   if (!rule) return false;
   rule->may_evict = [this, node](DbIndex db) {
-    return node_.owns(db) && relief()->is_copied_at(node, PartitionIndex{raw(db)});
+    return storage_.owns(db) && relief()->is_copied_at(node, PartitionIndex{raw(db)});
   };
-  const auto victim = copies_evictor_.pick(node_.store(), *rule, node_.env().rng, node_.now_ms());
+  const auto victim =
+      copies_evictor_.pick(storage_.store(), *rule, runtime_.env().rng, runtime_.now_ms());
   if (victim) evict(*victim);
   return victim.has_value();
 }
@@ -180,11 +181,11 @@ bool MemoryLimit::copies_have_room(DbIndex db) const {
 void MemoryLimit::go_on_later() {
   if (timer_runs_) return;
   timer_runs_ = true;
-  static_cast<void>(node_.env().timers.schedule(0, [this] {
+  static_cast<void>(runtime_.env().timers.schedule(0, [this] {
     timer_runs_ = false;
     static_cast<void>(make_room());
     if (relief() != nullptr) evict_for_copies();
-    node_.outbox().end_turn();
+    storage_.outbox().end_turn();
   }));
 }
 
@@ -192,7 +193,7 @@ void MemoryLimit::settings_changed() {
   evictor_.reset();
   copies_evictor_.reset();
   // A limit below what is used is met without waiting for somebody's next command.
-  if (node_.over_memory_limit()) {
+  if (storage_.over_memory_limit()) {
     go_on_later();
   } else if (relief() != nullptr) {
     relief()->note_excess(0);

@@ -21,11 +21,12 @@ class Relief;
 
 namespace quoris::server {
 
-class Node;
+class Runtime;
+class Storage;
 
 class MemoryLimit {
  public:
-  explicit MemoryLimit(Node& node) : node_(node) {}
+  MemoryLimit(Runtime& runtime, Storage& storage) : runtime_(runtime), storage_(storage) {}
 
   // False: memory is above the limit and nothing may be evicted, so nothing may grow.
   // REQUIRES: no batch of the outbox is open.
@@ -58,7 +59,8 @@ class MemoryLimit {
   [[nodiscard]] bool may_evict_now() const;
   void go_on_later();
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
   store::Evictor evictor_;
   store::Evictor copies_evictor_;
   bool timer_runs_ = false;

@@ -5,12 +5,13 @@
 
 #include "base/assert.h"
 #include "base/units.h"
+#include "cluster/member/replication.h"
 #include "command/errors.h"
 #include "persistence/log_files.h"
 #include "persistence/paths.h"
-#include "server/node/node.h"
-#include "server/routing/shared_data.h"
+#include "server/runtime/runtime.h"
 #include "server/storage/durability.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 namespace {
@@ -54,7 +55,7 @@ void Saving::begin_with(const Manifest& manifest, const persistence::Recovery::R
   const auto is_used = [&](const ManifestSnapshot& each) { return each.name == report.snapshot; };
   const auto used = std::ranges::find_if(manifest_.snapshots, is_used);
   manifest_.snapshots.erase(manifest_.snapshots.begin(), used);
-  figures_.last_save_s = node_.now_us() / 1'000'000;
+  figures_.last_save_s = runtime_.now_us() / 1'000'000;
   figures_.last_bytes = report.snapshot_bytes;
 }
 
@@ -63,7 +64,7 @@ Status Saving::set_log_end(std::optional<persistence::LogPosition> end) {
   if (manifest_.log_end == end) return ok();
   Manifest changed = manifest_;
   changed.log_end = end;
-  Status written = write_manifest(node_.env().disk, durability_.directory()->path(), changed);
+  Status written = write_manifest(runtime_.env().disk, durability_.directory()->path(), changed);
   if (written) manifest_ = std::move(changed);
   return written;
 }
@@ -74,7 +75,7 @@ Status Saving::end_log(persistence::LogPosition end) {
 }
 
 Status Saving::begin_anew(persistence::LogPosition end) {
-  Disk& disk = node_.env().disk;
+  Disk& disk = runtime_.env().disk;
   persistence::DataDirectory& directory = *durability_.directory();
   const Manifest after{.log_begin = end, .log_end = end, .begins_empty = true};
   directory.give_up_reserve();
@@ -94,7 +95,7 @@ void Saving::begin(Kind kind, Waiter done) {
   QUORIS_ASSERT(!is_running());
   kind_ = kind;
   if (done) waiters_.push_back(std::move(done));
-  figures_.running_since_s = node_.now_us() / 1'000'000;
+  figures_.running_since_s = runtime_.now_us() / 1'000'000;
   waits_for_log_ = durability_.is_closing_log();
   if (!waits_for_log_) begin_walk();
 }
@@ -114,25 +115,25 @@ void Saving::begin_walk() {
   for (uint64_t sequence = 1; std::ranges::any_of(manifest_.snapshots, is_taken); ++sequence) {
     name = persistence::snapshot_name(from, sequence);
   }
-  changes_before_ = node_.stats().keyspace.changes;
+  changes_before_ = runtime_.stats().keyspace.changes;
   figures_.entries_total = durability_.keys();
   was_empty_ = durability_.is_empty();
   has_begun_ = false;
   writer_ = std::make_unique<SnapshotWriter>(
-      node_.env().disk, node_.store(),
+      runtime_.env().disk, storage_.store(),
       SnapshotWriter::Options{.directory = durability_.directory()->path(),
                               .name = std::move(name),
                               .begin = from,
-                              .wall_ms = node_.now_ms()},
+                              .wall_ms = runtime_.now_ms()},
       [this](const Result<SnapshotInfo>& info) { finished(info); });
-  node_.log().write(LogLevel::notice, "saving a snapshot of {} keys", figures_.entries_total);
+  runtime_.log().write(LogLevel::notice, "saving a snapshot of {} keys", figures_.entries_total);
   schedule_slice(0);
 }
 
 // Never within a command: batches of the outbox may be open there.
 void Saving::schedule_slice(uint64_t delay_us) {
-  static_cast<void>(node_.env().timers.schedule(delay_us, [this] {
-    node_.refresh_time();
+  static_cast<void>(runtime_.env().timers.schedule(delay_us, [this] {
+    runtime_.refresh_time();
     slice();
   }));
 }
@@ -145,20 +146,20 @@ void Saving::schedule_another(Kind kind, Waiter done) {
 
 // A start that reads the log from here has to find where the copies of shared data stand.
 void Saving::log_marks() {
-  if (node_.shared_data() == nullptr) return;
-  node_.shared_data()->replication().log_marks();
-  node_.outbox().end_turn();
+  if (runtime_.replication() == nullptr) return;
+  runtime_.replication()->log_marks();
+  storage_.outbox().end_turn();
 }
 
 void Saving::slice() {
   if (!writer_) return;
   if (!std::exchange(has_begun_, true)) log_marks();
-  const uint64_t began = node_.env().clock.monotonic_ns();
+  const uint64_t began = runtime_.env().clock.monotonic_ns();
   SnapshotWriter::Phase phase = SnapshotWriter::Phase::walking;
   do {
     phase = writer_->step(kStepUnits);
     if (phase != SnapshotWriter::Phase::walking) break;
-  } while (node_.env().clock.monotonic_ns() - began < kSliceNs);
+  } while (runtime_.env().clock.monotonic_ns() - began < kSliceNs);
   if (phase == SnapshotWriter::Phase::through) return end_walk();
   if (phase != SnapshotWriter::Phase::walking && phase != SnapshotWriter::Phase::waiting) return;
   schedule_slice(kPauseUs);
@@ -167,7 +168,7 @@ void Saving::slice() {
 // What was emitted so far gets its place in the log, and has to be durable before the snapshot is
 // worth anything.
 void Saving::end_walk() {
-  node_.outbox().end_turn();
+  storage_.outbox().end_turn();
   end_ = durability_.log()->appended();
   durability_.log()->request_sync();
   log_advanced();
@@ -182,7 +183,7 @@ void Saving::finished(const Result<SnapshotInfo>& info) {
   end_.reset();
   // The writer calls this as the last thing it does.
   const std::shared_ptr<SnapshotWriter> writer = std::move(writer_);
-  static_cast<void>(node_.env().timers.schedule(0, [writer] {}));
+  static_cast<void>(runtime_.env().timers.schedule(0, [writer] {}));
   if (!info) {
     const Error& error = info.error();
     return conclude(&error);
@@ -191,7 +192,7 @@ void Saving::finished(const Result<SnapshotInfo>& info) {
 }
 
 Manifest Saving::manifest_with(const SnapshotInfo& info) const {
-  const bool is_logged_on = node_.values().appendonly;
+  const bool is_logged_on = runtime_.values().appendonly;
   Manifest after = manifest_;
   if (manifest_.log_end || !is_logged_on) {
     // What changed before its beginning, or will have after its end, is in no log.
@@ -219,7 +220,7 @@ void Saving::publish(const SnapshotInfo& info) {
   publishing_ = true;
   const Manifest after = manifest_with(info);
   figures_.last_bytes = info.bytes;
-  Disk& disk = node_.env().disk;
+  Disk& disk = runtime_.env().disk;
   const std::string directory = durability_.directory()->path();
   // In one job: no other snapshot gets its name meanwhile.
   disk.submit(
@@ -241,8 +242,8 @@ void Saving::publish(const SnapshotInfo& info) {
 }
 
 void Saving::conclude(const Error* error) {
-  node_.refresh_time();
-  const int64_t now_s = node_.now_us() / 1'000'000;
+  runtime_.refresh_time();
+  const int64_t now_s = runtime_.now_us() / 1'000'000;
   figures_.last_took_s = now_s - figures_.running_since_s;
   figures_.running_since_s = 0;
   const bool was_refusing = !refusal().empty();
@@ -251,12 +252,13 @@ void Saving::conclude(const Error* error) {
   if (error == nullptr) {
     ++figures_.saves;
     figures_.last_save_s = now_s;
-    node_.stats().keyspace.changes -= std::min(changes_before_, node_.stats().keyspace.changes);
-    node_.log().write(LogLevel::notice, "DB saved on disk: {} bytes{}", figures_.last_bytes,
-                      was_refusing ? "; writes are accepted" : "");
+    runtime_.stats().keyspace.changes -=
+        std::min(changes_before_, runtime_.stats().keyspace.changes);
+    runtime_.log().write(LogLevel::notice, "DB saved on disk: {} bytes{}", figures_.last_bytes,
+                         was_refusing ? "; writes are accepted" : "");
   } else {
-    retry_at_ns_ = node_.env().clock.monotonic_ns() + kRetryAfterNs;
-    node_.log().write(LogLevel::warning, "the snapshot failed: {}", error->message);
+    retry_at_ns_ = runtime_.env().clock.monotonic_ns() + kRetryAfterNs;
+    runtime_.log().write(LogLevel::warning, "the snapshot failed: {}", error->message);
   }
   for (const Waiter& waiter : std::exchange(waiters_, {})) {
     if (waiter) waiter(error);
@@ -274,7 +276,7 @@ void Saving::conclude(const Error* error) {
 // while it can't be written, or is slower than the writers, it would grow without end and nobody
 // would hear that nothing is saved.
 void Saving::give_up_if_stuck() {
-  if (!is_running() || publishing_ || node_.values().appendonly) return;
+  if (!is_running() || publishing_ || runtime_.values().appendonly) return;
   if (durability_.log() == nullptr || durability_.log()->accepts()) return;
   waits_for_log_ = false;
   end_.reset();
@@ -286,15 +288,15 @@ void Saving::give_up_if_stuck() {
 }
 
 void Saving::tick() {
-  if (!durability_.is_ready() || !node_.knows_copies()) return;
+  if (!durability_.is_ready() || !runtime_.knows_copies()) return;
   // A member has noted its start by its wall clock, which may be ahead of the cluster time.
-  if (node_.cluster() != nullptr) {
-    figures_.last_save_s = std::min(figures_.last_save_s, node_.now_us() / 1'000'000);
+  if (runtime_.cluster() != nullptr) {
+    figures_.last_save_s = std::min(figures_.last_save_s, runtime_.now_us() / 1'000'000);
   }
   give_up_if_stuck();
   // While the log can't be written no snapshot becomes good.
   if (is_running() || durability_.log_fails()) return;
-  if (node_.env().clock.monotonic_ns() < retry_at_ns_) return;
+  if (runtime_.env().clock.monotonic_ns() < retry_at_ns_) return;
   // Nothing else might ask for one for as long as writes are refused because the last one failed.
   if (!refusal().empty()) return begin(Kind::snapshot, {});
   if (is_due_by_gap() || is_due_by_log()) return begin(Kind::rewrite, {});
@@ -303,19 +305,19 @@ void Saving::tick() {
 
 // What is appended counts only when there is a snapshot behind the gap: the one that was begun when
 // `appendonly` was set has failed, or was being published as that happened.
-bool Saving::is_due_by_gap() const { return node_.values().appendonly && manifest_.log_end; }
+bool Saving::is_due_by_gap() const { return runtime_.values().appendonly && manifest_.log_end; }
 
 bool Saving::is_due_by_save_points() const {
-  const int64_t since_s = node_.now_us() / 1'000'000 - figures_.last_save_s;
-  const uint64_t changes = node_.stats().keyspace.changes;
-  return std::ranges::any_of(node_.values().save, [&](const SavePoint& point) {
+  const int64_t since_s = runtime_.now_us() / 1'000'000 - figures_.last_save_s;
+  const uint64_t changes = runtime_.stats().keyspace.changes;
+  return std::ranges::any_of(runtime_.values().save, [&](const SavePoint& point) {
     return since_s > point.seconds && changes >= static_cast<uint64_t>(point.changes);
   });
 }
 
 bool Saving::is_due_by_log() const {
   const persistence::AppendLog* log = durability_.log();
-  const SettingValues& values = node_.values();
+  const SettingValues& values = runtime_.values();
   if (log == nullptr || values.auto_aof_rewrite_percentage == 0) return false;
   const persistence::LogPosition newest =
       manifest_.snapshots.empty() ? manifest_.log_begin : manifest_.snapshots.front().begin;
@@ -334,7 +336,7 @@ bool Saving::is_due_by_log() const {
 }
 
 std::string Saving::refusal() const {
-  const SettingValues& values = node_.values();
+  const SettingValues& values = runtime_.values();
   if (figures_.last_was_good || values.save.empty() || !values.stop_writes_on_bgsave_error) {
     return {};
   }

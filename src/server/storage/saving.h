@@ -29,14 +29,16 @@
 namespace quoris::server {
 
 class Durability;
-class Node;
+class Runtime;
+class Storage;
 
 class Saving {
  public:
   static constexpr uint64_t kSliceNs = 400'000;
   static constexpr uint64_t kPauseUs = 1'000;
 
-  Saving(Node& node, Durability& durability) : node_(node), durability_(durability) {}
+  Saving(Runtime& runtime, Storage& storage, Durability& durability)
+      : runtime_(runtime), storage_(storage), durability_(durability) {}
 
   // Called once, after recovery.
   void begin_with(const persistence::Manifest& manifest,
@@ -128,7 +130,8 @@ class Saving {
   [[nodiscard]] bool is_due_by_log() const;
   [[nodiscard]] bool is_due_by_gap() const;
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
   Durability& durability_;
   persistence::Manifest manifest_;
   std::unique_ptr<persistence::SnapshotWriter> writer_;

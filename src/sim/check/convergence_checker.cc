@@ -11,7 +11,7 @@ namespace quoris::sim {
 namespace {
 
 void add_contents(Machine& machine, DbIndex db, ConvergenceChecker::Contents& contents) {
-  machine.node()->store().db(db).for_each([&](store::Entry& entry) {
+  machine.node()->storage().store().db(db).for_each([&](store::Entry& entry) {
     if (entry.has_expiry()) return true;
     contents.try_emplace(
         std::string(entry.key()),

@@ -64,7 +64,7 @@ void CopiesChecker::look_at(Machine& machine, bool all) {
 }
 
 void CopiesChecker::look_at(Machine& machine, PartitionIndex partition, const data::Mark& mark) {
-  store::Keyspace& keyspace = machine.node()->store().db(DbIndex{raw(partition)});
+  store::Keyspace& keyspace = machine.node()->storage().store().db(DbIndex{raw(partition)});
   const Looked looked{.place = mark.place, .digest = keyspace.digest()};
   if (std::exchange(looked_[{machine.index(), partition}], looked) == looked) return;
   std::map<data::Place, Seen>& places = seen_[partition];

@@ -38,7 +38,7 @@ void HintsChecker::note_hint(Machine& machine, const store::Mutation& mutation) 
   const uint64_t stamp = offers_of(machine)->owed().stamp_of(mutation.key);
   if (stamp == 0 || stamp == raw(mutation.version)) return;
   unsynced_[machine.index()].push_back(
-      {.stamp = stamp, .position = raw(machine.node()->durability().end_of_turn())});
+      {.stamp = stamp, .position = raw(machine.node()->storage().durability().end_of_turn())});
   const auto hint = hints_.extract(stamp);
   if (is_dropped && !hint.empty()) check_majority(machine, stamp, hint.mapped());
 }
@@ -64,7 +64,7 @@ void HintsChecker::on_turn(Machine& machine) {
   if (offers == nullptr) return;
   uint64_t oldest = offers->owed().size() > 0 ? offers->owed().oldest() : ~uint64_t{0};
   std::deque<Ended>& unsynced = unsynced_[machine.index()];
-  const persistence::AppendLog* const log = machine.node()->durability().log();
+  const persistence::AppendLog* const log = machine.node()->storage().durability().log();
   while (!unsynced.empty() && (log == nullptr || unsynced.front().position <= raw(log->synced()))) {
     unsynced.pop_front();
   }

@@ -53,7 +53,7 @@ std::span<const Losses::Loss> Losses::of(PartitionIndex partition) const {
 void Losses::watch_start(Machine& machine) {
   Start& start = starts_[machine.index()];
   if (!start.log_end) return;
-  const persistence::AppendLog* const log = machine.node()->durability().log();
+  const persistence::AppendLog* const log = machine.node()->storage().durability().log();
   if (log != nullptr && log->synced() < *start.log_end) return;
   start = {.until_us = world().now_us() + kStartSyncedUs};
 }
@@ -75,8 +75,8 @@ void Losses::on_process(Machine& machine, ProcessEvent event) {
   Start& start = starts_[machine.index()];
   if (event == ProcessEvent::started) start = {};
   if (event == ProcessEvent::ready) {
-    start.log_end = machine.node()->durability().end_of_turn();
-    const auto* const report = machine.node()->durability().recovered();
+    start.log_end = machine.node()->storage().durability().end_of_turn();
+    const auto* const report = machine.node()->storage().durability().recovered();
     if (report != nullptr && report->log.torn_bytes > 0) torn_.insert(machine.index());
   }
   const bool is_crash = event == ProcessEvent::killed || event == ProcessEvent::power_cut;

@@ -15,7 +15,7 @@ namespace quoris::sim {
 
 std::optional<std::string> stored_value(Machine& machine, const std::string& target) {
   const size_t slash = std::min(target.find('/'), target.size());
-  store::Keyspace& keyspace = machine.node()->store().db(DbIndex{0});
+  store::Keyspace& keyspace = machine.node()->storage().store().db(DbIndex{0});
   const store::Entry* entry = keyspace.find(keyspace.hashed(target.substr(0, slash)));
   if (entry == nullptr) return std::nullopt;
   char scratch[21];

@@ -125,7 +125,7 @@ void StampsChecker::check_clock(const Operation& operation, uint64_t stamp) {
   Machine& machine = world().machine(operation.node);
   // The process that answered may have ended since.
   if (replicator_of(machine) == nullptr || machine.ready_at_us() >= operation.invoked_us) return;
-  const uint64_t clock = raw(machine.node()->store().versions().last());
+  const uint64_t clock = raw(machine.node()->storage().store().versions().last());
   if (clock >= stamp) return;
   complain(fmt::format("{} us: {} has answered a write stamped {}, but its clock is at {}",
                        world().now_us(), machine.name(), stamp, clock));
@@ -198,7 +198,7 @@ void StampsChecker::judge(const std::string& key, const Writes& writes, uint64_t
   const PartitionIndex partition = partition_of_key(*map, key);
   Machine* const primary = machine_of(world(), map->partitions[raw(partition)].primary.node);
   if (primary == nullptr || replicator_of(*primary) == nullptr) return;
-  store::Keyspace& keyspace = primary->node()->store().db(DbIndex{raw(partition)});
+  store::Keyspace& keyspace = primary->node()->storage().store().db(DbIndex{raw(partition)});
   const store::Entry* const entry = keyspace.find(keyspace.hashed(key));
   uint64_t has = entry == nullptr ? 0 : raw(entry->version());
   for (const auto& [stamp, write] : writes) {

@@ -84,7 +84,7 @@ void TimeChecker::check(Machine& machine) {
     complain(fmt::format("{} us: the time of {} is off by {} ms, but no majority of clocks was",
                          world().now_us(), machine.name(), (*time_us - true_us) / 1'000));
   }
-  const int64_t version_ms = store::version_ms(machine.node()->store().versions().last());
+  const int64_t version_ms = store::version_ms(machine.node()->storage().store().versions().last());
   const int64_t ahead_us = version_ms * int64_t{kUsPerMs} - true_us;
   if (ahead_us > allowed_us + kVersionsAheadUs) {
     complain(fmt::format("{} us: the versions of {} are {} ms ahead, but no majority of clocks was",

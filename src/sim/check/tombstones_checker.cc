@@ -25,7 +25,7 @@ void TombstonesChecker::on_batch(Machine& machine, std::span<const store::Mutati
     const data::Place& before = partition.copy().mark().place;
     removals_[index].push_back(
         {.key = std::string(mutation.key),
-         .hash = machine.node()->store().db(mutation.db).hashed(mutation.key).hash,
+         .hash = machine.node()->storage().store().db(mutation.db).hashed(mutation.key).hash,
          .version = mutation.version,
          .position = {.synced = before.synced, .count = before.count + 1}});
   }

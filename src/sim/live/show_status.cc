@@ -66,7 +66,7 @@ std::string Show::status() {
 
 std::string Show::history() {
   Machine* const machine = seen_machine();
-  return machine == nullptr ? "{}" : machine->node()->recorder().text();
+  return machine == nullptr ? "{}" : machine->node()->modules().recorder->text();
 }
 
 Machine* Show::seen_machine() {

@@ -87,12 +87,12 @@ class AccessClocksScenario final : public ClientScenario {
   [[nodiscard]] std::optional<int64_t> heat_at(NodeNumber node) {
     Machine* const machine = machine_of(world(), node);
     if (machine == nullptr || replicator_of(*machine) == nullptr) return std::nullopt;
-    store::Store& data = machine->node()->store();
+    store::Store& data = machine->node()->storage().store();
     store::Keyspace& keyspace = data.db(DbIndex{raw(partition())});
     const store::Entry* const entry = keyspace.find(keyspace.hashed(kKey));
     if (entry == nullptr || !data.access().guides_eviction) return std::nullopt;
     const int64_t usage =
-        store::usage_of(data.access(), entry->access(), machine->node()->data_time_ms());
+        store::usage_of(data.access(), entry->access(), machine->node()->runtime().data_time_ms());
     return data.access().mode == store::AccessMode::lfu ? usage : -usage;
   }
 

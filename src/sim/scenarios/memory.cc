@@ -139,14 +139,16 @@ class MemoryScenario final : public Scenario {
     if (node == nullptr) return;
     // The turn may have evicted what it had added.
     was_full_ =
-        was_full_ || kEmptyProcessBytes + node->store().memory() + 8 * kValueBytes > kMaxmemory;
+        was_full_ ||
+        kEmptyProcessBytes + node->storage().store().memory() + 8 * kValueBytes > kMaxmemory;
     // The large values of other workloads can fill memory too, and their keys must not be evicted.
     const bool may_evict_others =
         fill_ == Fill::never && was_full_ &&
-        node->values().maxmemory_policy != server::EvictionPolicy::noeviction;
-    if ((is_limit_lifted() || may_evict_others) && node->values().maxmemory != 0) lift_limit(*node);
-    if (node->stats().keyspace.evicted > 0) QUORIS_REACHED("sim: keys have been evicted");
-    if (node->stats().keyspace.evicted > 0 && !was_full_) {
+        node->runtime().values().maxmemory_policy != server::EvictionPolicy::noeviction;
+    if ((is_limit_lifted() || may_evict_others) && node->runtime().values().maxmemory != 0)
+      lift_limit(*node);
+    if (node->runtime().stats().keyspace.evicted > 0) QUORIS_REACHED("sim: keys have been evicted");
+    if (node->runtime().stats().keyspace.evicted > 0 && !was_full_) {
       complain_once(fmt::format("{} has evicted keys, though those of no node fill its memory",
                                 machine.name()));
     }
@@ -155,12 +157,13 @@ class MemoryScenario final : public Scenario {
 
   static void lift_limit(server::Node& node) {
     const server::Settings::Change change{.name = "maxmemory", .value = "0"};
-    static_cast<void>(node.settings().change({&change, 1}, [](const auto&) { return ok(); }));
+    static_cast<void>(
+        node.runtime().settings().change({&change, 1}, [](const auto&) { return ok(); }));
     node.settings_changed();
   }
 
   void check_buffers(Machine& machine, server::Node& node) {
-    for (const server::Session* session : node.clients().all()) {
+    for (const server::Session* session : node.connections().clients().all()) {
       if (session->closing() || session->output_memory() <= kOutputLimit + kMiB) continue;
       complain_once(fmt::format("{} keeps {} bytes for a client, above its output limit",
                                 machine.name(), session->output_memory()));
@@ -178,12 +181,12 @@ class MemoryScenario final : public Scenario {
       server::Node* const node = world().machine(i).node();
       if (node == nullptr) continue;
       size_t sum = 0;
-      for (size_t db = 0; db < node->store().databases(); ++db) {
-        sum += node->store().db(DbIndex{static_cast<uint16_t>(db)}).memory();
+      for (size_t db = 0; db < node->storage().store().databases(); ++db) {
+        sum += node->storage().store().db(DbIndex{static_cast<uint16_t>(db)}).memory();
       }
-      if (sum == node->store().memory()) continue;
+      if (sum == node->storage().store().memory()) continue;
       complain_once(fmt::format("node {} counts {} bytes of keys, but holds {}", i + 1,
-                                node->store().memory(), sum));
+                                node->storage().store().memory(), sum));
     }
   }
 

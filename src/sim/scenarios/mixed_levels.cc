@@ -137,7 +137,7 @@ class MixedLevelsScenario final : public ClientScenario {
     for (const NodeNumber replica : partition->replicas) {
       Machine* const machine = machine_of(world(), replica);
       if (machine != nullptr) {
-        store::Keyspace& keyspace = machine->node()->store().db(db);
+        store::Keyspace& keyspace = machine->node()->storage().store().db(db);
         if (keyspace.find(keyspace.hashed(item.key)) != nullptr) continue;
       }
       complain(fmt::format("{} was written at ALL, but member {} lacks it at {} us{}", item.key,

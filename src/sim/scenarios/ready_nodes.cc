@@ -43,7 +43,7 @@ class ReadyNodes final : public Scenario {
         topology::can_be_primary(map, number)) {
       process.has_had_all = !topology::contains(topology::members_awaiting_replicas(map), number);
     }
-    if (process.has_had_all || !server::why_not_ready(*machine.node()).empty()) return;
+    if (process.has_had_all || !server::why_not_ready(machine.node()->modules()).empty()) return;
     complain(fmt::format("{} us: {} is ready while replicas are on their way to it",
                          world().now_us(), machine.name()));
     process.has_had_all = true;

@@ -205,7 +205,7 @@ class Replicaof final : public Scenario {
         return is_write && mutation.key.starts_with(prefix) && is_led_by(machine, mutation.db);
       });
     };
-    const server::Replicaof& replica = machine.node()->replica();
+    const server::Replicaof& replica = machine.node()->modules().replicaof;
     if (writes(store::kLinkMarkerKey)) {
       if (replica.is_active() || server::source_in(machine.member()->map())) return;
       complain(fmt::format("{} us: {} takes a command of the source after the link has ended",
@@ -224,7 +224,7 @@ class Replicaof final : public Scenario {
   // --- the takeover
   // True if the link's node is down, and this one is its successor and can reach the leader.
   [[nodiscard]] static bool should_take_over(Machine& machine) {
-    if (!machine.is_serving() || machine.node()->is_stopping()) return false;
+    if (!machine.is_serving() || machine.node()->runtime().is_stopping()) return false;
     const topology::ClusterMap& map = machine.member()->map();
     const std::optional<server::SourceSetting> source = server::source_in(map);
     const auto is_up = [](const topology::Member* member) {

@@ -69,16 +69,16 @@ TEST_CASE("buffers: only keys count against maxmemory, whatever else the heap ho
   for (int key = 0; key < 80; ++key) put(key);
   CHECK(members.ask(1, {"DBSIZE"}) == ":80\r\n");
   Node& node = members.machine(0).node();
-  CHECK(node.counted_memory() > 1'800'000);
+  CHECK(node.storage().counted_memory() > 1'800'000);
   const std::string info = members.ask(0, {"INFO", "memory"});
-  CHECK(has(info,
-            fmt::format("mem_not_counted_for_evict:{}\r\n", 100'000'000 - node.counted_memory())));
+  CHECK(has(info, fmt::format("mem_not_counted_for_evict:{}\r\n",
+                              100'000'000 - node.storage().counted_memory())));
   CHECK_FALSE(has(info, "mem_replication_backlog:0"));
   CHECK_FALSE(has(info, "mem_total_replication_buffers:0"));
   for (int key = 80; key < 130; ++key) put(key);
   members.run(100);
-  CHECK(node.counted_memory() <= 2'000'000);
-  CHECK(node.counted_memory() > 1'900'000);
+  CHECK(node.storage().counted_memory() <= 2'000'000);
+  CHECK(node.storage().counted_memory() > 1'900'000);
 }
 
 TEST_CASE("buffers: large replies to a pipeline at another node wait for room", "[server]") {
@@ -106,7 +106,7 @@ TEST_CASE("buffers: large replies to a pipeline at another node wait for room", 
     CHECK(client.record->stuck < 3 * kBufferLimit);
     // Its remaining reads are dropped, and its write runs.
     members.run(200);
-    CHECK(members.machine(1).node().stats().keyspace.hits < kReads / 2);
+    CHECK(members.machine(1).node().runtime().stats().keyspace.hits < kReads / 2);
     CHECK(members.ask(0, {"EXISTS", key}) == ":0\r\n");
   }
   SECTION("those that wait go on at the next primary") {
@@ -175,9 +175,9 @@ TEST_CASE("access clocks: a key stays hot while its primaries restart in turn", 
   for (int i = 0; i < 20; ++i) REQUIRE(members.ask(0, {"GET", hot}) == "$1\r\n1\r\n");
   const auto usage = [&](size_t index, const std::string& key) {
     Node& node = members.machine(index).node();
-    store::Keyspace& keyspace = node.store().db(node.shared_data()->database_of(key));
-    return store::usage_of(node.store().access(), keyspace.find(keyspace.hashed(key))->access(),
-                           node.now_ms());
+    store::Keyspace& keyspace = node.storage().store().db(node.shared_data()->database_of(key));
+    return store::usage_of(node.storage().store().access(),
+                           keyspace.find(keyspace.hashed(key))->access(), node.runtime().now_ms());
   };
   const auto is_hot_at = [&](size_t index) {
     if (is_lfu) return usage(index, hot) >= 25 && usage(index, cold) == store::kLfuInitial;
@@ -194,8 +194,9 @@ TEST_CASE("access clocks: a key stays hot while its primaries restart in turn", 
   for (const size_t index : {1, 2}) {
     members.kill(index);
     static_cast<void>(members.begin_life(index));
-    CHECK(members.run_until(
-        [&] { return members.machine(index).node().durability().is_ready() && is_hot_at(index); }));
+    CHECK(members.run_until([&] {
+      return members.machine(index).node().storage().durability().is_ready() && is_hot_at(index);
+    }));
   }
 }
 

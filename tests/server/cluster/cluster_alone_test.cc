@@ -16,7 +16,7 @@ TEST_CASE("CLUSTER alone: every subcommand says that there is no cluster", "[ser
   TestNode node;
   TestClient client = node.connect();
   size_t asked = 0;
-  const command::Command* cluster = node.node().commands().find("CLUSTER");
+  const command::Command* cluster = node.node().runtime().commands().find("CLUSTER");
   REQUIRE(cluster != nullptr);
   for (const command::Command* subcommand : cluster->subcommands) {
     CAPTURE(subcommand->full_name);
@@ -41,7 +41,7 @@ TEST_CASE("NODES alone: the one node, at the address at which the caller has rea
           "[server]") {
   TestNode node;
   TestClient client = node.connect();
-  const std::string id = node.node().node_id();
+  const std::string id = node.node().runtime().node_id();
   REQUIRE_THAT(id, Catch::Matches("node-[0-9a-f]{8}"));
   const std::string space(6, ' ');
   const std::string table = "*2\r\n+NODE ID" + space + "  ADDRESS         ROLE    STATE\r\n+" + id +

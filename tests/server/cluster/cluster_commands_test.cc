@@ -262,7 +262,7 @@ TEST_CASE("CLUSTER: replies change when the map does", "[server]") {
   const std::string id = cluster.control(victim).identity();
   const std::string before = cluster.ask(asked, {"CLUSTER", "NODES"});
   CHECK(cluster.ask(asked, {"CLUSTER", "NODES"}) == before);
-  CHECK(cluster.node(asked).node().cluster_replies().made() == 1);
+  CHECK(cluster.node(asked).node().modules().cluster_replies.made() == 1);
   CHECK_FALSE(has(before, "fail"));
   cluster.kill(victim);
   const std::string after = cluster.ask(asked, {"CLUSTER", "NODES"});
@@ -297,7 +297,7 @@ TEST_CASE("CLUSTER: own keys of a slot, counted and listed, those that are expir
   for (const std::string_view key : {"{foo}1", "{foo}2", "{foo}3", "bar"}) {
     cluster.ask(0, {"SET", key, "v"});
   }
-  cluster.node(0).node().active_expire = false;
+  cluster.node(0).node().storage().active_expire = false;
   cluster.ask(0, {"SET", "{foo}gone", "v", "PX", "1"});
   cluster.node(0).advance_ms(10);
   CHECK(cluster.ask(0, {"CLUSTER", "COUNTKEYSINSLOT", "12182"}) == ":3\r\n");
@@ -503,7 +503,7 @@ TEST_CASE("CLUSTER: what does not apply names what does", "[server]") {
   CHECK(has(cluster.ask(0, {"CLUSTER", "ADDSLOTS", "1"}), "RING, CLUSTER JOIN and CLUSTER LEAVE"));
   CHECK(has(cluster.ask(0, {"CLUSTER", "slaves", id}), "CLUSTER SLAVES does not apply here"));
   size_t refused = 0;
-  const command::Command* container = cluster.node(0).node().commands().find("CLUSTER");
+  const command::Command* container = cluster.node(0).node().runtime().commands().find("CLUSTER");
   for (const command::Command* row : container->subcommands) {
     if (row->spec->summary != "Does not apply here: the error says what does.") continue;
     CAPTURE(row->full_name);

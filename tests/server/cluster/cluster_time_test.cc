@@ -23,7 +23,7 @@ int64_t error_s(ThreeMembers& members, int64_t time_ms) {
 }
 
 int64_t newest_stamp_ms(ThreeMembers& members, size_t index) {
-  return store::version_ms(members.machine(index).node().store().versions().last());
+  return store::version_ms(members.machine(index).node().storage().store().versions().last());
 }
 
 }  // namespace
@@ -71,7 +71,7 @@ TEST_CASE("cluster time: a node that starts cut off does not use its wall clock"
   REQUIRE(members.run_until([&] { return members.ask(0, {"GET", "hinted"}) == "$1\r\nv\r\n"; }));
   CHECK(members.ask(2, {"TTL", key}).starts_with(":35"));
   CHECK(error_s(members, newest_stamp_ms(members, 0)) < 10);
-  CHECK(error_s(members, members.machine(2).node().started_at_s() * 1'000) < 20);
+  CHECK(error_s(members, members.machine(2).node().runtime().started_at_s() * 1'000) < 20);
 }
 
 TEST_CASE("expiry: replicas do not answer a read of what they take for expired", "[server]") {
@@ -109,13 +109,13 @@ TEST_CASE("expiry: replicas do not answer a read of what they take for expired",
 TEST_CASE("expiry: a field that a read has found expired is gone from the replicas", "[server]") {
   ThreeMembers members;
   const std::string key = members.key_led_by(0);
-  members.machine(0).node().active_expire = false;
+  members.machine(0).node().storage().active_expire = false;
   REQUIRE(members.ask(0, {"HSET", key, "f", "v", "other", "v"}) == ":2\r\n");
   REQUIRE(members.ask(0, {"HPEXPIRE", key, "50", "FIELDS", "1", "f"}) == "*1\r\n:1\r\n");
   members.run(60);
   CHECK(members.ask(0, {"HGET", key, "f"}) == "$-1\r\n");
   Node& replica = members.machine(1).node();
-  store::Keyspace& keyspace = replica.store().db(replica.shared_data()->database_of(key));
+  store::Keyspace& keyspace = replica.storage().store().db(replica.shared_data()->database_of(key));
   CHECK(store::HashView(*keyspace.find(keyspace.hashed(key))).size() == 1);
 }
 

@@ -28,7 +28,7 @@ class NewCluster : public Members {
     return run_until([this] { return is_ready(0) && is_ready(1) && is_ready(2); });
   }
 
-  bool is_ready(size_t index) { return why_not_ready(machine(index).node()).empty(); }
+  bool is_ready(size_t index) { return why_not_ready(machine(index).node().modules()).empty(); }
 
   void lose_disk(size_t index) {
     kill(index);

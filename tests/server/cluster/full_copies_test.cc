@@ -28,10 +28,12 @@ class FullCopies : public ThreeMembers {
     for (const size_t index : {0, 1, 2}) machine(index).set("maxmemory-policy", policy);
   }
 
-  [[nodiscard]] uint64_t used(size_t index) { return machine(index).node().used_memory(); }
+  [[nodiscard]] uint64_t used(size_t index) {
+    return machine(index).node().storage().used_memory();
+  }
 
   [[nodiscard]] uint64_t evicted(size_t index) {
-    return machine(index).node().stats().keyspace.evicted;
+    return machine(index).node().runtime().stats().keyspace.evicted;
   }
 };
 

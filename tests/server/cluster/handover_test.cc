@@ -52,7 +52,9 @@ class Founder : public Members {
     world.node(0).config.has_own_data = true;
   }
 
-  [[nodiscard]] bool is_merging(size_t index = 0) { return machine(index).node().is_merging(); }
+  [[nodiscard]] bool is_merging(size_t index = 0) {
+    return machine(index).node().runtime().is_merging();
+  }
 
   // All commands at one node.
   void check_all(size_t index = 0) {
@@ -113,7 +115,7 @@ TEST_CASE("handover: functions come along, as far as a map takes them", "[server
   REQUIRE(founder.machine(0).start());
   script::LibrarySet libraries;
   const auto load = [&](const std::string& code) {
-    REQUIRE(founder.machine(0).node().functions().add(libraries, code, false));
+    REQUIRE(founder.machine(0).node().exec().functions().add(libraries, code, false));
     return functions_to_found_with(Functions::dump(libraries));
   };
   CHECK(functions_to_found_with(Functions::dump(libraries)).empty());
@@ -128,7 +130,7 @@ TEST_CASE("handover: functions come along, as far as a map takes them", "[server
   founder.world.node(0).config.has_own_data = true;
   founder.world.node(0).config.settings = both;
   REQUIRE(founder.begin_life(0));
-  REQUIRE(founder.run_until([&] { return !founder.machine(0).node().is_merging(); }));
+  REQUIRE(founder.run_until([&] { return !founder.machine(0).node().runtime().is_merging(); }));
   CHECK(founder.ask(0, {"FCALL", "large", "0"}) == "$5\r\nlarge\r\n");
   CHECK(founder.ask(0, {"FCALL", "small", "0"}) == "$5\r\nsmall\r\n");
   CHECK(founder.ask(0, {"FUNCTION", "DELETE", "large"}) == "+OK\r\n");
@@ -180,7 +182,8 @@ TEST_CASE("handover: newcomers get copies of what the founder had", "[server]") 
   if (!is_early) REQUIRE(founder.run_until([&] { return !founder.is_merging(); }));
   for (const size_t newcomer : {1, 2}) static_cast<void>(founder.begin_life(newcomer));
   const auto has_all = [&](size_t index) {
-    return !founder.is_merging(index) && held_keys(founder.machine(index).node()) >= 2 * kKeys + 5;
+    return !founder.is_merging(index) &&
+           held_keys(founder.machine(index).node().modules()) >= 2 * kKeys + 5;
   };
   REQUIRE(founder.run_until([&] { return has_all(1) && has_all(2); }, 30'000));
   founder.run(2'000);
@@ -225,7 +228,7 @@ class Apart : public Members {
 
   [[nodiscard]] bool is_one(size_t index) {
     Node& node = machine(index).node();
-    return node.shared_data() != nullptr && !node.is_merging();
+    return node.shared_data() != nullptr && !node.runtime().is_merging();
   }
 
   void check_all(size_t index) {

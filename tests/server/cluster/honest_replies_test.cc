@@ -66,7 +66,7 @@ TEST_CASE_METHOD(IsolatedClient, "honest replies: a write without effect needs t
 
 TEST_CASE_METHOD(IsolatedClient, "honest replies: what reads needs the read level", "[server]") {
   set_levels("QUORUM", "ONE");
-  members.machine(2).node().active_expire = false;
+  members.machine(2).node().storage().active_expire = false;
   send({"SET", own, "value", "PX", "10"});
   REQUIRE(after(50) == "+OK\r\n");
   members.world.isolate(2);

@@ -20,7 +20,7 @@ bool has(const std::string& text, std::string_view part) {
 
 // The number of the node that has written the key.
 NodeNumber stamped_by(Node& node, std::string_view key) {
-  store::Keyspace& db = node.store().db(DbIndex{0});
+  store::Keyspace& db = node.storage().store().db(DbIndex{0});
   const store::Entry* entry = db.find(db.hashed(key));
   REQUIRE(entry != nullptr);
   constexpr uint64_t kNumberMax = (1U << kNodeNumberBits) - 1;
@@ -30,7 +30,7 @@ NodeNumber stamped_by(Node& node, std::string_view key) {
 
 void check_is_members(Node& node, const member::Member& member) {
   CHECK(stamped_by(node, "key") == member.number());
-  CHECK(node.store().db(DbIndex{0}).secret().seed == member.map().hash_seed);
+  CHECK(node.storage().store().db(DbIndex{0}).secret().seed == member.map().hash_seed);
 }
 
 }  // namespace
@@ -92,7 +92,7 @@ TEST_CASE("member's store: what was written under another secret is whole", "[se
   }
   for (int i = 0; i < kFields; ++i) machine.ask({"HSET", "hash", fmt::format("f{}", i), "v"});
   REQUIRE(machine.ask({"SAVE"}) == "+OK\r\n");
-  const uint64_t secret = machine.node().store().db(DbIndex{0}).secret().seed;
+  const uint64_t secret = machine.node().storage().store().db(DbIndex{0}).secret().seed;
   machine.kill();
 
   ControlWorld world(1);
@@ -100,7 +100,7 @@ TEST_CASE("member's store: what was written under another secret is whole", "[se
   world.until([&] { return world.is_settled(); }, 5'000, "founded");
   machine.cluster = &world.node(0).member();
   REQUIRE(machine.start());
-  CHECK(machine.node().store().db(DbIndex{0}).secret().seed != secret);
+  CHECK(machine.node().storage().store().db(DbIndex{0}).secret().seed != secret);
   CHECK(machine.ask({"DBSIZE"}) == fmt::format(":{}\r\n", kKeys + 1));
   CHECK(machine.ask({"HLEN", "hash"}) == fmt::format(":{}\r\n", kFields));
   CHECK(machine.ask({"HGET", "hash", "f17"}) == "$1\r\nv\r\n");

@@ -67,7 +67,7 @@ TEST_CASE_METHOD(ThirdsClient, "order in cuts: a write without effect is asked a
   members.world.mend();
   const auto has_key = [&](size_t index) {
     Node& node = members.machine(index).node();
-    store::Keyspace& keyspace = node.store().db(node.shared_data()->database_of(own));
+    store::Keyspace& keyspace = node.storage().store().db(node.shared_data()->database_of(own));
     return keyspace.find(keyspace.hashed(own)) != nullptr;
   };
   // The next primary runs it, and its answer is lost.
@@ -97,7 +97,7 @@ TEST_CASE_METHOD(ThirdsClient, "order in cuts: nothing is asked again behind a l
 TEST_CASE_METHOD(ThirdsClient, "order in cuts: what is asked again keeps its level", "[server]") {
   depose({"CONSISTENCY", "ONE"});
   CHECK(mend() == "+OK\r\n+OK\r\n");
-  LevelCounts& levels = members.machine(2).node().stats().levels;
+  LevelCounts& levels = members.machine(2).node().runtime().stats().levels;
   CHECK(levels.at({.level = Level::quorum, .is_write = true}).answered == 1);
   CHECK(levels.at({.level = Level::one, .is_write = true}).answered == 0);
 }

@@ -9,7 +9,7 @@ namespace quoris::server {
 namespace {
 
 bool is_node_ready(Members& members, size_t index) {
-  return why_not_ready(members.machine(index).node()).empty();
+  return why_not_ready(members.machine(index).node().modules()).empty();
 }
 
 size_t intact_replicas(Members& members, size_t index) {
@@ -81,7 +81,8 @@ TEST_CASE("readiness: a node that is cut off is not ready until it is back in sy
   ThreeMembers members;
   members.world.isolate(2);
   members.run(3'000);
-  CHECK(why_not_ready(members.machine(2).node()) == "this node hears no majority of its cluster");
+  CHECK(why_not_ready(members.machine(2).node().modules()) ==
+        "this node hears no majority of its cluster");
   members.world.mend();
   CHECK(members.run_until([&] { return is_node_ready(members, 2); }));
 }

@@ -195,7 +195,7 @@ TEST_CASE("cluster replicaof: markers are not seen, counted or evicted", "[repli
   CHECK(has(members.ask(0, {"INFO", "stats"}), "\nexpired_keys:0\r"));
   size_t entries = 0;
   for (uint16_t i = 0; i < ThreeMembers::kPartitions; ++i) {
-    entries += full.node().store().db(DbIndex{i}).size();
+    entries += full.node().storage().store().db(DbIndex{i}).size();
   }
   CHECK(entries == 1);
 }

@@ -16,7 +16,7 @@ TEST_CASE("values: one that changed without a write is found and mended", "[serv
   const SharedData& shared = *members.machine(0).node().shared_data();
   const DbIndex db = shared.database_of("foo");
   while (members.machine(sick).node().shared_data()->is_led_here(db) != is_primary) ++sick;
-  store::Keyspace& keyspace = members.machine(sick).node().store().db(db);
+  store::Keyspace& keyspace = members.machine(sick).node().storage().store().db(db);
   const store::HashedKey key = keyspace.hashed("foo");
   const auto value = [&] { return std::string(keyspace.find(key)->string().bytes); };
   const store::Version version = keyspace.find(key)->version();

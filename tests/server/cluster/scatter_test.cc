@@ -20,7 +20,7 @@ TEST_CASE("scatter: all rounds are at the level of their command", "[server]") {
   ThreeMembers members;
   REQUIRE(members.ask(0, {"SET", "k", "v"}) == "+OK\r\n");
   CHECK(members.ask(0, {"CONSISTENCY", "STRONG", "RANDOMKEY"}) == "$1\r\nk\r\n");
-  LevelCounts& levels = members.machine(0).node().stats().levels;
+  LevelCounts& levels = members.machine(0).node().runtime().stats().levels;
   CHECK(levels.at({.level = Level::strong, .is_write = false}).answered > 0);
   CHECK(levels.at({.level = Level::quorum, .is_write = false}).answered == 0);
 }

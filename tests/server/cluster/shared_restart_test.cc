@@ -156,9 +156,9 @@ TEST_CASE("shared data: what another node leads neither expires nor is evicted h
   REQUIRE(cluster.machine.ask({"SET", "short", "x", "PX", "3000"}) == "+OK\r\n");
   Node* node = &cluster.machine.node();
   const uint64_t keys = 2 * kKeys + 1;
-  CHECK(held_keys(*node) == keys);
-  CHECK(led_keys(*node).keys == keys);
-  CHECK(led_keys(*node).expiring == 1);
+  CHECK(held_keys(node->modules()) == keys);
+  CHECK(led_keys(node->modules()).keys == keys);
+  CHECK(led_keys(node->modules()).expiring == 1);
   cluster.kill();
 
   // Nobody leads before the member has a lease.
@@ -168,14 +168,14 @@ TEST_CASE("shared data: what another node leads neither expires nor is evicted h
   cluster.machine.set("maxmemory", "1000");
   cluster.world.node(0).clock().jump_wall_us(5'000'000);  // a lone member's time follows it
   cluster.machine.advance_ms(5'000);
-  CHECK(held_keys(*node) == keys);
-  CHECK(led_keys(*node).keys == 0);
+  CHECK(held_keys(node->modules()) == keys);
+  CHECK(led_keys(node->modules()).keys == 0);
   cluster.machine.set("maxmemory", "0");
   cluster.run();
-  CHECK(held_keys(*node) == keys - 1);
+  CHECK(held_keys(node->modules()) == keys - 1);
   cluster.machine.set("maxmemory", "1000");
   cluster.run(100);
-  CHECK(held_keys(*node) == 0);
+  CHECK(held_keys(node->modules()) == 0);
 }
 
 TEST_CASE("shared data: no key is evicted for changes that other nodes may ask for", "[server]") {
@@ -191,10 +191,10 @@ TEST_CASE("shared data: no key is evicted for changes that other nodes may ask f
   cluster.machine.set("maxmemory-policy", "allkeys-lru");
   cluster.machine.set("maxmemory", fmt::format("{}", kUsed - kept));
   cluster.run(100);
-  CHECK(held_keys(node) == 2 * kKeys);
+  CHECK(held_keys(node.modules()) == 2 * kKeys);
   cluster.machine.set("maxmemory", "1000");
   cluster.run(100);
-  CHECK(held_keys(node) == 0);
+  CHECK(held_keys(node.modules()) == 0);
   cluster.machine.set("repl-backlog-size", "1");
   // Of keys that were evicted the removals are remembered for a while.
   const data::Replicator& replicator = node.shared_data()->replication().replicator();
@@ -206,10 +206,10 @@ TEST_CASE("shared data: a start counts in the log what the copies have counted",
   cluster.start();
   Node& node = cluster.machine.node();
   LogReader reader;
-  node.outbox().add_listener(reader);
+  node.storage().outbox().add_listener(reader);
   const auto log_marks = [&] {
     node.shared_data()->replication().log_marks();
-    node.outbox().end_turn();
+    node.storage().outbox().end_turn();
   };
   log_marks();
   cluster.write(1);
@@ -218,19 +218,19 @@ TEST_CASE("shared data: a start counts in the log what the copies have counted",
     cluster.machine.ask({"DEL", fmt::format("absent:{}", i)});
   }
   cluster.run(1'000);
-  REQUIRE(held_keys(node) == 2 * kKeys);
+  REQUIRE(held_keys(node.modules()) == 2 * kKeys);
   SECTION("evicted") {
     cluster.machine.set("maxmemory-policy", "allkeys-lru");
     cluster.machine.set("maxmemory", "1000");
     cluster.run(100);
-    REQUIRE(held_keys(node) == 0);
+    REQUIRE(held_keys(node.modules()) == 0);
   }
   SECTION("flushed") { REQUIRE(cluster.machine.ask({"FLUSHALL"}) == "+OK\r\n"); }
   const std::vector<data::Mark> counted = reader.recount.marks();
   log_marks();
   CHECK(counted.front().place.count > 0);
   CHECK(reader.recount.marks() == counted);
-  node.outbox().remove_listener(reader);
+  node.storage().outbox().remove_listener(reader);
 }
 
 TEST_CASE("shared data: a node that can't load its data leads nothing", "[server]") {

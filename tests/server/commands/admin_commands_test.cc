@@ -29,7 +29,7 @@ TEST_CASE("TIME ROLE LASTSAVE: the node's clock, a master without replicas", "[s
   TestNode node;
   TestClient client = node.connect();
   CHECK(client.ask({"ROLE"}) == "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n");
-  CHECK(client.ask({"LASTSAVE"}) == fmt::format(":{}\r\n", node.node().started_at_s()));
+  CHECK(client.ask({"LASTSAVE"}) == fmt::format(":{}\r\n", node.node().runtime().started_at_s()));
   const std::string before = client.ask({"TIME"});
   CHECK(before.substr(0, 9) == "*2\r\n$10\r\n");
   node.advance_ms(2000);
@@ -163,9 +163,9 @@ TEST_CASE("DEBUG: refused unless the setting allows it", "[server]") {
 TEST_CASE("DEBUG SLEEP: holds the loop for that long", "[server]") {
   DebugNode node("yes");
   TestClient client = node->connect();
-  const int64_t before = node->node().env().clock.wall_us();
+  const int64_t before = node->node().runtime().env().clock.wall_us();
   CHECK(client.ask({"DEBUG", "SLEEP", "0.25"}) == "+OK\r\n");
-  CHECK(node->node().env().clock.wall_us() - before == 250'000);
+  CHECK(node->node().runtime().env().clock.wall_us() - before == 250'000);
   CHECK(client.ask({"DEBUG", "SLEEP", "-1"}) == "+OK\r\n");
   CHECK(client.ask({"DEBUG", "SLEEP", "x"}) == "+OK\r\n");
   CHECK(client.ask({"DEBUG", "SLEEP"}) ==
@@ -231,7 +231,7 @@ TEST_CASE("MONITOR: nobody watches any more once those who did have left", "[ser
   TestClient first = node.connect();
   TestClient second = node.connect();
   TestClient third = node.connect();
-  CHECK_FALSE(node.node().clients().has_monitors());
+  CHECK_FALSE(node.node().connections().clients().has_monitors());
   first.ask({"MONITOR"});
   second.ask({"MONITOR"});
   third.ask({"MONITOR"});
@@ -241,11 +241,11 @@ TEST_CASE("MONITOR: nobody watches any more once those who did have left", "[ser
   client.ask({"CLIENT", "KILL", "ID", "3"});
   client.ask({"SET", "k", "v"});
   CHECK(first.received().empty());
-  CHECK(node.node().clients().has_monitors());
+  CHECK(node.node().connections().clients().has_monitors());
   CHECK(third.received().find("\"SET\" \"k\" \"v\"") != std::string::npos);
   third.hang_up();
   node.turn();
-  CHECK_FALSE(node.node().clients().has_monitors());
+  CHECK_FALSE(node.node().connections().clients().has_monitors());
   client.ask({"SET", "k", "v"});
   CHECK(first.ask({"PING"}) == "+PONG\r\n");
 }

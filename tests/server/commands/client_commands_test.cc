@@ -156,12 +156,12 @@ TEST_CASE("CLIENT UNBLOCK: counts as a failure of the command that waited", "[se
   TestClient client = node.connect();
   TestClient other = node.connect();
   const CommandStats& wait =
-      node.node().stats().commands[node.node().commands().find("wait")->index];
+      node.node().runtime().stats().commands[node.node().runtime().commands().find("wait")->index];
   other.ask({"WAIT", "1", "0"});
   client.ask({"CLIENT", "UNBLOCK", "2", "ERROR"});
   CHECK(wait.failed == 1);
-  CHECK(node.node().stats().error_codes.at("UNBLOCKED") == 1);
-  CHECK(node.node().stats().errors == 1);
+  CHECK(node.node().runtime().stats().error_codes.at("UNBLOCKED") == 1);
+  CHECK(node.node().runtime().stats().errors == 1);
   other.ask({"WAIT", "1", "0"});
   client.ask({"CLIENT", "UNBLOCK", "2", "TIMEOUT"});
   CHECK(wait.failed == 2);
@@ -169,7 +169,7 @@ TEST_CASE("CLIENT UNBLOCK: counts as a failure of the command that waited", "[se
   node.advance_ms(200);
   CHECK(wait.failed == 2);
   CHECK(wait.calls == 3);
-  CHECK(node.node().stats().errors == 1);
+  CHECK(node.node().runtime().stats().errors == 1);
 }
 
 TEST_CASE("CLIENT REPLY: what ends a wait that began in silence is not sent", "[server]") {

@@ -60,7 +60,7 @@ TEST_CASE("INFO server: version, ids, time", "[server]") {
   const std::string text = info(client, "server");
   CHECK(field(text, "redis_version") == "7.4.7");
   CHECK(field(text, "quoris_version") == QUORIS_VERSION);
-  CHECK(field(text, "run_id") == node.node().run_id());
+  CHECK(field(text, "run_id") == node.node().runtime().run_id());
   CHECK(field(text, "process_id") == "42");
   CHECK(field(text, "tcp_port") == "6379");
   CHECK(field(text, "uptime_in_seconds") == "90");
@@ -114,7 +114,7 @@ TEST_CASE("INFO clients: the largest buffers of the last eight seconds", "[serve
 TEST_CASE("INFO stats: what has expired and waits, and who was not served", "[server]") {
   TestNode node;
   TestClient client = node.connect();
-  node.node().active_expire = false;
+  node.node().storage().active_expire = false;
   for (int i = 0; i < 3000; ++i) client.ask({"SET", fmt::format("a{}", i), "v", "PX", "100"});
   for (int i = 0; i < 1000; ++i) client.ask({"SET", fmt::format("b{}", i), "v", "PX", "9000000"});
   CHECK(field(info(client, "stats"), "expired_stale_perc") == "0.00");
@@ -122,11 +122,11 @@ TEST_CASE("INFO stats: what has expired and waits, and who was not served", "[se
   const double stale = std::stod(field(info(client, "stats"), "expired_stale_perc"));
   CHECK(stale > 60);
   CHECK(stale < 90);
-  node.node().active_expire = true;
+  node.node().storage().active_expire = true;
   node.advance_ms(2'000);
   CHECK(std::stod(field(info(client, "stats"), "expired_stale_perc")) < 1);
   CHECK(field(info(client, "stats"), "expired_time_cap_reached_count") == "0");
-  node.node().clients().on_unserved();
+  node.node().connections().clients().on_unserved();
   CHECK(field(info(client, "stats"), "connections_unserved") == "1");
 }
 
@@ -178,7 +178,7 @@ TEST_CASE("CONFIG RESETSTAT: the peak of the memory and its time stay, counts go
   node.host().heap_bytes = 9'000'000;
   node.advance_ms(1'000);
   node.host().heap_bytes = 2'000'000;
-  const LastingStats& lasting = node.node().stats().lasting;
+  const LastingStats& lasting = node.node().runtime().stats().lasting;
   const int64_t peak_at_s = lasting.peak_memory_at_s;
   client.send("FLUSHALL\r\nSET k v\r\nFLUSHALL ASYNC\r\n");
   node.turn();
@@ -222,8 +222,8 @@ TEST_CASE("INFO commandstats, errorstats, latencystats: by full name and by code
   CHECK(field(commands, "cmdstat_mget").empty());
   CHECK(info(client, "errorstats") == "# Errorstats\r\nerrorstat_ERR:count=2\r\n");
 
-  const command::Command* set = node.node().commands().find("set");
-  Histogram& latency = *node.node().stats().commands[set->index].latency;
+  const command::Command* set = node.node().runtime().commands().find("set");
+  Histogram& latency = *node.node().runtime().stats().commands[set->index].latency;
   latency.reset();
   latency.record(15);
   CHECK(field(info(client, "latencystats"), "latency_percentiles_usec_set") ==
@@ -272,7 +272,7 @@ TEST_CASE("MEMORY USAGE: the key's own bytes, and nothing without a key", "[serv
   CHECK(std::stoll(usage.substr(1)) >= 10'000);
   CHECK(std::stoll(usage.substr(1)) < 13'000);
   client.ask({"PEXPIRE", "k", "1"});
-  node.node().active_expire = false;
+  node.node().storage().active_expire = false;
   node.advance_ms(10);
   CHECK(client.ask({"MEMORY", "USAGE", "k"}) == "$-1\r\n");
   CHECK(client.ask({"MEMORY", "USAGE", "k", "SAMPLES", "-1"}) == "-ERR syntax error\r\n");

@@ -51,8 +51,8 @@ TEST_CASE("CONSISTENCY: runs one command at a level and keeps the connection's o
   CHECK(client.ask({"CONSISTENCY", "ALL", "SET", "k", "v"}) == "+OK\r\n");
   CHECK(client.ask({"CONSISTENCY", "any", "get", "k"}) == "$1\r\nv\r\n");
   CHECK(client.ask({"CONSISTENCY"}) == kBothQuorum);
-  const command::Command* get = node.node().commands().find("get");
-  CHECK(node.node().stats().commands[get->index].calls == 1);
+  const command::Command* get = node.node().runtime().commands().find("get");
+  CHECK(node.node().runtime().stats().commands[get->index].calls == 1);
 }
 
 TEST_CASE("CONSISTENCY: the inner command passes its own gates, its error counts once",
@@ -64,10 +64,10 @@ TEST_CASE("CONSISTENCY: the inner command passes its own gates, its error counts
         "-ERR wrong number of arguments for 'get' command\r\n");
   CHECK(client.ask({"CONSISTENCY", "ALL", "NOSUCH"}) ==
         "-ERR unknown command 'NOSUCH', with args beginning with: \r\n");
-  const uint64_t errors = node.node().stats().errors;
+  const uint64_t errors = node.node().runtime().stats().errors;
   CHECK(client.ask({"CONSISTENCY", "ALL", "INCR", "k"}) ==
         "-ERR value is not an integer or out of range\r\n");
-  CHECK(node.node().stats().errors == errors + 1);
+  CHECK(node.node().runtime().stats().errors == errors + 1);
   REQUIRE(node.set("maxmemory", "1"));
   CHECK(client.ask({"CONSISTENCY", "ALL", "SET", "k", "w"}).substr(0, 5) == "-OOM ");
 }

@@ -131,7 +131,7 @@ TEST_CASE("LATENCY: spikes of commands are recorded by the dispatcher", "[server
   REQUIRE(node.set("latency-monitor-threshold", "10"));
   REQUIRE(node.set("enable-debug-command", "yes") == false);  // fixed at the start
   TestClient client = node.connect();
-  node.node().latency().note("command", 50, 10, 77);
+  node.node().runtime().latency().note("command", 50, 10, 77);
   CHECK(client.ask({"LATENCY", "LATEST"}) == "*1\r\n*4\r\n$7\r\ncommand\r\n:77\r\n:50\r\n:50\r\n");
   CHECK(client.ask({"LATENCY", "HISTORY", "command"}) == "*1\r\n*2\r\n:77\r\n:50\r\n");
   CHECK(client.ask({"LATENCY", "HISTORY", "nosuch"}) == "*0\r\n");
@@ -144,9 +144,9 @@ TEST_CASE("LATENCY: spikes of commands are recorded by the dispatcher", "[server
 TEST_CASE("LATENCY HISTOGRAM: counts add up over powers of two", "[server]") {
   TestNode node;
   TestClient client = node.connect();
-  const command::Command* get = node.node().commands().find("get");
+  const command::Command* get = node.node().runtime().commands().find("get");
   REQUIRE(get != nullptr);
-  CommandStats& stats = node.node().stats().commands[get->index];
+  CommandStats& stats = node.node().runtime().stats().commands[get->index];
   stats.latency = std::make_unique<Histogram>();
   for (const uint64_t ns : {500U, 900U, 3'000U, 3'000'000U}) stats.latency->record(ns);
   CHECK(client.ask({"LATENCY", "HISTOGRAM", "GET", "nosuch"}) ==
@@ -157,16 +157,16 @@ TEST_CASE("LATENCY HISTOGRAM: counts add up over powers of two", "[server]") {
 TEST_CASE("LATENCY LOOP: shows the turns' CPU times, and begins anew", "[server]") {
   TestNode node;
   TestClient client = node.connect();
-  node.node().stats().turn_cpu.reset();
-  for (int i = 0; i < 99; ++i) node.node().stats().turn_cpu.record(1000);
-  node.node().stats().turn_cpu.record(7'000'000);
+  node.node().runtime().stats().turn_cpu.reset();
+  for (int i = 0; i < 99; ++i) node.node().runtime().stats().turn_cpu.record(1000);
+  node.node().runtime().stats().turn_cpu.record(7'000'000);
   CHECK(
       client.ask({"LATENCY", "LOOP"}) ==
       "*10\r\n$5\r\ncount\r\n:100\r\n$3\r\np50\r\n:1\r\n$3\r\np99\r\n:1\r\n$5\r\np99.9\r\n:7000\r\n"
       "$3\r\nmax\r\n:7000\r\n");
   CHECK(client.ask({"LATENCY", "LOOP", "FOO"}) == "-ERR syntax error\r\n");
   CHECK(client.ask({"LATENCY", "LOOP", "RESET"}) == "+OK\r\n");
-  CHECK(node.node().stats().turn_cpu.count() == 1);  // the turn of RESET itself
+  CHECK(node.node().runtime().stats().turn_cpu.count() == 1);  // the turn of RESET itself
 }
 
 }  // namespace

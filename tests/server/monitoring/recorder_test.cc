@@ -81,7 +81,7 @@ TEST_CASE("history: rates are per interval, also across CONFIG RESETSTAT", "[his
 TEST_CASE("history: only the last hour is kept, the oldest sample first", "[history]") {
   TestNode node;
   TestClient client = node.connect();
-  Recorder recorder(node.node());
+  Recorder recorder(node.node().modules());
   constexpr uint64_t kIntervalNs = Recorder::kSampleSeconds * 1'000'000'000;
   for (uint64_t i = 0; i < Recorder::kSamplesMax + 50; ++i) recorder.tick(i * kIntervalNs);
   REQUIRE(client.ask({"PING"}) == "+PONG\r\n");

@@ -67,7 +67,7 @@ TEST_CASE("slow log: what a client sends is cut when it is noted, its name too",
   TestClient client = node.connect();
   client.ask({"CLIENT", "SETNAME", std::string(100'000, 'n')});
   client.ask({"SET", "k", std::string(1'000'000, 'v')});
-  const SlowlogEntry& entry = node.node().slowlog().entries().front();
+  const SlowlogEntry& entry = node.node().runtime().slowlog().entries().front();
   CHECK(entry.client_name == fmt::format("{:n<128}... (99872 more bytes)", ""));
   REQUIRE(entry.arguments.size() == 3);
   CHECK(entry.arguments[2] == fmt::format("{:v<128}... (999872 more bytes)", ""));
@@ -77,7 +77,7 @@ TEST_CASE("slow log: what a client sends is cut when it is noted, its name too",
 TEST_CASE("SLOWLOG: GET shows ten entries, or as many as asked for", "[server]") {
   TestNode node;
   TestClient client = node.connect();
-  for (int i = 0; i < 12; ++i) note(node.node().slowlog(), {"PING"}, 100);
+  for (int i = 0; i < 12; ++i) note(node.node().runtime().slowlog(), {"PING"}, 100);
   CHECK(client.ask({"SLOWLOG", "LEN"}) == ":12\r\n");
   CHECK(client.ask({"SLOWLOG", "GET"}).substr(0, 5) == "*10\r\n");
   CHECK(client.ask({"SLOWLOG", "GET", "-1"}).substr(0, 5) == "*12\r\n");

@@ -55,8 +55,8 @@ TEST_CASE("STATUS: all members with their figures", "[status]") {
   CHECK(has(text, "\"if_it_fails\":null}"));
   size_t told = 0;
   // Each node holds the same keys.
-  const std::string figures =
-      fmt::format("\"keys\":20,\"memory\":{},", members.machine(0).node().counted_memory());
+  const std::string figures = fmt::format("\"keys\":20,\"memory\":{},",
+                                          members.machine(0).node().storage().counted_memory());
   for (size_t at = 0; (at = text.find(figures, at)) != std::string::npos; ++at) ++told;
   INFO(text);
   CHECK(told == 3);  // the others have told theirs

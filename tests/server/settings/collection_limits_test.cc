@@ -39,7 +39,7 @@ TEST_CASE("settings: each limit of a collection reaches the store", "[settings]"
   set("zset-max-ziplist-entries", "4");
   set("zset-max-ziplist-value", "5");
   set("list-max-ziplist-size", "-3");
-  const store::CollectionLimits& limits = node.node().store().limits();
+  const store::CollectionLimits& limits = node.node().storage().store().limits();
   CHECK(limits.hash_max_packed_fields == 1);
   CHECK(limits.hash_max_packed_bytes == 2);
   CHECK(limits.set_max_intset_members == 3);

@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "server/admin/rows/rows.h"
+
 namespace quoris::server::command_line_test {
 namespace {
 
@@ -36,7 +38,7 @@ std::string error_of(const Words& arguments) {
 
 // The first line of what a start would answer.
 std::string refusal_of(const Words& arguments) {
-  const Status status = Settings().apply_all(parse(arguments)->assignments);
+  const Status status = Settings(command_table()).apply_all(parse(arguments)->assignments);
   return status ? "none" : status.error().message.substr(0, status.error().message.find('\n'));
 }
 
@@ -186,7 +188,7 @@ TEST_CASE("environment: QUORIS_ and the name in upper case", "[command_line]") {
 }
 
 TEST_CASE("command line: a word in quotes of its own is what is within them", "[command_line]") {
-  Settings settings;
+  Settings settings{command_table()};
   REQUIRE(
       settings.apply_all(parse({"--save", "\"\"", "--bind", "'127.0.0.1' \"::1\""})->assignments));
   CHECK(settings.values().save.empty());
@@ -228,12 +230,12 @@ TEST_CASE("environment: what others put there for a service of our name is passe
 }
 
 TEST_CASE("environment: an unknown name is a warning", "[command_line]") {
-  Settings settings;
+  Settings settings{command_table()};
   REQUIRE(settings.apply_all(parse_environment(Words{"QUORIS_PROT=1", "QUORIS_PORT=7001"})));
   CHECK(settings.warnings() == Words{"QUORIS_PROT in the environment: there is no such setting; "
                                      "did you mean QUORIS_PORT?"});
   CHECK(settings.values().port == 7001);
-  CHECK_FALSE(Settings().apply_all(parse_environment(Words{"QUORIS_PORT=x"})));
+  CHECK_FALSE(Settings(command_table()).apply_all(parse_environment(Words{"QUORIS_PORT=x"})));
 
   CHECK(environment({"QUORIS_PROT=1"}) ==
         Words{"QUORIS_PROT in the environment: there is no such setting; did you mean "
@@ -247,7 +249,7 @@ TEST_CASE("environment: an unknown name is a warning", "[command_line]") {
 }
 
 TEST_CASE("flag over environment over file over default", "[command_line]") {
-  Settings settings;
+  Settings settings{command_table()};
   const auto apply = [&](SettingSource source, const std::string& name, const std::string& word) {
     return settings.apply({.name = name, .words = {word}, .source = source, .where = "test"})
         .has_value();

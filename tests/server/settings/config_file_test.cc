@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "server/admin/rows/rows.h"
+
 namespace quoris::server::config_file_test {
 namespace {
 
@@ -48,7 +50,7 @@ std::vector<std::string> parsed(std::string_view text, const Files& files = {}) 
 
 // The values that a file asks for.
 SettingValues load(std::string_view text) {
-  Settings settings;
+  Settings settings{command_table()};
   REQUIRE(settings.apply_all(parse(text)));
   return settings.values();
 }
@@ -93,7 +95,7 @@ TEST_CASE("config file: a name is shown so that it spoils no terminal", "[config
 }
 
 TEST_CASE("config file: all that is wrong is told at once, in the file's order", "[config]") {
-  Settings settings;
+  Settings settings{command_table()};
   const Status status = settings.apply_all(
       parse("socket-mark-id 4\nport x\nlogfile 'a\nprot 1\ntimeout 5\ninclude nosuch.conf\n"));
   REQUIRE(!status);
@@ -110,7 +112,7 @@ TEST_CASE("config file: all that is wrong is told at once, in the file's order",
 TEST_CASE("config file: a file that is no config file gets a bounded answer", "[config]") {
   std::string text;
   for (size_t i = 0; i < Settings::kComplaintsMax + 7; ++i) text += "xyzzy-frobnicate 1\n";
-  Settings settings;
+  Settings settings{command_table()};
   const Status status = settings.apply_all(parse(text));
   REQUIRE(!status);
   const std::string& message = status.error().message;
@@ -166,7 +168,7 @@ TEST_CASE("config file: a mark at its head is skipped, and UTF-16 is named", "[c
 
 TEST_CASE("config file: what changes nothing here is one warning, what it relies on is an error",
           "[config]") {
-  Settings settings;
+  Settings settings{command_table()};
   REQUIRE(
       settings.apply_all(parse("rdbcompression yes\nsocket-mark-id 0\nio-threads 4\n"
                                "rdbcompression no\ncluster-enabled no\ntimeout 5\n")));
@@ -177,7 +179,7 @@ TEST_CASE("config file: what changes nothing here is one warning, what it relies
   for (const char* line : {"user x +nosuch", "rename-command NOSUCH \"\"", "replicaof h",
                            "socket-mark-id 1", "cluster-enabled yes"}) {
     CAPTURE(line);
-    CHECK_FALSE(Settings().apply_all(parse(line)));
+    CHECK_FALSE(Settings(command_table()).apply_all(parse(line)));
   }
 }
 
@@ -186,14 +188,15 @@ TEST_CASE("config file: a user whom an included file has, too, is as the file it
   using Lines = std::vector<std::vector<std::string>>;
   const Files files = {{"users.conf", "user alice on +get\nuser bob on\n"}};
   const auto users_of = [&files](std::string_view text) {
-    Settings settings;
+    Settings settings{command_table()};
     REQUIRE(settings.apply_all(parse(text, files)));
     return settings.values().user_lines;
   };
   CHECK(users_of("user alice +set\ninclude users.conf") == Lines{{"alice", "+set"}, {"bob", "on"}});
   CHECK(users_of("include users.conf\nuser alice +set") == Lines{{"bob", "on"}, {"alice", "+set"}});
-  CHECK_FALSE(Settings().apply_all(parse("user alice on\nuser alice off")));
-  CHECK_FALSE(Settings().apply_all(parse("include users.conf\ninclude users.conf", files)));
+  CHECK_FALSE(Settings(command_table()).apply_all(parse("user alice on\nuser alice off")));
+  CHECK_FALSE(
+      Settings(command_table()).apply_all(parse("include users.conf\ninclude users.conf", files)));
 }
 
 TEST_CASE("config file: what is said of commands that only Redis has is passed over", "[config]") {
@@ -204,10 +207,10 @@ TEST_CASE("config file: what is said of commands that only Redis has is passed o
 }
 
 TEST_CASE("config file: of `daemonize` the last place counts", "[config]") {
-  CHECK(Settings().apply_all(
-      parse("daemonize yes\nsupervised systemd\ndaemonize no\nsupervised no")));
-  CHECK_FALSE(Settings().apply_all(parse("daemonize no\ndaemonize yes")));
-  CHECK_FALSE(Settings().apply_all(parse("port x\nport 1")));
+  CHECK(Settings(command_table())
+            .apply_all(parse("daemonize yes\nsupervised systemd\ndaemonize no\nsupervised no")));
+  CHECK_FALSE(Settings(command_table()).apply_all(parse("daemonize no\ndaemonize yes")));
+  CHECK_FALSE(Settings(command_table()).apply_all(parse("port x\nport 1")));
 }
 
 TEST_CASE("config file: what differs from the defaults, without secrets", "[config]") {
@@ -261,7 +264,7 @@ TEST_CASE("rewrite: other names of commands stay where they are given", "[config
 }
 
 TEST_CASE("rewrite: what was written is read as the same values", "[config]") {
-  Settings settings;
+  Settings settings{command_table()};
   const std::vector<Settings::Change> changes = {
       {"requirepass", "a \"b\" \\ \x01\n'"},
       {"bind", "127.0.0.1 -::1"},

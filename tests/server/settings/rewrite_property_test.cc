@@ -62,7 +62,7 @@ access::User random_user(TestRng& rng, const std::string& name) {
 }
 
 Settings start_with(const std::string& text) {
-  Settings settings;
+  Settings settings{command_table()};
   const Status applied = settings.apply_all(parse_config(text, "q.conf", {}));
   INFO((applied ? "" : applied.error().message));
   REQUIRE(applied);
@@ -75,7 +75,7 @@ TEST_CASE("rewrite: random values of all settings are read back the same", "[con
   std::string text;  // each round rewrites the file of the round before
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     TestRng rng(seed);
-    Settings settings;
+    Settings settings{command_table()};
     for (const SettingRow& row : setting_rows()) {
       // A cluster's map holds some settings instead of the file. Users have the next test.
       if (row.name == "cluster-port" || row.has(only_at_start)) continue;

@@ -3,6 +3,7 @@
 #include <string_view>
 #include <vector>
 
+#include "server/admin/rows/rows.h"
 #include "server/settings/redis_names.h"
 #include "server/settings/settings_page.h"
 #include "server/settings/settings_table.h"
@@ -34,7 +35,7 @@ std::string change(Settings& settings, std::string_view name, std::string_view v
 
 // What CONFIG SET says behind its dash; "OK" if it says nothing.
 std::string reason(std::string_view name, std::string_view value) {
-  Settings settings;
+  Settings settings{command_table()};
   const std::string reply = change(settings, name, value);
   const size_t dash = reply.find(" - ");
   return dash == std::string::npos ? reply : reply.substr(dash + 3);
@@ -50,7 +51,7 @@ std::string apply(Settings& settings, const std::string& name, std::vector<std::
 }  // namespace
 
 TEST_CASE("settings: defaults read as those of Redis do", "[settings]") {
-  const Settings settings;
+  const Settings settings{command_table()};
   CHECK(value_of(settings, "bind") == "* -::*");
   CHECK(value_of(settings, "save") == "3600 1 300 100 60 10000");
   CHECK(value_of(settings, "client-output-buffer-limit") ==
@@ -101,7 +102,7 @@ TEST_CASE("settings: every row explains itself, in whole sentences", "[settings]
 
 TEST_CASE("CONFIG GET answers with names as asked, each once, patterns in the table's order",
           "[settings]") {
-  const Settings settings;
+  const Settings settings{command_table()};
   CHECK(get(settings, {"PORT", "port", "p?rt"}) == Texts{{"PORT", "6379"}});
   CHECK(get(settings, {"nosuch", "port"}) == Texts{{"port", "6379"}});
   CHECK(get(settings, {"MAXMEMORY-[PS]*"}) ==
@@ -154,7 +155,7 @@ TEST_CASE("CONFIG SET refuses as Redis does", "[settings]") {
 }
 
 TEST_CASE("CONFIG SET names the first thing that is wrong", "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   CHECK(change(settings, {{"timeout", "5"}, {"nosuch", "1"}, {"databases", "1"}}) ==
         "ERR Unknown option or number of arguments for CONFIG SET - 'nosuch'");
   CHECK(change(settings, {{"databases", "1"}, {"nosuch", "1"}}) ==
@@ -165,7 +166,7 @@ TEST_CASE("CONFIG SET names the first thing that is wrong", "[settings]") {
 }
 
 TEST_CASE("CONFIG SET changes all or nothing", "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   CHECK(change(settings, {{"timeout", "5"}, {"hz", "20"}}) == "OK");
   CHECK(settings.values().timeout_s == 5);
   CHECK(change(settings, {{"timeout", "6"}, {"hz", "fast"}}) != "OK");
@@ -174,7 +175,7 @@ TEST_CASE("CONFIG SET changes all or nothing", "[settings]") {
 }
 
 TEST_CASE("CONFIG SET takes everything back when the edge refuses, and tells it", "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   std::vector<std::string> told;
   const auto hook = [&](const SettingRow& row) -> Status {
     told.push_back(std::string(row.name) + "=" + format_setting(row, settings.values()));
@@ -197,7 +198,7 @@ TEST_CASE("CONFIG SET takes everything back when the edge refuses, and tells it"
 }
 
 TEST_CASE("CONFIG SET tells the edge nothing when a value stays", "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   const std::vector<Settings::Change> changes = {{"port", "6379"}};
   size_t told = 0;
   CHECK(settings.change(changes, [&](const SettingRow&) {
@@ -232,7 +233,7 @@ TEST_CASE("settings: memory sizes have Redis's units", "[settings]") {
 }
 
 TEST_CASE("settings: values of several words", "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   CHECK(change(settings, "save", "") == "OK");
   CHECK(value_of(settings, "save").empty());
   CHECK(change(settings, "save", "900 1 60 1000") == "OK");
@@ -266,7 +267,7 @@ TEST_CASE("settings: values of several words", "[settings]") {
 }
 
 TEST_CASE("settings: hz is moved into its bounds as Redis moves it", "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   CHECK(change(settings, "hz", "0") == "OK");
   CHECK(value_of(settings, "hz") == "1");
   CHECK(change(settings, "hz", "1000") == "OK");
@@ -275,7 +276,7 @@ TEST_CASE("settings: hz is moved into its bounds as Redis moves it", "[settings]
 
 TEST_CASE("settings at the start: lines of one source add up, a stronger source replaces them",
           "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   CHECK(apply(settings, "save", {"900", "1"}, SettingSource::file) == "OK");
   CHECK(apply(settings, "save", {"60 1000"}, SettingSource::file) == "OK");
   CHECK(value_of(settings, "save") == "900 1 60 1000");
@@ -286,7 +287,7 @@ TEST_CASE("settings at the start: lines of one source add up, a stronger source 
 }
 
 TEST_CASE("settings at the start: octal permissions and node names", "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   CHECK(apply(settings, "unixsocketperm", {"0700"}) == "OK");
   CHECK(settings.values().unixsocketperm == 0700);
   CHECK(value_of(settings, "unixsocketperm") == "700");
@@ -300,7 +301,7 @@ TEST_CASE("settings at the start: octal permissions and node names", "[settings]
 }
 
 TEST_CASE("settings at the start: messages say where, what and what would be right", "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   CHECK(apply(settings, "prot", {"1"}) == "--prot: there is no such setting; did you mean 'port'?");
   CHECK(apply(settings, "port", {"70000"}) ==
         "--port 70000: argument must be between 0 and 65535 inclusive");
@@ -322,7 +323,7 @@ TEST_CASE("settings at the start: messages say where, what and what would be rig
 }
 
 TEST_CASE("settings at the start: paths found out are what CONFIG GET shows", "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   settings.resolve_paths({.data_dir = "/x/data", .logfile = "/x/log", .pidfile = ""});
   CHECK(value_of(settings, "dir") == "/x/data");
   CHECK(value_of(settings, "logfile") == "/x/log");
@@ -330,7 +331,7 @@ TEST_CASE("settings at the start: paths found out are what CONFIG GET shows", "[
 }
 
 TEST_CASE("settings of a cluster: several seeds, by one flag or many", "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   CHECK(value_of(settings, "seed").empty());
   CHECK(apply(settings, "seed", {"a.example:8001", "[fe80::1]:8002"}) == "OK");
   CHECK(apply(settings, "seed", {"10.0.0.1:8003"}) == "OK");
@@ -347,14 +348,14 @@ TEST_CASE("settings of a cluster: several seeds, by one flag or many", "[setting
   many.pop_back();
   CHECK(apply(settings, "seed", many) == "OK");
   CHECK(settings.values().seeds.size() == 64);
-  Settings other;
+  Settings other{command_table()};
   CHECK(apply(other, "seed", {"fe80::1:8002"}) == "OK");
   CHECK(value_of(other, "seed") == "[fe80::1]:8002");
 }
 
 TEST_CASE("settings of a cluster: what the cluster map doesn't take is refused at the start",
           "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   CHECK(apply(settings, "partitions", {"1024"}) == "OK");
   CHECK(settings.values().partitions == 1024);
   for (const std::string wrong : {"-1", "3", "32768", "x", ""}) {
@@ -383,7 +384,7 @@ TEST_CASE("settings of a cluster: fixed after the start, but for what clients ex
     INFO(name);
     CHECK(reason(name, "1") == "can't set immutable config");
   }
-  Settings settings;
+  Settings settings{command_table()};
   CHECK(value_of(settings, "cluster-client-mode") == "any");
   CHECK(change(settings, "cluster-client-mode", "slots") == "OK");
   CHECK(settings.values().cluster_client_mode == ClusterClientMode::slots);
@@ -403,7 +404,7 @@ TEST_CASE("settings of a cluster: words of `bind` that stand for every interface
 
 TEST_CASE("settings of a cluster: a secret is one line, as the data directory keeps it",
           "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   for (const std::string_view secret : {"abc\n", "a\nb c", "a\tb", "\x7f"}) {
     CHECK(apply(settings, "cluster-secret", {std::string(secret)}).find("one line") !=
           std::string::npos);
@@ -412,14 +413,14 @@ TEST_CASE("settings of a cluster: a secret is one line, as the data directory ke
 }
 
 TEST_CASE("settings of a cluster: its secret is in no message", "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   CHECK(apply(settings, "cluster-secret", {"hush", "hush"}).find("hush") == std::string::npos);
   CHECK(find_setting("cluster-secret")->has(sensitive));
 }
 
 TEST_CASE("settings of a cluster: ports kept with the data count as long as no one says others",
           "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   CHECK_FALSE(settings.is_given("port"));
   settings.enter_cluster(7001, 8001);
   CHECK(value_of(settings, "port") == "7001");
@@ -430,7 +431,7 @@ TEST_CASE("settings of a cluster: ports kept with the data count as long as no o
 }
 
 TEST_CASE("settings: names with a zero byte are those of no setting", "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   CHECK(change(settings, {{std::string_view("nos\0uch", 7), "1"}}) ==
         "ERR Unknown option or number of arguments for CONFIG SET - 'nos'");
   CHECK(get(settings, {std::string_view("timeout\0*", 9)}).empty());
@@ -439,7 +440,7 @@ TEST_CASE("settings: names with a zero byte are those of no setting", "[settings
 
 TEST_CASE("settings: what is fixed takes the value that it has where Redis has no such setting",
           "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   CHECK(change(settings, {{"node-id", ""}, {"data-dir", "./data"}, {"timeout", "5"}}) == "OK");
   CHECK(settings.values().timeout_s == 5);
   CHECK(change(settings, {{"node-id", "x"}}).find("can't set immutable config") !=
@@ -461,7 +462,7 @@ TEST_CASE("settings: no name is both here and one that only Redis has", "[settin
 
 TEST_CASE("CONFIG SET takes settings of Redis that change nothing here, CONFIG GET shows them",
           "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   CHECK(get(settings, {"rdbcompression"}).empty());
   CHECK(change(settings, {{"RDBCompression", "no"}, {"timeout", "5"}}) == "OK");
   CHECK(value_of(settings, "rdbcompression") == "no");
@@ -478,7 +479,7 @@ TEST_CASE("CONFIG SET takes settings of Redis that change nothing here, CONFIG G
   CHECK(reason("io-threads", "4") == "can't set immutable config");
   CHECK(reason("dbfilename", "x") == "can't set protected config");
   // As from a file.
-  Settings from_file;
+  Settings from_file{command_table()};
   const Assignment line = {
       .name = "oom-score-adj-values", .words = {"0", "200", "800"}, .where = "file:1"};
   REQUIRE(from_file.apply_all({&line, 1}));
@@ -486,7 +487,7 @@ TEST_CASE("CONFIG SET takes settings of Redis that change nothing here, CONFIG G
 }
 
 TEST_CASE("settings: a file may have names of later versions of Redis", "[settings]") {
-  Settings settings;
+  Settings settings{command_table()};
   const Assignment line = {
       .name = "max-new-connections-per-cycle", .words = {"128"}, .where = "file:1"};
   CHECK(settings.apply_all({&line, 1}));

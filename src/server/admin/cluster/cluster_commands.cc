@@ -13,9 +13,9 @@
 #include "command/help.h"
 #include "script/sha1.h"
 #include "server/admin/cluster/cluster_replies.h"
+#include "server/admin/modules.h"
 #include "server/admin/sentinel/master_queries.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
@@ -28,9 +28,9 @@ constexpr std::string_view kNodeIsNoMaster = "ERR The specified node is not a ma
 
 void reply_kept(NodeContext& context, ClusterReplies::Kind kind) {
   if (clustered(context) == nullptr) return;
-  Node& node = context.node();
+  Modules& node = context.node();
   const auto write = [&node, kind](resp::ReplyWriter& reply, const ClusterView& view) {
-    node.cluster_replies().write(kind, view, reply);
+    node.cluster_replies.write(kind, view, reply);
   };
   // NODES does not wait: its flags tell the client that the master is failing.
   if (kind != ClusterReplies::Kind::nodes) return reply_with_living_master(context, write);
@@ -43,15 +43,16 @@ void reply_kept(NodeContext& context, ClusterReplies::Kind kind) {
 // no index by slot: all keys, or those of the slot's partition, are walked and hashed, about 60 ns
 // each; the control link is served meanwhile.
 template <class Visit>
-void for_each_in_slot(Node& node, Slot slot, Visit visit) {
-  Breath breath(&node.breather());
+void for_each_in_slot(Modules& node, Slot slot, Visit visit) {
+  Breath breath(&node.runtime.breather());
   DbIndex db{0};
-  if (node.shared_data() != nullptr) {
-    db = DbIndex{raw(topology::partition_of(slot, node.shared_data()->partitions()))};
+  if (node.shared_data != nullptr) {
+    db = DbIndex{raw(topology::partition_of(slot, node.shared_data->partitions()))};
   }
-  node.store().db(db).for_each([&](store::Entry& entry) {
+  node.storage.store().db(db).for_each([&](store::Entry& entry) {
     breath.work();
-    if (topology::slot_of(entry.key()) != slot || entry.is_expired(node.now_ms())) return true;
+    if (topology::slot_of(entry.key()) != slot || entry.is_expired(node.runtime.now_ms()))
+      return true;
     return visit(entry.key());
   });
 }
@@ -94,7 +95,7 @@ constexpr auto kNotOurs = std::to_array<NotOurs>({
 }  // namespace
 
 member::Member* clustered(NodeContext& context) {
-  member::Member* cluster = context.node().cluster();
+  member::Member* cluster = context.node().runtime.cluster();
   if (cluster == nullptr) context.reply().error(errors::kNoCluster);
   return cluster;
 }
@@ -119,7 +120,8 @@ void handle_cluster_nodes(NodeContext& context) {
 }
 
 void handle_cluster_slots(NodeContext& context) {
-  const bool with_replicas = context.node().values().cluster_client_mode == ClusterClientMode::any;
+  const bool with_replicas =
+      context.node().runtime.values().cluster_client_mode == ClusterClientMode::any;
   reply_kept(context, with_replicas ? ClusterReplies::Kind::slots
                                     : ClusterReplies::Kind::slots_of_primaries);
 }
@@ -200,7 +202,7 @@ void handle_cluster_links(NodeContext& context) {
   const member::Member* cluster = clustered(context);
   if (cluster == nullptr) return;
   resp::ReplyWriter& reply = context.reply();
-  const int64_t now_ms = context.node().env().clock.wall_us() / kUsPerMs;
+  const int64_t now_ms = context.node().runtime.env().clock.wall_us() / kUsPerMs;
   const std::vector<member::ShownLink> links = cluster->open_links();
   reply.array(links.size());
   for (const member::ShownLink& link : links) {

@@ -15,8 +15,8 @@ struct Word;
 
 namespace quoris::server {
 
-class Node;
 class NodeContext;
+struct Modules;
 
 void handle_cluster_countkeysinslot(NodeContext& context);
 void handle_cluster_getkeysinslot(NodeContext& context);
@@ -53,7 +53,7 @@ void handle_ring(NodeContext& context);
 void handle_explain(NodeContext& context);
 void handle_hotkeys(NodeContext& context);
 // Another node asks for this one's, or this one itself.
-void answer_hot_keys(Node& node, const member::Word& question);
+void answer_hot_keys(Modules& node, const member::Word& question);
 
 void handle_fault(NodeContext& context);
 

@@ -10,9 +10,9 @@
 #include "cluster/member/member.h"
 #include "command/errors.h"
 #include "server/admin/map/map_changes.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
 #include "server/interop/replicaof/replicaof.h"
-#include "server/node/node.h"
 #include "server/routing/gathering.h"
 #include "server/routing/merging.h"
 #include "server/routing/shared_data.h"
@@ -23,10 +23,10 @@ namespace {
 
 // Reads from every partition at QUORUM. The requests carry this node's map, so afterwards no
 // primary that can still commit a write takes one from an earlier link.
-void fence_partitions(Node& node, SessionId client, const ChangeDone& done) {
-  const Session* const session = node.clients().find(client);
+void fence_partitions(Modules& node, SessionId client, const ChangeDone& done) {
+  const Session* const session = node.connections.clients().find(client);
   if (session == nullptr) return;
-  Router& router = node.shared_data()->router();
+  Router& router = node.shared_data->router();
   const auto gathering =
       Gathering::of(router.partitions(), [done](std::vector<Gathering::Part>& parts) {
         done(std::string(error_of(parts, false) ? command::errors::kLinkEndUncertain : ""));
@@ -40,28 +40,28 @@ void fence_partitions(Node& node, SessionId client, const ChangeDone& done) {
 
 // The change is proposed even if this node's map names no source: the map may be stale.
 void end_cluster_source(NodeContext& context) {
-  Node& node = context.node();
-  const std::string none = fmt::format("none {}", node.env().rng.below(UINT64_MAX));
+  Modules& node = context.node();
+  const std::string none = fmt::format("none {}", node.runtime.env().rng.below(UINT64_MAX));
   const auto fence = [&node, client = context.session().id()](const ChangeDone& done) {
-    if (node.shared_data() == nullptr) return done({});
-    node.replica().at_next_turn([&node, client, done] { fence_partitions(node, client, done); });
+    if (node.shared_data == nullptr) return done({});
+    node.replicaof.at_next_turn([&node, client, done] { fence_partitions(node, client, done); });
   };
   change_map(context, {set_to(std::string(kSourceSetting), none)}, {}, fence);
 }
 
 void begin_cluster_source(NodeContext& context, const HostPort& address) {
-  Node& node = context.node();
+  Modules& node = context.node();
   // Shared by the step and the reply, which both outlive this call.
   const auto was_followed = std::make_shared<bool>(false);
   const auto step = [&node, address, was_followed](
                         const topology::ClusterMap& map) -> std::optional<topology::MapChange> {
-    const member::Member& cluster = *node.cluster();
+    const member::Member& cluster = *node.runtime.cluster();
     const std::string name(kSourceSetting);
     const std::optional<SourceSetting> present = source_in(map);
     *was_followed = present && present->address == address;
     const SourceSetting wanted{
         .address = address, .holder = cluster.number(), .home = cluster.number()};
-    if (!can_fence_links(node)) {
+    if (!can_fence_links(node.runtime)) {
       if (*was_followed) return std::nullopt;
       return topology::SetSetting{.name = name, .value = format_source(wanted)};
     }
@@ -77,7 +77,7 @@ void begin_cluster_source(NodeContext& context, const HostPort& address) {
 }  // namespace
 
 void set_cluster_source(NodeContext& context, const std::optional<HostPort>& source) {
-  if (!context.node().cluster()->is_member()) {
+  if (!context.node().runtime.cluster()->is_member()) {
     return context.reply().error(command::errors::kNewcomer);
   }
   if (!context.may_block()) return context.reply().error(command::errors::kNotInMulti);

@@ -7,9 +7,9 @@
 #include "cluster/member/member.h"
 #include "server/admin/cluster/cluster_replies.h"
 #include "server/admin/map/map_watch.h"
+#include "server/admin/modules.h"
 #include "server/admin/monitoring/info_sections.h"
 #include "server/admin/monitoring/node_figures.h"
-#include "server/node/node.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
@@ -38,8 +38,8 @@ std::string format_routes(const topology::ClusterMap& map,
 
 }  // namespace
 
-void write_consistency_section(Node& node, InfoWriter& out) {
-  const LevelCounts& counts = node.stats().levels;
+void write_consistency_section(Modules& node, InfoWriter& out) {
+  const LevelCounts& counts = node.runtime.stats().levels;
   const auto write = [&out](std::string_view kind, const auto& all) {
     for (size_t i = 0; i < all.size(); ++i) {
       out.line("consistency_{}_{}:answered={},refused={},uncertain={}", kind,
@@ -49,7 +49,7 @@ void write_consistency_section(Node& node, InfoWriter& out) {
   };
   write("reads", counts.reads);
   write("writes", counts.writes);
-  SharedData* const shared = node.shared_data();
+  SharedData* const shared = node.shared_data;
   if (shared == nullptr) return;
   const member::Figures total = shared->replication().shown().total;
   out.add(Aliased{"consistency_replicas_compared", "consistency_copies_compared"},
@@ -75,12 +75,13 @@ std::string format_numbers(const std::vector<NodeNumber>& numbers) {
   return text;
 }
 
-member::ShownChannel channel_of(Node& node) {
-  return node.cluster() == nullptr ? member::ShownChannel() : node.cluster()->channel();
+member::ShownChannel channel_of(Modules& node) {
+  return node.runtime.cluster() == nullptr ? member::ShownChannel()
+                                           : node.runtime.cluster()->channel();
 }
 
-void write_cluster_section(Node& node, InfoWriter& out) {
-  const member::Member* cluster = node.cluster();
+void write_cluster_section(Modules& node, InfoWriter& out) {
+  const member::Member* cluster = node.runtime.cluster();
   out.add("cluster_enabled", cluster == nullptr ? 0 : 1);
   if (cluster == nullptr) return;
   const ClusterView view = cluster->view();
@@ -106,7 +107,7 @@ void write_cluster_section(Node& node, InfoWriter& out) {
   }
   out.add("cluster_partitions_moving", moving);
   if (cluster->is_member()) {
-    const topology::MoveFigures moves = node.map_watch()->moves.figures();
+    const topology::MoveFigures moves = node.map_watch->moves.figures();
     out.add(Aliased{"cluster_rebalancing", "cluster_moves"},
             moves.is_paused ? "paused" : "running");
     out.add(Aliased{"cluster_replicas_created", "cluster_copies_made"}, moves.done);
@@ -147,10 +148,10 @@ void write_replica_lines(const member::Replication& replication, const topology:
 
 }  // namespace
 
-void write_copies(Node& node, InfoWriter& out) {
-  if (node.shared_data() == nullptr) return;
-  const member::Replication& replication = node.shared_data()->replication();
-  const topology::ClusterMap& map = node.cluster()->map();
+void write_copies(Modules& node, InfoWriter& out) {
+  if (node.shared_data == nullptr) return;
+  const member::Replication& replication = node.shared_data->replication();
+  const topology::ClusterMap& map = node.runtime.cluster()->map();
   const CopiesHere copies = copies_here(node);
   out.add(Aliased{"partitions_led", "copies_led"}, copies.led);
   write_replica_lines(replication, map, copies, out);
@@ -173,8 +174,8 @@ void write_copies(Node& node, InfoWriter& out) {
   out.add(Aliased{"replication_memory", "copies_memory"}, shown.memory);
 }
 
-void write_raft_section(Node& node, InfoWriter& out) {
-  const member::Member* cluster = node.cluster();
+void write_raft_section(Modules& node, InfoWriter& out) {
+  const member::Member* cluster = node.runtime.cluster();
   const auto raft = cluster == nullptr ? std::nullopt : cluster->raft();
   if (!raft) return;
   const topology::Member* leader = cluster->map().find(raft->leader);
@@ -197,8 +198,8 @@ void write_raft_section(Node& node, InfoWriter& out) {
   out.add("raft_proposals_refused", raft->proposals_refused);
 }
 
-void write_gossip_section(Node& node, InfoWriter& out) {
-  const member::Member* cluster = node.cluster();
+void write_gossip_section(Modules& node, InfoWriter& out) {
+  const member::Member* cluster = node.runtime.cluster();
   const auto gossip = cluster == nullptr ? std::nullopt : cluster->gossip();
   if (!gossip) return;
   out.add("gossip_members", gossip->members);

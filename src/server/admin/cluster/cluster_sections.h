@@ -12,18 +12,18 @@
 namespace quoris::server {
 
 class InfoWriter;
-class Node;
+struct Modules;
 
-void write_cluster_section(Node& node, InfoWriter& out);
-void write_raft_section(Node& node, InfoWriter& out);
-void write_gossip_section(Node& node, InfoWriter& out);
-void write_consistency_section(Node& node, InfoWriter& out);
+void write_cluster_section(Modules& node, InfoWriter& out);
+void write_raft_section(Modules& node, InfoWriter& out);
+void write_gossip_section(Modules& node, InfoWriter& out);
+void write_consistency_section(Modules& node, InfoWriter& out);
 
 // The part of `replication` that tells of copies: nothing where data is not replicated.
-void write_copies(Node& node, InfoWriter& out);
+void write_copies(Modules& node, InfoWriter& out);
 
 // All zeros without a cluster.
-[[nodiscard]] member::ShownChannel channel_of(Node& node);
+[[nodiscard]] member::ShownChannel channel_of(Modules& node);
 
 // "1,2,7"; empty for none.
 [[nodiscard]] std::string format_numbers(const std::vector<NodeNumber>& numbers);

@@ -8,37 +8,37 @@
 #include "cluster/member/member.h"
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/tls_ports.h"
+#include "server/admin/modules.h"
 #include "server/admin/monitoring/keyspace_figures.h"
-#include "server/node/node.h"
 #include "server/settings/client_port.h"
 #include "server/settings/versions.h"
 
 namespace quoris::server {
 
-ClusterView cluster_view(Node& node) {
-  if (node.cluster() != nullptr) return node.cluster()->view();
+ClusterView cluster_view(Modules& node) {
+  if (node.runtime.cluster() != nullptr) return node.runtime.cluster()->view();
   // Its host stays empty, as Redis shows a node that has not met another: clients take the address
   // at which they have reached it.
   topology::Member self;
-  self.name = node.node_id();
-  self.addresses.client_port = static_cast<uint16_t>(client_port(node.values()));
+  self.name = node.runtime.node_id();
+  self.addresses.client_port = static_cast<uint16_t>(client_port(node.runtime.values()));
   self.program = kQuorisVersion;
   self.state = topology::MemberState::up;
-  const persistence::DataDirectory* directory = node.durability().directory();
-  self.identity = directory != nullptr ? directory->identity().node_id : node.run_id();
+  const persistence::DataDirectory* directory = node.storage.durability().directory();
+  self.identity = directory != nullptr ? directory->identity().node_id : node.runtime.run_id();
   ClusterView view;
   view.lone.members.push_back(std::move(self));
   view.shown.emplace_back();
   return view;
 }
 
-ClusterView cluster_view_for(Node& node, const Stream& client) {
+ClusterView cluster_view_for(Modules& node, const Stream& client) {
   ClusterView view = cluster_view(node);
   view.is_for_tls = client.is_encrypted();
   view.master = sole_master(node);
   const std::vector<topology::Member>& members = view.map().members;
   const bool is_guess = members.size() == 1 && topology::client_host(members[0]) == "127.0.0.1" &&
-                        node.values().announce_host.empty();
+                        node.runtime.values().announce_host.empty();
   if (!is_guess || client.is_unix()) return view;
   std::string address = client.local_address();
   address.resize(std::min(address.rfind(':'), address.size()));
@@ -61,25 +61,25 @@ void fill_own_address(const Stream& client, ClusterView& view) {
   view.lone.members.front().addresses.announce_host = host;
 }
 
-std::vector<member::MemberDetails> details_of_members(Node& node, const ClusterView& view) {
+std::vector<member::MemberDetails> details_of_members(Modules& node, const ClusterView& view) {
   std::vector<member::MemberDetails> all;
   for (const topology::Member& member : view.map().members) {
     member::MemberDetails& details = all.emplace_back();
-    if (view.shared != nullptr) details = node.cluster()->details(member.number);
+    if (view.shared != nullptr) details = node.runtime.cluster()->details(member.number);
     if (member.number != view.self) continue;
     details.keys = held_keys(node);
-    details.load = member::ShownLoad{.memory = node.counted_memory(),
-                                     .maxmemory = node.values().maxmemory,
-                                     .ops_per_s = node.stats().ops_rate.per_second()};
+    details.load = member::ShownLoad{.memory = node.storage.counted_memory(),
+                                     .maxmemory = node.runtime.values().maxmemory,
+                                     .ops_per_s = node.runtime.stats().ops_rate.per_second()};
   }
   return all;
 }
 
-NodeNumber sole_master(Node& node) {
-  const member::Member* const cluster = node.cluster();
+NodeNumber sole_master(Modules& node) {
+  const member::Member* const cluster = node.runtime.cluster();
   const bool serves_all_keys = cluster != nullptr && cluster->is_member() &&
                                cluster->map().shares_data() &&
-                               node.values().cluster_client_mode == ClusterClientMode::any;
+                               node.runtime.values().cluster_client_mode == ClusterClientMode::any;
   return serves_all_keys ? topology::client_master(cluster->map()) : topology::kNoNode;
 }
 
@@ -94,10 +94,6 @@ uint16_t told_port(const ClusterView& view, const topology::Member& member) {
 
 std::string client_address(const topology::Member& member) {
   return client_address(member, member.addresses.client_port);
-}
-
-std::string client_address(const topology::Member& member, uint16_t port) {
-  return format_host_port({.host = topology::client_host(member), .port = port});
 }
 
 std::string name_and_address(const topology::ClusterMap& map, NodeNumber node) {

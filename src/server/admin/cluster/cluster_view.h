@@ -12,6 +12,7 @@
 #include "base/stream.h"
 #include "cluster/member/shown.h"
 #include "cluster/topology/cluster_views.h"
+#include "server/routing/client_address.h"
 
 namespace quoris::member {
 class Member;
@@ -19,17 +20,17 @@ class Member;
 
 namespace quoris::server {
 
-class Node;
+struct Modules;
 
 using member::ClusterView;
 
 // Of a node in a cluster, or of one that runs alone and leads itself.
-[[nodiscard]] ClusterView cluster_view(Node& node);
+[[nodiscard]] ClusterView cluster_view(Modules& node);
 
 // The same for a client that is told where to go. Who founds a cluster and listens everywhere knows
 // of no address but 127.0.0.1 until another node has met it: it is shown at the one by which the
 // client has come.
-[[nodiscard]] ClusterView cluster_view_for(Node& node, const Stream& client);
+[[nodiscard]] ClusterView cluster_view_for(Modules& node, const Stream& client);
 
 // A node that has not been told its address is shown at the one where `client` has reached it.
 void fill_own_address(const Stream& client, ClusterView& view);
@@ -37,13 +38,13 @@ void fill_own_address(const Stream& client, ClusterView& view);
 // The member that clients are told is the master of all slots. Where any node answers for all keys
 // there must be only one, or clients that ask every master would count each key several times.
 // kNoNode if nodes answer for their own keys only: each of them is a master then.
-[[nodiscard]] NodeNumber sole_master(Node& node);
+[[nodiscard]] NodeNumber sole_master(Modules& node);
 
 // False while a node that has restarted may still have an outdated map.
 [[nodiscard]] bool has_current_map(const member::Member& cluster);
 
 // What this node knows of each of the view's members, in their order.
-[[nodiscard]] std::vector<member::MemberDetails> details_of_members(Node& node,
+[[nodiscard]] std::vector<member::MemberDetails> details_of_members(Modules& node,
                                                                     const ClusterView& view);
 
 // The port that the view's client is told of a member.
@@ -51,8 +52,6 @@ void fill_own_address(const Stream& client, ClusterView& view);
 
 // "host:port", "[v6]:port".
 [[nodiscard]] std::string client_address(const topology::Member& member);
-// The same with another port than the member's first.
-[[nodiscard]] std::string client_address(const topology::Member& member, uint16_t port);
 
 // "node1 10.0.0.1:7001". The number alone: it is no member's any more.
 [[nodiscard]] std::string name_and_address(const topology::ClusterMap& map, NodeNumber node);

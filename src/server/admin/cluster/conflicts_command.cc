@@ -8,8 +8,8 @@
 #include "command/errors.h"
 #include "command/help.h"
 #include "server/admin/cluster/cluster_commands.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
@@ -19,7 +19,7 @@ constexpr uint64_t kShownByDefault = 10;
 
 // Null: this node shares no data (yet), so there are none.
 member::Conflicts* conflicts_of(NodeContext& context) {
-  SharedData* const shared = context.node().shared_data();
+  SharedData* const shared = context.node().shared_data;
   const bool has_any = shared != nullptr && shared->has_begun();
   return has_any ? &shared->replication().conflicts() : nullptr;
 }
@@ -80,7 +80,7 @@ void handle_conflicts_get(NodeContext& context) {
   const auto shown = static_cast<size_t>(std::min<uint64_t>(wanted, conflicts->last().size()));
   context.reply().array(shown);
   for (size_t i = 0; i < shown; ++i) {
-    reply_conflict(context.reply(), conflicts->last()[i], context.node().cluster()->map());
+    reply_conflict(context.reply(), conflicts->last()[i], context.node().runtime.cluster()->map());
   }
 }
 

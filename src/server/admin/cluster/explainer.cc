@@ -5,27 +5,28 @@
 
 #include "base/field_codec.h"
 #include "cluster/member/member.h"
-#include "server/node/node.h"
+#include "server/admin/modules.h"
+#include "server/exec/watching.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
 
 void Explainer::explain(Session& session, std::string_view key) {
-  const topology::ClusterMap& map = node_.cluster()->map();
+  const topology::ClusterMap& map = node_.runtime.cluster()->map();
   const Slot slot = topology::slot_of(key);
   const PartitionIndex partition = map.partition_of(slot);
   const topology::Partition& entry = *map.find(partition);
   // A node that has not been heard yet is not asked. It is shown as one that said nothing.
   std::vector<NodeNumber> nodes = holders_of(entry);
   std::erase_if(nodes, [this](NodeNumber node) {
-    return node != node_.cluster()->number() && !replication_.has_heard(node);
+    return node != node_.runtime.cluster()->number() && !replication_.has_heard(node);
   });
   const Explanation known{.slot = slot,
                           .partition = partition,
                           .entry = entry,
                           .is_owed = replication_.requests().is_owed(key),
                           .reports = {}};
-  const SlotId place = node_.replies().open_slot(session);
+  const SlotId place = node_.connections.replies().open_slot(session);
   inquiries_.ask(
       member::Word::Kind::question, key, nodes,
       [this, place, known, protocol = session.protocol](const std::vector<std::string>& answers) {
@@ -36,20 +37,21 @@ void Explainer::explain(Session& session, std::string_view key) {
         }
         ByteChain bytes;
         resp::ReplyWriter reply(bytes, protocol);
-        write_explanation(reply, node_.cluster()->map(), explanation, node_.now_ms());
-        node_.replies().fill(place, std::move(bytes));
+        write_explanation(reply, node_.runtime.cluster()->map(), explanation,
+                          node_.runtime.now_ms());
+        node_.connections.replies().fill(place, std::move(bytes));
       });
 }
 
 CopyReport Explainer::report_on(std::string_view key) {
-  const DbIndex db = node_.shared_data()->database_of(key);
+  const DbIndex db = node_.shared_data->database_of(key);
   const member::CopyHere copy = replication_.copy(PartitionIndex{raw(db)});
-  return {.node = node_.cluster()->number(),
+  return {.node = node_.runtime.cluster()->number(),
           .epoch = copy.entry.epoch,
           .is_serving = copy.is_led,
           .is_in_line = copy.is_in_line,
           .place = copy.place,
-          .version = raw(version_now(node_, db, node_.store().db(db).hashed(key)))};
+          .version = raw(version_now(node_.exec, db, node_.storage.store().db(db).hashed(key)))};
 }
 
 void Explainer::on_question(const member::Word& word) {

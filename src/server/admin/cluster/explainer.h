@@ -9,12 +9,12 @@
 
 namespace quoris::server {
 
-class Node;
 class Session;
+struct Modules;
 
 class Explainer {
  public:
-  Explainer(Node& node, member::Replication& replication, Inquiries& inquiries)
+  Explainer(Modules& node, member::Replication& replication, Inquiries& inquiries)
       : node_(node), replication_(replication), inquiries_(inquiries) {}
 
   // Replies to the session once the copies are known.
@@ -26,7 +26,7 @@ class Explainer {
  private:
   [[nodiscard]] CopyReport report_on(std::string_view key);
 
-  Node& node_;
+  Modules& node_;
   member::Replication& replication_;
   Inquiries& inquiries_;
 };

@@ -7,8 +7,8 @@
 #include "command/help.h"
 #include "server/admin/cluster/cluster_commands.h"
 #include "server/admin/cluster/fault_status.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 namespace {
@@ -45,13 +45,13 @@ void handle_fault(NodeContext& context) {
   if (context.count() == 2 && command::is(context.argument(1), "HELP")) {
     return fault_help(context.reply());
   }
-  member::Member* cluster = context.node().cluster();
+  member::Member* cluster = context.node().runtime.cluster();
   if (cluster == nullptr) return context.reply().error(errors::kNoLinks);
   const Result<member::Member::FaultAnswer> answer = cluster->fault(context.arguments().subspan(1));
   if (!answer) return context.reply().error(errors::change_refused(answer.error().message));
   if (answer->status) return write_fault_status(context.reply(), *answer->status);
-  context.node().log().write(LogLevel::warning, "FAULT {} by client {}", answer->rule,
-                             context.session().stream().peer_address());
+  context.node().runtime.log().write(LogLevel::warning, "FAULT {} by client {}", answer->rule,
+                                     context.session().stream().peer_address());
   context.reply().ok();
 }
 

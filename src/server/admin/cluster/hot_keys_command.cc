@@ -12,8 +12,8 @@
 #include "server/admin/cluster/cluster_commands.h"
 #include "server/admin/cluster/node_table.h"
 #include "server/admin/cluster/reply_fields.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
@@ -62,8 +62,8 @@ command::Parsed<HotKeysRequest> parse_hot_keys(std::span<const std::string_view>
   return request;
 }
 
-std::vector<KeyUse> own_hot_keys(Node& node, size_t count) {
-  return node.hot_keys().hottest(node.env().clock.monotonic_ns() / kNsPerMs, count);
+std::vector<KeyUse> own_hot_keys(Modules& node, size_t count) {
+  return node.runtime.hot_keys().hottest(node.runtime.env().clock.monotonic_ns() / kNsPerMs, count);
 }
 
 // "5120", and "0.3" where it is little.
@@ -125,35 +125,37 @@ HotKeysFound put_together(const topology::ClusterMap& map, const std::vector<std
   return found;
 }
 
-void ask_all_nodes(Node& node, Session& session, const HotKeysRequest& request) {
-  const std::vector<NodeNumber> nodes = node.shared_data()->inquiries().answering_nodes();
-  const SlotId slot = node.replies().open_slot(session);
-  node.shared_data()->inquiries().ask(
+void ask_all_nodes(Modules& node, Session& session, const HotKeysRequest& request) {
+  const std::vector<NodeNumber> nodes = node.shared_data->inquiries().answering_nodes();
+  const SlotId slot = node.connections.replies().open_slot(session);
+  node.shared_data->inquiries().ask(
       member::Word::Kind::hot_keys, std::to_string(request.count), nodes,
       [&node, slot, request, protocol = session.protocol](const std::vector<std::string>& answers) {
         ByteChain bytes;
         resp::ReplyWriter reply(bytes, protocol);
-        write_found(reply, request, put_together(node.cluster()->map(), answers, request.count));
-        node.replies().fill(slot, std::move(bytes));
+        write_found(reply, request,
+                    put_together(node.runtime.cluster()->map(), answers, request.count));
+        node.connections.replies().fill(slot, std::move(bytes));
       });
 }
 
 }  // namespace
 
 void handle_hotkeys(NodeContext& context) {
-  Node& node = context.node();
+  Modules& node = context.node();
   const auto request = parse_hot_keys(context.arguments());
   if (!request) return context.reply().error(request.error());
-  if (node.shared_data() != nullptr) return ask_all_nodes(node, context.session(), *request);
+  if (node.shared_data != nullptr) return ask_all_nodes(node, context.session(), *request);
   write_found(context.reply(), *request,
               {.keys = own_hot_keys(node, request->count), .silent = {}});
 }
 
-void answer_hot_keys(Node& node, const member::Word& question) {
+void answer_hot_keys(Modules& node, const member::Word& question) {
   const uint64_t count =
       std::min<uint64_t>(parse_uint64(question.subject).value_or(0), kHotKeysMax);
-  const HotKeysAnswer answer{.node = node.cluster()->number(), .keys = own_hot_keys(node, count)};
-  node.shared_data()->inquiries().answer(question, encode_fields(answer));
+  const HotKeysAnswer answer{.node = node.runtime.cluster()->number(),
+                             .keys = own_hot_keys(node, count)};
+  node.shared_data->inquiries().answer(question, encode_fields(answer));
 }
 
 }  // namespace quoris::server

@@ -15,8 +15,8 @@
 #include "server/admin/cluster/cluster_commands.h"
 #include "server/admin/cluster/cluster_view.h"
 #include "server/admin/map/map_changes.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 namespace {
@@ -81,8 +81,8 @@ std::string changed_during_removal(std::string_view node) {
   return fmt::format("ERR node '{}' came back, or its removal was cancelled: see NODES", node);
 }
 
-std::optional<std::string> present_removal_cost(Node& node, NodeNumber number) {
-  const ClusterView view = node.cluster()->view();
+std::optional<std::string> present_removal_cost(Modules& node, NodeNumber number) {
+  const ClusterView view = node.runtime.cluster()->view();
   return removal_cost(view.map(), details_of_members(node, view), number);
 }
 
@@ -107,8 +107,8 @@ std::vector<ChangeStep> removal_steps(const ClusterMap& seen, NodeNumber number,
 }
 
 // Other changes may have been applied since the command was checked.
-void reply_to_removal(Node& node, NodeNumber number, resp::ReplyWriter& reply) {
-  const ClusterMap& map = node.cluster()->map();
+void reply_to_removal(Modules& node, NodeNumber number, resp::ReplyWriter& reply) {
+  const ClusterMap& map = node.runtime.cluster()->map();
   const Member* member = map.find(number);
   if (member == nullptr) return reply.ok();
   if (!is_removed(map, *member)) return reply.error(changed_during_removal(member->name));
@@ -178,11 +178,12 @@ void handle_cluster_remove(NodeContext& context) {
   if (!member->departs && count_staying(cluster->map()) < 2) {
     return context.reply().error(errors::kLastNodeStays);
   }
-  Node& node = context.node();
+  Modules& node = context.node();
   const NodeNumber number = member->number;
   if (const std::optional<std::string> cost = present_removal_cost(node, number)) {
     if (!is_forced) return context.reply().error(removal_needs_force(member->name, *cost));
-    node.log().write(LogLevel::warning, "cluster: removing {} by force: {}", member->name, *cost);
+    node.runtime.log().write(LogLevel::warning, "cluster: removing {} by force: {}", member->name,
+                             *cost);
   }
   change_map(context, removal_steps(cluster->map(), number, is_forced),
              [&node, number](resp::ReplyWriter& reply) { reply_to_removal(node, number, reply); });

@@ -20,9 +20,9 @@
 #include "server/admin/cluster/node_table.h"
 #include "server/admin/map/map_changes.h"
 #include "server/admin/map/map_watch.h"
+#include "server/admin/modules.h"
 #include "server/admin/monitoring/node_figures.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 namespace {
@@ -201,7 +201,7 @@ void handle_cluster_plan(NodeContext& context) {
   shown.details.resize(supposed->members.size());  // newcomers are the last ones
   shown.failures_tolerated = failures_tolerated_then(*supposed);
   shown.plan = topology::make_plan(*supposed);
-  shown.moves = context.node().map_watch()->moves.forecast(*supposed, shown.plan);
+  shown.moves = context.node().map_watch->moves.forecast(*supposed, shown.plan);
   write_plan(context.reply(), *supposed, shown);
 }
 

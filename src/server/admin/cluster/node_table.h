@@ -17,16 +17,9 @@
 #include "cluster/topology/move_progress.h"
 #include "resp/reply_writer.h"
 #include "server/admin/cluster/cluster_view.h"
+#include "server/stats/text_table.h"
 
 namespace quoris::server {
-
-// Rows of equally many words, the heads first. Every column is as wide as its widest word; the
-// first `texts` of them begin at the left, those behind, numbers, end at the right. What can't
-// stand in a line of a reply is shown as '?'.
-[[nodiscard]] std::vector<std::string> align_columns(
-    const std::vector<std::vector<std::string>>& rows, size_t texts);
-
-void write_lines(resp::ReplyWriter& reply, const std::vector<std::string>& lines);
 
 // NODE ID, ADDRESS, ROLE, STATE of every member, by number. While copies move or are held back,
 // also how many have come to each, or gone from one that leaves. `moves`: of the view's map.

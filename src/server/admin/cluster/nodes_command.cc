@@ -2,12 +2,14 @@
 #include "cluster/member/member.h"
 #include "command/args.h"
 #include "command/errors.h"
+#include "server/admin/cluster/cluster_admin.h"
 #include "server/admin/cluster/cluster_commands.h"
 #include "server/admin/cluster/failures.h"
 #include "server/admin/cluster/node_table.h"
 #include "server/admin/map/map_watch.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
+#include "server/exec/watching.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
@@ -17,9 +19,9 @@ namespace errors = command::errors;
 using command::is;
 
 // None of a node that runs alone, or is not let in yet.
-topology::MoveFigures moves_of(Node& node) {
-  const bool is_member = node.cluster() != nullptr && node.cluster()->is_member();
-  return is_member ? node.map_watch()->moves.figures() : topology::MoveFigures();
+topology::MoveFigures moves_of(Modules& node) {
+  const bool is_member = node.runtime.cluster() != nullptr && node.runtime.cluster()->is_member();
+  return is_member ? node.map_watch->moves.figures() : topology::MoveFigures();
 }
 
 }  // namespace
@@ -27,7 +29,7 @@ topology::MoveFigures moves_of(Node& node) {
 void handle_nodes(NodeContext& context) {
   ClusterView view = cluster_view(context.node());
   fill_own_address(context.session().stream(), view);
-  Node& node = context.node();
+  Modules& node = context.node();
   const topology::MoveFigures moves = moves_of(node);
   const std::vector<member::MemberDetails> details = details_of_members(node, view);
   if (context.count() == 1) {
@@ -41,7 +43,7 @@ void handle_nodes(NodeContext& context) {
 }
 
 void handle_ring(NodeContext& context) {
-  Node& node = context.node();
+  Modules& node = context.node();
   const ClusterView view = cluster_view(node);
   if (context.count() == 1) {
     if (!view.map().is_founded()) return context.reply().error(errors::kNoRing);
@@ -59,10 +61,10 @@ void handle_ring(NodeContext& context) {
 }
 
 void handle_explain(NodeContext& context) {
-  Node& node = context.node();
+  Modules& node = context.node();
   const std::string_view key = context.argument(1);
-  if (SharedData* const shared = node.shared_data(); shared != nullptr) {
-    return shared->explainer().explain(context.session(), key);
+  if (SharedData* const shared = node.shared_data; shared != nullptr) {
+    return context.node().cluster_admin->explainer().explain(context.session(), key);
   }
   // The only copy is here.
   ClusterView view = cluster_view(node);
@@ -76,8 +78,8 @@ void handle_explain(NodeContext& context) {
        .is_serving = true,
        .is_in_line = true,
        .place = {},
-       .version = raw(version_now(node, db, node.store().db(db).hashed(key)))});
-  write_explanation(context.reply(), view.map(), explanation, node.now_ms());
+       .version = raw(version_now(node.exec, db, node.storage.store().db(db).hashed(key)))});
+  write_explanation(context.reply(), view.map(), explanation, node.runtime.now_ms());
 }
 
 }  // namespace quoris::server

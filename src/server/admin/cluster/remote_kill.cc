@@ -11,8 +11,8 @@
 #include "cluster/member/busy_nodes.h"
 #include "cluster/member/member.h"
 #include "command/errors.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 
@@ -46,35 +46,37 @@ std::optional<std::string> advance_kill(member::BusyNodes& busy, const RemoteKil
   return std::nullopt;
 }
 
-void poll_kill(Node& node, const RemoteKill& kill) {
-  if (node.clients().find(kill.slot.session) == nullptr) return;
-  if (const auto reply = advance_kill(node.cluster()->busy(), kill)) {
-    return node.replies().fill(kill.slot, std::string_view(*reply));
+void poll_kill(Modules& node, const RemoteKill& kill) {
+  if (node.connections.clients().find(kill.slot.session) == nullptr) return;
+  if (const auto reply = advance_kill(node.runtime.cluster()->busy(), kill)) {
+    return node.connections.replies().fill(kill.slot, std::string_view(*reply));
   }
   static_cast<void>(
-      node.env().timers.schedule(kKillPollUs, [&node, kill] { poll_kill(node, kill); }));
+      node.runtime.env().timers.schedule(kKillPollUs, [&node, kill] { poll_kill(node, kill); }));
 }
 
 }  // namespace
 
 void kill_script(NodeContext& context, bool is_function) {
-  Node& node = context.node();
+  Modules& node = context.node();
   Session& session = context.session();
   const bool is_local =
-      node.cluster() == nullptr || node.scripts().is_running() || session.in_exec();
-  const auto running = is_local ? std::vector<RemoteScript>() : node.cluster()->busy().scripts();
+      node.runtime.cluster() == nullptr || node.exec.scripts().is_running() || session.in_exec();
+  const auto running =
+      is_local ? std::vector<RemoteScript>() : node.runtime.cluster()->busy().scripts();
   if (running.empty()) {
-    const std::string_view refusal = node.scripts().kill(is_function);
+    const std::string_view refusal = node.exec.scripts().kill(is_function);
     return refusal.empty() ? context.reply().ok() : context.reply().error(refusal);
   }
   const auto target = std::ranges::max_element(running, {}, [&](const RemoteScript& one) {
     return std::tuple(Scripts::kill_refusal(one.script, is_function).empty(),
                       one.script.is_past_threshold);
   });
-  const SlotId slot = node.replies().open_slot(session);
-  node.replies().hold(session);
+  const SlotId slot = node.connections.replies().open_slot(session);
+  node.connections.replies().hold(session);
   const RemoteKill kill{.slot = slot, .target = *target, .is_function = is_function};
-  static_cast<void>(node.env().timers.schedule(0, [&node, kill] { poll_kill(node, kill); }));
+  static_cast<void>(
+      node.runtime.env().timers.schedule(0, [&node, kill] { poll_kill(node, kill); }));
 }
 
 }  // namespace quoris::server

@@ -11,8 +11,8 @@
 #include "command/help.h"
 #include "server/admin/cluster/cluster_commands.h"
 #include "server/admin/cluster/cluster_view.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
@@ -28,7 +28,7 @@ std::string led_elsewhere(const topology::ClusterMap& map, PartitionIndex partit
 
 // Null, and the reply is written: this node shares no data (yet).
 member::Replication* replication_of(NodeContext& context) {
-  SharedData* const shared = context.node().shared_data();
+  SharedData* const shared = context.node().shared_data;
   if (shared != nullptr && shared->has_begun()) return &shared->replication();
   context.reply().error(kNoCopies);
   return nullptr;
@@ -47,7 +47,7 @@ void handle_repair_now(NodeContext& context) {
   if (context.count() > 3) return context.reply().error(command::errors::kSyntax);
   member::Replication* const replication = replication_of(context);
   if (replication == nullptr) return;
-  const uint16_t partitions = context.node().shared_data()->partitions();
+  const uint16_t partitions = context.node().shared_data->partitions();
   uint64_t first = 0;
   uint64_t last = partitions - uint64_t{1};
   if (context.count() == 3) {
@@ -55,7 +55,7 @@ void handle_repair_now(NodeContext& context) {
     if (!given || *given > last) return context.reply().error(kNoSuchPartition);
     first = last = *given;
     const PartitionIndex partition{static_cast<uint16_t>(first)};
-    const member::Member& cluster = *context.node().cluster();
+    const member::Member& cluster = *context.node().runtime.cluster();
     if (cluster.map().find(partition)->primary.node != cluster.number()) {
       return context.reply().error(led_elsewhere(cluster.map(), partition));
     }
@@ -75,7 +75,7 @@ void handle_repair_status(NodeContext& context) {
   const member::Replication* const replication = replication_of(context);
   if (replication == nullptr) return;
   const member::ShownCopies copies = replication->shown();
-  const int64_t interval = context.node().values().repair_interval_s;
+  const int64_t interval = context.node().runtime.values().repair_interval_s;
   resp::ReplyWriter& reply = context.reply();
   reply.map(4);
   reply.bulk("state");

@@ -12,8 +12,8 @@
 #include "command/args.h"
 #include "command/data_context.h"
 #include "server/admin/cluster/cluster_commands.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
@@ -84,27 +84,27 @@ ParsedChoice parse_choice(const NodeContext& context) {
   return SlotChoice{.first = *first, .last = *last};
 }
 
-DbIndex database_of(Node& node, int64_t slot) {
-  if (node.shared_data() == nullptr) return DbIndex{0};
+DbIndex database_of(Modules& node, int64_t slot) {
+  if (node.shared_data == nullptr) return DbIndex{0};
   const Slot number{static_cast<uint16_t>(slot)};
-  return DbIndex{raw(topology::partition_of(number, node.shared_data()->partitions()))};
+  return DbIndex{raw(topology::partition_of(number, node.shared_data->partitions()))};
 }
 
 // All keys that this node leads are walked once, as there is no index by slot.
-std::vector<SlotKeys> count_keys(Node& node, const SlotChoice& choice) {
+std::vector<SlotKeys> count_keys(Modules& node, const SlotChoice& choice) {
   std::vector<uint64_t> keys(topology::kSlots);
-  std::vector<bool> is_counted(node.store().databases());
+  std::vector<bool> is_counted(node.storage.store().databases());
   std::vector<SlotKeys> slots;
-  Breath breath(&node.breather());
+  Breath breath(&node.runtime.breather());
   for (int64_t slot = choice.first; slot <= choice.last; ++slot) {
     const DbIndex db = database_of(node, slot);
-    if (!node.owns(db)) continue;
+    if (!node.storage.owns(db)) continue;
     slots.push_back({.slot = slot});
     if (is_counted[raw(db)]) continue;
     is_counted[raw(db)] = true;
-    node.store().db(db).for_each([&](store::Entry& entry) {
+    node.storage.store().db(db).for_each([&](store::Entry& entry) {
       breath.work();
-      if (!entry.is_expired(node.now_ms())) ++keys[raw(topology::slot_of(entry.key()))];
+      if (!entry.is_expired(node.runtime.now_ms())) ++keys[raw(topology::slot_of(entry.key()))];
       return true;
     });
   }

@@ -10,9 +10,9 @@
 #include "command/errors.h"
 #include "command/help.h"
 #include "server/admin/map/map_watch.h"
+#include "server/admin/modules.h"
 #include "server/admin/start_users.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 #include "server/runtime/random_hex.h"
 
 namespace quoris::server {
@@ -54,44 +54,45 @@ void reply_denial(resp::ReplyWriter& reply, const access::DenialEntry& entry, in
 
 void handle_acl_setuser(NodeContext& context) {
   context.redact_from(2);
-  Node& node = context.node();
+  Modules& node = context.node();
   const std::string_view name = context.argument(2);
   if (access::has_space_or_zero(name)) return context.reply().error(errors::kBadUserName);
-  const access::RuleContext rules = node.rights().rule_context();
-  const access::User* const present = node.rights().find(name);
+  const access::RuleContext rules = node.exec.rights().rule_context();
+  const access::User* const present = node.exec.rights().find(name);
   access::User user = present != nullptr ? *present : access::User(std::string(name), rules);
   const auto applied = user.apply_all(context.arguments().subspan(3), rules);
   if (!applied) return context.reply().error("ERR " + applied.error());
-  if (node.cluster() != nullptr) {
-    return node.map_watch()->users.apply(context, name, context.arguments().subspan(3));
+  if (node.runtime.cluster() != nullptr) {
+    return node.map_watch->users.apply(context, name, context.arguments().subspan(3));
   }
-  node.rights().put(std::move(user), &context.session());
+  node.exec.rights().put(std::move(user), &context.session());
   context.reply().ok();
 }
 
 void handle_acl_deluser(NodeContext& context) {
-  Node& node = context.node();
+  Modules& node = context.node();
   const auto names = context.arguments().subspan(2);
   if (std::ranges::find(names, access::User::kDefaultName) != names.end()) {
     return context.reply().error(errors::kDefaultUserStays);
   }
-  if (node.cluster() != nullptr) {
+  if (node.runtime.cluster() != nullptr) {
     std::vector<std::string> known;
     for (const std::string_view name : names) {
-      const bool is_known = node.rights().find(name) != nullptr;
+      const bool is_known = node.exec.rights().find(name) != nullptr;
       if (is_known && std::ranges::find(known, name) == known.end()) known.emplace_back(name);
     }
     const auto count = static_cast<int64_t>(known.size());
-    return node.map_watch()->users.change(
+    return node.map_watch->users.change(
         context, {}, std::move(known), [count](resp::ReplyWriter& reply) { reply.integer(count); });
   }
-  const auto removed = std::ranges::count_if(
-      names, [&](std::string_view name) { return node.rights().remove(name, &context.session()); });
+  const auto removed = std::ranges::count_if(names, [&](std::string_view name) {
+    return node.exec.rights().remove(name, &context.session());
+  });
   context.reply().integer(removed);
 }
 
 void handle_acl_getuser(NodeContext& context) {
-  const access::User* const user = context.node().rights().find(context.argument(2));
+  const access::User* const user = context.node().exec.rights().find(context.argument(2));
   resp::ReplyWriter& reply = context.reply();
   if (user == nullptr) return reply.null();
   const bool has_rate = user->rate() > 0;
@@ -124,13 +125,13 @@ void handle_acl_getuser(NodeContext& context) {
 }
 
 void handle_acl_list(NodeContext& context) {
-  const Rights::Users& users = context.node().rights().users();
+  const Rights::Users& users = context.node().exec.rights().users();
   context.reply().array(users.size());
   for (const auto& [name, user] : users) context.reply().bulk(access::line_of(*user));
 }
 
 void handle_acl_users(NodeContext& context) {
-  const Rights::Users& users = context.node().rights().users();
+  const Rights::Users& users = context.node().exec.rights().users();
   context.reply().array(users.size());
   for (const auto& [name, user] : users) context.reply().bulk(name);
 }
@@ -154,47 +155,48 @@ void handle_acl_genpass(NodeContext& context) {
   }
   if (bits <= 0 || bits > kBitsMax) return context.reply().error(errors::kBadPasswordBits);
   const auto digits = static_cast<size_t>((bits + 3) / 4);
-  const std::string drawn = random_hex(context.node().env().rng, (digits + 1) / 2);
+  const std::string drawn = random_hex(context.node().runtime.env().rng, (digits + 1) / 2);
   context.reply().bulk(std::string_view(drawn).substr(0, digits));
 }
 
 // --- the file ------------------------------------------------------------------------------------
 
 void handle_acl_load(NodeContext& context) {
-  Node& node = context.node();
-  const std::string path = acl_path(node.values());
+  Modules& node = context.node();
+  const std::string path = acl_path(node.runtime.values());
   if (path.empty()) return context.reply().error(errors::kNoAclFile);
-  const Result<std::string> text = node.edge().read_file(path);
+  const Result<std::string> text = node.runtime.edge().read_file(path);
   if (!text) return context.reply().error("ERR Error loading ACLs: " + text.error().message);
-  auto users = access::read_users(*text, node.values().aclfile, node.rights().rule_context());
+  auto users =
+      access::read_users(*text, node.runtime.values().aclfile, node.exec.rights().rule_context());
   if (!users) return context.reply().error("ERR " + users.error());
   std::vector<std::string> present;
-  for (const auto& [name, user] : node.rights().users()) {
+  for (const auto& [name, user] : node.exec.rights().users()) {
     if (name != access::User::kDefaultName) present.push_back(name);
   }
-  if (node.cluster() != nullptr) {
+  if (node.runtime.cluster() != nullptr) {
     std::erase_if(present, [&users](const std::string& name) {
       return std::ranges::find(*users, name, &access::User::name) != users->end();
     });
-    return node.map_watch()->users.change(context, std::move(users).value(), std::move(present));
+    return node.map_watch->users.change(context, std::move(users).value(), std::move(present));
   }
   // As in Redis whoever is logged in has to do so again.
   for (const std::string& name : present) {
-    static_cast<void>(node.rights().remove(name, &context.session()));
+    static_cast<void>(node.exec.rights().remove(name, &context.session()));
   }
-  node.rights().replace_all(std::move(users).value(), &context.session());
+  node.exec.rights().replace_all(std::move(users).value(), &context.session());
   context.reply().ok();
 }
 
 void handle_acl_save(NodeContext& context) {
-  Node& node = context.node();
-  const std::string path = acl_path(node.values());
+  Modules& node = context.node();
+  const std::string path = acl_path(node.runtime.values());
   if (path.empty()) return context.reply().error(errors::kNoAclFile);
   std::string text;
-  for (const auto& [name, user] : node.rights().users()) text += access::line_of(*user) + '\n';
-  const Status written = node.edge().replace_file(path, text);
+  for (const auto& [name, user] : node.exec.rights().users()) text += access::line_of(*user) + '\n';
+  const Status written = node.runtime.edge().replace_file(path, text);
   if (written) return context.reply().ok();
-  node.log().write(LogLevel::warning, "ACL SAVE: {}", written.error().message);
+  node.runtime.log().write(LogLevel::warning, "ACL SAVE: {}", written.error().message);
   context.reply().error(errors::kAclNotSaved);
 }
 
@@ -212,7 +214,7 @@ void handle_acl_cat(NodeContext& context) {
   }
   const uint32_t category = access::category_named(context.argument(2));
   if (category == 0) return reply.error(errors::unknown_category(context.argument(2)));
-  const command::CommandTable& table = context.node().commands();
+  const command::CommandTable& table = context.node().runtime.commands();
   std::vector<std::string_view> names;
   for (uint32_t index = 0; index < table.size(); ++index) {
     const command::Command& command = table.at(index);
@@ -224,10 +226,10 @@ void handle_acl_cat(NodeContext& context) {
 
 void handle_acl_dryrun(NodeContext& context) {
   resp::ReplyWriter& reply = context.reply();
-  const access::User* const user = context.node().rights().find(context.argument(2));
+  const access::User* const user = context.node().exec.rights().find(context.argument(2));
   if (user == nullptr) return reply.error(errors::user_not_found(context.argument(2)));
   const auto request = context.arguments().subspan(3);
-  const command::Command* const command = context.node().commands().find_request(request);
+  const command::Command* const command = context.node().runtime.commands().find_request(request);
   if (command == nullptr) return reply.error(errors::command_not_found(request[0]));
   if (!command->arity_fits(request.size())) {
     return reply.error(errors::wrong_arity(command->full_name));
@@ -245,7 +247,7 @@ void handle_acl_dryrun(NodeContext& context) {
 
 void handle_acl_log(NodeContext& context) {
   resp::ReplyWriter& reply = context.reply();
-  access::DenialLog& log = context.node().rights().log();
+  access::DenialLog& log = context.node().exec.rights().log();
   int64_t count = 10;
   if (context.count() > 3) {
     return reply.error(errors::bad_subcommand_call(context.argument(1), "ACL"));
@@ -262,7 +264,7 @@ void handle_acl_log(NodeContext& context) {
   const size_t shown = std::min(static_cast<size_t>(count), log.entries().size());
   reply.array(shown);
   for (size_t i = 0; i < shown; ++i) {
-    reply_denial(reply, log.entries()[i], context.node().now_ms());
+    reply_denial(reply, log.entries()[i], context.node().runtime.now_ms());
   }
 }
 

@@ -5,9 +5,9 @@
 
 #include "command/args.h"
 #include "command/errors.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
 #include "server/interop/replicaof/replicaof.h"
-#include "server/node/node.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
@@ -66,7 +66,7 @@ std::optional<int64_t> time_to_wait(NodeContext& context, std::string_view word)
 
 // A single node has no replicas: a client that wants some waits until its time is up.
 void wait_on_single_node(NodeContext& context, const CopyWait& request) {
-  Node& node = context.node();
+  Modules& node = context.node();
 
   struct Waiter {
     SessionId session;
@@ -75,35 +75,37 @@ void wait_on_single_node(NodeContext& context, const CopyWait& request) {
 
   // Lives as long as the client waits for this command.
   const auto waiter = std::make_shared<Waiter>(Waiter{context.session().id(), {}});
-  node.clients().block(context.session(), request.timeout_ms,
-                       [&node, request, waiter](resp::ReplyWriter& reply, UnblockReason reason) {
-                         if (reason == UnblockReason::client_unblock)
-                           return reply.error(errors::kUnblocked);
-                         if (reason != UnblockReason::ready || request.is_met_by(waiter->known)) {
-                           return request.write_reply(reply, waiter->known);
-                         }
-                         const Durability& durability = node.durability();
-                         reply.error(durability.log_fails() ? durability.refusal()
-                                                            : std::string(kWaitaofWithoutLog));
-                       });
+  node.connections.clients().block(
+      context.session(), request.timeout_ms,
+      [&node, request, waiter](resp::ReplyWriter& reply, UnblockReason reason) {
+        if (reason == UnblockReason::client_unblock) return reply.error(errors::kUnblocked);
+        if (reason != UnblockReason::ready || request.is_met_by(waiter->known)) {
+          return request.write_reply(reply, waiter->known);
+        }
+        const Durability& durability = node.storage.durability();
+        reply.error(durability.log_fails() ? durability.refusal()
+                                           : std::string(kWaitaofWithoutLog));
+      });
   if (!request.needs_fsync) return;
-  node.durability().sync([&node, request, weak = std::weak_ptr(waiter)](bool is_durable) {
+  node.storage.durability().sync([&node, request, weak = std::weak_ptr(waiter)](bool is_durable) {
     const std::shared_ptr<Waiter> waits = weak.lock();
-    Session* const session = waits == nullptr ? nullptr : node.clients().find(waits->session);
+    Session* const session =
+        waits == nullptr ? nullptr : node.connections.clients().find(waits->session);
     if (session == nullptr || !session->is_blocked()) return;
     waits->known.primaries = is_durable ? 1 : 0;
     const bool has_failed = waits->known.primaries < request.wanted.primaries;
     if (has_failed || request.is_met_by(waits->known)) {
-      node.clients().unblock(*session, UnblockReason::ready);
+      node.connections.clients().unblock(*session, UnblockReason::ready);
     }
   });
 }
 
 // WAIT and WAITAOF. A command that does not wait reports only what this node knows for certain.
 void wait_for_copies(NodeContext& context, const CopyWait& request) {
-  SharedData* const shared = context.node().shared_data();
-  const bool is_single = context.node().cluster() == nullptr;
-  const CopyCount known{.primaries = is_single && context.node().durability().is_synced() ? 1 : 0};
+  SharedData* const shared = context.node().shared_data;
+  const bool is_single = context.node().runtime.cluster() == nullptr;
+  const CopyCount known{.primaries =
+                            is_single && context.node().storage.durability().is_synced() ? 1 : 0};
   if (request.is_met_by(known) || !context.may_block()) {
     return request.write_reply(context.reply(), known);
   }
@@ -114,14 +116,14 @@ void wait_for_copies(NodeContext& context, const CopyWait& request) {
 }  // namespace
 
 void handle_time(NodeContext& context) {
-  const int64_t now_us = context.node().read_time_us();
+  const int64_t now_us = context.node().runtime.read_time_us();
   context.reply().array(2);
   context.reply().bulk_integer(now_us / 1'000'000);
   context.reply().bulk_integer(now_us % 1'000'000);
 }
 
 void handle_role(NodeContext& context) {
-  const Replicaof& replica = context.node().replica();
+  const Replicaof& replica = context.node().replicaof;
   if (replica.is_active()) return replica.write_role(context.reply());
   context.reply().array(3);
   context.reply().bulk("master");
@@ -146,7 +148,7 @@ void handle_waitaof(NodeContext& context) {
   if (!replicas) return context.reply().error(replicas.error());
   const std::optional<int64_t> timeout_ms = time_to_wait(context, context.argument(3));
   if (!timeout_ms) return;
-  if (*local == 1 && !context.node().values().appendonly) {
+  if (*local == 1 && !context.node().runtime.values().appendonly) {
     return context.reply().error(kWaitaofWithoutLog);
   }
   wait_for_copies(context, {.needs_fsync = true,
@@ -158,7 +160,7 @@ void handle_waitaof(NodeContext& context) {
 void handle_waitconverged(NodeContext& context) {
   const std::optional<int64_t> timeout_ms = time_to_wait(context, context.argument(1));
   if (!timeout_ms) return;
-  SharedData* const shared = context.node().shared_data();
+  SharedData* const shared = context.node().shared_data;
   if (shared == nullptr) return context.reply().integer(1);
   shared->router().convergence().wait(context.session(), *timeout_ms);
 }
@@ -167,37 +169,38 @@ void handle_waitconverged(NodeContext& context) {
 void handle_shutdown(NodeContext& context) {
   const auto options = parse_shutdown(context);
   if (!options) return context.reply().error(options.error());
-  Node& node = context.node();
+  Modules& node = context.node();
   if (options->abort) {
-    if (!node.abort_shutdown()) return context.reply().error(errors::kNoShutdown);
+    if (!node.control.abort_shutdown()) return context.reply().error(errors::kNoShutdown);
     return context.reply().ok();
   }
-  if (node.scripts().is_running()) {
-    if (!options->nosave) return context.reply().error(node.scripts().busy_error());
-    node.log().write(LogLevel::warning, "SHUTDOWN NOSAVE ends the process while a script runs");
-    return node.edge().end_at_once();
+  if (node.exec.scripts().is_running()) {
+    if (!options->nosave) return context.reply().error(node.exec.scripts().busy_error());
+    node.runtime.log().write(LogLevel::warning,
+                             "SHUTDOWN NOSAVE ends the process while a script runs");
+    return node.runtime.edge().end_at_once();
   }
-  if (options->save && node.durability().directory() == nullptr) {
+  if (options->save && node.storage.durability().directory() == nullptr) {
     return context.reply().error(errors::kShutdownFailed);
   }
-  node.log().write(LogLevel::notice, "shutdown requested by client {}",
-                   context.session().stream().peer_address());
+  node.runtime.log().write(LogLevel::notice, "shutdown requested by client {}",
+                           context.session().stream().peer_address());
   std::optional<bool> save;
   if (options->save || options->nosave) save = options->save;
   // Lives as long as the client waits for this: it may be unblocked, and wait for something else.
   const auto waiter = std::make_shared<SessionId>(context.session().id());
-  Clients& clients = node.clients();
+  Clients& clients = node.connections.clients();
   clients.block(context.session(), 0, [waiter](resp::ReplyWriter& reply, UnblockReason reason) {
     reply.error(reason == UnblockReason::client_unblock ? errors::kUnblocked
                                                         : errors::kShutdownFailed);
   });
   context.session().blocked().is_for_work = true;
-  node.shutdown({.save = save, .force = options->force, .now = options->now},
-                [&clients, weak = std::weak_ptr(waiter)] {
-                  const std::shared_ptr<SessionId> waits = weak.lock();
-                  if (waits == nullptr) return;
-                  clients.unblock(*clients.find(*waits), UnblockReason::ready);
-                });
+  node.control.shutdown({.save = save, .force = options->force, .now = options->now},
+                        [&clients, weak = std::weak_ptr(waiter)] {
+                          const std::shared_ptr<SessionId> waits = weak.lock();
+                          if (waits == nullptr) return;
+                          clients.unblock(*clients.find(*waits), UnblockReason::ready);
+                        });
 }
 
 }  // namespace quoris::server

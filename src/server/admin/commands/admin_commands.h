@@ -11,9 +11,7 @@
 
 namespace quoris::server {
 
-class Node;
 class NodeContext;
-class Session;
 
 void handle_time(NodeContext& context);
 void handle_role(NodeContext& context);
@@ -23,12 +21,5 @@ void handle_waitconverged(NodeContext& context);
 void handle_shutdown(NodeContext& context);
 void handle_lolwut(NodeContext& context);
 void handle_debug(NodeContext& context);
-
-// What DEBUG OBJECT answers about a key that this node holds.
-void write_debug_object(Node& node, DbIndex db, std::string_view key, resp::ReplyWriter& reply);
-
-// Whether a setting as enable-debug-command lets this client use its command. The dispatcher asks
-// before it queues or runs one: a refusal counts as a rejected call and breaks a MULTI.
-[[nodiscard]] bool is_allowed(AccessLevel level, Session& session);
 
 }  // namespace quoris::server

@@ -8,9 +8,9 @@
 #include "command/errors.h"
 #include "command/help.h"
 #include "server/admin/commands/client_filter.h"
+#include "server/admin/modules.h"
 #include "server/exec/client_list.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
@@ -18,6 +18,27 @@ namespace {
 
 namespace errors = command::errors;
 using command::is;
+
+RunningCommand running(NodeContext& context, const Session& session) {
+  if (&session != &context.session()) return running_command(session);
+  RunningCommand found;
+  if (session.in_exec()) {
+    constexpr std::string_view kExec = "exec";
+    return {.command = kExec, .argument_bytes = kExec.size()};
+  }
+  found.command = context.command().full_name;
+  for (const std::string_view argument : context.arguments()) {
+    found.argument_bytes += argument.size();
+  }
+  return found;
+}
+
+// The line of `session` with its line end. A session that asks about itself shows that command.
+std::string listed_line(NodeContext& context, Session& session) {
+  return client_line(context.node().runtime, context.node().exec, session,
+                     running(context, session)) +
+         '\n';
+}
 
 // ON or OFF at `index`; nothing for another word.
 std::optional<bool> on_off(const NodeContext& context, size_t index) {
@@ -52,8 +73,9 @@ void list_by_id(NodeContext& context) {
     const auto id = parse_int64(context.argument(index));
     if (!id) return context.reply().error(errors::kInvalidClientId);
     Session* session =
-        *id > 0 ? context.node().clients().find(SessionId{static_cast<uint64_t>(*id)}) : nullptr;
-    if (session != nullptr && is_listed(context, *session)) lines += client_line(context, *session);
+        *id > 0 ? context.node().connections.clients().find(SessionId{static_cast<uint64_t>(*id)})
+                : nullptr;
+    if (session != nullptr && is_listed(context, *session)) lines += listed_line(context, *session);
   }
   context.reply().verbatim("txt", lines);
 }
@@ -75,7 +97,7 @@ void handle_client_id(NodeContext& context) {
 }
 
 void handle_client_info(NodeContext& context) {
-  context.reply().verbatim("txt", client_line(context, context.session()));
+  context.reply().verbatim("txt", listed_line(context, context.session()));
 }
 
 void handle_client_getname(NodeContext& context) {
@@ -143,10 +165,10 @@ void handle_client_list(NodeContext& context) {
       ClientFilter::parse(context.arguments().subspan(2), ClientFilter::Use::list, context.node());
   if (!filter) return context.reply().error(filter.error());
   std::string lines;
-  for (Session* session : context.node().clients().all()) {
+  for (Session* session : context.node().connections.clients().all()) {
     if (is_listed(context, *session) &&
         filter->matches(context.node(), *session, context.session())) {
-      lines += client_line(context, *session);
+      lines += listed_line(context, *session);
     }
   }
   context.reply().verbatim("txt", lines);
@@ -159,7 +181,7 @@ void handle_client_kill(NodeContext& context) {
                                                      ClientFilter::Use::kill, context.node());
   if (!filter) return context.reply().error(filter.error());
   int64_t killed = 0;
-  for (Session* session : context.node().clients().all()) {
+  for (Session* session : context.node().connections.clients().all()) {
     if (session->closes_now()) continue;
     if (!filter->matches(context.node(), *session, context.session())) continue;
     kill(context, *session);
@@ -171,13 +193,13 @@ void handle_client_kill(NodeContext& context) {
 }
 
 void handle_client_pause(NodeContext& context) {
-  ClientPause::Kind kind = ClientPause::Kind::all;
+  Pause kind = Pause::all;
   if (context.count() > 4) {
     return context.reply().error(errors::bad_subcommand_call(context.argument(1), "CLIENT"));
   }
   if (context.count() == 4) {
     if (is(context.argument(3), "WRITE")) {
-      kind = ClientPause::Kind::write;
+      kind = Pause::write;
     } else if (!is(context.argument(3), "ALL")) {
       return context.reply().error(errors::kBadPauseMode);
     }
@@ -187,13 +209,14 @@ void handle_client_pause(NodeContext& context) {
   if (*timeout_ms < 0) return context.reply().error(errors::kTimeoutNegative);
   // A pause this long ends with UNPAUSE or the process; the bound keeps sums in range.
   constexpr int64_t kLongestMs = int64_t{100} * 365 * 24 * 3600 * 1000;
-  Node& node = context.node();
-  node.client_pause().begin(kind, node.now_ms() + std::min(*timeout_ms, kLongestMs));
+  Modules& node = context.node();
+  node.connections.client_pause().begin(kind,
+                                        node.runtime.now_ms() + std::min(*timeout_ms, kLongestMs));
   context.reply().ok();
 }
 
 void handle_client_unpause(NodeContext& context) {
-  context.node().client_pause().end();
+  context.node().connections.client_pause().end();
   context.reply().ok();
 }
 
@@ -212,13 +235,14 @@ void handle_client_unblock(NodeContext& context) {
   const auto id = command::integer_argument(context.argument(2));
   if (!id) return context.reply().error(id.error());
   Session* session =
-      *id > 0 ? context.node().clients().find(SessionId{static_cast<uint64_t>(*id)}) : nullptr;
+      *id > 0 ? context.node().connections.clients().find(SessionId{static_cast<uint64_t>(*id)})
+              : nullptr;
   if (session == nullptr || !session->is_blocked()) return context.reply().integer(0);
   // In either way it has not got what it waited for: for INFO commandstats that is a failure.
-  ++context.node().stats().commands[session->blocked_command().index].failed;
-  SharedData* const shared = context.node().shared_data();
+  ++context.node().runtime.stats().commands[session->blocked_command().index].failed;
+  SharedData* const shared = context.node().shared_data;
   if (shared == nullptr || !shared->router().waits().end_when_answered(session->id(), reason)) {
-    context.node().clients().unblock(*session, reason);
+    context.node().connections.clients().unblock(*session, reason);
   }
   context.reply().integer(1);
 }

@@ -6,8 +6,8 @@
 
 #include "base/text.h"
 #include "command/valkey_errors.h"
-#include "server/admin/commands/transaction_commands.h"
-#include "server/node/node.h"
+#include "server/admin/modules.h"
+#include "server/exec/watching.h"
 
 namespace quoris::server {
 namespace {
@@ -70,7 +70,7 @@ bool ClientFilter::is_keyword(std::string_view word) {
 }
 
 Parsed<ClientFilter> ClientFilter::parse(std::span<const std::string_view> words, Use use,
-                                         Node& node) {
+                                         Modules& node) {
   ClientFilter filter;
   filter.skips_caller_ = use == Use::kill;
   for (size_t i = 0; i < words.size();) {
@@ -109,7 +109,7 @@ void ClientFilter::add(Condition condition) {
   }
 }
 
-Parsed<Done> ClientFilter::read_value(Condition& condition, std::string_view value, Node& node) {
+Parsed<Done> ClientFilter::read_value(Condition& condition, std::string_view value, Modules& node) {
   condition.text = value;
   const auto number = parse_int64(value);
   switch (condition.part) {
@@ -124,7 +124,7 @@ Parsed<Done> ClientFilter::read_value(Condition& condition, std::string_view val
       break;
     }
     case Part::user:
-      condition.user = node.rights().find(value);
+      condition.user = node.exec.rights().find(value);
       if (condition.user == nullptr) return errors::no_such_user(value);
       break;
     case Part::age_s:
@@ -137,7 +137,7 @@ Parsed<Done> ClientFilter::read_value(Condition& condition, std::string_view val
     }
     case Part::db: {
       const std::string_view name = condition.is_negated ? "NOT-DB" : "DB";
-      const auto databases = static_cast<int64_t>(node.databases());
+      const auto databases = static_cast<int64_t>(node.storage.databases());
       if (!number) return errors::not_an_integer(name);
       if (*number < 0 || *number >= databases) return errors::no_such_db(name, databases);
       condition.number = *number;
@@ -159,7 +159,7 @@ Parsed<Done> ClientFilter::read_value(Condition& condition, std::string_view val
   return Done{};
 }
 
-bool ClientFilter::holds(const Condition& condition, Node& node, Session& session) {
+bool ClientFilter::holds(const Condition& condition, Modules& node, Session& session) {
   const std::string_view text = condition.text;
   switch (condition.part) {
     case Part::id:
@@ -187,7 +187,8 @@ bool ClientFilter::holds(const Condition& condition, Node& node, Session& sessio
     case Part::library_version:
       return text == session.library_version();
     case Part::flags: {
-      const std::string flags = session.flags_text(watched_keys_changed(node, session));
+      const std::string flags =
+          session.flags_text(watched_keys_changed(node.runtime, node.exec, session));
       return std::ranges::all_of(
           text, [&flags](char flag) { return flags.find(flag) != std::string::npos; });
     }
@@ -196,14 +197,14 @@ bool ClientFilter::holds(const Condition& condition, Node& node, Session& sessio
     case Part::db:
       return condition.number == raw(session.db);
     case Part::age_s:
-      return node.now_ms() / 1000 - session.created_s >= condition.number;
+      return node.runtime.now_ms() / 1000 - session.created_s >= condition.number;
     case Part::idle_s:
-      return (node.now_ms() - session.last_active_ms) / 1000 >= condition.number;
+      return (node.runtime.now_ms() - session.last_active_ms) / 1000 >= condition.number;
   }
   return false;
 }
 
-bool ClientFilter::matches(Node& node, Session& session, const Session& caller) const {
+bool ClientFilter::matches(Modules& node, Session& session, const Session& caller) const {
   if (skips_caller_ && &session == &caller) return false;
   return std::ranges::all_of(conditions_, [&](const Condition& condition) {
     return holds(condition, node, session) != condition.is_negated;

@@ -19,8 +19,8 @@ class User;
 
 namespace quoris::server {
 
-class Node;
 class Session;
+struct Modules;
 
 // Kinds of connections that TYPE names. Nobody is a replica or a master here.
 enum class ClientType : uint8_t { normal, replica, pubsub, master };
@@ -36,13 +36,13 @@ class ClientFilter {
   // Words and their values in turn; views of them stay in the filter. Unless SKIPME says otherwise,
   // `kill` skips the caller and `list` includes it.
   [[nodiscard]] static command::Parsed<ClientFilter> parse(std::span<const std::string_view> words,
-                                                           Use use, Node& node);
+                                                           Use use, Modules& node);
 
   // Whether parse() knows the word as the name of a filter.
   [[nodiscard]] static bool is_keyword(std::string_view word);
 
   // All that was asked for holds. `caller` asks.
-  [[nodiscard]] bool matches(Node& node, Session& session, const Session& caller) const;
+  [[nodiscard]] bool matches(Modules& node, Session& session, const Session& caller) const;
 
  private:
   enum class Part : uint8_t {
@@ -82,8 +82,8 @@ class ClientFilter {
   // The condition that a word names, without its value.
   [[nodiscard]] static std::optional<Condition> condition_named(std::string_view word);
   [[nodiscard]] static command::Parsed<Done> read_value(Condition& condition,
-                                                        std::string_view value, Node& node);
-  [[nodiscard]] static bool holds(const Condition& condition, Node& node, Session& session);
+                                                        std::string_view value, Modules& node);
+  [[nodiscard]] static bool holds(const Condition& condition, Modules& node, Session& session);
 
   void add(Condition condition);
 

@@ -4,43 +4,43 @@
 
 #include "command/help.h"
 #include "command/introspection.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 
 using command::KeyDetail;
 
 void handle_command(NodeContext& context) {
-  command::write_command_info(context.reply(), context.node().commands(), {});
+  command::write_command_info(context.reply(), context.node().runtime.commands(), {});
 }
 
 void handle_command_count(NodeContext& context) {
-  command::write_command_count(context.reply(), context.node().commands());
+  command::write_command_count(context.reply(), context.node().runtime.commands());
 }
 
 void handle_command_list(NodeContext& context) {
-  command::write_command_list(context.reply(), context.node().commands(),
+  command::write_command_list(context.reply(), context.node().runtime.commands(),
                               context.arguments().subspan(2));
 }
 
 void handle_command_info(NodeContext& context) {
-  command::write_command_info(context.reply(), context.node().commands(),
+  command::write_command_info(context.reply(), context.node().runtime.commands(),
                               context.arguments().subspan(2));
 }
 
 void handle_command_docs(NodeContext& context) {
-  command::write_command_docs(context.reply(), context.node().commands(),
+  command::write_command_docs(context.reply(), context.node().runtime.commands(),
                               context.arguments().subspan(2));
 }
 
 void handle_command_getkeys(NodeContext& context) {
-  command::write_command_keys(context.reply(), context.node().commands(),
+  command::write_command_keys(context.reply(), context.node().runtime.commands(),
                               context.arguments().subspan(2), KeyDetail::names);
 }
 
 void handle_command_getkeysandflags(NodeContext& context) {
-  command::write_command_keys(context.reply(), context.node().commands(),
+  command::write_command_keys(context.reply(), context.node().runtime.commands(),
                               context.arguments().subspan(2), KeyDetail::flags);
 }
 

@@ -9,8 +9,8 @@
 #include "command/help.h"
 #include "server/admin/map/map_settings.h"
 #include "server/admin/map/map_users.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 #include "server/settings/config_file.h"
 
 namespace quoris::server {
@@ -18,23 +18,24 @@ namespace {
 
 constexpr std::string_view kNoConfigFile = "ERR The server is running without a config file";
 
-void warn_of_low_maxmemory(Node& node) {
-  const uint64_t limit = node.values().maxmemory;
+void warn_of_low_maxmemory(Modules& node) {
+  const uint64_t limit = node.runtime.values().maxmemory;
   if (limit == 0) return;
-  const uint64_t used = node.counted_memory();
+  const uint64_t used = node.storage.counted_memory();
   if (used <= limit) return;
-  node.log().write(LogLevel::warning,
-                   "maxmemory is now {} bytes, but {} are in use: writes that can need memory are "
-                   "refused until enough is deleted",
-                   limit, used);
+  node.runtime.log().write(
+      LogLevel::warning,
+      "maxmemory is now {} bytes, but {} are in use: writes that can need memory are "
+      "refused until enough is deleted",
+      limit, used);
 }
 
 // A person who wonders later where the data went finds the reason in the log.
 void log_change(NodeContext& context, const SettingRow& row) {
   if (!row.has(protects)) return;
-  Node& node = context.node();
-  const std::string value = format_setting(row, node.values());
-  node.log().write(
+  Modules& node = context.node();
+  const std::string value = format_setting(row, node.runtime.values());
+  node.runtime.log().write(
       LogLevel::warning, "CONFIG SET by client {}: {} is now {}",
       context.session().stream().peer_address(), row.name,
       row.has(sensitive) ? (value.empty() ? "empty" : "another one") : shown_word(value));
@@ -65,14 +66,14 @@ void add_cluster_enabled(NodeContext& context, std::vector<Settings::NamedText>&
   std::erase_if(found, [kName](const Settings::NamedText& each) {
     return equals_ignoring_case(each.first, kName);
   });
-  found.emplace_back(kName, context.node().cluster() == nullptr ? "no" : "yes");
+  found.emplace_back(kName, context.node().runtime.cluster() == nullptr ? "no" : "yes");
 }
 
 }  // namespace
 
 void handle_config_get(NodeContext& context) {
   std::vector<Settings::NamedText> found =
-      context.node().settings().get(context.arguments().subspan(2));
+      context.node().runtime.settings().get(context.arguments().subspan(2));
   add_cluster_enabled(context, found);
   resp::ReplyWriter& reply = context.reply();
   reply.map(found.size());
@@ -94,61 +95,62 @@ void handle_config_set(NodeContext& context) {
     changes.push_back({.name = context.argument(i), .value = context.argument(i + 1)});
   }
   if (set_in_map(context, changes)) return;
-  Node& node = context.node();
-  const uint64_t maxmemory = node.values().maxmemory;
+  Modules& node = context.node();
+  const uint64_t maxmemory = node.runtime.values().maxmemory;
   std::vector<const SettingRow*> changed;
-  const Status status = node.settings().change(changes, [&](const SettingRow& row) {
+  const Status status = node.runtime.settings().change(changes, [&](const SettingRow& row) {
     changed.push_back(&row);
     if (row.name == "requirepass" && has_default_user_in_map(node)) {
       return Status(
           Error{Errc::invalid_argument,
                 "the cluster's map has the default user: ACL SETUSER default changes it"});
     }
-    return row.has(on_edge) ? node.edge().apply_setting(row.name, node.values()) : ok();
+    return row.has(on_edge) ? node.runtime.edge().apply_setting(row.name, node.runtime.values())
+                            : ok();
   });
   if (!status) {
     reply.error(status.error().message);
     return;
   }
   for (const SettingRow* row : changed) log_change(context, *row);
-  node.settings_changed();
-  if (node.values().maxmemory != maxmemory) warn_of_low_maxmemory(node);
+  node.control.settings_changed();
+  if (node.runtime.values().maxmemory != maxmemory) warn_of_low_maxmemory(node);
   reply.ok();
 }
 
 void handle_config_resetstat(NodeContext& context) {
-  context.node().reset_stats();
+  context.node().control.reset_stats();
   context.reply().ok();
 }
 
 void handle_config_rewrite(NodeContext& context) {
-  Node& node = context.node();
-  const std::string& path = node.settings().config_file();
+  Modules& node = context.node();
+  const std::string& path = node.runtime.settings().config_file();
   if (path.empty()) {
     context.reply().error(kNoConfigFile);
     return;
   }
   const auto failed = [&](const Error& error) {
-    node.log().write(LogLevel::warning, "CONFIG REWRITE: {}", error.message);
+    node.runtime.log().write(LogLevel::warning, "CONFIG REWRITE: {}", error.message);
     context.reply().error("ERR Rewriting config file: " + error.message);
   };
   // A file that is gone is written anew, as Redis does.
-  const Result<std::string> old_text = node.edge().read_file(path);
+  const Result<std::string> old_text = node.runtime.edge().read_file(path);
   if (!old_text && old_text.error().code != Errc::not_found) {
     failed(old_text.error());
     return;
   }
-  SettingValues values = node.values();
+  SettingValues values = node.runtime.values();
   // A cluster's map has the users, and an ACL file is written by ACL SAVE.
-  if (node.cluster() == nullptr && values.aclfile.empty()) {
-    values.user_lines = node.rights().config_lines();
+  if (node.runtime.cluster() == nullptr && values.aclfile.empty()) {
+    values.user_lines = node.exec.rights().config_lines();
   }
   const std::string text = rewrite_config(old_text ? *old_text : "", values);
-  if (const Status status = node.edge().replace_file(path, text); !status) {
+  if (const Status status = node.runtime.edge().replace_file(path, text); !status) {
     failed(status.error());
     return;
   }
-  node.log().write(LogLevel::notice, "wrote the settings in force to {}", path);
+  node.runtime.log().write(LogLevel::notice, "wrote the settings in force to {}", path);
   context.reply().ok();
 }
 

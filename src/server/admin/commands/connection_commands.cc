@@ -4,9 +4,9 @@
 
 #include "command/args.h"
 #include "command/errors.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
 #include "server/interop/replicaof/replicaof.h"
-#include "server/node/node.h"
 #include "server/settings/versions.h"
 
 namespace quoris::server {
@@ -16,7 +16,7 @@ namespace errors = command::errors;
 
 // AUTH of HELLO and of itself: false if the reply is the error.
 bool log_in(NodeContext& context, std::string_view user, std::string_view password) {
-  if (context.node().rights().log_in(context.session(), user, password, context.argument(0))) {
+  if (context.node().exec.rights().log_in(context.session(), user, password, context.argument(0))) {
     return true;
   }
   context.reply().error(errors::kWrongPass);
@@ -71,9 +71,9 @@ void write_hello(NodeContext& context) {
   reply.bulk("id");
   reply.integer(static_cast<int64_t>(raw(context.session().id())));
   reply.bulk("mode");
-  reply.bulk(context.node().cluster() == nullptr ? "standalone" : "cluster");
+  reply.bulk(context.node().runtime.cluster() == nullptr ? "standalone" : "cluster");
   reply.bulk("role");
-  reply.bulk(context.node().replica().is_active() ? "replica" : "master");
+  reply.bulk(context.node().replicaof.is_active() ? "replica" : "master");
   reply.bulk("modules");
   reply.array(0);
 }
@@ -105,7 +105,7 @@ void handle_auth(NodeContext& context) {
     return;
   }
   const bool with_user = context.count() == 3;
-  if (!with_user && context.node().rights().needs_no_password()) {
+  if (!with_user && context.node().exec.rights().needs_no_password()) {
     context.reply().error(errors::kPasswordNotSet);
     return;
   }
@@ -144,9 +144,9 @@ void handle_reset(NodeContext& context) {
   Session& session = context.session();
   session.end_transaction();
   session.unwatch();
-  context.node().clients().remove_monitor(session);
-  context.node().pubsub().forget(session);
-  context.node().tracking().disable(session);
+  context.node().connections.clients().remove_monitor(session);
+  context.node().exec.pubsub().forget(session);
+  context.node().exec.tracking().disable(session);
   session.db = DbIndex{0};
   session.protocol = resp::Protocol::resp2;
   // What CLIENT REPLY SKIP skips may be the RESET itself.
@@ -155,18 +155,18 @@ void handle_reset(NodeContext& context) {
   session.is_asking = false;
   session.no_touch = false;
   session.set_name({});
-  context.node().rights().admit(session);
+  context.node().exec.rights().admit(session);
   context.reply().set_protocol(session.protocol);
   context.reply().raw("+RESET\r\n");
 }
 
 void handle_select(NodeContext& context) {
   const size_t databases =
-      context.node().cluster() != nullptr ? 1 : context.node().store().databases();
+      context.node().runtime.cluster() != nullptr ? 1 : context.node().storage.store().databases();
   const command::Parsed<DbIndex> db = command::db_argument(context.argument(1), databases);
   if (!db) {
     // A cluster has database 0.
-    const bool is_clustered = context.node().cluster() != nullptr;
+    const bool is_clustered = context.node().runtime.cluster() != nullptr;
     const bool has_no_such = is_clustered && db.error() == errors::kDbOutOfRange;
     context.reply().error(has_no_such ? errors::not_in_cluster("SELECT") : db.error());
     return;

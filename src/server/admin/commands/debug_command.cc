@@ -7,13 +7,10 @@
 #include "command/errors.h"
 #include "command/help.h"
 #include "server/admin/commands/admin_commands.h"
+#include "server/admin/modules.h"
+#include "server/exec/debug_object.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 #include "server/routing/shared_data.h"
-#include "store/access.h"
-#include "store/elements.h"
-#include "store/packed.h"
-#include "store/reported_encoding.h"
 
 namespace quoris::server {
 namespace {
@@ -32,70 +29,34 @@ void debug_sleep(NodeContext& context) {
   constexpr double kLongestS = 24 * 3600;
   const double seconds = parse_double(context.argument(2)).value_or(0);
   if (seconds > 0) {
-    context.node().edge().sleep_us(static_cast<uint64_t>(std::min(seconds, kLongestS) * 1e6));
+    context.node().runtime.edge().sleep_us(
+        static_cast<uint64_t>(std::min(seconds, kLongestS) * 1e6));
   }
   context.reply().ok();
 }
 
-// Bytes that say a length in Redis's dump format.
-size_t length_prefix(size_t length) {
-  if (length < 64) return 1;
-  return length < 16384 ? 2 : 5;
-}
-
-// Length of a text in Redis's dump format, without compression.
-size_t serialized_length(std::string_view text) {
-  // Short integers become one byte of kind and 1, 2 or 4 of value.
-  constexpr size_t kShortInteger = 11;
-  if (text.size() <= kShortInteger) {
-    const int64_t integer = parse_int64(text).value_or(INT64_MAX);
-    if (integer >= INT8_MIN && integer <= INT8_MAX) return 2;
-    if (integer >= INT16_MIN && integer <= INT16_MAX) return 3;
-    if (integer >= INT32_MIN && integer <= INT32_MAX) return 5;
-  }
-  return length_prefix(text.size()) + text.size();
-}
-
-// The length of a collection is that of its size, then of its elements one after the other.
-size_t serialized_length(const store::Entry& entry) {
-  constexpr size_t kPieceBytes = 4096;
-  char digits[kInt64TextMax + 1];
-  if (entry.type() == store::Type::string) return serialized_length(entry.string().text(digits));
-  size_t length = length_prefix(store::collection_size(entry));
-  store::for_each_piece(entry, kPieceBytes, [&](std::string_view elements, size_t /*count*/) {
-    store::packed::for_each_element(elements, [&](const store::StringView& element) {
-      length += serialized_length(element.text(digits));
-    });
-  });
-  return length;
-}
-
-bool is_shared(Node& node, const store::StringView& value) {
-  constexpr int64_t kSharedEnd = 10000;  // OBJECT REFCOUNT says the same
-  return node.data_settings().shared_integers && value.is_integer && value.integer >= 0 &&
-         value.integer < kSharedEnd;
-}
-
 void debug_object(NodeContext& context) {
-  SharedData* const shared = context.node().shared_data();
+  SharedData* const shared = context.node().shared_data;
   const std::string_view key = context.argument(2);
   if (shared == nullptr) {
-    return write_debug_object(context.node(), context.session().db, key, context.reply());
+    return write_debug_object(context.node().runtime, context.node().storage, context.session().db,
+                              key, context.reply());
   }
   // Within EXEC nothing is asked elsewhere: this node's copy has to do.
   if (!context.may_block()) {
-    return write_debug_object(context.node(), shared->database_of(key), key, context.reply());
+    return write_debug_object(context.node().runtime, context.node().storage,
+                              shared->database_of(key), key, context.reply());
   }
   shared->router().debug_object(context.session(), key);
 }
 
 void debug_set_active_expire(NodeContext& context) {
-  context.node().active_expire = leading_integer(context.argument(2)) != 0;
+  context.node().storage.active_expire = leading_integer(context.argument(2)) != 0;
   context.reply().ok();
 }
 
 void debug_set_disable_deny_scripts(NodeContext& context) {
-  context.node().scripts().may_debug = leading_integer(context.argument(2)) != 0;
+  context.node().exec.scripts().may_debug = leading_integer(context.argument(2)) != 0;
   context.reply().ok();
 }
 
@@ -191,32 +152,6 @@ void debug_help(resp::ReplyWriter& reply) {
 }
 
 }  // namespace
-
-bool is_allowed(AccessLevel level, Session& session) {
-  switch (level) {
-    case AccessLevel::yes:
-      return true;
-    case AccessLevel::local:
-      return session.stream().is_local();
-    case AccessLevel::no:
-      break;
-  }
-  return false;
-}
-
-void write_debug_object(Node& node, DbIndex db, std::string_view key, resp::ReplyWriter& reply) {
-  store::Keyspace& keyspace = node.store().db(db);
-  // An expired key is shown as long as it takes memory.
-  const store::Entry* entry = keyspace.find(keyspace.hashed(key));
-  if (entry == nullptr) return reply.error(errors::kNoSuchKey);
-  const bool shared = entry->type() == store::Type::string && is_shared(node, entry->string());
-  // No address: what reaches a client doesn't depend on where memory lies.
-  reply.simple(fmt::format(
-      "Value at:0x0 refcount:{} encoding:{} serializedlength:{} lru:{} lru_seconds_idle:{}",
-      shared ? INT32_MAX : 1, store::reported_encoding(*entry, node.store().limits()),
-      serialized_length(*entry), entry->access(),
-      store::idle_seconds(entry->access(), node.now_ms())));
-}
 
 void handle_debug(NodeContext& context) {
   const std::string_view word = context.argument(1);

@@ -11,8 +11,9 @@
 #include "command/help.h"
 #include "script/shebang.h"
 #include "server/admin/cluster/remote_kill.h"
+#include "server/admin/map/map_watch.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 
@@ -74,6 +75,20 @@ void write_library(resp::ReplyWriter& reply, const script::Library& library, boo
   reply.bulk(library.code);
 }
 
+// Puts the set in the place of the present one. Then `reply` answers; OK without it.
+void change_libraries(NodeContext& context, LibrarySet next,
+                      std::function<void(resp::ReplyWriter&)> reply = {}) {
+  Modules& node = context.node();
+  if (node.runtime.cluster() != nullptr) {
+    return node.map_watch->functions.change(context, next, std::move(reply));
+  }
+  if (const Status kept = node.exec.functions().replace(std::move(next)); !kept) {
+    return context.reply().error("ERR nothing was changed: " + kept.error().message);
+  }
+  if (reply) return reply(context.reply());
+  context.reply().ok();
+}
+
 }  // namespace
 
 void handle_fcall(command::DataContext& context) { context.run_script({.is_function = true}); }
@@ -92,21 +107,21 @@ void handle_function_load(NodeContext& context) {
     }
     replaces = true;
   }
-  Functions& functions = context.node().functions();
+  Functions& functions = context.node().exec.functions();
   LibrarySet next = functions.libraries().all();
   const auto added = functions.add(next, context.argument(last), replaces);
   if (!added) return context.reply().error(added.error());
-  functions.change(context, std::move(next),
+  change_libraries(context, std::move(next),
                    [name = (*added)->name](resp::ReplyWriter& reply) { reply.bulk(name); });
 }
 
 void handle_function_delete(NodeContext& context) {
-  Functions& functions = context.node().functions();
+  Functions& functions = context.node().exec.functions();
   LibrarySet next = functions.libraries().all();
   const auto found = next.find(context.argument(2));
   if (found == next.end()) return context.reply().error(errors::kNoLibrary);
   next.erase(found);
-  functions.change(context, std::move(next));
+  change_libraries(context, std::move(next));
 }
 
 void handle_function_flush(NodeContext& context) {
@@ -117,7 +132,7 @@ void handle_function_flush(NodeContext& context) {
   const bool is_mode =
       context.count() == 2 || is(context.argument(2), "SYNC") || is(context.argument(2), "ASYNC");
   if (!is_mode) return context.reply().error(errors::kBadFunctionFlush);
-  context.node().functions().change(context, {});
+  change_libraries(context, {});
 }
 
 void handle_function_list(NodeContext& context) {
@@ -126,7 +141,7 @@ void handle_function_list(NodeContext& context) {
   resp::ReplyWriter& reply = context.reply();
   const auto deferred = reply.open();
   size_t count = 0;
-  for (const auto& [name, library] : context.node().functions().libraries().all()) {
+  for (const auto& [name, library] : context.node().exec.functions().libraries().all()) {
     if (options->pattern && !glob_match(*options->pattern, name, true)) continue;
     write_library(reply, *library, options->with_code);
     ++count;
@@ -135,7 +150,7 @@ void handle_function_list(NodeContext& context) {
 }
 
 void handle_function_dump(NodeContext& context) {
-  context.reply().bulk(Functions::dump(context.node().functions().libraries().all()));
+  context.reply().bulk(Functions::dump(context.node().exec.functions().libraries().all()));
 }
 
 void handle_function_restore(NodeContext& context) {
@@ -148,22 +163,22 @@ void handle_function_restore(NodeContext& context) {
   if (!flushes && !replaces && !is(policy, "APPEND")) {
     return context.reply().error(errors::kBadRestorePolicy);
   }
-  Functions& functions = context.node().functions();
+  Functions& functions = context.node().exec.functions();
   LibrarySet more;
   std::string error = functions.read(context.argument(2), more);
   LibrarySet next;
   if (!flushes) next = functions.libraries().all();
   if (error.empty()) error = script::Libraries::join(next, more, replaces);
   if (!error.empty()) return context.reply().error(error);
-  functions.change(context, std::move(next));
+  change_libraries(context, std::move(next));
 }
 
 void handle_function_kill(NodeContext& context) { kill_script(context, true); }
 
 void handle_function_stats(NodeContext& context) {
-  Node& node = context.node();
-  const Scripts::Running* const running = node.scripts().running_function();
-  if (node.scripts().is_running() && running == nullptr) {
+  Modules& node = context.node();
+  const Scripts::Running* const running = node.exec.scripts().running_function();
+  if (node.exec.scripts().is_running() && running == nullptr) {
     return context.reply().error(errors::kBusy);
   }
   resp::ReplyWriter& reply = context.reply();
@@ -172,7 +187,7 @@ void handle_function_stats(NodeContext& context) {
   if (running == nullptr) {
     reply.null();
   } else {
-    const uint64_t took_ns = node.env().clock.monotonic_ns() - running->began_ns;
+    const uint64_t took_ns = node.runtime.env().clock.monotonic_ns() - running->began_ns;
     reply.map(3);
     reply.bulk("name");
     reply.bulk(running->name);
@@ -182,7 +197,7 @@ void handle_function_stats(NodeContext& context) {
     reply.bulk("duration_ms");
     reply.integer(static_cast<int64_t>(took_ns / kNsPerMs));
   }
-  const script::Libraries* const libraries = node.functions().libraries_if_any();
+  const script::Libraries* const libraries = node.exec.functions().libraries_if_any();
   reply.bulk("engines");
   reply.map(1);
   reply.bulk("LUA");

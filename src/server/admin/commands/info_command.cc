@@ -4,12 +4,12 @@
 #include "command/args.h"
 #include "command/errors.h"
 #include "server/admin/commands/monitoring_commands.h"
+#include "server/admin/modules.h"
 #include "server/admin/monitoring/info_sections.h"
 #include "server/admin/monitoring/metrics.h"
 #include "server/admin/monitoring/recorder.h"
 #include "server/admin/monitoring/status_report.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 
@@ -28,7 +28,7 @@ void handle_status(NodeContext& context) {
   if (context.count() > 2 || !command::is(context.argument(1), "HISTORY")) {
     return context.reply().error(command::errors::kSyntax);
   }
-  context.reply().verbatim("txt", context.node().recorder().text());
+  context.reply().verbatim("txt", context.node().recorder->text());
 }
 
 }  // namespace quoris::server

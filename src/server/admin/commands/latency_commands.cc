@@ -7,9 +7,9 @@
 #include "command/errors.h"
 #include "command/help.h"
 #include "server/admin/commands/monitoring_commands.h"
+#include "server/admin/modules.h"
 #include "server/admin/monitoring/keyspace_figures.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 #include "server/stats/latency_report.h"
 
 namespace quoris::server {
@@ -62,7 +62,7 @@ void reply_histogram(resp::ReplyWriter& reply, const command::Command& command,
 // The command and its subcommands as far as they have run.
 void add_measured(NodeContext& context, const command::Command& command,
                   std::vector<const command::Command*>& measured) {
-  const std::vector<CommandStats>& stats = context.node().stats().commands;
+  const std::vector<CommandStats>& stats = context.node().runtime.stats().commands;
   const auto add = [&](const command::Command& one) {
     const CommandStats& of_one = stats[one.index];
     if (of_one.latency && of_one.latency->count() > 0) measured.push_back(&one);
@@ -78,12 +78,12 @@ bool walks_keyspace(const command::Command& command) {
   return std::ranges::find(kWalkers, command.full_name) != kWalkers.end();
 }
 
-std::vector<CommandTimes> slowest_commands(Node& node) {
+std::vector<CommandTimes> slowest_commands(Modules& node) {
   std::vector<CommandTimes> all;
-  for (uint32_t index = 0; index < node.commands().size(); ++index) {
-    const CommandStats& stats = node.stats().commands[index];
+  for (uint32_t index = 0; index < node.runtime.commands().size(); ++index) {
+    const CommandStats& stats = node.runtime.stats().commands[index];
     if (!stats.latency || stats.latency->count() == 0) continue;
-    const command::Command& command = node.commands().at(index);
+    const command::Command& command = node.runtime.commands().at(index);
     all.push_back({.name = command.full_name,
                    .calls = stats.latency->count(),
                    .p99_ns = stats.latency->percentile(99),
@@ -98,7 +98,7 @@ std::vector<CommandTimes> slowest_commands(Node& node) {
 }  // namespace
 
 void handle_latency_latest(NodeContext& context) {
-  const auto& events = context.node().latency().events();
+  const auto& events = context.node().runtime.latency().events();
   resp::ReplyWriter& reply = context.reply();
   reply.array(events.size());
   for (const auto& [event, series] : events) {
@@ -112,7 +112,7 @@ void handle_latency_latest(NodeContext& context) {
 }
 
 void handle_latency_history(NodeContext& context) {
-  const auto& events = context.node().latency().events();
+  const auto& events = context.node().runtime.latency().events();
   const auto series = events.find(context.argument(2));
   if (series == events.end()) return context.reply().array(0);
   const std::vector<LatencySample> samples = series->second.samples();
@@ -125,7 +125,7 @@ void handle_latency_history(NodeContext& context) {
 }
 
 void handle_latency_reset(NodeContext& context) {
-  LatencyMonitor& monitor = context.node().latency();
+  LatencyMonitor& monitor = context.node().runtime.latency();
   size_t dropped = 0;
   if (context.count() == 2) dropped = monitor.reset();
   for (const std::string_view event : context.arguments().subspan(2)) {
@@ -135,31 +135,31 @@ void handle_latency_reset(NodeContext& context) {
 }
 
 void handle_latency_graph(NodeContext& context) {
-  const auto& events = context.node().latency().events();
+  const auto& events = context.node().runtime.latency().events();
   const auto series = events.find(context.argument(2));
   if (series == events.end()) {
     return context.reply().error(errors::no_latency_samples(context.argument(2)));
   }
   context.reply().verbatim(
-      "txt", latency_graph(series->first, series->second, context.node().now_ms() / 1000));
+      "txt", latency_graph(series->first, series->second, context.node().runtime.now_ms() / 1000));
 }
 
 void handle_latency_doctor(NodeContext& context) {
-  Node& node = context.node();
+  Modules& node = context.node();
   const DoctorFindings findings{
-      .monitor = node.latency(),
-      .threshold_ms = static_cast<uint64_t>(node.values().latency_monitor_threshold_ms),
-      .slower_than_us = node.values().slowlog_log_slower_than_us,
-      .turns = node.stats().turn_cpu,
+      .monitor = node.runtime.latency(),
+      .threshold_ms = static_cast<uint64_t>(node.runtime.values().latency_monitor_threshold_ms),
+      .slower_than_us = node.runtime.values().slowlog_log_slower_than_us,
+      .turns = node.runtime.stats().turn_cpu,
       .slowest = slowest_commands(node),
       .expired_backlog = expired_backlog(node),
-      .now_s = node.now_ms() / 1000};
+      .now_s = node.runtime.now_ms() / 1000};
   context.reply().verbatim("txt", latency_doctor(findings));
 }
 
 void handle_latency_histogram(NodeContext& context) {
   std::vector<const command::Command*> measured;
-  const command::CommandTable& table = context.node().commands();
+  const command::CommandTable& table = context.node().runtime.commands();
   if (context.count() == 2) {
     for (const command::Command* command : table.commands()) {
       add_measured(context, *command, measured);
@@ -171,13 +171,14 @@ void handle_latency_histogram(NodeContext& context) {
   }
   context.reply().map(measured.size());
   for (const command::Command* command : measured) {
-    reply_histogram(context.reply(), *command, context.node().stats().commands[command->index]);
+    reply_histogram(context.reply(), *command,
+                    context.node().runtime.stats().commands[command->index]);
   }
 }
 
 // What the simulator and people look at first: how long one turn of the loop keeps the thread.
 void handle_latency_loop(NodeContext& context) {
-  Histogram& turns = context.node().stats().turn_cpu;
+  Histogram& turns = context.node().runtime.stats().turn_cpu;
   if (context.count() > 2) {
     if (context.count() > 3 || !command::is(context.argument(2), "RESET")) {
       return context.reply().error(errors::kSyntax);

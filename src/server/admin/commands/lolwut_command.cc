@@ -8,8 +8,8 @@
 #include "base/hash.h"
 #include "command/args.h"
 #include "server/admin/commands/admin_commands.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 #include "server/settings/versions.h"
 
 namespace quoris::server {

@@ -11,9 +11,9 @@
 #include "command/help.h"
 #include "server/admin/cluster/cluster_sections.h"
 #include "server/admin/commands/monitoring_commands.h"
+#include "server/admin/modules.h"
 #include "server/admin/monitoring/memory_figures.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 namespace {
@@ -206,7 +206,7 @@ void handle_memory_doctor(NodeContext& context) {
     report = fmt::format("There is nothing to examine yet: this node uses {}.\n",
                          human_bytes(figures.used));
   } else {
-    const std::string found = diagnosis(figures, context.node().values());
+    const std::string found = diagnosis(figures, context.node().runtime.values());
     report = fmt::format("In use {}, of it data {}; resident {}; {} keys of {} bytes each.\n",
                          human_bytes(figures.used), human_bytes(figures.dataset),
                          human_bytes(figures.resident), figures.keys, figures.bytes_per_key());
@@ -216,17 +216,17 @@ void handle_memory_doctor(NodeContext& context) {
 }
 
 void handle_memory_purge(NodeContext& context) {
-  context.node().host().purge_allocator();
+  context.node().runtime.host().purge_allocator();
   context.reply().ok();
 }
 
 void handle_memory_malloc_stats(NodeContext& context) {
-  const AllocatorStats stats = context.node().host().allocator_stats();
+  const AllocatorStats stats = context.node().runtime.host().allocator_stats();
   const std::string report = fmt::format(
       "allocator: {}\nallocated: {}\nactive: {}\nmetadata: {}\nresident: {}\nmapped: {}\n"
       "retained: {}\n",
-      context.node().host().facts().allocator, stats.allocated, stats.active, stats.metadata,
-      stats.resident, stats.mapped, stats.retained);
+      context.node().runtime.host().facts().allocator, stats.allocated, stats.active,
+      stats.metadata, stats.resident, stats.mapped, stats.retained);
   context.reply().verbatim("txt", report);
 }
 

@@ -1,8 +1,8 @@
 #include "server/admin/commands/monitoring_commands.h"
 
 #include "command/errors.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 
@@ -10,7 +10,7 @@ void handle_monitor(NodeContext& context) {
   // A stream of lines has no end that EXEC could wait for.
   if (!context.may_block()) return context.reply().error(command::errors::kMonitorMayNotBlock);
   if (context.session().monitor) return;  // Redis, too, does not answer a second time
-  context.node().clients().add_monitor(context.session());
+  context.node().connections.clients().add_monitor(context.session());
   context.reply().ok();
 }
 

@@ -4,7 +4,7 @@
 
 #include "command/args.h"
 #include "command/errors.h"
-#include "server/node/node.h"
+#include "server/admin/modules.h"
 
 namespace quoris::server {
 namespace {
@@ -13,7 +13,7 @@ namespace errors = command::errors;
 
 // Nothing can be saved where there is no directory.
 bool can_save(NodeContext& context) {
-  if (context.node().durability().directory() != nullptr) return true;
+  if (context.node().storage.durability().directory() != nullptr) return true;
   context.reply().error(errors::kCannotSave);
   return false;
 }
@@ -33,12 +33,12 @@ bool begin_or_schedule(Saving& saving, Saving::Kind kind) {
 // Redis serves nobody while it saves; here only the caller waits.
 void handle_save(NodeContext& context) {
   if (!can_save(context)) return;
-  Node& node = context.node();
-  Saving& saving = node.durability().saving();
+  Modules& node = context.node();
+  Saving& saving = node.storage.durability().saving();
   if (saving.is_running()) return context.reply().error(errors::kSaveInProgress);
   // Lives as long as the client waits for this: it may be unblocked, and wait for something else.
   const auto failed = std::make_shared<bool>(false);
-  Clients& clients = node.clients();
+  Clients& clients = node.connections.clients();
   clients.block(context.session(), 0, [failed](resp::ReplyWriter& reply, UnblockReason reason) {
     if (reason == UnblockReason::client_unblock) return reply.error(errors::kUnblocked);
     if (*failed) return reply.error(errors::kSaveFailed);
@@ -63,7 +63,7 @@ void handle_bgsave(NodeContext& context) {
     schedule = true;
   }
   if (!can_save(context)) return;
-  Saving& saving = context.node().durability().saving();
+  Saving& saving = context.node().storage.durability().saving();
   const bool in_exec = context.session().in_exec();
   if (saving.is_running() && !schedule && !in_exec) {
     return context.reply().error(saving.is_running(Saving::Kind::rewrite)
@@ -77,7 +77,7 @@ void handle_bgsave(NodeContext& context) {
 
 void handle_bgrewriteaof(NodeContext& context) {
   if (!can_save(context)) return;
-  Saving& saving = context.node().durability().saving();
+  Saving& saving = context.node().storage.durability().saving();
   const bool in_exec = context.session().in_exec();
   if (saving.is_running(Saving::Kind::rewrite) && !in_exec) {
     return context.reply().error(errors::kRewriteInProgress);
@@ -88,10 +88,10 @@ void handle_bgrewriteaof(NodeContext& context) {
 }
 
 void handle_lastsave(NodeContext& context) {
-  const Durability& durability = context.node().durability();
+  const Durability& durability = context.node().storage.durability();
   const bool can_save = durability.directory() != nullptr;
   context.reply().integer(can_save ? durability.saving().figures().last_save_s
-                                   : context.node().started_at_s());
+                                   : context.node().runtime.started_at_s());
 }
 
 }  // namespace quoris::server

@@ -5,8 +5,8 @@
 #include "base/text.h"
 #include "command/errors.h"
 #include "command/help.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
@@ -69,13 +69,13 @@ void subscribe(NodeContext& context, Kind kind) {
   // behind it: from here on they go where Redis puts them.
   if (session.in_exec()) session.make_subscriptions().release_reply(answers_of(context));
   for (const std::string_view name : context.arguments().subspan(1)) {
-    context.node().pubsub().subscribe(session, kind, name);
+    context.node().exec.pubsub().subscribe(session, kind, name);
     answer(context, kind, words(kind).subscribe, &name);
   }
 }
 
 void unsubscribe_one(NodeContext& context, Kind kind, std::string_view name) {
-  context.node().pubsub().unsubscribe(context.session(), kind, name);
+  context.node().exec.pubsub().unsubscribe(context.session(), kind, name);
   answer(context, kind, words(kind).unsubscribe, &name);
 }
 
@@ -98,7 +98,7 @@ void list_channels(NodeContext& context, Kind kind) {
   resp::ReplyWriter& reply = context.reply();
   const auto deferred = reply.open();
   size_t count = 0;
-  for (const auto& [name, subscribers] : context.node().pubsub().channels(kind)) {
+  for (const auto& [name, subscribers] : context.node().exec.pubsub().channels(kind)) {
     if (context.count() == 3 && !glob_match(context.argument(2), name)) continue;
     reply.bulk(name);
     ++count;
@@ -111,13 +111,14 @@ void count_subscribers(NodeContext& context, Kind kind) {
   context.reply().array(2 * asked.size());
   for (const std::string_view name : asked) {
     context.reply().bulk(name);
-    context.reply().integer(static_cast<int64_t>(context.node().pubsub().subscribers(kind, name)));
+    context.reply().integer(
+        static_cast<int64_t>(context.node().exec.pubsub().subscribers(kind, name)));
   }
 }
 
 // The subscribers of an isolated node have gone to other nodes, which a message would not reach.
 bool refuse_if_isolated(NodeContext& context) {
-  SharedData* const shared = context.node().shared_data();
+  SharedData* const shared = context.node().shared_data;
   const Session& session = context.session();
   if (shared == nullptr || !shared->isolation().is_isolated()) return false;
   if (session.consistency.write == Level::any || session.is_inner) return false;
@@ -144,14 +145,15 @@ void handle_sunsubscribe(NodeContext& context) { unsubscribe(context, Kind::shar
 
 void handle_publish(NodeContext& context) {
   if (refuse_if_isolated(context)) return;
-  const size_t sent = context.node().pubsub().publish(context.argument(1), context.argument(2));
+  const size_t sent =
+      context.node().exec.pubsub().publish(context.argument(1), context.argument(2));
   context.reply().integer(static_cast<int64_t>(sent));
 }
 
 void handle_spublish(NodeContext& context) {
   if (refuse_if_isolated(context)) return;
   const size_t sent =
-      context.node().pubsub().publish_to_shard(context.argument(1), context.argument(2));
+      context.node().exec.pubsub().publish_to_shard(context.argument(1), context.argument(2));
   context.reply().integer(static_cast<int64_t>(sent));
 }
 
@@ -160,7 +162,7 @@ void handle_pubsub_channels(NodeContext& context) { list_channels(context, Kind:
 void handle_pubsub_numsub(NodeContext& context) { count_subscribers(context, Kind::channel); }
 
 void handle_pubsub_numpat(NodeContext& context) {
-  const size_t patterns = context.node().pubsub().channels(Kind::pattern).size();
+  const size_t patterns = context.node().exec.pubsub().channels(Kind::pattern).size();
   context.reply().integer(static_cast<int64_t>(patterns));
 }
 

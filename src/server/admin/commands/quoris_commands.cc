@@ -2,8 +2,8 @@
 
 #include "command/args.h"
 #include "command/errors.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 #include "server/routing/tracing/tracer.h"
 
 namespace quoris::server {
@@ -50,7 +50,7 @@ std::optional<Planned> plan_inner(NodeContext& context, size_t at, const InnerEr
   Planned planned{.session = &context.session(),
                   .arguments = context.arguments().subspan(at),
                   .is_counted = true};
-  context.node().dispatcher().plan(planned);
+  context.node().exec.dispatcher().plan(planned);
   if (planned.command == nullptr || planned.command->is_container() ||
       planned.command->spec->handler != nullptr) {
     return planned;
@@ -70,7 +70,7 @@ void run_at_level(NodeContext& context, Level level) {
   session.consistency = {.read = level, .write = level};
   // A writer of its own: its errors are counted for the inner command alone.
   resp::ReplyWriter reply(context.reply().out(), context.reply().protocol());
-  context.node().dispatcher().execute_within(*planned, reply);
+  context.node().exec.dispatcher().execute_within(*planned, reply);
   session.consistency = before;
 }
 
@@ -94,23 +94,18 @@ void handle_trace(NodeContext& context) {
   if (planned->command != nullptr && planned->command->has(command::blocking)) {
     return context.reply().error(kNoTraceOfWaiting);
   }
-  Node& node = context.node();
+  Modules& node = context.node();
   Session& session = context.session();
   context.reply().array(2);
   const size_t begin = context.reply().out().size();
-  node.tracer().begin(session);
+  node.tracer.begin(session);
   // A writer of its own: its errors are counted for the inner command alone.
   resp::ReplyWriter reply(context.reply().out(), context.reply().protocol());
-  node.dispatcher().execute_within(*planned, reply);
+  node.exec.dispatcher().execute_within(*planned, reply);
   // It leaves before the lines, and no sooner than without them.
-  if (!node.outbox().open_batch().empty()) session.await_log(Durability::kThisTurn);
+  if (!node.storage.outbox().open_batch().empty()) session.await_log(Durability::kThisTurn);
   session.note_reply(begin);
-  node.tracer().end(node.replies().open_slot(session));
-}
-
-bool runs_at_level(const command::Command& command, std::span<const std::string_view> arguments) {
-  return command.spec->node_handler == &handle_consistency && arguments.size() > 2 &&
-         parse_level(arguments[1]).has_value();
+  node.tracer.end(node.connections.replies().open_slot(session));
 }
 
 }  // namespace quoris::server

@@ -15,8 +15,4 @@ class NodeContext;
 void handle_consistency(NodeContext& context);
 void handle_trace(NodeContext& context);
 
-// True for CONSISTENCY ALL SET k v: a request that runs another one.
-[[nodiscard]] bool runs_at_level(const command::Command& command,
-                                 std::span<const std::string_view> arguments);
-
 }  // namespace quoris::server

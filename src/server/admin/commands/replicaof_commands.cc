@@ -11,12 +11,12 @@
 #include "command/args.h"
 #include "command/errors.h"
 #include "server/admin/cluster/cluster_replicaof.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
 #include "server/interop/jobs/job.h"
 #include "server/interop/jobs/migration.h"
 #include "server/interop/jobs/snapshot_sender.h"
 #include "server/interop/replicaof/replicaof.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 
@@ -27,7 +27,7 @@ namespace errors = command::errors;
 }  // namespace
 
 void handle_replicaof(NodeContext& context) {
-  Node& node = context.node();
+  Modules& node = context.node();
   const SettingRow& row = *find_setting("replicaof");
   const bool ends =
       command::is(context.argument(1), "NO") && command::is(context.argument(2), "ONE");
@@ -37,17 +37,17 @@ void handle_replicaof(NodeContext& context) {
                                        std::string(context.argument(2))};
   const auto parsed = parse_setting(row, wanted, words, false);
   if (!parsed) return context.reply().error("ERR " + parsed.error());
-  Replicaof& replica = node.replica();
+  Replicaof& replica = node.replicaof;
   const bool is_followed = !ends && replica.is_active() && replica.source() == wanted.replicaof;
-  if (is_followed && node.cluster() == nullptr) {
+  if (is_followed && node.runtime.cluster() == nullptr) {
     return context.reply().raw(kAlreadyConnectedReply);
   }
-  node.log().write(LogLevel::warning, "REPLICAOF {} by client {}", ends ? "NO ONE" : source,
-                   context.session().stream().peer_address());
-  if (node.cluster() != nullptr) {
+  node.runtime.log().write(LogLevel::warning, "REPLICAOF {} by client {}", ends ? "NO ONE" : source,
+                           context.session().stream().peer_address());
+  if (node.runtime.cluster() != nullptr) {
     return set_cluster_source(context, ends ? std::nullopt : std::optional(wanted.replicaof));
   }
-  static_cast<void>(node.settings().take_over(row, ends ? std::string() : source));
+  static_cast<void>(node.runtime.settings().take_over(row, ends ? std::string() : source));
   replica.look();
   context.reply().ok();
 }
@@ -76,8 +76,8 @@ void handle_sync(NodeContext& context) {
   Session& session = context.session();
   if (session.wants_to_follow) return context.reply().error(errors::kNoReplicas);
   if (!session.takes_unknown_lengths) return context.reply().error(errors::kNeedsEof);
-  Node& node = context.node();
-  node.jobs().add(std::make_unique<SnapshotSender>(node, session));
+  Modules& node = context.node();
+  node.jobs.add(std::make_unique<SnapshotSender>(node.runtime, node.connections, session));
 }
 
 namespace {
@@ -135,8 +135,9 @@ void handle_migrate(NodeContext& context) {
   if (!options) return;
   if (!context.may_block()) return context.reply().error(errors::kMigrateAlone);
   if (options->keys.empty()) return context.reply().simple("NOKEY");
-  Node& node = context.node();
-  node.jobs().add(std::make_unique<Migration>(node, context.session(), *std::move(options)));
+  Modules& node = context.node();
+  node.jobs.add(std::make_unique<Migration>(node.runtime, node.connections, context.session(),
+                                            *std::move(options)));
 }
 
 }  // namespace quoris::server

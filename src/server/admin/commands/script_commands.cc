@@ -7,8 +7,8 @@
 #include "command/help.h"
 #include "command/valkey_errors.h"
 #include "server/admin/cluster/remote_kill.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 
@@ -46,7 +46,7 @@ void handle_script_exists(NodeContext& context) {
   const auto asked = context.arguments().subspan(2);
   context.reply().array(asked.size());
   for (const std::string_view sha1 : asked) {
-    context.reply().integer(context.node().scripts().engine().find(sha1) != nullptr ? 1 : 0);
+    context.reply().integer(context.node().exec.scripts().engine().find(sha1) != nullptr ? 1 : 0);
   }
 }
 
@@ -55,7 +55,7 @@ void handle_script_flush(NodeContext& context) {
   const bool is_mode = context.count() == 3 && (command::is(context.argument(2), "SYNC") ||
                                                 command::is(context.argument(2), "ASYNC"));
   if (context.count() > 2 && !is_mode) return context.reply().error(errors::kBadScriptFlush);
-  context.node().scripts().engine().flush();
+  context.node().exec.scripts().engine().flush();
   context.reply().ok();
 }
 
@@ -81,7 +81,7 @@ void handle_script_help(NodeContext& context) {
 void handle_script_kill(NodeContext& context) { kill_script(context, false); }
 
 void handle_script_load(NodeContext& context) {
-  const auto loaded = context.node().scripts().engine().load(context.argument(2), true);
+  const auto loaded = context.node().exec.scripts().engine().load(context.argument(2), true);
   if (loaded) {
     context.reply().bulk((*loaded)->sha1);
   } else {
@@ -90,7 +90,8 @@ void handle_script_load(NodeContext& context) {
 }
 
 void handle_script_show(NodeContext& context) {
-  const script::Script* const found = context.node().scripts().engine().find(context.argument(2));
+  const script::Script* const found =
+      context.node().exec.scripts().engine().find(context.argument(2));
   if (found == nullptr) return context.reply().error(errors::kNoScriptToShow);
   context.reply().bulk(found->body);
 }

@@ -7,8 +7,8 @@
 #include "command/help.h"
 #include "command/valkey_errors.h"
 #include "server/admin/commands/monitoring_commands.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 namespace {
@@ -44,7 +44,7 @@ void reply_newest_entries(resp::ReplyWriter& reply, const Slowlog& log, size_t c
 // The log that COMMANDLOG's last argument names. Null: there is none, and the error is written.
 Slowlog* named_command_log(NodeContext& context) {
   const std::string_view name = context.arguments().back();
-  CommandLogs& logs = context.node().command_logs();
+  CommandLogs& logs = context.node().runtime.command_logs();
   if (command::is(name, "SLOW")) return &logs.of(CommandLogType::slow);
   if (command::is(name, "LARGE-REQUEST")) return &logs.of(CommandLogType::large_request);
   if (command::is(name, "LARGE-REPLY")) return &logs.of(CommandLogType::large_reply);
@@ -61,15 +61,15 @@ void handle_slowlog_get(NodeContext& context) {
   const auto count =
       entry_count_argument(context.count() == 3 ? context.argument(2) : kDefaultEntryCount);
   if (!count) return context.reply().error(count.error());
-  reply_newest_entries(context.reply(), context.node().slowlog(), *count);
+  reply_newest_entries(context.reply(), context.node().runtime.slowlog(), *count);
 }
 
 void handle_slowlog_len(NodeContext& context) {
-  context.reply().integer(static_cast<int64_t>(context.node().slowlog().entries().size()));
+  context.reply().integer(static_cast<int64_t>(context.node().runtime.slowlog().entries().size()));
 }
 
 void handle_slowlog_reset(NodeContext& context) {
-  context.node().slowlog().reset();
+  context.node().runtime.slowlog().reset();
   context.reply().ok();
 }
 

@@ -4,8 +4,8 @@
 
 #include "command/args.h"
 #include "command/errors.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 namespace {
@@ -25,7 +25,7 @@ command::Parsed<Done> add_redirect(NodeContext& context, std::string_view word, 
   const auto id = command::integer_argument(word);
   if (!id) return id.error();
   const SessionId target{static_cast<uint64_t>(*id)};
-  if (*id <= 0 || context.node().clients().find(target) == nullptr) {
+  if (*id <= 0 || context.node().connections.clients().find(target) == nullptr) {
     return std::string(errors::kNoRedirectTarget);
   }
   options.redirect = target;
@@ -102,9 +102,9 @@ void handle_client_tracking(NodeContext& context) {
   if (is(context.argument(2), "ON")) {
     const std::string error = error_of(tracking_of(session), *options);
     if (!error.empty()) return context.reply().error(error);
-    context.node().tracking().enable(session, *options);
+    context.node().exec.tracking().enable(session, *options);
   } else if (is(context.argument(2), "OFF")) {
-    context.node().tracking().disable(session);
+    context.node().exec.tracking().disable(session);
   } else {
     return context.reply().error(errors::kSyntax);
   }

@@ -4,8 +4,9 @@
 
 #include "base/planted.h"
 #include "command/errors.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
+#include "server/exec/watching.h"
 
 namespace quoris::server {
 namespace {
@@ -15,7 +16,7 @@ namespace errors = command::errors;
 // Runs what was queued. Replies that the client does not want, or that nobody will read, take no
 // memory: CLIENT REPLY counts from the command that gives it, and behind a connection's own end
 // commands still run, in silence.
-void run_queue(Node& node, Session& session, resp::ReplyWriter& reply) {
+void run_queue(Modules& node, Session& session, resp::ReplyWriter& reply) {
   const Transaction& transaction = session.begin_exec();
   ByteChain dropped;
   // A writer of their own: their errors count for them, not for EXEC.
@@ -24,7 +25,7 @@ void run_queue(Node& node, Session& session, resp::ReplyWriter& reply) {
   if (!muted) reply.array(transaction.queue.size());
   transaction.for_each([&](const command::Command& command, auto arguments) {
     inner.redirect(muted || session.closing() ? dropped : session.out());
-    node.dispatcher().call_queued(session, command, arguments, inner);
+    node.exec.dispatcher().call_queued(session, command, arguments, inner);
     if (muted && session.reply_mode == ReplyMode::on) {
       session.out().splice(std::exchange(dropped, {}));  // CLIENT REPLY ON is answered
       muted = false;
@@ -39,29 +40,13 @@ void run_queue(Node& node, Session& session, resp::ReplyWriter& reply) {
 
 }  // namespace
 
-void note_failed_watch(Session& session, const command::Command& command, std::string_view code) {
-  if (command.spec->node_handler != &handle_watch || session.in_multi()) return;
-  // Redis refuses WATCH with these errors too, and runs the EXEC behind it.
-  if (code == "ERR" || code == "NOAUTH" || code == "NOPERM") return;
-  session.watched().spoil();
-}
-
-bool watched_keys_changed(Node& node, Session& session) {
-  if (session.has_failed_watch() && !QUORIS_PLANTED("server: a failed WATCH does not spoil EXEC")) {
-    return true;
-  }
-  // Of shared data the primary looks when it runs the queue.
-  if (node.shared_data() != nullptr) return false;
-  return session.is_watching() && have_changed(node, session.watched());
-}
-
 void handle_multi(NodeContext& context) {
   Session& session = context.session();
   if (session.in_multi()) {
     context.reply().error(errors::kNestedMulti);
     return;
   }
-  const bool outdated = watched_keys_changed(context.node(), session);
+  const bool outdated = watched_keys_changed(context.node().runtime, context.node().exec, session);
   session.begin_transaction();
   session.transaction()->outdated = outdated;
   context.reply().ok();
@@ -85,11 +70,12 @@ void handle_exec(NodeContext& context) {
     reply.error(errors::kExecWithoutMulti);
     return;
   }
-  Node& node = context.node();
+  Modules& node = context.node();
   const bool broken = session.transaction()->broken;
-  const bool changed = session.transaction()->outdated || watched_keys_changed(node, session);
+  const bool changed =
+      session.transaction()->outdated || watched_keys_changed(node.runtime, node.exec, session);
   // What runs waits for what it sees, command by command.
-  if (changed && !broken) await_change(node, session, session.watched());
+  if (changed && !broken) await_change(node.storage, node.exec, session, session.watched());
   session.unwatch();
   if (broken || changed) {
     session.end_transaction();
@@ -101,7 +87,7 @@ void handle_exec(NodeContext& context) {
     return;
   }
   run_queue(node, session, reply);
-  node.refresh_time();
+  node.runtime.refresh_time();
 }
 
 void handle_watch(NodeContext& context) {
@@ -111,11 +97,11 @@ void handle_watch(NodeContext& context) {
     return;
   }
   WatchedKeys& watched = session.watched();
-  const store::Keyspace& keyspace = context.node().store().db(session.db);
+  const store::Keyspace& keyspace = context.node().storage.store().db(session.db);
   for (size_t index = 1; index < context.count(); ++index) {
     const store::HashedKey key = keyspace.hashed(context.argument(index));
     if (watched.contains(session.db, key)) continue;
-    watched.add(session.db, key, version_now(context.node(), session.db, key));
+    watched.add(session.db, key, version_now(context.node().exec, session.db, key));
   }
   context.reply().ok();
 }

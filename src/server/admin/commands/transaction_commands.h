@@ -9,17 +9,7 @@
 
 namespace quoris::server {
 
-class Node;
 class NodeContext;
-class Session;
-
-// True if a key that the session watches has changed since: its EXEC will fail. Also tells CLIENT
-// LIST; counts as no access to the keys.
-[[nodiscard]] bool watched_keys_changed(Node& node, Session& session);
-
-// Call this when a command is answered with the error `code`. If the command is a WATCH, the next
-// EXEC runs nothing: a client that pipelines both sees the error too late.
-void note_failed_watch(Session& session, const command::Command& command, std::string_view code);
 
 void handle_multi(NodeContext& context);
 void handle_exec(NodeContext& context);

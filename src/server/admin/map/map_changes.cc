@@ -8,9 +8,9 @@
 #include "cluster/member/member.h"
 #include "command/errors.h"
 #include "server/admin/map/map_watch.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
 #include "server/interop/replicaof/replicaof.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 namespace {
@@ -20,7 +20,7 @@ namespace errors = command::errors;
 // Lives as long as its client waits: a proposal that ends later finds it gone, whether the client
 // went away, was unblocked, or the node itself has ended.
 struct Waiter {
-  Node& node;
+  Modules& node;
   SessionId session{0};
   std::vector<ChangeStep> steps;
   std::function<void(const ChangeDone&)> then;
@@ -34,14 +34,14 @@ struct Waiter {
 constexpr int kTries = 5;
 
 void end(const std::shared_ptr<Waiter>& waiter, std::string error) {
-  Session* session = waiter->node.clients().find(waiter->session);
+  Session* session = waiter->node.connections.clients().find(waiter->session);
   if (session == nullptr || !session->is_blocked()) return;
   // What the client asks next is to see the change.
-  waiter->node.map_watch()->settings.look();
-  waiter->node.map_watch()->functions.look();
-  waiter->node.map_watch()->users.look();
+  waiter->node.map_watch->settings.look();
+  waiter->node.map_watch->functions.look();
+  waiter->node.map_watch->users.look();
   waiter->error = std::move(error);
-  waiter->node.clients().unblock(*session, UnblockReason::ready);
+  waiter->node.connections.clients().unblock(*session, UnblockReason::ready);
 }
 
 void go_on(const std::shared_ptr<Waiter>& waiter);
@@ -66,16 +66,16 @@ void on_result(const std::shared_ptr<Waiter>& waiter, const member::ProposalResu
 }
 
 void go_on(const std::shared_ptr<Waiter>& waiter) {
-  member::Member& cluster = *waiter->node.cluster();
+  member::Member& cluster = *waiter->node.runtime.cluster();
   if (waiter->is_from_source) {
     // The session is closed when its link ends.
-    const Session* const session = waiter->node.clients().find(waiter->session);
+    const Session* const session = waiter->node.connections.clients().find(waiter->session);
     if (session == nullptr || session->closing()) return;
   }
   for (; waiter->next < waiter->steps.size(); ++waiter->next) {
     std::optional<topology::MapChange> change = waiter->steps[waiter->next](cluster.map());
     if (!change) continue;
-    if (waiter->is_from_source) waiter->node.replica().fence(*change);
+    if (waiter->is_from_source) waiter->node.replicaof.fence(*change);
     return cluster.propose(*change,
                            [weak = std::weak_ptr(waiter)](const member::ProposalResult& result) {
                              const std::shared_ptr<Waiter> waits = weak.lock();
@@ -114,7 +114,7 @@ ChangeStep set_to(std::string name, std::optional<std::string> value) {
 void change_map(NodeContext& context, std::vector<ChangeStep> steps,
                 std::function<void(resp::ReplyWriter&)> reply,
                 std::function<void(const ChangeDone&)> then) {
-  Node& node = context.node();
+  Modules& node = context.node();
   const auto waiter =
       std::make_shared<Waiter>(Waiter{.node = node,
                                       .session = context.session().id(),
@@ -122,10 +122,10 @@ void change_map(NodeContext& context, std::vector<ChangeStep> steps,
                                       .then = std::move(then),
                                       .tries_left = kTries,
                                       .is_from_source = context.session().is_source});
-  node.clients().block(
+  node.connections.clients().block(
       context.session(), 0,
       [waiter, reply = std::move(reply)](resp::ReplyWriter& out, UnblockReason reason) {
-        LinkSequencer* const link = waiter->node.replica().sequencer_of(raw(waiter->session));
+        LinkSequencer* const link = waiter->node.replicaof.sequencer_of(raw(waiter->session));
         const bool has_failed = reason != UnblockReason::ready || !waiter->error.empty();
         if (link != nullptr && has_failed) link->break_chains();
         if (reason == UnblockReason::client_unblock) return out.error(errors::kUnblocked);

@@ -10,8 +10,8 @@
 #include "cluster/topology/function_texts.h"
 #include "command/errors.h"
 #include "server/admin/map/map_changes.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 
@@ -59,7 +59,7 @@ bool fits(const LibrarySet& set) {
 
 void MapFunctions::look() {
   const ClusterMap& map = cluster_.map();
-  if (map.version == seen_ || node_.scripts().is_running()) return;
+  if (map.version == seen_ || node_.exec.scripts().is_running()) return;
   seen_ = map.version;
   std::string heads;
   for (const Setting& setting : map.settings) {
@@ -68,18 +68,18 @@ void MapFunctions::look() {
   }
   if (heads == heads_) return;
   heads_ = std::move(heads);
-  const LibrarySet& present = node_.functions().libraries().all();
+  const LibrarySet& present = node_.exec.functions().libraries().all();
   LibrarySet next;
   for (const std::string& text : topology::function_texts(map)) {
     const auto known = std::ranges::find_if(
         present, [&text](const auto& each) { return each.second->code == text; });
     if (known != present.end() && script::Libraries::join(next, {*known}, false).empty()) continue;
-    const auto added = node_.functions().add(next, text, false);
+    const auto added = node_.exec.functions().add(next, text, false);
     if (added) continue;
-    node_.log().write(LogLevel::warning, "cluster: a library of functions can't be loaded: {}",
-                      added.error());
+    node_.runtime.log().write(LogLevel::warning,
+                              "cluster: a library of functions can't be loaded: {}", added.error());
   }
-  node_.functions().libraries().adopt(std::move(next));
+  node_.exec.functions().libraries().adopt(std::move(next));
 }
 
 void MapFunctions::change(NodeContext& context, const LibrarySet& next,
@@ -87,7 +87,7 @@ void MapFunctions::change(NodeContext& context, const LibrarySet& next,
   if (!cluster_.is_member()) return context.reply().error(errors::kNewcomer);
   if (!context.may_block()) return context.reply().error(errors::kFunctionsNotInMulti);
   if (!fits(next)) return context.reply().error(errors::kFunctionsTooLarge);
-  const LibrarySet& present = node_.functions().libraries().all();
+  const LibrarySet& present = node_.exec.functions().libraries().all();
   const LibrarySet added = without(next, present);
   std::vector<ChangeStep> steps;
   for (const auto& [name, library] : present) {
@@ -107,7 +107,7 @@ void MapFunctions::change(NodeContext& context, const LibrarySet& next,
   if (next.empty()) forget_pieces(cluster_.map(), steps);
   change_map(context, std::move(steps),
              [this, added, reply = std::move(reply)](resp::ReplyWriter& out) {
-               if (!without(added, node_.functions().libraries().all()).empty()) {
+               if (!without(added, node_.exec.functions().libraries().all()).empty()) {
                  return out.error(errors::kFunctionsChanged);
                }
                if (reply) return reply(out);

@@ -20,14 +20,14 @@ class Member;
 
 namespace quoris::server {
 
-class Node;
 class NodeContext;
+struct Modules;
 
 class MapFunctions {
  public:
   static constexpr size_t kBytesMax = size_t{512} << 10;
 
-  MapFunctions(Node& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
+  MapFunctions(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
   // Takes over what a newer map has, unless a function runs.
   void look();
@@ -37,7 +37,7 @@ class MapFunctions {
               std::function<void(resp::ReplyWriter&)> reply);
 
  private:
-  Node& node_;
+  Modules& node_;
   member::Member& cluster_;
   LogIndex seen_{0};
   std::string heads_;  // the settings that name libraries, as they were taken over last

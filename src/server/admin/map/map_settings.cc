@@ -12,8 +12,8 @@
 #include "cluster/topology/wishes.h"
 #include "server/admin/map/map_changes.h"
 #include "server/admin/map/map_users.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 namespace {
@@ -75,31 +75,32 @@ void MapSettings::look() {
   for (const SettingRow& row : setting_rows()) {
     if (!row.has(in_map)) continue;
     const std::optional<std::string> value = value_in_map(map, row, cluster_.number());
-    const std::string own = format_setting(row, node_.values());
-    if (!value || *value == own || !node_.settings().take_over(row, *value)) continue;
+    const std::string own = format_setting(row, node_.runtime.values());
+    if (!value || *value == own || !node_.runtime.settings().take_over(row, *value)) continue;
     has_changed = true;
     if (!is_first) {
-      node_.log().write(LogLevel::notice, "cluster: {} is {} from now on", row.name,
-                        shown_word(*value));
-    } else if (node_.settings().is_given(row.name) && says_something(row, own)) {
-      node_.log().write(LogLevel::warning,
-                        "The start says {} {}, but the cluster has {}, which counts; CONFIG SET "
-                        "changes it",
-                        row.name, shown_word(own), shown_word(*value));
+      node_.runtime.log().write(LogLevel::notice, "cluster: {} is {} from now on", row.name,
+                                shown_word(*value));
+    } else if (node_.runtime.settings().is_given(row.name) && says_something(row, own)) {
+      node_.runtime.log().write(
+          LogLevel::warning,
+          "The start says {} {}, but the cluster has {}, which counts; CONFIG SET "
+          "changes it",
+          row.name, shown_word(own), shown_word(*value));
     }
   }
-  if (has_changed) node_.settings_changed();
+  if (has_changed) node_.control.settings_changed();
 }
 
 bool set_in_map(NodeContext& context, std::span<const Settings::Change> changes) {
-  Node& node = context.node();
-  const member::Member* cluster = node.cluster();
+  Modules& node = context.node();
+  const member::Member* cluster = node.runtime.cluster();
   if (cluster == nullptr || !cluster->is_member()) return false;
   const Settings::Change* shared = nullptr;
   size_t count = 0;
   for (const Settings::Change& change : changes) {
     const SettingRow* row = find_setting(change.name);
-    if (row != nullptr && change.value == format_setting(*row, node.values())) continue;
+    if (row != nullptr && change.value == format_setting(*row, node.runtime.values())) continue;
     ++count;
     if (row != nullptr && row->has(in_map)) shared = &change;
   }
@@ -110,7 +111,7 @@ bool set_in_map(NodeContext& context, std::span<const Settings::Change> changes)
   };
   if (count > 1) return refuse("the cluster's map has it: set it in a command of its own");
   if (!context.may_block()) return refuse("the cluster's map has it: not inside MULTI");
-  const Result<std::string> value = node.settings().parsed(*shared);
+  const Result<std::string> value = node.runtime.settings().parsed(*shared);
   if (!value) {
     context.reply().error(value.error().message);
     return true;

@@ -18,19 +18,19 @@ class Member;
 
 namespace quoris::server {
 
-class Node;
 class NodeContext;
+struct Modules;
 
 class MapSettings {
  public:
   // Both outlive this.
-  MapSettings(Node& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
+  MapSettings(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
   // Takes over what a newer map says. REQUIRES: no command on data runs.
   void look();
 
  private:
-  Node& node_;
+  Modules& node_;
   member::Member& cluster_;
   LogIndex seen_{0};
 };

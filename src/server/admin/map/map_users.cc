@@ -12,9 +12,9 @@
 #include "cluster/topology/wishes.h"
 #include "command/errors.h"
 #include "server/admin/map/map_changes.h"
+#include "server/admin/modules.h"
 #include "server/admin/rows/rows.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 
@@ -60,7 +60,7 @@ size_t bytes_of_users(const ClusterMap& map) {
 void MapUsers::look() {
   const ClusterMap& map = cluster_.map();
   // What runs is bound by the users as they are.
-  const bool is_busy = node_.scripts().is_running() || node_.outbox().is_open();
+  const bool is_busy = node_.exec.scripts().is_running() || node_.storage.outbox().is_open();
   if (map.version == seen_ || is_busy) return;
   const LogIndex before = std::exchange(seen_, map.version);
   if (!has_users(map)) return;
@@ -70,24 +70,25 @@ void MapUsers::look() {
   }
   if (lines == lines_) return;
   lines_ = std::move(lines);
-  access::RuleContext context = node_.rights().rule_context();
+  access::RuleContext context = node_.exec.rights().rule_context();
   context.skips_unknown = true;
   auto users = access::read_users(lines_, "the cluster's map", context);
   if (!users) {
     // Nobody gets a right by a line that can't be read.
-    return node_.log().write(LogLevel::warning, "cluster: the users stay as they were: {}",
-                             users.error());
+    return node_.runtime.log().write(LogLevel::warning, "cluster: the users stay as they were: {}",
+                                     users.error());
   }
   const auto is_missing = [this](const std::string& line) {
     return lines_.find('\n' + line + '\n') == std::string::npos;
   };
-  if (before == LogIndex{0} && std::ranges::any_of(node_.values().users, is_missing)) {
-    node_.log().write(LogLevel::notice,
-                      "the cluster has its users; those that this start names don't count");
+  if (before == LogIndex{0} && std::ranges::any_of(node_.runtime.values().users, is_missing)) {
+    node_.runtime.log().write(LogLevel::notice,
+                              "the cluster has its users; those that this start names don't count");
   }
   // What the node has missed while it was down holds for those who came since, too.
-  if (cluster_.is_from_before(before)) return node_.rights().begin_anew(std::move(users).value());
-  node_.rights().replace_all(std::move(users).value(), nullptr);
+  if (cluster_.is_from_before(before))
+    return node_.exec.rights().begin_anew(std::move(users).value());
+  node_.exec.rights().replace_all(std::move(users).value(), nullptr);
 }
 
 // --- changes -------------------------------------------------------------------------------------
@@ -107,22 +108,22 @@ bool MapUsers::may_change(NodeContext& context) const {
 std::vector<User> MapUsers::own_users(std::span<const std::string> named) const {
   std::vector<User> own;
   if (has_users(cluster_.map())) return own;
-  for (const std::vector<std::string>& line : node_.rights().config_lines()) {
+  for (const std::vector<std::string>& line : node_.exec.rights().config_lines()) {
     if (std::ranges::find(named, line[0]) != named.end()) continue;
-    own.push_back(*node_.rights().find(line[0]));
+    own.push_back(*node_.exec.rights().find(line[0]));
   }
   return own;
 }
 
 User MapUsers::find_in(const ClusterMap& map, std::string_view name) const {
-  access::RuleContext context = node_.rights().rule_context();
+  access::RuleContext context = node_.exec.rights().rule_context();
   User made(std::string(name), context);
   if (const std::string* const line = map.find_setting(setting_of_user(name)); line != nullptr) {
     context.skips_unknown = true;
     auto user = access::user_of_line(*line, context);
     return user ? std::move(user).value() : made;
   }
-  const User* const own = node_.rights().find(name);
+  const User* const own = node_.exec.rights().find(name);
   const bool is_own = own != nullptr && (!has_users(map) || name == User::kDefaultName);
   return is_own ? *own : made;
 }
@@ -140,7 +141,7 @@ void MapUsers::draw_up(Draft& draft, const ClusterMap& map) const {
   const std::string* const present = map.find_setting(setting_of_user(draft.name));
   User user = find_in(map, draft.name);
   const std::vector<std::string_view> words(draft.rules.begin(), draft.rules.end());
-  const auto applied = user.apply_all(words, node_.rights().rule_context());
+  const auto applied = user.apply_all(words, node_.exec.rights().rule_context());
   draft.line = access::line_of(user);
   draft.has_rates = user.has_rate_or_levels();
   if (!applied) draft.problem = "ERR " + applied.error();
@@ -154,8 +155,8 @@ void MapUsers::apply(NodeContext& context, std::string_view name,
   if (!may_change(context)) return;
   const std::vector<std::string> named = {std::string(name)};
   const std::vector<User> own = own_users(named);
-  const size_t added = node_.rights().find(name) == nullptr ? 1 : 0;
-  if (node_.rights().users().size() + added > kUsersMax) {
+  const size_t added = node_.exec.rights().find(name) == nullptr ? 1 : 0;
+  if (node_.exec.rights().users().size() + added > kUsersMax) {
     return context.reply().error(errors::kUsersTooLarge);
   }
   const auto draft =
@@ -206,7 +207,8 @@ void MapUsers::change(NodeContext& context, std::vector<User> changed,
   if (std::ranges::any_of(changed, &User::has_rate_or_levels)) steps.push_back(begin_rates());
   std::vector<std::string> lines;
   std::map<std::string_view, size_t> all;  // sizes of their lines, once it is done
-  for (const auto& [name, user] : node_.rights().users()) all[name] = access::line_of(*user).size();
+  for (const auto& [name, user] : node_.exec.rights().users())
+    all[name] = access::line_of(*user).size();
   for (const std::string& name : removed) all.erase(name);
   for (const User& user : changed) {
     lines.push_back(access::line_of(user));
@@ -238,9 +240,9 @@ void MapUsers::change(NodeContext& context, std::vector<User> changed,
              });
 }
 
-bool has_default_user_in_map(Node& node) {
-  return node.cluster() != nullptr && has_users(node.cluster()->map()) &&
-         node.cluster()->map().find_setting(setting_of_user(User::kDefaultName)) != nullptr;
+bool has_default_user_in_map(Modules& node) {
+  return node.runtime.cluster() != nullptr && has_users(node.runtime.cluster()->map()) &&
+         node.runtime.cluster()->map().find_setting(setting_of_user(User::kDefaultName)) != nullptr;
 }
 
 std::vector<Setting> users_to_found_with(const SettingValues& values) {

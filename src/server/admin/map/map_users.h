@@ -24,8 +24,8 @@ class Member;
 
 namespace quoris::server {
 
-class Node;
 class NodeContext;
+struct Modules;
 
 class MapUsers {
  public:
@@ -34,7 +34,7 @@ class MapUsers {
   // nobody could join any more.
   static constexpr size_t kBytesMax = size_t{256} << 10;
 
-  MapUsers(Node& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
+  MapUsers(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
   // Takes over what a newer map has, unless a command or a script runs.
   void look();
@@ -60,14 +60,14 @@ class MapUsers {
   // What becomes of a user who is changed by rules, upon the map as it is.
   void draw_up(Draft& draft, const topology::ClusterMap& map) const;
 
-  Node& node_;
+  Modules& node_;
   member::Member& cluster_;
   LogIndex seen_{0};
   std::string lines_;  // of all users, as they were taken over last
 };
 
 // Then `requirepass` says nothing.
-[[nodiscard]] bool has_default_user_in_map(Node& node);
+[[nodiscard]] bool has_default_user_in_map(Modules& node);
 
 // The users of the start, for a cluster that this node founds.
 [[nodiscard]] std::vector<topology::Setting> users_to_found_with(const SettingValues& values);

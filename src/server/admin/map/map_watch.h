@@ -11,7 +11,7 @@ namespace quoris::server {
 
 struct MapWatch {
   // Both outlive this.
-  MapWatch(Node& node, member::Member& cluster)
+  MapWatch(Modules& node, member::Member& cluster)
       : settings(node, cluster),
         moves(node, cluster),
         functions(node, cluster),

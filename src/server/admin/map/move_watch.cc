@@ -5,8 +5,8 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/wishes.h"
+#include "server/admin/modules.h"
 #include "server/admin/monitoring/keyspace_figures.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 namespace {
@@ -24,7 +24,7 @@ void MoveWatch::look() {
   const topology::ClusterMap& map = cluster_.map();
   if (map.version == seen_) return;
   seen_ = map.version;
-  progress_.on_map(map, node_.env().clock.monotonic_ns() / kNsPerUs, keys_of_copy());
+  progress_.on_map(map, node_.runtime.env().clock.monotonic_ns() / kNsPerUs, keys_of_copy());
 }
 
 const topology::Plan& MoveWatch::plan() {

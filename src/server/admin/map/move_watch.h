@@ -12,12 +12,12 @@ class Member;
 
 namespace quoris::server {
 
-class Node;
+struct Modules;
 
 class MoveWatch {
  public:
   // Both outlive this.
-  MoveWatch(Node& node, const member::Member& cluster) : node_(node), cluster_(cluster) {}
+  MoveWatch(Modules& node, const member::Member& cluster) : node_(node), cluster_(cluster) {}
 
   // Notes what a newer map says.
   void look();
@@ -33,7 +33,7 @@ class MoveWatch {
  private:
   [[nodiscard]] uint64_t keys_of_copy() const;
 
-  Node& node_;
+  Modules& node_;
   const member::Member& cluster_;
   topology::MoveProgress progress_;
   LogIndex seen_{0};

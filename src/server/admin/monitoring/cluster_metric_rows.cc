@@ -4,10 +4,10 @@
 
 #include "base/text.h"
 #include "base/units.h"
+#include "server/admin/modules.h"
 #include "server/admin/monitoring/metric_writer.h"
 #include "server/admin/monitoring/metrics.h"
 #include "server/admin/monitoring/scrape.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 namespace {
@@ -138,7 +138,8 @@ void write_links_full(const Scrape& scrape, MetricWriter& out) {
 constexpr auto kClusterMetrics = std::to_array<Metric>({
     {.name = "redis_cluster_enabled",
      .help = "Whether the node runs in a cluster.",
-     .value = [](const Scrape& scrape) { return as_number(scrape.node.cluster() != nullptr); }},
+     .value =
+         [](const Scrape& scrape) { return as_number(scrape.node.runtime.cluster() != nullptr); }},
     {.name = "redis_cluster_state",
      .help = "Whether a leader is known and every key has a primary and most of its copies.",
      .of_cluster = true,

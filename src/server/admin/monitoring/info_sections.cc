@@ -6,11 +6,11 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "server/admin/cluster/cluster_sections.h"
+#include "server/admin/modules.h"
 #include "server/admin/monitoring/keyspace_figures.h"
 #include "server/admin/monitoring/memory_figures.h"
 #include "server/exec/min_replicas.h"
 #include "server/interop/replicaof/replicaof.h"
-#include "server/node/node.h"
 #include "server/routing/shared_data.h"
 #include "server/settings/client_port.h"
 #include "server/settings/versions.h"
@@ -19,16 +19,16 @@ namespace quoris::server {
 namespace {
 constexpr std::string_view kNoReplicationId = "0000000000000000000000000000000000000000";
 
-int64_t now_s(const Node& node) { return node.now_us() / 1'000'000; }
+int64_t now_s(const Modules& node) { return node.runtime.now_us() / 1'000'000; }
 
-void write_server(Node& node, InfoWriter& out) {
-  const HostFacts& host = node.host().facts();
-  const int64_t uptime_s = now_s(node) - node.started_at_s();
+void write_server(Modules& node, InfoWriter& out) {
+  const HostFacts& host = node.runtime.host().facts();
+  const int64_t uptime_s = now_s(node) - node.runtime.started_at_s();
   constexpr int64_t kLruClockMask = (1 << 24) - 1;
   out.add("redis_version", kRedisVersion);
   out.add("redis_git_sha1", "00000000");
   out.add_zeros({"redis_git_dirty", "redis_build_id"});
-  out.add("redis_mode", node.cluster() == nullptr ? "standalone" : "cluster");
+  out.add("redis_mode", node.runtime.cluster() == nullptr ? "standalone" : "cluster");
   out.add("os", host.os);
   out.add("arch_bits", host.arch_bits);
   out.add("monotonic_clock", host.monotonic_clock);
@@ -36,37 +36,37 @@ void write_server(Node& node, InfoWriter& out) {
   out.add("atomicvar_api", "c11-builtin");
   out.add("gcc_version", host.compiler_version);
   out.add("process_id", host.pid);
-  const Supervised supervised = node.values().supervised;
+  const Supervised supervised = node.runtime.values().supervised;
   const bool tells = supervised == Supervised::systemd || supervised == Supervised::automatic;
   out.add("process_supervised", tells && !host.notify_socket.empty() ? "systemd" : "no");
-  out.add("run_id", node.run_id());
-  out.add("tcp_port", client_port(node.values()));
-  out.add("server_time_usec", node.now_us());
+  out.add("run_id", node.runtime.run_id());
+  out.add("tcp_port", client_port(node.runtime.values()));
+  out.add("server_time_usec", node.runtime.now_us());
   out.add("uptime_in_seconds", uptime_s);
   out.add("uptime_in_days", uptime_s / kSecondsPerDay);
-  out.add("hz", node.values().hz);
-  out.add("configured_hz", node.values().hz);
+  out.add("hz", node.runtime.values().hz);
+  out.add("configured_hz", node.runtime.values().hz);
   out.add("lru_clock", now_s(node) & kLruClockMask);
   out.add("executable", host.executable);
-  out.add("config_file", node.settings().config_file());
+  out.add("config_file", node.runtime.settings().config_file());
   out.add("io_threads_active", 0);
   out.add("quoris_version", kQuorisVersion);
-  out.add("quoris_node_id", node.node_id());
+  out.add("quoris_node_id", node.runtime.node_id());
 }
 
-void write_clients(Node& node, InfoWriter& out) {
-  const LastingStats& lasting = node.stats().lasting;
+void write_clients(Modules& node, InfoWriter& out) {
+  const LastingStats& lasting = node.runtime.stats().lasting;
   size_t with_timeout = 0;
-  for (const Session* session : node.clients().all()) {
+  for (const Session* session : node.connections.clients().all()) {
     if (session->is_blocked_with_timeout()) ++with_timeout;
   }
-  out.add("connected_clients", node.clients().count());
+  out.add("connected_clients", node.connections.clients().count());
   out.add("cluster_connections", channel_of(node).connections);
-  out.add("maxclients", node.values().maxclients);
+  out.add("maxclients", node.runtime.values().maxclients);
   out.add("client_recent_max_input_buffer", lasting.recent_input.max(now_s(node)));
   out.add("client_recent_max_output_buffer", lasting.recent_output.max(now_s(node)));
-  out.add("blocked_clients", node.clients().blocked_count());
-  out.add("tracking_clients", node.tracking().clients());
+  out.add("blocked_clients", node.connections.clients().blocked_count());
+  out.add("tracking_clients", node.exec.tracking().clients());
   out.add("clients_in_timeout_table", with_timeout);
 }
 
@@ -90,11 +90,11 @@ void add_use(InfoWriter& out, const MemoryFigures& memory) {
   out.add("allocator_resident", allocator.resident);
 }
 
-void add_scripts(Node& node, InfoWriter& out) {
-  const script::Engine* const engine = node.scripts().engine_if_any();
+void add_scripts(Modules& node, InfoWriter& out) {
+  const script::Engine* const engine = node.exec.scripts().engine_if_any();
   const size_t interpreter = engine == nullptr ? 0 : engine->interpreter_memory();
   const size_t texts = engine == nullptr ? 0 : engine->text_memory();
-  const script::Libraries* const functions = node.functions().libraries_if_any();
+  const script::Libraries* const functions = node.exec.functions().libraries_if_any();
   const size_t function_vm = functions == nullptr ? 0 : functions->interpreter_memory();
   const size_t function_texts = functions == nullptr ? 0 : functions->text_memory();
   out.add("used_memory_lua", interpreter);
@@ -124,17 +124,17 @@ void add_ratios(InfoWriter& out, const MemoryFigures& memory) {
   out.add("mem_fragmentation_bytes", difference(memory.resident, memory.used));
 }
 
-void write_memory(Node& node, InfoWriter& out) {
+void write_memory(Modules& node, InfoWriter& out) {
   const MemoryFigures memory = memory_figures(node);
-  const HostFacts& host = node.host().facts();
+  const HostFacts& host = node.runtime.host().facts();
   const SettingRow* policy = find_setting("maxmemory-policy");
   add_use(out, memory);
   out.add("total_system_memory", host.total_memory_bytes);
   out.add("total_system_memory_human", human_bytes(host.total_memory_bytes));
   add_scripts(node, out);
-  out.add("maxmemory", node.values().maxmemory);
-  out.add("maxmemory_human", human_bytes(node.values().maxmemory));
-  out.add("maxmemory_policy", format_setting(*policy, node.values()));
+  out.add("maxmemory", node.runtime.values().maxmemory);
+  out.add("maxmemory_human", human_bytes(node.runtime.values().maxmemory));
+  out.add("maxmemory_policy", format_setting(*policy, node.runtime.values()));
   add_ratios(out, memory);
   out.add("mem_not_counted_for_evict", memory.uncounted);
   out.add("mem_replication_backlog", memory.backlog);
@@ -145,25 +145,26 @@ void write_memory(Node& node, InfoWriter& out) {
   out.add("mem_aof_buffer", memory.log);
   out.add("mem_allocator", host.allocator);
   out.add("active_defrag_running",
-          node.defragmentation().is_running()
-              ? static_cast<uint64_t>(node.values().active_defrag_cycle_max)
+          node.storage.defragmentation().is_running()
+              ? static_cast<uint64_t>(node.runtime.values().active_defrag_cycle_max)
               : 0);
   out.add("lazyfree_pending_objects", memory.lazily_pending);
-  out.add("lazyfreed_objects", node.store().lazily_freed() - node.stats().lazily_freed_before);
+  out.add("lazyfreed_objects",
+          node.storage.store().lazily_freed() - node.runtime.stats().lazily_freed_before);
 }
 
 // --- persistence, stats, replication ------------------------------------------------------------
 
-void add_loading(Node& node, InfoWriter& out) {
-  const Durability& durability = node.durability();
+void add_loading(Modules& node, InfoWriter& out) {
+  const Durability& durability = node.storage.durability();
   if (!durability.is_loading()) return;
   const auto progress = durability.load_progress();
   const int64_t elapsed_s =
-      std::max<int64_t>(node.now_us() / 1'000'000 - durability.load_began_s(), 0);
+      std::max<int64_t>(node.runtime.now_us() / 1'000'000 - durability.load_began_s(), 0);
   const double share = progress.total == 0 ? 0 : ratio(progress.done, progress.total);
   out.add("loading_start_time", durability.load_began_s());
   out.add("loading_total_bytes", progress.total);
-  out.add("loading_rdb_used_mem", node.used_memory());
+  out.add("loading_rdb_used_mem", node.storage.used_memory());
   out.add("loading_loaded_bytes", progress.done);
   out.add_decimal("loading_loaded_perc", share * 100);
   const double left_s = share > 0 ? static_cast<double>(elapsed_s) * (1 - share) / share : 1;
@@ -185,28 +186,28 @@ void add_log_figures(const persistence::LogFigures& log, const Saving::Figures& 
   out.add("log_failures", log.failures);
 }
 
-void write_persistence(Node& node, InfoWriter& out) {
-  const Durability& durability = node.durability();
+void write_persistence(Modules& node, InfoWriter& out) {
+  const Durability& durability = node.storage.durability();
   const Saving::Figures saving = durability.saving().figures();
   const bool runs = durability.saving().is_running();
-  const int64_t runs_for_s = runs ? node.now_us() / 1'000'000 - saving.running_since_s : -1;
+  const int64_t runs_for_s = runs ? node.runtime.now_us() / 1'000'000 - saving.running_since_s : -1;
   const persistence::AppendLog* log = durability.log();
-  const bool logs = log != nullptr && node.values().appendonly;
+  const bool logs = log != nullptr && node.runtime.values().appendonly;
   const persistence::LogFigures log_figures =
       log != nullptr ? log->figures() : persistence::LogFigures();
   const auto* recovered = durability.recovered();
 
-  out.add("loading", node.is_loading() ? 1 : 0);
+  out.add("loading", node.storage.is_loading() ? 1 : 0);
   out.add_zeros({"async_loading", "current_cow_peak"});
   out.add("current_cow_size", saving.memory);
   out.add("current_cow_size_age", 0);
   out.add_decimal("current_fork_perc", 0);
   out.add("current_save_keys_processed", runs ? saving.entries_done : 0);
   out.add("current_save_keys_total", runs ? saving.entries_total : 0);
-  out.add("rdb_changes_since_last_save", node.stats().keyspace.changes);
+  out.add("rdb_changes_since_last_save", node.runtime.stats().keyspace.changes);
   out.add("rdb_bgsave_in_progress", runs ? 1 : 0);
   out.add("rdb_last_save_time",
-          durability.directory() != nullptr ? saving.last_save_s : node.started_at_s());
+          durability.directory() != nullptr ? saving.last_save_s : node.runtime.started_at_s());
   out.add("rdb_last_bgsave_status", saving.last_was_good ? "ok" : "err");
   out.add("rdb_last_bgsave_time_sec", saving.last_took_s);
   out.add("rdb_current_bgsave_time_sec", runs_for_s);
@@ -244,8 +245,8 @@ void add_traffic(InfoWriter& out, const NodeStats& stats) {
   out.add_zeros({"sync_full", "sync_partial_ok", "sync_partial_err"});
 }
 
-void add_own_stats(Node& node, InfoWriter& out) {
-  const NodeStats& stats = node.stats();
+void add_own_stats(Modules& node, InfoWriter& out) {
+  const NodeStats& stats = node.runtime.stats();
   out.add("client_query_buffer_limit_disconnections", stats.query_buffer_limit_disconnections);
   out.add("client_output_buffer_limit_disconnections", stats.output_buffer_limit_disconnections);
   out.add("connections_unserved", stats.connections_unserved);
@@ -272,8 +273,8 @@ void add_defragmentation(const Defragmentation& defragmentation, InfoWriter& out
   out.add("current_active_defrag_time", defragmentation.current_ns() / 1'000'000);
 }
 
-void write_stats(Node& node, InfoWriter& out) {
-  const NodeStats& stats = node.stats();
+void write_stats(Modules& node, InfoWriter& out) {
+  const NodeStats& stats = node.runtime.stats();
   add_traffic(out, stats);
   out.add("expired_keys", stats.keyspace.expired);
   out.add_decimal("expired_stale_perc", expired_percent(node));
@@ -281,22 +282,22 @@ void write_stats(Node& node, InfoWriter& out) {
   out.add("expire_cycle_cpu_milliseconds", stats.expire_cycle_cpu_ns / 1'000'000);
   const int64_t over_since_us = stats.over_memory_since_us;
   const auto over_us =
-      static_cast<uint64_t>(over_since_us == 0 ? 0 : node.now_us() - over_since_us);
+      static_cast<uint64_t>(over_since_us == 0 ? 0 : node.runtime.now_us() - over_since_us);
   out.add("evicted_keys", stats.keyspace.evicted);
   out.add("evicted_clients", stats.evicted_clients);
   out.add("total_eviction_exceeded_time", (stats.over_memory_us + over_us) / kUsPerMs);
   out.add("current_eviction_exceeded_time", over_us / kUsPerMs);
   out.add("keyspace_hits", stats.keyspace.hits);
   out.add("keyspace_misses", stats.keyspace.misses);
-  out.add("pubsub_channels", node.pubsub().channels(PubSub::Kind::channel).size());
-  out.add("pubsub_patterns", node.pubsub().channels(PubSub::Kind::pattern).size());
-  out.add("pubsubshard_channels", node.pubsub().channels(PubSub::Kind::shard_channel).size());
+  out.add("pubsub_channels", node.exec.pubsub().channels(PubSub::Kind::channel).size());
+  out.add("pubsub_patterns", node.exec.pubsub().channels(PubSub::Kind::pattern).size());
+  out.add("pubsubshard_channels", node.exec.pubsub().channels(PubSub::Kind::shard_channel).size());
   out.add_zeros(
       {"latest_fork_usec", "total_forks", "migrate_cached_sockets", "slave_expires_tracked_keys"});
-  add_defragmentation(node.defragmentation(), out);
-  out.add("tracking_total_keys", node.tracking().keys());
-  out.add("tracking_total_items", node.tracking().items());
-  out.add("tracking_total_prefixes", node.tracking().prefixes());
+  add_defragmentation(node.storage.defragmentation(), out);
+  out.add("tracking_total_keys", node.exec.tracking().keys());
+  out.add("tracking_total_items", node.exec.tracking().items());
+  out.add("tracking_total_prefixes", node.exec.tracking().prefixes());
   out.add("unexpected_error_replies", 0);
   out.add("total_error_replies", stats.errors);
   out.add("dump_payload_sanitizations", 0);
@@ -307,24 +308,24 @@ void write_stats(Node& node, InfoWriter& out) {
   add_own_stats(node, out);
 }
 
-void write_replication(Node& node, InfoWriter& out) {
-  const Replicaof& replica = node.replica();
+void write_replication(Modules& node, InfoWriter& out) {
+  const Replicaof& replica = node.replicaof;
   out.add("role", replica.is_active() ? "slave" : "master");
   if (replica.is_active()) replica.write_info(out);
   out.add("connected_slaves", 0);
-  if (requires_replicas(node.values()))
-    out.add("min_slaves_good_slaves", fewest_good_replicas(node));
+  if (requires_replicas(node.runtime.values()))
+    out.add("min_slaves_good_slaves", fewest_good_replicas(node.runtime, node.storage));
   out.add("master_failover_state", "no-failover");
-  out.add("master_replid", node.run_id());
+  out.add("master_replid", node.runtime.run_id());
   out.add("master_replid2", kNoReplicationId);
   out.add("master_repl_offset", 0);
   out.add("second_repl_offset", -1);
   out.add("repl_backlog_active", 0);
-  out.add("repl_backlog_size", node.values().repl_backlog_size);
+  out.add("repl_backlog_size", node.runtime.values().repl_backlog_size);
   out.add_zeros({"repl_backlog_first_byte_offset", "repl_backlog_histlen"});
   if (replica.is_active()) replica.write_more_info(out);
   write_copies(node, out);
-  SharedData* const shared = node.shared_data();
+  SharedData* const shared = node.shared_data;
   if (shared == nullptr || !shared->has_begun()) return;
   const member::ShownCopies copies = shared->replication().shown();
   out.add(Aliased{"may_store_hints", "may_owe_writes"}, copies.may_owe ? 1 : 0);
@@ -333,8 +334,8 @@ void write_replication(Node& node, InfoWriter& out) {
   out.add(Aliased{"tombstones", "remembered_removals"}, copies.removals);
 }
 
-void write_cpu(Node& node, InfoWriter& out) {
-  const CpuUsage usage = node.host().cpu_usage();
+void write_cpu(Modules& node, InfoWriter& out) {
+  const CpuUsage usage = node.runtime.host().cpu_usage();
   out.add_seconds("used_cpu_sys", usage.process.system_us);
   out.add_seconds("used_cpu_user", usage.process.user_us);
   out.add_seconds("used_cpu_sys_children", usage.children.system_us);
@@ -343,42 +344,43 @@ void write_cpu(Node& node, InfoWriter& out) {
   out.add_seconds("used_cpu_user_main_thread", usage.thread.user_us);
 }
 
-void write_modules(Node& /*node*/, InfoWriter& /*out*/) {}
+void write_modules(Modules& /*node*/, InfoWriter& /*out*/) {}
 
 // --- figures by command and by error ------------------------------------------------------------
 
-void write_commandstats(Node& node, InfoWriter& out) {
-  for (uint32_t index = 0; index < node.commands().size(); ++index) {
-    const CommandStats& stats = node.stats().commands[index];
+void write_commandstats(Modules& node, InfoWriter& out) {
+  for (uint32_t index = 0; index < node.runtime.commands().size(); ++index) {
+    const CommandStats& stats = node.runtime.stats().commands[index];
     if (stats.calls == 0 && stats.rejected == 0 && stats.failed == 0) continue;
     const uint64_t microseconds = stats.nanoseconds / kNsPerUs;
     out.line("cmdstat_{}:calls={},usec={},usec_per_call={:.2f},rejected_calls={},failed_calls={}",
-             node.commands().at(index).full_name, stats.calls, microseconds,
+             node.runtime.commands().at(index).full_name, stats.calls, microseconds,
              ratio(microseconds, stats.calls), stats.rejected, stats.failed);
   }
 }
 
-void write_errorstats(Node& node, InfoWriter& out) {
-  for (const auto& [code, count] : node.stats().error_codes) {
+void write_errorstats(Modules& node, InfoWriter& out) {
+  for (const auto& [code, count] : node.runtime.stats().error_codes) {
     out.line("errorstat_{}:count={}", code, count);
   }
 }
 
-void write_latencystats(Node& node, InfoWriter& out) {
-  for (uint32_t index = 0; index < node.commands().size(); ++index) {
-    const CommandStats& stats = node.stats().commands[index];
+void write_latencystats(Modules& node, InfoWriter& out) {
+  for (uint32_t index = 0; index < node.runtime.commands().size(); ++index) {
+    const CommandStats& stats = node.runtime.stats().commands[index];
     if (!stats.latency || stats.latency->count() == 0) continue;
     std::string percentiles;
-    for (const double percentile : node.values().latency_tracking_info_percentiles) {
+    for (const double percentile : node.runtime.values().latency_tracking_info_percentiles) {
       fmt::format_to(std::back_inserter(percentiles), "{}p{}={:.3f}",
                      percentiles.empty() ? "" : ",", percentile,
                      ratio(stats.latency->percentile(percentile), kNsPerUs));
     }
-    out.line("latency_percentiles_usec_{}:{}", node.commands().at(index).full_name, percentiles);
+    out.line("latency_percentiles_usec_{}:{}", node.runtime.commands().at(index).full_name,
+             percentiles);
   }
 }
 
-void write_keyspace(Node& node, InfoWriter& out) {
+void write_keyspace(Modules& node, InfoWriter& out) {
   for (const ShownDatabase& database : shown_databases(node)) {
     out.line("db{}:keys={},expires={},avg_ttl={}", database.number, database.totals.keys,
              database.totals.expiring, database.totals.mean_ttl_ms);
@@ -427,12 +429,12 @@ bool is_asked_for(const InfoSection& section, std::span<const std::string_view> 
 
 std::span<const InfoSection> info_sections() { return kSections; }
 
-std::string info_text(Node& node, std::span<const std::string_view> names) {
+std::string info_text(Modules& node, std::span<const std::string_view> names) {
   std::string text;
   InfoWriter out(text);
   for (const InfoSection& section : info_sections()) {
     if (!is_asked_for(section, names)) continue;
-    if (section.needs_cluster && node.cluster() == nullptr) continue;
+    if (section.needs_cluster && node.runtime.cluster() == nullptr) continue;
     if (!text.empty()) text += "\r\n";
     out.title(section.title);
     section.write(node, out);

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "server/admin/modules.h"
 #include "server/admin/monitoring/memory_figures.h"
-#include "server/node/node.h"
 #include "store/link_marker_key.h"
 
 namespace quoris::server {
@@ -15,40 +15,40 @@ constexpr size_t kSampleStep = 50;
 
 }  // namespace
 
-uint64_t expired_backlog(Node& node) {
+uint64_t expired_backlog(Modules& node) {
   uint64_t keys = 0;
-  for (size_t index = 0; index < node.store().databases(); ++index) {
+  for (size_t index = 0; index < node.storage.store().databases(); ++index) {
     const DbIndex db{static_cast<uint16_t>(index)};
-    keys += node.store().db(db).expired_backlog(node.now_ms());
+    keys += node.storage.store().db(db).expired_backlog(node.runtime.now_ms());
   }
   return keys;
 }
 
-double expired_percent(Node& node) {
+double expired_percent(Modules& node) {
   uint64_t expiring = 0;
-  for (size_t index = 0; index < node.store().databases(); ++index) {
-    expiring += node.store().db(DbIndex{static_cast<uint16_t>(index)}).expiring();
+  for (size_t index = 0; index < node.storage.store().databases(); ++index) {
+    expiring += node.storage.store().db(DbIndex{static_cast<uint16_t>(index)}).expiring();
   }
   // The backlog is an estimate.
   return std::min(100 * ratio(expired_backlog(node), expiring), 100.0);
 }
 
-uint64_t held_keys(Node& node) {
+uint64_t held_keys(Modules& node) {
   uint64_t keys = 0;
-  for (size_t index = 0; index < node.databases(); ++index) {
-    store::Keyspace& keyspace = node.store().db(DbIndex{static_cast<uint16_t>(index)});
+  for (size_t index = 0; index < node.storage.databases(); ++index) {
+    store::Keyspace& keyspace = node.storage.store().db(DbIndex{static_cast<uint16_t>(index)});
     keys += keyspace.size() - store::link_markers_in(keyspace);
   }
   return keys;
 }
 
-KeyspaceTotals led_keys(Node& node) {
+KeyspaceTotals led_keys(Modules& node) {
   KeyspaceTotals totals;
   double expire_at_ms = 0;
-  for (size_t index = 0; index < node.databases(); ++index) {
+  for (size_t index = 0; index < node.storage.databases(); ++index) {
     const DbIndex db{static_cast<uint16_t>(index)};
-    store::Keyspace& keyspace = node.store().db(db);
-    if (keyspace.size() == 0 || !node.owns(db)) continue;
+    store::Keyspace& keyspace = node.storage.store().db(db);
+    if (keyspace.size() == 0 || !node.storage.owns(db)) continue;
     const size_t markers = store::link_markers_in(keyspace);
     totals.keys += keyspace.size() - markers;
     totals.expiring += keyspace.expiring() - markers;
@@ -57,20 +57,20 @@ KeyspaceTotals led_keys(Node& node) {
   }
   if (totals.expiring == 0) return totals;
   const double mean_ms = expire_at_ms / static_cast<double>(totals.expiring);
-  totals.mean_ttl_ms = std::max<int64_t>(static_cast<int64_t>(mean_ms) - node.now_ms(), 0);
+  totals.mean_ttl_ms = std::max<int64_t>(static_cast<int64_t>(mean_ms) - node.runtime.now_ms(), 0);
   return totals;
 }
 
-std::vector<ShownDatabase> shown_databases(Node& node) {
+std::vector<ShownDatabase> shown_databases(Modules& node) {
   std::vector<ShownDatabase> shown;
-  if (node.shared_data() != nullptr) {
+  if (node.shared_data != nullptr) {
     const KeyspaceTotals totals = led_keys(node);
     if (totals.keys > 0) shown.push_back({.number = 0, .totals = totals});
     return shown;
   }
-  for (size_t index = 0; index < node.store().databases(); ++index) {
+  for (size_t index = 0; index < node.storage.store().databases(); ++index) {
     const DbIndex db{static_cast<uint16_t>(index)};
-    const store::Keyspace& keyspace = node.store().db(db);
+    const store::Keyspace& keyspace = node.storage.store().db(db);
     if (keyspace.size() == 0) continue;
     shown.push_back({.number = index,
                      .totals = {.keys = keyspace.size(),
@@ -80,8 +80,8 @@ std::vector<ShownDatabase> shown_databases(Node& node) {
   return shown;
 }
 
-int64_t mean_ttl_ms(Node& node, DbIndex db) {
-  store::Keyspace& keyspace = node.store().db(db);
+int64_t mean_ttl_ms(Modules& node, DbIndex db) {
+  store::Keyspace& keyspace = node.storage.store().db(db);
   if (keyspace.expiring() == 0) return 0;
   size_t looked_at = 0;
   int64_t found = 0;
@@ -90,7 +90,8 @@ int64_t mean_ttl_ms(Node& node, DbIndex db) {
     ++looked_at;
     if (!entry.has_expiry()) return;
     ++found;
-    sum_ms += static_cast<double>(std::max<int64_t>(entry.expire_at_ms() - node.now_ms(), 0));
+    sum_ms +=
+        static_cast<double>(std::max<int64_t>(entry.expire_at_ms() - node.runtime.now_ms(), 0));
   };
   uint64_t cursor = 0;
   do {

@@ -9,16 +9,16 @@
 
 namespace quoris::server {
 
-class Node;
+struct Modules;
 
 // Keys past their time that nobody has removed yet; no client sees them. An estimate.
-[[nodiscard]] uint64_t expired_backlog(Node& node);
+[[nodiscard]] uint64_t expired_backlog(Modules& node);
 
 // The same as a percentage of the keys with an expiry.
-[[nodiscard]] double expired_percent(Node& node);
+[[nodiscard]] double expired_percent(Modules& node);
 
 // Keys that this node holds, copies of what others lead included.
-[[nodiscard]] uint64_t held_keys(Node& node);
+[[nodiscard]] uint64_t held_keys(Modules& node);
 
 struct KeyspaceTotals {
   uint64_t keys = 0;
@@ -28,7 +28,7 @@ struct KeyspaceTotals {
 
 // Totals of all databases that this node leads: together they are database 0 to the clients of a
 // cluster that keeps its data together.
-[[nodiscard]] KeyspaceTotals led_keys(Node& node);
+[[nodiscard]] KeyspaceTotals led_keys(Modules& node);
 
 // A database as clients know it.
 struct ShownDatabase {
@@ -37,10 +37,10 @@ struct ShownDatabase {
 };
 
 // Those that have keys of this node's.
-[[nodiscard]] std::vector<ShownDatabase> shown_databases(Node& node);
+[[nodiscard]] std::vector<ShownDatabase> shown_databases(Modules& node);
 
 // Mean of the remaining lifetimes of the keys with an expiry, from a sample of the database's
 // keys of bounded size; 0 when the sample has none.
-[[nodiscard]] int64_t mean_ttl_ms(Node& node, DbIndex db);
+[[nodiscard]] int64_t mean_ttl_ms(Modules& node, DbIndex db);
 
 }  // namespace quoris::server

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <array>
 
-#include "server/node/node.h"
+#include "server/admin/modules.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
@@ -29,30 +29,31 @@ double MemoryFigures::rss_overhead() const { return ratio(resident, allocator.re
 
 double MemoryFigures::fragmentation() const { return ratio(resident, used); }
 
-MemoryFigures memory_figures(Node& node) {
+MemoryFigures memory_figures(Modules& node) {
   MemoryFigures figures;
-  figures.used = node.used_memory();
-  figures.startup = std::min(node.startup_memory(), figures.used);
-  figures.resident = node.host().resident_bytes();
-  figures.allocator = node.host().allocator_stats();
+  figures.used = node.storage.used_memory();
+  figures.startup = std::min(node.storage.startup_memory(), figures.used);
+  figures.resident = node.runtime.host().resident_bytes();
+  figures.allocator = node.runtime.host().allocator_stats();
   if (figures.allocator.allocated == 0) {
     // An allocator that tells nothing: what we know ourselves stands in.
     figures.allocator.allocated = figures.used;
     figures.allocator.active = figures.used;
     figures.allocator.resident = figures.resident;
   }
-  LastingStats& lasting = node.stats().lasting;
-  lasting.note_memory(figures.used, node.now_us() / 1'000'000);
+  LastingStats& lasting = node.runtime.stats().lasting;
+  lasting.note_memory(figures.used, node.runtime.now_us() / 1'000'000);
   figures.peak = lasting.peak_memory;
-  for (const Session* session : node.clients().all()) figures.clients += session->memory();
-  figures.clients_count = node.clients().count();
-  figures.lazily_pending = node.store().lazy_pending();
+  for (const Session* session : node.connections.clients().all())
+    figures.clients += session->memory();
+  figures.clients_count = node.connections.clients().count();
+  figures.lazily_pending = node.storage.store().lazy_pending();
 
-  const persistence::AppendLog* log = node.durability().log();
+  const persistence::AppendLog* log = node.storage.durability().log();
   figures.log = log != nullptr ? log->memory() : 0;
-  figures.uncounted = node.uncounted_memory();
+  figures.uncounted = node.storage.uncounted_memory();
 
-  if (SharedData* const shared = node.shared_data(); shared != nullptr && shared->has_begun()) {
+  if (SharedData* const shared = node.shared_data; shared != nullptr && shared->has_begun()) {
     const member::ShownCopies copies = shared->replication().shown();
     figures.replication = copies.memory;
     figures.backlog = copies.backlog_bytes;
@@ -60,15 +61,15 @@ MemoryFigures memory_figures(Node& node) {
 
   // In a cluster the clients' buffers are part of what is not counted.
   figures.overhead = figures.startup + figures.uncounted;
-  if (node.shared_data() == nullptr) figures.overhead += figures.clients;
-  for (size_t index = 0; index < node.store().databases(); ++index) {
+  if (node.shared_data == nullptr) figures.overhead += figures.clients;
+  for (size_t index = 0; index < node.storage.store().databases(); ++index) {
     const DbIndex db{static_cast<uint16_t>(index)};
-    const store::Keyspace& keyspace = node.store().db(db);
+    const store::Keyspace& keyspace = node.storage.store().db(db);
     figures.overhead += keyspace.table_memory();
-    if (keyspace.size() == 0 || index >= node.databases()) continue;
+    if (keyspace.size() == 0 || index >= node.storage.databases()) continue;
     figures.keys += keyspace.size();
-    if (node.shared_data() == nullptr || figures.databases.empty()) {
-      figures.databases.push_back({.db = node.shared_data() == nullptr ? db : DbIndex{0}});
+    if (node.shared_data == nullptr || figures.databases.empty()) {
+      figures.databases.push_back({.db = node.shared_data == nullptr ? db : DbIndex{0}});
     }
     figures.databases.back().table += keyspace.table_memory();
   }

@@ -13,7 +13,7 @@
 
 namespace quoris::server {
 
-class Node;
+struct Modules;
 
 struct DatabaseMemory {
   DbIndex db{0};
@@ -53,7 +53,7 @@ struct MemoryFigures {
 };
 
 // Asks system and allocator: tens of microseconds, and a walk over the sessions.
-[[nodiscard]] MemoryFigures memory_figures(Node& node);
+[[nodiscard]] MemoryFigures memory_figures(Modules& node);
 
 // a / b, 0 where b is.
 [[nodiscard]] double ratio(uint64_t a, uint64_t b);

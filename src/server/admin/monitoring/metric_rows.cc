@@ -3,11 +3,11 @@
 #include <array>
 
 #include "base/units.h"
+#include "server/admin/modules.h"
 #include "server/admin/monitoring/metric_writer.h"
 #include "server/admin/monitoring/metrics.h"
 #include "server/admin/monitoring/scrape.h"
 #include "server/interop/replicaof/replicaof.h"
-#include "server/node/node.h"
 #include "server/settings/client_port.h"
 #include "server/settings/versions.h"
 
@@ -15,20 +15,22 @@ namespace quoris::server {
 namespace {
 
 double uptime_s(const Scrape& scrape) {
-  return as_number(scrape.node.now_us() / kUsPerSecond - scrape.node.started_at_s());
+  return as_number(scrape.node.runtime.now_us() / kUsPerSecond -
+                   scrape.node.runtime.started_at_s());
 }
 
 void write_instance(const Scrape& scrape, MetricWriter& out) {
-  const Node& node = scrape.node;
-  const HostFacts& host = scrape.node.host().facts();
-  const std::string policy = format_setting(*find_setting("maxmemory-policy"), node.values());
-  out.add({{"role", scrape.node.replica().is_active() ? "slave" : "master"},
+  const Modules& node = scrape.node;
+  const HostFacts& host = scrape.node.runtime.host().facts();
+  const std::string policy =
+      format_setting(*find_setting("maxmemory-policy"), node.runtime.values());
+  out.add({{"role", scrape.node.replicaof.is_active() ? "slave" : "master"},
            {"redis_version", kRedisVersion},
-           {"redis_mode", scrape.node.cluster() == nullptr ? "standalone" : "cluster"},
+           {"redis_mode", scrape.node.runtime.cluster() == nullptr ? "standalone" : "cluster"},
            {"os", host.os},
            {"maxmemory_policy", policy},
-           {"tcp_port", std::to_string(client_port(node.values()))},
-           {"run_id", node.run_id()},
+           {"tcp_port", std::to_string(client_port(node.runtime.values()))},
+           {"run_id", node.runtime.run_id()},
            {"process_id", std::to_string(host.pid)}},
           1);
 }
@@ -39,7 +41,7 @@ void write_node(const Scrape& scrape, MetricWriter& out) {
 
 // Only the node that holds the link reports it: the others do not know its state.
 void write_source_link(const Scrape& scrape, MetricWriter& out) {
-  const Replicaof& replica = scrape.node.replica();
+  const Replicaof& replica = scrape.node.replicaof;
   if (!replica.keeps_link()) return;
   const HostPort& source = replica.source_address();
   out.add({{"master_host", source.host}, {"master_port", std::to_string(source.port)}},
@@ -53,7 +55,7 @@ double connected_replica_nodes(const Scrape& scrape) {
 }
 
 void write_certificate_expiries(const Scrape& scrape, MetricWriter& out) {
-  for (const CertificateExpiry& expiry : scrape.node.edge().certificate_expiries()) {
+  for (const CertificateExpiry& expiry : scrape.node.runtime.edge().certificate_expiries()) {
     out.add({{"setting", expiry.setting}}, as_number(expiry.not_after_s));
   }
 }
@@ -63,9 +65,9 @@ void write_certificate_expiries(const Scrape& scrape, MetricWriter& out) {
 template <class Write>
 void for_each_command(const Scrape& scrape, const Write& write) {
   const std::vector<CommandStats>& all = scrape.stats.commands;
-  for (uint32_t index = 0; index < scrape.node.commands().size(); ++index) {
+  for (uint32_t index = 0; index < scrape.node.runtime.commands().size(); ++index) {
     if (all[index].calls == 0 && all[index].rejected == 0) continue;
-    write(scrape.node.commands().at(index).full_name, all[index]);
+    write(scrape.node.runtime.commands().at(index).full_name, all[index]);
   }
 }
 
@@ -153,13 +155,13 @@ constexpr auto kNodeMetrics = std::to_array<Metric>({
      .value = [](const Scrape& scrape) { return uptime_s(scrape); }},
     {.name = "redis_start_time_seconds",
      .help = "When the node was started, in Unix time.",
-     .value = [](const Scrape& scrape) { return as_number(scrape.node.started_at_s()); }},
+     .value = [](const Scrape& scrape) { return as_number(scrape.node.runtime.started_at_s()); }},
     {.name = "quoris_tls_certificate_expiry_timestamp_seconds",
      .help = "When the first certificate loaded from the setting's file expires, in Unix time.",
      .write = &write_certificate_expiries},
     {.name = "redis_loading_dump_file",
      .help = "Whether the node is loading its data.",
-     .value = [](const Scrape& scrape) { return as_number(scrape.node.is_loading()); }},
+     .value = [](const Scrape& scrape) { return as_number(scrape.node.storage.is_loading()); }},
     {.name = "redis_cpu_sys_seconds_total",
      .kind = MetricKind::counter,
      .help = "Processor time of the process within the system.",
@@ -182,17 +184,22 @@ constexpr auto kNodeMetrics = std::to_array<Metric>({
      .value = [](const Scrape& scrape) { return as_number(scrape.stats.turns); }},
     {.name = "redis_connected_clients",
      .help = "Clients that are connected.",
-     .value = [](const Scrape& scrape) { return as_number(scrape.node.clients().count()); }},
+     .value =
+         [](const Scrape& scrape) { return as_number(scrape.node.connections.clients().count()); }},
     {.name = "redis_blocked_clients",
      .help = "Clients that wait for a key, for copies or for the end of a pause.",
      .value =
-         [](const Scrape& scrape) { return as_number(scrape.node.clients().blocked_count()); }},
+         [](const Scrape& scrape) {
+           return as_number(scrape.node.connections.clients().blocked_count());
+         }},
     {.name = "redis_tracking_clients",
      .help = "Clients that keep values (CLIENT TRACKING).",
-     .value = [](const Scrape& scrape) { return as_number(scrape.node.tracking().clients()); }},
+     .value =
+         [](const Scrape& scrape) { return as_number(scrape.node.exec.tracking().clients()); }},
     {.name = "redis_max_clients",
      .help = "How many clients there may be (maxclients).",
-     .value = [](const Scrape& scrape) { return as_number(scrape.node.values().maxclients); }},
+     .value =
+         [](const Scrape& scrape) { return as_number(scrape.node.runtime.values().maxclients); }},
     {.name = "redis_connections_received_total",
      .kind = MetricKind::counter,
      .help = "Connections of clients that were accepted.",
@@ -231,13 +238,13 @@ constexpr auto kNodeMetrics = std::to_array<Metric>({
      .help = "Channels with subscribers.",
      .value =
          [](const Scrape& scrape) {
-           return as_number(scrape.node.pubsub().channels(PubSub::Kind::channel).size());
+           return as_number(scrape.node.exec.pubsub().channels(PubSub::Kind::channel).size());
          }},
     {.name = "redis_pubsub_patterns",
      .help = "Patterns with subscribers.",
      .value =
          [](const Scrape& scrape) {
-           return as_number(scrape.node.pubsub().channels(PubSub::Kind::pattern).size());
+           return as_number(scrape.node.exec.pubsub().channels(PubSub::Kind::pattern).size());
          }},
     {.name = "redis_acl_access_denied_auth_total",
      .kind = MetricKind::counter,
@@ -290,7 +297,9 @@ constexpr auto kNodeMetrics = std::to_array<Metric>({
     {.name = "redis_slowlog_length",
      .help = "Entries of the slow log.",
      .value =
-         [](const Scrape& scrape) { return as_number(scrape.node.slowlog().entries().size()); }},
+         [](const Scrape& scrape) {
+           return as_number(scrape.node.runtime.slowlog().entries().size());
+         }},
     {.name = "redis_db_keys",
      .help = "Keys. Of a node in a cluster: those that it is primary of.",
      .write = &write_keys},
@@ -319,12 +328,13 @@ constexpr auto kNodeMetrics = std::to_array<Metric>({
      .value = [](const Scrape& scrape) { return as_number(scrape.memory.used); }},
     {.name = "redis_memory_max_bytes",
      .help = "The limit of it (maxmemory); 0: none.",
-     .value = [](const Scrape& scrape) { return as_number(scrape.node.values().maxmemory); }},
+     .value =
+         [](const Scrape& scrape) { return as_number(scrape.node.runtime.values().maxmemory); }},
     {.name = "redis_total_system_memory_bytes",
      .help = "Physical memory of the machine.",
      .value =
          [](const Scrape& scrape) {
-           return as_number(scrape.node.host().facts().total_memory_bytes);
+           return as_number(scrape.node.runtime.host().facts().total_memory_bytes);
          }},
     {.name = "redis_memory_used_peak_bytes",
      .help = "The most memory that was in use.",
@@ -355,7 +365,8 @@ constexpr auto kNodeMetrics = std::to_array<Metric>({
      .write = &write_source_link},
     {.name = "redis_aof_enabled",
      .help = "Whether the log is on (appendonly).",
-     .value = [](const Scrape& scrape) { return as_number(scrape.node.values().appendonly); }},
+     .value =
+         [](const Scrape& scrape) { return as_number(scrape.node.runtime.values().appendonly); }},
     {.name = "redis_aof_last_write_status",
      .help = "Whether the log can be written: 1, or 0.",
      .value = [](const Scrape& scrape) { return as_number(!scrape.log.failed); }},

@@ -26,7 +26,7 @@ void write_metric_alias(Metric metric, const Scrape& scrape, MetricWriter& out) 
 
 }  // namespace
 
-std::string metrics_text(Node& node) {
+std::string metrics_text(Modules& node) {
   const Scrape scrape = scrape_node(node);
   std::string text;
   MetricWriter out(text);

@@ -3,40 +3,41 @@
 #include "cluster/member/member.h"
 #include "server/admin/cluster/failures.h"
 #include "server/admin/map/map_watch.h"
-#include "server/node/node.h"
+#include "server/admin/modules.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
 
-const std::string& shown_name(Node& node) {
-  return node.cluster() == nullptr ? node.node_id() : node.cluster()->name();
+const std::string& shown_name(Modules& node) {
+  return node.runtime.cluster() == nullptr ? node.runtime.node_id()
+                                           : node.runtime.cluster()->name();
 }
 
-bool hears_majority(Node& node) {
-  const member::Member* const cluster = node.cluster();
+bool hears_majority(Modules& node) {
+  const member::Member* const cluster = node.runtime.cluster();
   return cluster != nullptr && (cluster->has_lease() || cluster->is_held_back());
 }
 
-Histogram client_latency(Node& node) {
+Histogram client_latency(Modules& node) {
   Histogram all;
   const auto add = [&all](const std::unique_ptr<Histogram>& some) {
     if (some) all.add(*some);
   };
-  if (node.cluster() == nullptr) {
-    for (const CommandStats& command : node.stats().commands) add(command.latency);
+  if (node.runtime.cluster() == nullptr) {
+    for (const CommandStats& command : node.runtime.stats().commands) add(command.latency);
     return all;
   }
-  for (const LevelCounts::Ends& reads : node.stats().levels.reads) add(reads.latency);
-  for (const LevelCounts::Ends& writes : node.stats().levels.writes) add(writes.latency);
+  for (const LevelCounts::Ends& reads : node.runtime.stats().levels.reads) add(reads.latency);
+  for (const LevelCounts::Ends& writes : node.runtime.stats().levels.writes) add(writes.latency);
   return all;
 }
 
-ShownPlan present_plan(Node& node, const ClusterView& view) {
-  MoveWatch& watch = node.map_watch()->moves;
+ShownPlan present_plan(Modules& node, const ClusterView& view) {
+  MoveWatch& watch = node.map_watch->moves;
   ShownPlan shown{.plan = watch.plan(),
                   .moves = watch.figures(),
                   .details = details_of_members(node, view),
-                  .is_in_touch = node.cluster()->has_lease()};
+                  .is_in_touch = node.runtime.cluster()->has_lease()};
   for (size_t i = 0; i < view.shown.size(); ++i) {
     if (view.shown[i].state != member::ShownState::suspect) continue;
     shown.suspects.push_back(view.map().members[i].number);
@@ -45,9 +46,9 @@ ShownPlan present_plan(Node& node, const ClusterView& view) {
   return shown;
 }
 
-CopiesHere copies_here(Node& node) {
-  SharedData& shared = *node.shared_data();
-  const NodeNumber self = node.cluster()->number();
+CopiesHere copies_here(Modules& node) {
+  SharedData& shared = *node.shared_data;
+  const NodeNumber self = node.runtime.cluster()->number();
   CopiesHere copies;
   for (uint16_t i = 0; i < shared.partitions(); ++i) {
     copies.led += shared.is_led_here(DbIndex{i}) ? 1 : 0;

@@ -9,21 +9,21 @@
 
 namespace quoris::server {
 
-class Node;
+struct Modules;
 
 // By which others know the node.
-[[nodiscard]] const std::string& shown_name(Node& node);
+[[nodiscard]] const std::string& shown_name(Modules& node);
 
 // The node hears a majority of its cluster. False: it runs alone.
-[[nodiscard]] bool hears_majority(Node& node);
+[[nodiscard]] bool hears_majority(Modules& node);
 
 // How long clients have waited, in nanoseconds. In a cluster: for requests on data, from their
 // beginning until their answer may leave, copies and all. Of a node that runs alone: as long as
 // its commands ran.
-[[nodiscard]] Histogram client_latency(Node& node);
+[[nodiscard]] Histogram client_latency(Modules& node);
 
 // All that is to be done by the map as it is. REQUIRES: the node is a member, `view` is its own.
-[[nodiscard]] ShownPlan present_plan(Node& node, const ClusterView& view);
+[[nodiscard]] ShownPlan present_plan(Modules& node, const ClusterView& view);
 
 // Copies that this node has, or is given.
 struct CopiesHere {
@@ -33,6 +33,6 @@ struct CopiesHere {
 };
 
 // REQUIRES: the node shares data.
-[[nodiscard]] CopiesHere copies_here(Node& node);
+[[nodiscard]] CopiesHere copies_here(Modules& node);
 
 }  // namespace quoris::server

@@ -1,21 +1,21 @@
 #include "server/admin/monitoring/readiness.h"
 
 #include "cluster/member/member.h"
-#include "server/node/node.h"
+#include "server/admin/modules.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
 
-std::string_view why_not_ready(Node& node) {
-  if (node.is_stopping()) return "the server is stopping";
+std::string_view why_not_ready(Modules& node) {
+  if (node.runtime.is_stopping()) return "the server is stopping";
   // The start script in docs/kubernetes.yaml looks for these words.
-  if (node.is_newcomer()) return "this node has not joined a cluster yet";
-  if (node.formation_gate().is_closed()) return "the cluster is forming";
-  if (node.is_loading()) return "data is being loaded";
-  if (node.cluster() == nullptr) return {};
-  SharedData* const shared = node.shared_data();
+  if (node.runtime.is_newcomer()) return "this node has not joined a cluster yet";
+  if (node.runtime.formation_gate().is_closed()) return "the cluster is forming";
+  if (node.storage.is_loading()) return "data is being loaded";
+  if (node.runtime.cluster() == nullptr) return {};
+  SharedData* const shared = node.shared_data;
   if (shared != nullptr && shared->replication().is_ready()) return {};
-  if (!node.cluster()->has_lease()) return "this node hears no majority of its cluster";
+  if (!node.runtime.cluster()->has_lease()) return "this node hears no majority of its cluster";
   return shared == nullptr ? "" : "the replicas of this node are not in sync yet";
 }
 

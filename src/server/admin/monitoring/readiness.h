@@ -6,9 +6,9 @@
 
 namespace quoris::server {
 
-class Node;
+struct Modules;
 
 // Returns the reason why the node is not ready, or nothing if it is.
-[[nodiscard]] std::string_view why_not_ready(Node& node);
+[[nodiscard]] std::string_view why_not_ready(Modules& node);
 
 }  // namespace quoris::server

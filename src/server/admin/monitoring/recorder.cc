@@ -9,8 +9,8 @@
 #include "base/json_writer.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
+#include "server/admin/modules.h"
 #include "server/admin/monitoring/node_figures.h"
-#include "server/node/node.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
@@ -45,7 +45,7 @@ float remote_ops_per_s(const member::Member& cluster) {
 
 }  // namespace
 
-Recorder::Recorder(Node& node) : node_(node), samples_(kSamplesMax) {}
+Recorder::Recorder(Modules& node) : node_(node), samples_(kSamplesMax) {}
 
 void Recorder::tick(uint64_t now_ns) {
   now_ns_ = now_ns;
@@ -55,15 +55,15 @@ void Recorder::tick(uint64_t now_ns) {
   }
   const uint64_t interval_ns = now_ns - totals_->at_ns;
   const bool is_second_over = now_ns >= next_second_ns_;
-  const member::Member* const cluster = node_.cluster();
+  const member::Member* const cluster = node_.runtime.cluster();
   if (cluster != nullptr && cluster->is_member() &&
       (is_second_over || cluster->map().version != cluster_events_.map_version())) {
     observe_cluster();
   }
   if (is_second_over) {
     next_second_ns_ = now_ns + kNsPerSecond;
-    if (node_.shared_data() != nullptr) observe_replication();
-    const persistence::AppendLog* const log = node_.durability().log();
+    if (node_.shared_data != nullptr) observe_replication();
+    const persistence::AppendLog* const log = node_.storage.durability().log();
     const bool has_failed = log != nullptr && log->has_failed();
     if (std::exchange(has_log_failed_, has_failed) != has_failed && log != nullptr) {
       add_own_event(has_failed ? EventKind::log_failed : EventKind::log_recovered);
@@ -75,11 +75,11 @@ void Recorder::tick(uint64_t now_ns) {
 void Recorder::observe_cluster() {
   // Before its first lease a node replays old map changes, which are not events of the present.
   if (!cluster_events_.has_baseline() && !hears_majority(node_)) return;
-  cluster_events_.observe(node_.cluster()->view(), node_.now_ms(), log_);
+  cluster_events_.observe(node_.runtime.cluster()->view(), node_.runtime.now_ms(), log_);
 }
 
 void Recorder::observe_replication() {
-  const member::Replication& replication = node_.shared_data()->replication();
+  const member::Replication& replication = node_.shared_data->replication();
   uint64_t lag_us = lag_us_max_.value_or(0);
   for (const member::Followers& replicas : replication.followers()) {
     lag_us = std::max(lag_us, replicas.lag_us);
@@ -103,13 +103,14 @@ void Recorder::observe_replication() {
 }
 
 void Recorder::add_own_event(EventKind kind, uint64_t count) {
-  log_.add({.time_ms = node_.now_ms(), .kind = kind, .node = shown_name(node_), .count = count});
+  log_.add(
+      {.time_ms = node_.runtime.now_ms(), .kind = kind, .node = shown_name(node_), .count = count});
 }
 
 Recorder::Totals Recorder::read_totals() const {
   return {.at_ns = now_ns_,
-          .commands = node_.stats().commands_processed,
-          .errors = node_.stats().errors,
+          .commands = node_.runtime.stats().commands_processed,
+          .errors = node_.runtime.stats().errors,
           .latency = client_latency(node_)};
 }
 
@@ -124,7 +125,7 @@ void Recorder::take_sample() {
     return latency.count() == 0 ? kUnknownSample
                                 : sampled_ratio(latency.percentile(share), kNsPerUs);
   };
-  const member::Member* const cluster = node_.cluster();
+  const member::Member* const cluster = node_.runtime.cluster();
   samples_[samples_taken_++ % kSamplesMax] = {
       .at_ns = now.at_ns,
       .ops_per_s = ops,
@@ -132,7 +133,7 @@ void Recorder::take_sample() {
       .errors_per_s = static_cast<float>(counter_growth(before.errors, now.errors)) / seconds,
       .p50_us = percentile_us(50),
       .p99_us = percentile_us(99),
-      .memory = static_cast<float>(node_.counted_memory()),
+      .memory = static_cast<float>(node_.storage.counted_memory()),
       .lag_ms = lag_us_max_ ? sampled_ratio(*lag_us_max_, kUsPerMs) : kUnknownSample};
   lag_us_max_.reset();
 }
@@ -156,13 +157,13 @@ std::string Recorder::text() const {
   };
   out.begin_object();
   out.text("node", shown_name(node_));
-  out.number("time_ms", node_.now_ms());
+  out.number("time_ms", node_.runtime.now_ms());
   out.number("revision", revision());
   out.number("interval_s", kSampleSeconds);
   out.name("samples");
   out.begin_object();
   write_series("time_ms", [this](const Sample& sample) {
-    return node_.now_ms() - static_cast<int64_t>((now_ns_ - sample.at_ns) / kNsPerMs);
+    return node_.runtime.now_ms() - static_cast<int64_t>((now_ns_ - sample.at_ns) / kNsPerMs);
   });
   write_field("ops_per_s", &Sample::ops_per_s);
   write_field("cluster_ops_per_s", &Sample::cluster_ops_per_s);

@@ -17,7 +17,7 @@
 
 namespace quoris::server {
 
-class Node;
+struct Modules;
 
 class Recorder {
  public:
@@ -25,7 +25,7 @@ class Recorder {
   static constexpr size_t kSamplesMax = 3'600 / kSampleSeconds;
 
   // `node` outlives this.
-  explicit Recorder(Node& node);
+  explicit Recorder(Modules& node);
 
   // Called `hz` times a second with the monotonic time.
   void tick(uint64_t now_ns);
@@ -63,7 +63,7 @@ class Recorder {
   [[nodiscard]] Totals read_totals() const;
   void add_own_event(EventKind kind, uint64_t count = 0);
 
-  Node& node_;
+  Modules& node_;
   uint64_t now_ns_ = 0;
   uint64_t next_second_ns_ = 0;
 

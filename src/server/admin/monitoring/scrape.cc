@@ -1,14 +1,14 @@
 #include "server/admin/monitoring/scrape.h"
 
 #include "cluster/member/member.h"
-#include "server/node/node.h"
+#include "server/admin/modules.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
 namespace {
 
-void look_at_cluster(Node& node, Scrape& scrape) {
-  const member::Member* const cluster = node.cluster();
+void look_at_cluster(Modules& node, Scrape& scrape) {
+  const member::Member* const cluster = node.runtime.cluster();
   if (cluster == nullptr || !cluster->is_member()) return;
   scrape.is_member = true;
   scrape.view = cluster->view();
@@ -16,8 +16,8 @@ void look_at_cluster(Node& node, Scrape& scrape) {
   scrape.plan = present_plan(node, scrape.view);
   scrape.channel = cluster->channel();
   scrape.links = cluster->faults().links;
-  if (node.shared_data() == nullptr) return;
-  const member::Replication& replication = node.shared_data()->replication();
+  if (node.shared_data == nullptr) return;
+  const member::Replication& replication = node.shared_data->replication();
   scrape.copies = copies_here(node);
   scrape.data = replication.shown();
   scrape.followers = replication.followers();
@@ -30,12 +30,13 @@ std::string Scrape::name_of(NodeNumber member) const {
   return found == nullptr ? std::string() : found->name;
 }
 
-Scrape scrape_node(Node& node) {
-  Scrape scrape{.node = node, .stats = node.stats()};
+Scrape scrape_node(Modules& node) {
+  Scrape scrape{.node = node, .stats = node.runtime.stats()};
   scrape.memory = memory_figures(node);
-  if (node.durability().log() != nullptr) scrape.log = node.durability().log()->figures();
-  scrape.saving = node.durability().saving().figures();
-  scrape.cpu = node.host().cpu_usage();
+  if (node.storage.durability().log() != nullptr)
+    scrape.log = node.storage.durability().log()->figures();
+  scrape.saving = node.storage.durability().saving().figures();
+  scrape.cpu = node.runtime.host().cpu_usage();
   scrape.databases = shown_databases(node);
   look_at_cluster(node, scrape);
   return scrape;

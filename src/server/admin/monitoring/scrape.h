@@ -16,10 +16,10 @@
 
 namespace quoris::server {
 
-class Node;
+struct Modules;
 
 struct Scrape {
-  Node& node;
+  Modules& node;
   const NodeStats& stats;
   MemoryFigures memory{};
   persistence::LogFigures log{};
@@ -44,6 +44,6 @@ struct Scrape {
   [[nodiscard]] std::string name_of(NodeNumber member) const;
 };
 
-[[nodiscard]] Scrape scrape_node(Node& node);
+[[nodiscard]] Scrape scrape_node(Modules& node);
 
 }  // namespace quoris::server

@@ -10,10 +10,10 @@
 #include "cluster/member/member.h"
 #include "cluster/topology/wishes.h"
 #include "server/admin/cluster/failures.h"
-#include "server/admin/commands/admin_commands.h"
+#include "server/admin/modules.h"
 #include "server/admin/monitoring/node_figures.h"
 #include "server/admin/monitoring/recorder.h"
-#include "server/node/node.h"
+#include "server/exec/access_level.h"
 #include "server/routing/shared_data.h"
 #include "server/settings/versions.h"
 
@@ -27,7 +27,7 @@ constexpr size_t kCommandBytesMax = 512;
 
 // Whatever the whole report is made of, looked at once.
 struct Look {
-  Node& node;
+  Modules& node;
   Session* asker;  // null: see status_text()
   ClusterView view;
   ShownPlan plan;  // of a node that is no member: its details alone
@@ -40,11 +40,11 @@ struct Look {
 
   [[nodiscard]] bool may_run(std::initializer_list<std::string_view> words) const {
     return asker == nullptr ||
-           node.rights().may_run(asker->bound_by, {words.begin(), words.size()});
+           node.exec.rights().may_run(asker->bound_by, {words.begin(), words.size()});
   }
 };
 
-Look look_at(Node& node, Session* asker) {
+Look look_at(Modules& node, Session* asker) {
   Look look{.node = node,
             .asker = asker,
             .view = cluster_view(node),
@@ -57,7 +57,7 @@ Look look_at(Node& node, Session* asker) {
   } else {
     look.plan.details = details_of_members(node, look.view);
   }
-  if (node.cluster() != nullptr) look.faults = node.cluster()->faults();
+  if (node.runtime.cluster() != nullptr) look.faults = node.runtime.cluster()->faults();
   look.effects = effects_of_failures(look.view, look.plan.details);
   return look;
 }
@@ -97,7 +97,7 @@ void write_moves(const Look& look, JsonWriter& out) {
 
 void write_cluster(const Look& look, JsonWriter& out) {
   out.name("cluster");
-  if (look.node.cluster() == nullptr) return out.null();
+  if (look.node.runtime.cluster() == nullptr) return out.null();
   const topology::ClusterMap& map = look.map();
   out.begin_object();
   out.text("name", map.name);
@@ -113,9 +113,10 @@ void write_cluster(const Look& look, JsonWriter& out) {
   out.begin_array();
   for (const std::string& rule : look.faults.rules) out.text(rule);
   out.end_array();
-  out.boolean("may_fault", look.asker != nullptr &&
-                               is_allowed(look.node.values().enable_fault_command, *look.asker) &&
-                               look.may_run({"FAULT", "CLEAR"}));
+  out.boolean("may_fault",
+              look.asker != nullptr &&
+                  is_allowed(look.node.runtime.values().enable_fault_command, *look.asker) &&
+                  look.may_run({"FAULT", "CLEAR"}));
   out.end_object();
 }
 
@@ -160,7 +161,7 @@ void write_members(const Look& look, JsonWriter& out) {
 
 void write_partitions(const Look& look, JsonWriter& out) {
   out.name("partitions");
-  if (look.node.cluster() == nullptr) return out.null();
+  if (look.node.runtime.cluster() == nullptr) return out.null();
   out.begin_array();
   for (const topology::Partition& partition : look.map().partitions) {
     out.begin_array();
@@ -194,8 +195,8 @@ void write_levels(const LevelCounts& counts, JsonWriter& out) {
   out.number("uncertain", uncertain);
 }
 
-void write_latency(Node& node, JsonWriter& out) {
-  const Histogram latest = node.stats().recent_latency.latest(client_latency(node));
+void write_latency(Modules& node, JsonWriter& out) {
+  const Histogram latest = node.runtime.stats().recent_latency.latest(client_latency(node));
   const auto percentile = [&](double share) -> std::optional<double> {
     if (latest.count() == 0) return std::nullopt;
     return static_cast<double>(latest.percentile(share)) / kNsPerUs;
@@ -225,7 +226,7 @@ void write_lag(const Look& look, const member::Replication* replication, JsonWri
 }
 
 void write_upkeep(const Look& look, JsonWriter& out) {
-  SharedData* const shared = look.node.shared_data();
+  SharedData* const shared = look.node.shared_data;
   const member::Replication* const replication =
       shared == nullptr ? nullptr : &shared->replication();
   write_lag(look, replication, out);
@@ -238,27 +239,27 @@ void write_upkeep(const Look& look, JsonWriter& out) {
   out.number("keys_repaired", copies.total.keys_repaired);
 }
 
-void write_log(Node& node, JsonWriter& out) {
-  const Durability& durability = node.durability();
+void write_log(Modules& node, JsonWriter& out) {
+  const Durability& durability = node.storage.durability();
   const persistence::AppendLog* const log = durability.log();
   out.name("log");
   out.begin_object();
-  out.boolean("appendonly", node.values().appendonly);
-  out.text("fsync", format_setting(*find_setting("appendfsync"), node.values()));
+  out.boolean("appendonly", node.runtime.values().appendonly);
+  out.text("fsync", format_setting(*find_setting("appendfsync"), node.runtime.values()));
   out.boolean("last_write_ok", log == nullptr || !log->figures().failed);
   out.boolean("last_snapshot_ok", durability.saving().figures().last_was_good);
   out.end_object();
 }
 
 void write_figures(const Look& look, JsonWriter& out) {
-  Node& node = look.node;
-  const NodeStats& stats = node.stats();
+  Modules& node = look.node;
+  const NodeStats& stats = node.runtime.stats();
   out.name("stats");
   out.begin_object();
   out.number("ops_per_s", stats.ops_rate.per_second());
-  out.number("clients", node.clients().count());
-  out.number("memory", node.counted_memory());
-  out.number("maxmemory", node.values().maxmemory);
+  out.number("clients", node.connections.clients().count());
+  out.number("memory", node.storage.counted_memory());
+  out.number("maxmemory", node.runtime.values().maxmemory);
   out.number("evicted_keys", stats.keyspace.evicted);
   write_levels(stats.levels, out);
   write_latency(node, out);
@@ -284,7 +285,7 @@ void write_slow(const Look& look, JsonWriter& out) {
   out.name("slow");
   if (!look.may_run({"SLOWLOG", "GET"})) return out.null();
   out.begin_array();
-  const std::deque<SlowlogEntry>& entries = look.node.slowlog().entries();
+  const std::deque<SlowlogEntry>& entries = look.node.runtime.slowlog().entries();
   for (size_t i = 0; i < std::min(entries.size(), kSlowMax); ++i) {
     out.begin_object();
     out.number("time_s", entries[i].time_s);
@@ -301,8 +302,8 @@ void write_hot(const Look& look, JsonWriter& out) {
   out.name("hot");
   if (!look.may_run({"HOTKEYS"})) return out.null();
   out.begin_array();
-  const uint64_t now_ms = look.node.env().clock.monotonic_ns() / kNsPerMs;
-  for (const KeyUse& use : look.node.hot_keys().hottest(now_ms, kHotMax)) {
+  const uint64_t now_ms = look.node.runtime.env().clock.monotonic_ns() / kNsPerMs;
+  for (const KeyUse& use : look.node.runtime.hot_keys().hottest(now_ms, kHotMax)) {
     out.begin_object();
     out.text("key", use.key);
     out.number("per_s", static_cast<double>(use.total()) / kSecondsPerMinute);
@@ -313,22 +314,22 @@ void write_hot(const Look& look, JsonWriter& out) {
 
 }  // namespace
 
-std::string status_text(Node& node, Session* asker) {
+std::string status_text(Modules& node, Session* asker) {
   const Look look = look_at(node, asker);
   std::string text;
   JsonWriter out(text);
   out.begin_object();
   out.text("version", kQuorisVersion);
   out.text("node", shown_name(node));
-  out.number("time_ms", node.now_ms());
-  out.number("uptime_s", node.now_us() / 1'000'000 - node.started_at_s());
+  out.number("time_ms", node.runtime.now_ms());
+  out.number("uptime_s", node.runtime.now_us() / 1'000'000 - node.runtime.started_at_s());
   write_cluster(look, out);
   write_members(look, out);
   write_partitions(look, out);
   write_figures(look, out);
   write_slow(look, out);
   write_hot(look, out);
-  out.number("history_revision", node.recorder().revision());
+  out.number("history_revision", node.recorder->revision());
   out.end_object();
   return text;
 }

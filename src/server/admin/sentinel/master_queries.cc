@@ -3,8 +3,9 @@
 #include <utility>
 
 #include "base/units.h"
+#include "server/admin/cluster/cluster_admin.h"
+#include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
@@ -28,9 +29,10 @@ bool is_master_in_doubt(const ClusterView& view) {
 
 void reply_with_living_master(NodeContext& context, ViewReply write) {
   const ClusterView view = cluster_view_for(context.node(), context.session().stream());
-  SharedData* const shared = context.node().shared_data();
-  if (shared != nullptr && context.may_block() && shared->master_queries().should_delay(view)) {
-    return shared->master_queries().delay(context, std::move(write));
+  SharedData* const shared = context.node().shared_data;
+  if (shared != nullptr && context.may_block() &&
+      context.node().cluster_admin->master_queries().should_delay(view)) {
+    return context.node().cluster_admin->master_queries().delay(context, std::move(write));
   }
   write(context.reply(), view);
 }
@@ -40,17 +42,17 @@ bool MasterQueries::should_delay(const ClusterView& view) {
     doubt_since_ns_ = 0;
     return false;
   }
-  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  const uint64_t now_ns = node_.runtime.env().clock.monotonic_ns();
   if (doubt_since_ns_ == 0) doubt_since_ns_ = now_ns;
   // A node that is cut off will hear of no successor.
   return now_ns - doubt_since_ns_ < kMasterDoubtMaxNs &&
-         !node_.shared_data()->replication().is_cut_off();
+         !node_.shared_data->replication().is_cut_off();
 }
 
 void MasterQueries::delay(NodeContext& context, ViewReply write) {
   Session& session = context.session();
   delayed_.insert(session.id());
-  node_.clients().block(
+  node_.connections.clients().block(
       session, 0,
       [this, &session, write = std::move(write)](resp::ReplyWriter& reply, UnblockReason) {
         delayed_.erase(session.id());
@@ -65,8 +67,8 @@ void MasterQueries::check() {
   view.master = sole_master(node_);
   if (should_delay(view)) return;
   for (const SessionId id : std::exchange(delayed_, {})) {
-    Session* const session = node_.clients().find(id);
-    if (session != nullptr) node_.clients().unblock(*session, UnblockReason::ready);
+    Session* const session = node_.connections.clients().find(id);
+    if (session != nullptr) node_.connections.clients().unblock(*session, UnblockReason::ready);
   }
 }
 

@@ -26,7 +26,7 @@ void reply_with_living_master(NodeContext& context, ViewReply write);
 
 class MasterQueries {
  public:
-  explicit MasterQueries(Node& node) : node_(node) {}
+  explicit MasterQueries(Modules& node) : node_(node) {}
 
   // Returns true if a reply from this view should wait.
   [[nodiscard]] bool should_delay(const ClusterView& view);
@@ -38,7 +38,7 @@ class MasterQueries {
   void check();
 
  private:
-  Node& node_;
+  Modules& node_;
   uint64_t doubt_since_ns_ = 0;  // 0: no query has found the master in doubt since it was well
   std::set<SessionId> delayed_;
 };

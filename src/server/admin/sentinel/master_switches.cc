@@ -7,8 +7,8 @@
 #include "cluster/member/member.h"
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/cluster_views.h"
+#include "server/admin/modules.h"
 #include "server/admin/sentinel/sentinel_replies.h"
-#include "server/node/node.h"
 
 namespace quoris::server {
 namespace {
@@ -83,7 +83,7 @@ void MasterSwitches::tell_of_end() {
 
 void MasterSwitches::tell(const std::string& from, const std::string& to) {
   for (const std::string& name : master_names(cluster_.map())) {
-    node_.pubsub().deliver("+switch-master", fmt::format("{} {} {}", name, from, to));
+    node_.exec.pubsub().deliver("+switch-master", fmt::format("{} {} {}", name, from, to));
   }
 }
 

@@ -17,12 +17,12 @@ class Member;
 
 namespace quoris::server {
 
-class Node;
+struct Modules;
 
 class MasterSwitches {
  public:
   // Both outlive this.
-  MasterSwitches(Node& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
+  MasterSwitches(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
   // Announces the switches since the last call.
   void look();
@@ -41,7 +41,7 @@ class MasterSwitches {
   [[nodiscard]] const topology::Member* successor() const;
   void tell(const std::string& from, const std::string& to);
 
-  Node& node_;
+  Modules& node_;
   member::Member& cluster_;
   LogIndex seen_{0};
   std::map<NodeNumber, std::string> living_;  // by that map: host and port

@@ -9,10 +9,10 @@
 #include "command/errors.h"
 #include "command/help.h"
 #include "server/admin/cluster/cluster_commands.h"
+#include "server/admin/modules.h"
 #include "server/admin/sentinel/master_queries.h"
 #include "server/admin/sentinel/sentinel_replies.h"
 #include "server/exec/node_context.h"
-#include "server/node/node.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
@@ -20,7 +20,7 @@ namespace {
 
 // Nothing while nobody has let this node in.
 std::optional<ClusterView> members_view(NodeContext& context) {
-  const member::Member* cluster = context.node().cluster();
+  const member::Member* cluster = context.node().runtime.cluster();
   if (cluster == nullptr || !cluster->is_member()) return std::nullopt;
   return cluster_view_for(context.node(), context.session().stream());
 }
@@ -34,9 +34,9 @@ std::optional<ClusterView> named_view(NodeContext& context) {
 
 // A node names no master while it is cut off, or while its map is still the one from before its
 // restart. Clients then ask another node.
-bool knows_master(Node& node) {
-  if (node.shared_data() != nullptr && node.shared_data()->replication().is_cut_off()) return false;
-  return sole_master(node) == topology::kNoNode || has_current_map(*node.cluster());
+bool knows_master(Modules& node) {
+  if (node.shared_data != nullptr && node.shared_data->replication().is_cut_off()) return false;
+  return sole_master(node) == topology::kNoNode || has_current_map(*node.runtime.cluster());
 }
 
 void reply_named(NodeContext& context, void (*write)(resp::ReplyWriter&, const ClusterView&)) {
@@ -49,7 +49,7 @@ void reply_named(NodeContext& context, void (*write)(resp::ReplyWriter&, const C
 
 void handle_sentinel_get_master_address(NodeContext& context) {
   if (!named_view(context)) return context.reply().null_array();
-  Node& node = context.node();
+  Modules& node = context.node();
   reply_with_living_master(context, [&node](resp::ReplyWriter& reply, const ClusterView& view) {
     if (!knows_master(node)) return reply.null_array();
     write_master_address(reply, view);
@@ -58,7 +58,7 @@ void handle_sentinel_get_master_address(NodeContext& context) {
 
 void handle_sentinel_master(NodeContext& context) {
   if (!named_view(context)) return context.reply().error(command::errors::kNoSuchMaster);
-  Node& node = context.node();
+  Modules& node = context.node();
   const std::string name(context.argument(2));
   reply_with_living_master(context,
                            [&node, name](resp::ReplyWriter& reply, const ClusterView& view) {
@@ -68,7 +68,7 @@ void handle_sentinel_master(NodeContext& context) {
 
 void handle_sentinel_masters(NodeContext& context) {
   if (!members_view(context)) return context.reply().array(0);
-  Node& node = context.node();
+  Modules& node = context.node();
   reply_with_living_master(context, [&node](resp::ReplyWriter& reply, const ClusterView& view) {
     write_masters(reply, view, knows_master(node));
   });

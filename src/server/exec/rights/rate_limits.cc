@@ -6,12 +6,13 @@
 #include "base/units.h"
 #include "command/errors.h"
 #include "server/connection/session.h"
-#include "server/node/node.h"
+#include "server/exec/exec.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
 bool RateLimits::is_on() const {
-  const SettingValues& values = node_.values();
+  const SettingValues& values = runtime_.values();
   return values.rate_limit_node > 0 || values.rate_limit_address > 0 || values.rate_limit_user > 0;
 }
 
@@ -26,11 +27,11 @@ bool RateLimits::holds_for(const Session& session) const {
 
 std::string RateLimits::refusal(const Session& session, const command::Command& command) {
   if (!holds_for(session) || command.has(command::admin)) return {};
-  const SettingValues& values = node_.values();
+  const SettingValues& values = runtime_.values();
   const access::User& user = *session.user;
-  const uint64_t now_ns = node_.dispatcher().clock_ns();
+  const uint64_t now_ns = exec_.dispatcher().clock_ns();
   const std::string address = session.address();
-  const bool is_nobody = command.has(command::no_auth) || node_.rights().is_stranger(session);
+  const bool is_nobody = command.has(command::no_auth) || exec_.rights().is_stranger(session);
   const bool is_bound = is_bound_by_settings(user);
   const int64_t usual_rate = is_bound ? values.rate_limit_user : 0;
   const int64_t rate = user.rate() > 0 ? user.rate() : usual_rate;
@@ -53,7 +54,7 @@ std::string RateLimits::refusal(const Session& session, const command::Command& 
         std::max(wait_ns, limit.rate->wait_ns(now_ns, static_cast<uint64_t>(limit.per_second)));
   }
   if (wait_ns > 0) {
-    ++node_.stats().rate_limited;
+    ++runtime_.stats().rate_limited;
     return command::errors::rate_limited((wait_ns + kNsPerMs - 1) / kNsPerMs);
   }
   for (const Limit& limit : limits) {

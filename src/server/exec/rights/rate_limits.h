@@ -18,12 +18,13 @@
 
 namespace quoris::server {
 
-class Node;
+class Exec;
+class Runtime;
 class Session;
 
 class RateLimits {
  public:
-  explicit RateLimits(Node& node) : node_(node) {}
+  RateLimits(Runtime& runtime, Exec& exec) : runtime_(runtime), exec_(exec) {}
 
   // A setting limits requests.
   [[nodiscard]] bool is_on() const;
@@ -38,7 +39,8 @@ class RateLimits {
   // What the settings say holds for him.
   [[nodiscard]] bool is_bound_by_settings(const access::User& user) const;
 
-  Node& node_;
+  Runtime& runtime_;
+  Exec& exec_;
   access::Rate of_node_;
   access::Rates of_addresses_;
   access::Rates of_users_;

@@ -7,9 +7,11 @@
 
 #include "access/user_lines.h"
 #include "command/errors.h"
+#include "server/connection/connections.h"
 #include "server/connection/session.h"
 #include "server/exec/client_list.h"
-#include "server/node/node.h"
+#include "server/exec/exec.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
@@ -74,7 +76,12 @@ bool needs_rules(const command::Command& command) {
   return command.spec->group == command::CommandGroup::scripting || reads_unnamed_keys(command);
 }
 
-Rights::Rights(Node& node) : node_(node), nobody_("", rule_context()), rates_(node) {
+Rights::Rights(Runtime& runtime, Connections& connections, Exec& exec)
+    : runtime_(runtime),
+      connections_(connections),
+      exec_(exec),
+      nobody_("", rule_context()),
+      rates_(runtime, exec) {
   auto user = std::make_unique<User>(User::make_default(rule_context()));
   default_ = user.get();
   users_.emplace(User::kDefaultName, std::move(user));
@@ -84,7 +91,7 @@ void Rights::start() {
   access::RuleContext context = rule_context();
   context.skips_unknown = true;
   std::vector<User> users;
-  for (const std::string& line : node_.values().users) {
+  for (const std::string& line : runtime_.values().users) {
     auto user = access::user_of_line(line, context);
     QUORIS_ASSERT(user.has_value());  // load_users() has made the line
     users.push_back(std::move(user).value());
@@ -94,8 +101,8 @@ void Rights::start() {
 }
 
 access::RuleContext Rights::rule_context() const {
-  return {.commands = node_.commands(),
-          .opens_channels = node_.values().acl_pubsub_default == ChannelDefault::allchannels};
+  return {.commands = runtime_.commands(),
+          .opens_channels = runtime_.values().acl_pubsub_default == ChannelDefault::allchannels};
 }
 
 User Rights::plain_default() const {
@@ -107,10 +114,10 @@ User Rights::plain_default() const {
 void Rights::settings_changed() {
   if (rates_.is_on() != counts_requests_) {
     counts_requests_ = rates_.is_on();
-    for (Session* session : node_.clients().all()) bind(*session);
+    for (Session* session : connections_.clients().all()) bind(*session);
   }
-  if (node_.values().requirepass == password_) return;
-  password_ = node_.values().requirepass;
+  if (runtime_.values().requirepass == password_) return;
+  password_ = runtime_.values().requirepass;
   User changed = *default_;
   changed.set_password(password_);
   put(std::move(changed), nullptr);
@@ -127,7 +134,7 @@ void Rights::bind(Session& session) const {
 
 void Rights::change_levels(Session& session, const access::UserLevels& before) const {
   const access::UserLevels& own = session.user->levels();
-  const Consistency& usual = node_.values().consistency;
+  const Consistency& usual = runtime_.values().consistency;
   if (own.read || before.read) session.consistency.read = own.read.value_or(usual.read);
   if (own.write || before.write) session.consistency.write = own.write.value_or(usual.write);
 }
@@ -135,7 +142,7 @@ void Rights::change_levels(Session& session, const access::UserLevels& before) c
 void Rights::admit(Session& session) {
   session.user = default_;
   session.authenticated = default_->needs_no_login();
-  session.consistency = node_.values().consistency;
+  session.consistency = runtime_.values().consistency;
   change_levels(session, {});
   bind(session);
 }
@@ -144,7 +151,7 @@ bool Rights::log_in(Session& session, std::string_view name, std::string_view pa
                     std::string_view command) {
   const User* const user = find(name);
   if (user == nullptr || !user->may_log_in(password)) {
-    ++node_.stats().acl_denied_auth;
+    ++runtime_.stats().acl_denied_auth;
     note(session, session.in_multi() || session.in_exec() ? "multi" : "toplevel", "auth", command,
          name);
     return false;
@@ -160,7 +167,7 @@ bool Rights::log_in(Session& session, std::string_view name, std::string_view pa
 
 bool Rights::is_stranger(const Session& session) const {
   // The password may have been taken away since the client came.
-  return !session.authenticated && !default_->needs_no_login();
+  return !session.authenticated && needs_login();
 }
 
 // --- requests ------------------------------------------------------------------------------------
@@ -170,7 +177,7 @@ std::string Rights::refusal(const Caller& caller, Way way, const command::Comman
   if (caller.bound_by == nullptr) return {};
   const Verdict verdict = caller.bound_by->check(command, arguments);
   if (verdict.is_allowed()) return {};
-  ++count_of(node_.stats(), verdict.denial);
+  ++count_of(runtime_.stats(), verdict.denial);
   const bool is_command = verdict.denial == Denial::command;
   note(caller, name_of_way(way), name_of_denial(verdict.denial),
        is_command ? std::string_view(command.full_name) : arguments[verdict.argument],
@@ -184,20 +191,20 @@ void Rights::note(const Caller& caller, std::string_view context, std::string_vi
                   std::string_view object, std::string_view user) {
   Session* const session = caller.session();
   std::string client = session != nullptr
-                           ? client_line(node_, *session, running_command(*session))
+                           ? client_line(runtime_, exec_, *session, running_command(*session))
                            : fmt::format("addr={} name={}", caller.address(), caller.name());
   log_.note({.reason = reason,
              .context = context,
              .object = std::string(object.substr(0, access::DenialLog::kTextMax)),
              .user = std::string(user.substr(0, access::DenialLog::kTextMax)),
-             .changed_ms = node_.now_ms(),
+             .changed_ms = runtime_.now_ms(),
              .client = std::move(client)},
-            static_cast<size_t>(node_.values().acllog_max_len));
+            static_cast<size_t>(runtime_.values().acllog_max_len));
 }
 
 bool Rights::may_run(const User* user, Arguments words) const {
   if (user == nullptr) return true;
-  return user->check(*node_.commands().find_original_request(words), words).is_allowed();
+  return user->check(*runtime_.commands().find_original_request(words), words).is_allowed();
 }
 
 const User* Rights::rules_of(std::string_view name) const {
@@ -229,7 +236,7 @@ bool Rights::remove(std::string_view name, const Session* asker) {
   QUORIS_ASSERT(name != User::kDefaultName);
   const auto found = users_.find(name);
   if (found == users_.end()) return false;
-  for (Session* session : node_.clients().all()) {
+  for (Session* session : connections_.clients().all()) {
     if (session->user != found->second.get()) continue;
     session->user = default_;
     session->authenticated = false;
@@ -262,7 +269,7 @@ void Rights::begin_anew(std::vector<User> users) {
     const auto found = before.find(name);
     if (found != before.end() && found->second != user->describe()) others.insert(user.get());
   }
-  for (Session* session : node_.clients().all()) {
+  for (Session* session : connections_.clients().all()) {
     if (!session->closing() && others.contains(session->user)) close(*session, nullptr);
   }
 }
@@ -270,7 +277,7 @@ void Rights::begin_anew(std::vector<User> users) {
 // --- connections of a user whose rules have changed ----------------------------------------------
 
 void Rights::follow(const User& user, bool loses_channels, const Session* asker) {
-  for (Session* session : node_.clients().all()) {
+  for (Session* session : connections_.clients().all()) {
     if (session->user != &user) continue;
     bind(*session);
     if (holds_too_much(*session, loses_channels)) close(*session, asker);

@@ -25,7 +25,9 @@
 namespace quoris::server {
 
 class Caller;
-class Node;
+class Connections;
+class Exec;
+class Runtime;
 class Session;
 
 // The command reads keys that no argument names (SORT).
@@ -40,7 +42,7 @@ class Rights {
   using Arguments = std::span<const std::string_view>;
   using Users = std::map<std::string, std::unique_ptr<access::User>, std::less<>>;
 
-  explicit Rights(Node& node);
+  Rights(Runtime& runtime, Connections& connections, Exec& exec);
 
   // Takes over the users of the start. REQUIRES: there are no sessions yet.
   void start();
@@ -59,6 +61,8 @@ class Rights {
 
   // Nothing runs for the session before it has logged in.
   [[nodiscard]] bool is_stranger(const Session& session) const;
+
+  [[nodiscard]] bool needs_login() const { return !default_->needs_no_login(); }
 
   // Anybody can be the default user.
   [[nodiscard]] bool needs_no_password() const { return default_->needs_no_password(); }
@@ -119,7 +123,9 @@ class Rights {
   [[nodiscard]] bool holds_too_much(Session& session, bool loses_channels) const;
   void close(Session& session, const Session* asker);
 
-  Node& node_;
+  Runtime& runtime_;
+  Connections& connections_;
+  Exec& exec_;
   Users users_;
   access::User* default_;  // one of them
   access::User nobody_;

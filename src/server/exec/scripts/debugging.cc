@@ -8,8 +8,9 @@
 #include "base/units.h"
 #include "command/errors.h"
 #include "server/connection/session.h"
+#include "server/exec/exec.h"
 #include "server/exec/scripts/debug_client.h"
-#include "server/node/node.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
@@ -52,7 +53,7 @@ void Debugging::run(Session& session, std::string_view source, resp::ReplyWriter
   const std::unique_ptr<Dialog> dialog = session.stream().begin_dialog();
   if (dialog == nullptr) return refuse(session, reply, errors::kNoDebugHere);
   if (session.debugs_in_copy) {
-    const Result<bool> is_copy = node_.edge().begin_copy(session.stream());
+    const Result<bool> is_copy = runtime_.edge().begin_copy(session.stream());
     if (!is_copy) {
       return refuse(
           session, reply,
@@ -72,19 +73,19 @@ void Debugging::run(Session& session, std::string_view source, resp::ReplyWriter
 void Debugging::run_in_copy(Dialog& dialog, std::string_view source, resp::ReplyWriter& reply,
                             const std::function<void()>& run) noexcept {
   run_with(dialog, source, reply, run);
-  node_.edge().end_at_once();
+  runtime_.edge().end_at_once();
 }
 
 void Debugging::run_with(Dialog& dialog, std::string_view source, resp::ReplyWriter& reply,
                          const std::function<void()>& run) {
-  const auto threshold_ms = static_cast<uint64_t>(node_.values().busy_reply_threshold_ms);
-  DebugClient client({.clock = node_.env().clock,
+  const auto threshold_ms = static_cast<uint64_t>(runtime_.values().busy_reply_threshold_ms);
+  DebugClient client({.clock = runtime_.env().clock,
                       .overdue_ns = (threshold_ms == 0 ? kOverdueMs : threshold_ms) * kNsPerMs,
                       .wait_ms = is_in_copy_ ? kWaitInCopyMs : kWaitMs,
-                      .look_around = [this] { return node_.scripts().pause(); },
+                      .look_around = [this] { return exec_.scripts().pause(); },
                       .on_abandoned =
                           [this] {
-                            if (is_in_copy_) node_.edge().end_at_once();
+                            if (is_in_copy_) runtime_.edge().end_at_once();
                           }},
                      dialog);
   script::Debugger debugger(client, source);

@@ -20,12 +20,13 @@
 
 namespace quoris::server {
 
-class Node;
+class Exec;
+class Runtime;
 class Session;
 
 class Debugging {
  public:
-  explicit Debugging(Node& node) : node_(node) {}
+  Debugging(Runtime& runtime, Exec& exec) : runtime_(runtime), exec_(exec) {}
 
   // `run` runs the script, whose text is `source`, and writes to `reply`. REQUIRES: the session's
   // client debugs its scripts.
@@ -49,7 +50,8 @@ class Debugging {
   void run_with(Dialog& dialog, std::string_view source, resp::ReplyWriter& reply,
                 const std::function<void()>& run);
 
-  Node& node_;
+  Runtime& runtime_;
+  Exec& exec_;
   script::Debugger* debugger_ = nullptr;
   bool is_in_copy_ = false;
 };

@@ -10,10 +10,9 @@
 #include "rdb/payload.h"
 #include "rdb/value_reader.h"
 #include "rdb/value_writer.h"
-#include "server/admin/map/map_watch.h"
-#include "server/exec/node_context.h"
-#include "server/node/node.h"
+#include "server/runtime/runtime.h"
 #include "server/settings/versions.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
@@ -30,7 +29,8 @@ constexpr uint64_t kLoadMsMax = 500;
 // What a library can do while it loads.
 class LoadingHost final : public script::Host {
  public:
-  explicit LoadingHost(Node& node) : node_(node), began_ns_(node.env().clock.monotonic_ns()) {}
+  explicit LoadingHost(Runtime& runtime)
+      : runtime_(runtime), began_ns_(runtime.env().clock.monotonic_ns()) {}
 
   [[nodiscard]] std::string call(Arguments /*arguments*/, resp::ReplyWriter& /*reply*/) override {
     return std::string(errors::kNotInScript);
@@ -40,16 +40,18 @@ class LoadingHost final : public script::Host {
     return std::nullopt;
   }
 
-  void log(LogLevel level, std::string_view text) override { node_.log().write(level, "{}", text); }
+  void log(LogLevel level, std::string_view text) override {
+    runtime_.log().write(level, "{}", text);
+  }
 
   [[nodiscard]] int interrupt() override {
-    node_.breather().breathe();
-    const bool is_over = node_.env().clock.monotonic_ns() - began_ns_ > kLoadMsMax * kNsPerMs;
+    runtime_.breather().breathe();
+    const bool is_over = runtime_.env().clock.monotonic_ns() - began_ns_ > kLoadMsMax * kNsPerMs;
     return is_over ? 0 : kStepsMax;
   }
 
  private:
-  Node& node_;
+  Runtime& runtime_;
   uint64_t began_ns_;
 };
 
@@ -63,57 +65,50 @@ script::Libraries& Functions::libraries() {
 Result<std::shared_ptr<const script::Library>, std::string> Functions::add(script::LibrarySet& set,
                                                                            std::string_view code,
                                                                            bool replaces) {
-  LoadingHost host(node_);
-  return libraries().add(set, code, replaces, host, node_.values().script_memory_limit);
+  LoadingHost host(runtime_);
+  return libraries().add(set, code, replaces, host, runtime_.values().script_memory_limit);
 }
 
 // --- on disk -------------------------------------------------------------------------------------
 
 std::string Functions::path() const {
-  const persistence::DataDirectory* const directory = node_.durability().directory();
+  const persistence::DataDirectory* const directory = storage_.durability().directory();
   return directory == nullptr ? std::string()
                               : persistence::join(directory->path(), persistence::kFunctionsName);
 }
 
 void Functions::start() {
   if (path().empty()) return;
-  const Result<std::string> file = node_.edge().read_file(path());
-  if (node_.cluster() != nullptr) {
+  const Result<std::string> file = runtime_.edge().read_file(path());
+  if (runtime_.cluster() != nullptr) {
     if (!file) return;
-    return node_.log().write(LogLevel::warning,
-                             "the cluster doesn't have the functions that this node had alone: "
-                             "FUNCTION RESTORE takes {} as it is",
-                             path());
+    return runtime_.log().write(LogLevel::warning,
+                                "the cluster doesn't have the functions that this node had alone: "
+                                "FUNCTION RESTORE takes {} as it is",
+                                path());
   }
   if (!file) {
     if (file.error().code == Errc::not_found) return;
-    return node_.log().write(LogLevel::warning, "functions are missing: {}", file.error().message);
+    return runtime_.log().write(LogLevel::warning, "functions are missing: {}",
+                                file.error().message);
   }
   script::LibrarySet set;
   const std::string error = read(*file, set);
   if (error.empty()) return libraries().adopt(std::move(set));
   // The next FUNCTION LOAD writes the file anew.
   const std::string kept = path() + ".damaged";
-  const Status is_kept = node_.edge().replace_file(kept, *file);
-  node_.log().write(LogLevel::warning, "functions are missing, for {} is damaged ({}){}", path(),
-                    error, is_kept ? "; a copy is kept as " + kept : "");
+  const Status is_kept = runtime_.edge().replace_file(kept, *file);
+  runtime_.log().write(LogLevel::warning, "functions are missing, for {} is damaged ({}){}", path(),
+                       error, is_kept ? "; a copy is kept as " + kept : "");
 }
 
-void Functions::change(NodeContext& context, script::LibrarySet next,
-                       std::function<void(resp::ReplyWriter&)> reply) {
-  if (node_.cluster() != nullptr) {
-    return node_.map_watch()->functions.change(context, next, std::move(reply));
-  }
+Status Functions::replace(script::LibrarySet next) {
   if (!path().empty()) {
-    const Status is_kept = node_.edge().replace_file(path(), dump(next));
-    if (!is_kept) {
-      return context.reply().error("ERR nothing was changed: " + is_kept.error().message);
-    }
+    if (Status kept = runtime_.edge().replace_file(path(), dump(next)); !kept) return kept;
   }
   libraries().adopt(std::move(next));
-  ++node_.stats().keyspace.changes;
-  if (reply) return reply(context.reply());
-  context.reply().ok();
+  ++runtime_.stats().keyspace.changes;
+  return ok();
 }
 
 // --- payloads ------------------------------------------------------------------------------------

@@ -16,12 +16,12 @@
 
 namespace quoris::server {
 
-class Node;
-class NodeContext;
+class Runtime;
+class Storage;
 
 class Functions {
  public:
-  explicit Functions(Node& node) : node_(node) {}
+  Functions(Runtime& runtime, Storage& storage) : runtime_(runtime), storage_(storage) {}
 
   // Loads what the directory has. REQUIRES: the node's edge can read files.
   void start();
@@ -36,9 +36,8 @@ class Functions {
   [[nodiscard]] Result<std::shared_ptr<const script::Library>, std::string> add(
       script::LibrarySet& set, std::string_view code, bool replaces);
 
-  // Keeps the set and puts it in the place of the present one. Then `reply` answers; OK without it.
-  void change(NodeContext& context, script::LibrarySet next,
-              std::function<void(resp::ReplyWriter&)> reply = {});
+  // Keeps the set on disk and puts it in the place of the present one. REQUIRES: no cluster.
+  [[nodiscard]] Status replace(script::LibrarySet next);
 
   // --- FUNCTION DUMP and RESTORE ----------------------------------------------------------------
   [[nodiscard]] static std::string dump(const script::LibrarySet& set);
@@ -52,7 +51,8 @@ class Functions {
  private:
   [[nodiscard]] std::string path() const;
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
   std::unique_ptr<script::Libraries> libraries_;
 };
 

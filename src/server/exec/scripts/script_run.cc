@@ -8,9 +8,10 @@
 #include "cluster/member/member.h"
 #include "command/errors.h"
 #include "server/connection/session.h"
+#include "server/exec/exec.h"
 #include "server/exec/min_replicas.h"
-#include "server/node/node.h"
-#include "server/routing/shared_data.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
@@ -26,33 +27,36 @@ constexpr uint64_t kLookNs = 10 * kNsPerMs;
 
 }  // namespace
 
-ScriptRun::ScriptRun(Node& node, Session& session, const Caller& caller, Rules rules)
-    : node_(node),
+ScriptRun::ScriptRun(Runtime& runtime, Storage& storage, Exec& exec, Session& session,
+                     const Caller& caller, Rules rules)
+    : runtime_(runtime),
+      storage_(storage),
+      exec_(exec),
       session_(session),
       caller_(caller),
       rules_(rules),
-      began_ns_(node.dispatcher().clock_ns()),
+      began_ns_(exec.dispatcher().clock_ns()),
       breathed_ns_(began_ns_) {}
 
 ScriptRun::~ScriptRun() {
-  if (has_told_cluster_) node_.cluster()->busy().end_script();
+  if (has_told_cluster_) runtime_.cluster()->busy().end_script();
 }
 
 std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
-  const command::Command* const command = node_.commands().find_request(arguments);
+  const command::Command* const command = runtime_.commands().find_request(arguments);
   if (command == nullptr) return refuse(nullptr, std::string(errors::kUnknownInScript));
   if (!command->arity_fits(arguments.size())) {
     return refuse(command, std::string(errors::kWrongArityInScript));
   }
   // DEBUG's own check would take each script's call for one from this machine.
-  const bool is_allowed_debug = node_.scripts().may_debug && command->spec->name == "DEBUG" &&
-                                node_.values().enable_debug_command == AccessLevel::yes;
+  const bool is_allowed_debug = exec_.scripts().may_debug && command->spec->name == "DEBUG" &&
+                                runtime_.values().enable_debug_command == AccessLevel::yes;
   if (command->has(command::noscript) && !is_allowed_debug) {
     return refuse(command, std::string(errors::kNotInScript));
   }
   if (caller_.bound_by != nullptr) [[unlikely]] {
     std::string right =
-        node_.rights().refusal(caller_, Rights::Way::in_script, *command, arguments);
+        exec_.rights().refusal(caller_, Rights::Way::in_script, *command, arguments);
     if (!right.empty()) return refuse(command, std::move(right));
   }
   if (rules_.is_readonly && command->may_change_data()) {
@@ -66,57 +70,59 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
   has_written_ = has_written_ || command->has(command::write);
   session_.protocol = reply.protocol();
   const DbIndex db = session_.db;
-  node_.dispatcher().read_clock();  // the script's own time is not the command's
-  node_.dispatcher().call(session_, *command, arguments, {}, reply);
+  exec_.dispatcher().read_clock();  // the script's own time is not the command's
+  exec_.dispatcher().call(session_, *command, arguments, {}, reply);
   // There SELECT 0 means the only database, of which this is a part.
-  if (node_.cluster() != nullptr) session_.db = db;
+  if (runtime_.cluster() != nullptr) session_.db = db;
   return {};
 }
 
 std::string ScriptRun::state_against(const command::Command& command) const {
   if (has_written_ || !command.has(command::write)) return {};
   if (rules_.is_read_only_replica) return std::string(errors::kReadOnlyReplica);
-  if (node_.durability().refuses()) return node_.durability().refusal();
-  if (lacks_good_replicas(node_, session_.db)) return std::string(errors::kTooFewReplicas);
+  if (storage_.durability().refuses()) return storage_.durability().refusal();
+  if (lacks_good_replicas(runtime_, session_.db)) return std::string(errors::kTooFewReplicas);
   const bool may_grow = !command.has(command::denyoom) || rules_.may_pass_memory_limit;
-  if (!may_grow && node_.dispatcher().is_out_of_memory()) {
+  if (!may_grow && exec_.dispatcher().is_out_of_memory()) {
     return std::string(errors::kOutOfMemory);
   }
   return {};
 }
 
 bool ScriptRun::has_keys_elsewhere(const command::Command& command, Arguments arguments) const {
-  const SharedData* const shared = node_.shared_data();
-  if (shared == nullptr || shared->partitions() == 1) return false;
+  const member::Replication* const replication = runtime_.replication();
+  if (replication == nullptr || runtime_.partitions() == 1) return false;
   const auto keys = command::find_keys(command, arguments);
   return keys && std::ranges::any_of(*keys, [&](const command::FoundKey& key) {
-           return shared->database_of(arguments[key.position]) != session_.db;
+           return runtime_.database_of(arguments[key.position]) != session_.db;
          });
 }
 
 std::string ScriptRun::refuse(const command::Command* command, std::string error) {
-  if (command != nullptr) ++node_.stats().commands[command->index].rejected;
-  node_.count_error(std::string_view(error).substr(0, error.find(' ')));
+  if (command != nullptr) ++runtime_.stats().commands[command->index].rejected;
+  runtime_.count_error(std::string_view(error).substr(0, error.find(' ')));
   return error;
 }
 
 std::optional<bool> ScriptRun::may_call(Arguments arguments) {
-  const command::Command* const command = node_.commands().find_request(arguments);
+  const command::Command* const command = runtime_.commands().find_request(arguments);
   if (command == nullptr) return std::nullopt;
   return caller_.bound_by == nullptr || caller_.bound_by->check(*command, arguments).is_allowed();
 }
 
-void ScriptRun::log(LogLevel level, std::string_view text) { node_.log().write(level, "{}", text); }
+void ScriptRun::log(LogLevel level, std::string_view text) {
+  runtime_.log().write(level, "{}", text);
+}
 
 double ScriptRun::cpu_seconds() {
-  const CpuTime used = node_.host().cpu_usage().process;
+  const CpuTime used = runtime_.host().cpu_usage().process;
   return static_cast<double>(used.user_us + used.system_us) / static_cast<double>(kUsPerSecond);
 }
 
 // Steps that call slow functions are followed closely: the fewer of them fit between two breaths,
 // the fewer pass until the next call.
 int ScriptRun::interrupt() {
-  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   const uint64_t passed_ns = now_ns - breathed_ns_;
   if (passed_ns < kBreathNs) {
     steps_ = std::min(2 * steps_, kStepsMax);
@@ -127,44 +133,45 @@ int ScriptRun::interrupt() {
     steps_ = std::max(1, static_cast<int>(fitting));
   }
   look_around(now_ns);
-  breathed_ns_ = node_.env().clock.monotonic_ns();
+  breathed_ns_ = runtime_.env().clock.monotonic_ns();
   return is_killed_ ? 0 : steps_;
 }
 
 bool ScriptRun::pause() {
-  node_.refresh_time();  // it stands still between two lines, not for as long as a person thinks
-  look_around(node_.env().clock.monotonic_ns());
-  breathed_ns_ = node_.env().clock.monotonic_ns();
+  runtime_.refresh_time();  // it stands still between two lines, not for as long as a person thinks
+  look_around(runtime_.env().clock.monotonic_ns());
+  breathed_ns_ = runtime_.env().clock.monotonic_ns();
   return !is_killed_;
 }
 
 void ScriptRun::look_around(uint64_t now_ns) {
   if (rules_.is_alone) return;
-  const auto threshold_ms = static_cast<uint64_t>(node_.values().busy_reply_threshold_ms);
+  const auto threshold_ms = static_cast<uint64_t>(runtime_.values().busy_reply_threshold_ms);
   const uint64_t ran_ms = (now_ns - began_ns_) / kNsPerMs;
   const bool is_overdue = threshold_ms != 0 && ran_ms >= threshold_ms;
-  if (node_.cluster() != nullptr) {
+  if (runtime_.cluster() != nullptr) {
     tell_cluster(is_overdue ? std::optional(ran_ms - threshold_ms) : std::nullopt);
   }
-  node_.breather().breathe();
+  runtime_.breather().breathe();
   if (!is_overdue || now_ns < next_look_ns_) return;
   if (next_look_ns_ == 0) {
-    node_.log().write(LogLevel::warning,
-                      "a script has been running for {} ms: others are answered BUSY. SCRIPT KILL "
-                      "ends it if it has written nothing",
-                      ran_ms);
+    runtime_.log().write(
+        LogLevel::warning,
+        "a script has been running for {} ms: others are answered BUSY. SCRIPT KILL "
+        "ends it if it has written nothing",
+        ran_ms);
   }
-  node_.command_batches().serve_while_busy();
+  exec_.command_batches().serve_while_busy();
   // Looking at many clients takes its time, too: the script gets nine tenths.
-  const uint64_t took_ns = node_.env().clock.monotonic_ns() - now_ns;
+  const uint64_t took_ns = runtime_.env().clock.monotonic_ns() - now_ns;
   next_look_ns_ = now_ns + took_ns + std::max(kLookNs, 9 * took_ns);
-  if (is_killed_) node_.log().write(LogLevel::notice, "the script was ended by SCRIPT KILL");
+  if (is_killed_) runtime_.log().write(LogLevel::notice, "the script was ended by SCRIPT KILL");
 }
 
 void ScriptRun::tell_cluster(std::optional<uint64_t> overdue_ms) {
-  member::BusyNodes& busy = node_.cluster()->busy();
+  member::BusyNodes& busy = runtime_.cluster()->busy();
   has_told_cluster_ = true;
-  busy.note_script({.is_function = node_.scripts().running_function() != nullptr,
+  busy.note_script({.is_function = exec_.scripts().running_function() != nullptr,
                     .has_written = has_written_,
                     .is_past_threshold = overdue_ms.has_value()});
   if (busy.take_kill()) {
@@ -172,10 +179,10 @@ void ScriptRun::tell_cluster(std::optional<uint64_t> overdue_ms) {
     next_look_ns_ = 1;  // look_around() logs it now
   }
   // A script that has not written can be killed, which costs no failover.
-  const auto delay_ms = static_cast<uint64_t>(node_.values().busy_failover_delay_ms);
+  const auto delay_ms = static_cast<uint64_t>(runtime_.values().busy_failover_delay_ms);
   if (!has_written_ || delay_ms == 0 || overdue_ms.value_or(0) < delay_ms) return;
   if (!busy.fail_over()) return;
-  node_.log().write(
+  runtime_.log().write(
       LogLevel::warning,
       "the script has written and does not end: other nodes take over this node's "
       "partitions. SHUTDOWN NOSAVE ends the process and discards the script's writes");

@@ -13,8 +13,10 @@
 namespace quoris::server {
 
 class Caller;
-class Node;
+class Exec;
+class Runtime;
 class Session;
+class Storage;
 
 class ScriptRun final : public script::Host {
  public:
@@ -26,7 +28,8 @@ class ScriptRun final : public script::Host {
   };
 
   // `session`: for whom its commands run. `caller`: who runs the script, and whose rights hold.
-  ScriptRun(Node& node, Session& session, const Caller& caller, Rules rules);
+  ScriptRun(Runtime& runtime, Storage& storage, Exec& exec, Session& session, const Caller& caller,
+            Rules rules);
   ~ScriptRun() override;
   ScriptRun(const ScriptRun&) = delete;
   ScriptRun& operator=(const ScriptRun&) = delete;
@@ -56,7 +59,9 @@ class ScriptRun final : public script::Host {
   [[nodiscard]] bool has_keys_elsewhere(const command::Command& command, Arguments arguments) const;
   [[nodiscard]] std::string refuse(const command::Command* command, std::string error);
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
+  Exec& exec_;
   Session& session_;
   const Caller& caller_;
   Rules rules_;

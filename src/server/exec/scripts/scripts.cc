@@ -7,12 +7,14 @@
 #include "base/text.h"
 #include "command/errors.h"
 #include "script/shebang.h"
+#include "server/connection/connections.h"
 #include "server/connection/session.h"
+#include "server/exec/exec.h"
 #include "server/exec/min_replicas.h"
 #include "server/exec/scripts/script_run.h"
-#include "server/interop/replicaof/replicaof.h"
-#include "server/node/node.h"
+#include "server/runtime/runtime.h"
 #include "server/settings/versions.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
@@ -70,7 +72,12 @@ std::optional<size_t> count_keys(command::DataContext& context, std::string_view
 
 }  // namespace
 
-Scripts::Scripts(Node& node) : node_(node), debugging_(node) {}
+Scripts::Scripts(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec)
+    : runtime_(runtime),
+      storage_(storage),
+      connections_(connections),
+      exec_(exec),
+      debugging_(runtime, exec) {}
 
 Scripts::~Scripts() = default;
 
@@ -96,14 +103,14 @@ const script::Script* Scripts::find(command::DataContext& context,
 std::string Scripts::refusal(uint32_t flags, bool is_readonly, DbIndex db) {
   const auto has = [flags](uint32_t flag) { return (flags & flag) != 0; };
   if (!has(script::has_flags)) return {};
-  if (has(script::no_cluster) && node_.cluster() != nullptr) {
+  if (has(script::no_cluster) && runtime_.cluster() != nullptr) {
     return std::string(errors::kScriptNotInCluster);
   }
   if (has(script::no_writes)) return {};
-  if (node_.durability().refuses()) return node_.durability().refusal();
+  if (storage_.durability().refuses()) return storage_.durability().refusal();
   if (is_readonly) return std::string(errors::kScriptWrites);
-  if (lacks_good_replicas(node_, db)) return std::string(errors::kTooFewReplicas);
-  if (!has(script::allow_oom) && node_.dispatcher().is_out_of_memory()) {
+  if (lacks_good_replicas(runtime_, db)) return std::string(errors::kTooFewReplicas);
+  if (!has(script::allow_oom) && exec_.dispatcher().is_out_of_memory()) {
     return std::string(errors::kScriptNeedsMemory);
   }
   return {};
@@ -116,7 +123,8 @@ void Scripts::run_with(Caller& caller, command::DataContext& context, uint32_t f
   if (!refused.empty()) return context.reply().error(refused);
 
   if (!session_) {
-    session_ = std::make_unique<Session>(node_, SessionId{0}, std::make_unique<NobodysStream>());
+    session_ =
+        std::make_unique<Session>(connections_, SessionId{0}, std::make_unique<NobodysStream>());
     session_->trust();
     session_->set_in_exec(true);  // time stands still, and nothing waits
   }
@@ -125,17 +133,17 @@ void Scripts::run_with(Caller& caller, command::DataContext& context, uint32_t f
   session_->keeps_expired = caller.keeps_expired;
   session_->bound_by = caller.bound_by;
   session_->is_limited = caller.bound_by != nullptr;
-  ScriptRun host(node_, *session_, caller,
+  ScriptRun host(runtime_, storage_, exec_, *session_, caller,
                  {.is_readonly = is_readonly || (flags & script::no_writes) != 0,
                   .may_pass_memory_limit = (flags & script::allow_oom) != 0,
-                  .is_read_only_replica = node_.replica().refuses_writes_of(caller),
+                  .is_read_only_replica = runtime_.refuses_writes_of(caller),
                   .is_alone = debugging_.is_in_copy()});
   const auto arguments = context.arguments().subspan(kKeysAt);
   running_ = &host;
   running_keys_ = arguments.first(keys);
   run({.keys = running_keys_,
        .arguments = arguments.subspan(keys),
-       .memory_max = node_.values().script_memory_limit,
+       .memory_max = runtime_.values().script_memory_limit,
        .debugger = debugging_.debugger()},
       host);
   running_ = nullptr;
@@ -147,7 +155,7 @@ uint32_t Scripts::flags_with_script(const command::CommandSpec& spec,
                                     std::string_view named) const {
   uint32_t declared = 0;
   if (spec.name.starts_with("FCALL")) {
-    script::Libraries* const libraries = node_.functions().libraries_if_any();
+    script::Libraries* const libraries = exec_.functions().libraries_if_any();
     const script::Function* const found = libraries == nullptr ? nullptr : libraries->find(named);
     if (found != nullptr) declared = found->flags | script::has_flags;
   } else if (!spec.name.starts_with("EVALSHA")) {
@@ -165,7 +173,8 @@ uint32_t Scripts::flags_with_script(const command::CommandSpec& spec,
 }
 
 void Scripts::run(Caller& caller, command::DataContext& context, const command::ScriptCall& call) {
-  if (node_.clients().has_monitors()) node_.clients().feed_monitors(caller, context.arguments());
+  if (connections_.clients().has_monitors())
+    connections_.clients().feed_monitors(caller, context.arguments());
   if (call.is_function) return run_function(caller, context, call);
   if (call.by_sha1 && context.argument(1).size() != kSha1Size) {
     return context.reply().error(errors::kNoScript);
@@ -191,7 +200,7 @@ void Scripts::run_script(Caller& caller, command::DataContext& context,
 
 void Scripts::run_function(Caller& caller, command::DataContext& context,
                            const command::ScriptCall& call) {
-  script::Libraries* const libraries = node_.functions().libraries_if_any();
+  script::Libraries* const libraries = exec_.functions().libraries_if_any();
   const script::Function* const function =
       libraries == nullptr ? nullptr : libraries->find(context.argument(1));
   if (function == nullptr) return context.reply().error(errors::kNoFunction);
@@ -199,7 +208,7 @@ void Scripts::run_function(Caller& caller, command::DataContext& context,
   if (!keys) return;
   running_function_ = Running{.name = function->name,
                               .arguments = context.arguments(),
-                              .began_ns = node_.dispatcher().clock_ns()};
+                              .began_ns = exec_.dispatcher().clock_ns()};
   run_with(caller, context, function->flags, *keys, call.is_readonly,
            [&](const script::Engine::Call& given, script::Host& host) {
              libraries->run(*function, given, host, context.reply());

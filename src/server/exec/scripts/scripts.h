@@ -22,13 +22,16 @@
 namespace quoris::server {
 
 class Caller;
-class Node;
+class Connections;
+class Exec;
+class Runtime;
 class ScriptRun;
 class Session;
+class Storage;
 
 class Scripts {
  public:
-  explicit Scripts(Node& node);
+  Scripts(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec);
   ~Scripts();
   Scripts(const Scripts&) = delete;
   Scripts& operator=(const Scripts&) = delete;
@@ -108,7 +111,10 @@ class Scripts {
   void run_with(Caller& caller, command::DataContext& context, uint32_t flags, size_t keys,
                 bool is_readonly, const Run& run);
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
+  Connections& connections_;
+  Exec& exec_;
   std::unique_ptr<script::Engine> engine_;
   std::unique_ptr<Session> session_;  // for whom the scripts' commands run
   ScriptRun* running_ = nullptr;

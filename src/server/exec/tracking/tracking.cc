@@ -4,9 +4,12 @@
 #include <utility>
 
 #include "cluster/member/member.h"
+#include "cluster/member/replication.h"
+#include "server/connection/connections.h"
 #include "server/connection/session.h"
-#include "server/node/node.h"
-#include "server/routing/shared_data.h"
+#include "server/exec/exec.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
@@ -41,9 +44,9 @@ bool is_client_command(const command::Command* command) {
 
 void Tracking::listen() {
   if (std::exchange(is_on_, true)) return;
-  table_ = std::make_unique<TrackedKeys>(node_.store().db(DbIndex{0}).secret());
-  node_.outbox().add_listener(*this);
-  looked_at_ = node_.outbox().open_batch().size();
+  table_ = std::make_unique<TrackedKeys>(storage_.store().db(DbIndex{0}).secret());
+  storage_.outbox().add_listener(*this);
+  looked_at_ = storage_.outbox().open_batch().size();
 }
 
 void Tracking::enable(Session& session, const Options& options) {
@@ -59,14 +62,14 @@ void Tracking::enable(Session& session, const Options& options) {
   state.redirect = options.redirect;
   clients_.emplace(session.id(), &session);
   // The rest of its transaction counts.
-  if (node_.shared_data() == nullptr) current_ = &session;
+  if (runtime_.replication() == nullptr) current_ = &session;
   const auto add_prefix = [&](std::string_view prefix) {
     if (state.prefixes.emplace(prefix).second) broadcasts_.add(prefix, session.id());
   };
   if (options.is_broadcast && options.prefixes.empty()) add_prefix("");
   std::ranges::for_each(options.prefixes, add_prefix);
   // Messages to it are to stand in front of its own replies, never within one.
-  Session* const target = node_.clients().find(options.redirect);
+  Session* const target = connections_.clients().find(options.redirect);
   if (target != nullptr) target->make_subscriptions();
   follow_others();
 }
@@ -87,14 +90,9 @@ void Tracking::forget(Session& session) {
 }
 
 void Tracking::follow_others() {
-  SharedData* const shared = node_.shared_data();
-  if (shared == nullptr || !shared->has_begun()) return;
-  shared->replication().requests().follow_changes(!clients_.empty());
-}
-
-bool Tracking::may_number_clients() const {
-  SharedData* const shared = node_.shared_data();
-  return shared != nullptr && shared->replication().requests().is_told_by_all();
+  member::Replication* const replication = runtime_.replication();
+  if (replication == nullptr || !replication->has_begun()) return;
+  replication->requests().follow_changes(!clients_.empty());
 }
 
 // --- commands ------------------------------------------------------------------------------------
@@ -125,14 +123,14 @@ void Tracking::remember(SessionId reader, const command::Command& command, Argum
 }
 
 void Tracking::note_call(const command::Command& command, Arguments arguments) {
-  const bool is_in_script = node_.scripts().is_running();
-  look(node_.outbox().open_batch(), is_in_script);
+  const bool is_in_script = exec_.scripts().is_running();
+  look(storage_.outbox().open_batch(), is_in_script);
   const ClientTracking* const state = current_ == nullptr ? nullptr : current_->tracking();
   if (state == nullptr || !state->keeps_reads() || !command.has(command::readonly)) return;
   if (is_script(command)) return;  // what it has read was noted
   if (!is_in_script) return remember(current_->id(), command, arguments);
   // As in Redis, one read counts for all keys that the script was given.
-  for (const std::string_view key : node_.scripts().running_keys()) {
+  for (const std::string_view key : exec_.scripts().running_keys()) {
     table_->add(key, current_->id());
   }
 }
@@ -140,7 +138,8 @@ void Tracking::note_call(const command::Command& command, Arguments arguments) {
 // --- changes -------------------------------------------------------------------------------------
 
 member::Asker Tracking::own_client(SessionId id) const {
-  const NodeNumber self = node_.cluster() == nullptr ? NodeNumber{1} : node_.cluster()->number();
+  const NodeNumber self =
+      runtime_.cluster() == nullptr ? NodeNumber{1} : runtime_.cluster()->number();
   return {.node = self, .client = raw(id)};
 }
 
@@ -166,7 +165,7 @@ void Tracking::look(std::span<const store::Mutation> batch, bool is_by_script) {
   for (; looked_at_ < batch.size(); ++looked_at_) {
     const store::Mutation& mutation = batch[looked_at_];
     // Of a copy its primary tells.
-    if (!node_.owns(mutation.db) || mutation.kind == MutationKind::swap) continue;
+    if (!storage_.owns(mutation.db) || mutation.kind == MutationKind::swap) continue;
     if (mutation.kind == MutationKind::flush) {
       // FLUSHALL is one message, whatever it has emptied.
       const bool goes_on = flushed_ && mutation.db > *flushed_;
@@ -187,7 +186,7 @@ void Tracking::note_change(std::string_view key, const member::Asker& by,
                            const member::Asker& told_by) {
   if (broadcasts_.size() > 0 && broadcasts_.note(key, told_by)) {
     // So that a turn follows.
-    node_.replies().mark(*clients_.begin()->second);
+    connections_.replies().mark(*clients_.begin()->second);
   }
   tell_readers(key, by);
 }
@@ -203,21 +202,21 @@ void Tracking::tell_readers(std::string_view key, const member::Asker& by) {
 
 void Tracking::drop_all() {
   // In a cluster each partition is emptied by itself.
-  if (std::exchange(has_dropped_, true) && node_.shared_data() != nullptr) return;
+  if (std::exchange(has_dropped_, true) && runtime_.replication() != nullptr) return;
   table_->clear();
   for (const auto& [id, session] : clients_) tell(*session, std::nullopt);
 }
 
 // More of them the longer the table is too large, so that it gets smaller in any case.
 void Tracking::keep_limit() {
-  const auto keys_max = static_cast<size_t>(node_.values().tracking_table_max_keys);
+  const auto keys_max = static_cast<size_t>(runtime_.values().tracking_table_max_keys);
   if (keys_max == 0 || table_->keys() <= keys_max) {
     effort_ = 0;
     return;
   }
   ++effort_;
   for (size_t left = kForgottenAtOnce * effort_; left > 0 && table_->keys() > keys_max; --left) {
-    tell_readers(std::string(table_->any(node_.env().rng)), {});
+    tell_readers(std::string(table_->any(runtime_.env().rng)), {});
   }
 }
 
@@ -240,7 +239,7 @@ void Tracking::send_keys(Session& session, std::optional<std::string_view> keys)
   const ClientTracking* const state = session.tracking();
   if (state == nullptr || !state->is_on) return;
   const bool is_redirected = state->redirect != SessionId{0};
-  Session* const target = is_redirected ? node_.clients().find(state->redirect) : &session;
+  Session* const target = is_redirected ? connections_.clients().find(state->redirect) : &session;
   if (is_redirected && (target == nullptr || target->closing())) return tell_broken(session);
   if (target->closing()) return;
   const bool takes_push = target->protocol == resp::Protocol::resp3;
@@ -263,8 +262,8 @@ void Tracking::send_keys(Session& session, std::optional<std::string_view> keys)
     reply.set_protocol(std::min(session.protocol, target->protocol));
     reply.null();
   }
-  node_.replies().mark(*target);
-  if (out.size() >= Replies::kCheckBytes) node_.replies().check_limit(*target);
+  connections_.replies().mark(*target);
+  if (out.size() >= Replies::kCheckBytes) connections_.replies().check_limit(*target);
 }
 
 void Tracking::tell_broken(Session& session) {
@@ -274,7 +273,7 @@ void Tracking::tell_broken(Session& session) {
   reply.push(2);
   reply.bulk("tracking-redir-broken");
   reply.integer(static_cast<int64_t>(raw(session.tracking()->redirect)));
-  node_.replies().mark(session);
+  connections_.replies().mark(session);
 }
 
 // --- in a cluster --------------------------------------------------------------------------------
@@ -287,12 +286,12 @@ void Tracking::note_sent(Session& session, const command::Command& command, Argu
   remember(session.id(), command, arguments);
   const auto keys = command::find_keys(command, arguments);
   if (!keys) return;
-  SharedData& shared = *node_.shared_data();
-  const std::vector<topology::Partition>& partitions = node_.cluster()->map().partitions;
+
+  const std::vector<topology::Partition>& partitions = runtime_.cluster()->map().partitions;
   for (const command::FoundKey& key : *keys) {
     const std::string_view name = arguments[key.position];
-    const NodeNumber primary = partitions[raw(shared.database_of(name))].primary.node;
-    const bool is_told = shared.replication().requests().is_told_by(primary);
+    const NodeNumber primary = partitions[raw(runtime_.database_of(name))].primary.node;
+    const bool is_told = runtime_.replication()->requests().is_told_by(primary);
     if (!is_told) tell(session, name);
   }
 }
@@ -338,9 +337,9 @@ void Tracking::end_turn() {
 void Tracking::tick() {
   if (!is_on_) return;
   keep_limit();
-  if (known_ > 0 || node_.outbox().is_open()) return;
+  if (known_ > 0 || storage_.outbox().is_open()) return;
   // Nobody is left who could be told.
-  node_.outbox().remove_listener(*this);
+  storage_.outbox().remove_listener(*this);
   table_.reset();
   is_on_ = false;
 }

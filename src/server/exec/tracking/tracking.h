@@ -30,14 +30,18 @@
 
 namespace quoris::server {
 
-class Node;
+class Connections;
+class Exec;
+class Runtime;
 class Session;
+class Storage;
 
 class Tracking final : public store::BatchListener {
  public:
   using Arguments = std::span<const std::string_view>;
 
-  explicit Tracking(Node& node) : node_(node) {}
+  Tracking(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec)
+      : runtime_(runtime), storage_(storage), connections_(connections), exec_(exec) {}
 
   // Some client keeps values, or did until lately. While it is false, tracking costs a branch.
   [[nodiscard]] bool is_on() const { return is_on_; }
@@ -73,9 +77,6 @@ class Tracking final : public store::BatchListener {
   void note_sent(Session& session, const command::Command& command, Arguments arguments);
   // It was answered without the primary. REQUIRES: is_on().
   void note_unfollowed(Session& session, const command::Command& command, Arguments arguments);
-
-  // All other nodes understand requests that name their client by a number.
-  [[nodiscard]] bool may_number_clients() const;
 
   // A command of another node's client runs, who may want to hear nothing of its changes.
   void set_far_client(const member::Asker& client) { far_client_ = client; }
@@ -128,7 +129,10 @@ class Tracking final : public store::BatchListener {
   void send_keys(Session& session, std::optional<std::string_view> keys);
   void tell_broken(Session& session);
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
+  Connections& connections_;
+  Exec& exec_;
   bool is_on_ = false;
   Session* current_ = nullptr;  // whose own command runs
   member::Asker far_client_;

@@ -3,12 +3,14 @@
 #include <utility>
 
 #include "command/errors.h"
-#include "server/node/node.h"
+#include "server/connection/connections.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
-Job::Job(Node& node, Session& client) : node_(node), client_(client.id()) {
-  Clients& clients = node.clients();
+Job::Job(Runtime& runtime, Connections& connections, Session& client)
+    : runtime_(runtime), connections_(connections), client_(client.id()) {
+  Clients& clients = connections.clients();
   clients.block(client, 0, [reply = reply_](resp::ReplyWriter& writer, UnblockReason reason) {
     if (reason != UnblockReason::ready) return writer.error(command::errors::kUnblocked);
     writer.raw(*reply);
@@ -16,10 +18,10 @@ Job::Job(Node& node, Session& client) : node_(node), client_(client.id()) {
   client.blocked().is_for_work = true;
 }
 
-Job::~Job() { node_.env().timers.cancel(timer_); }
+Job::~Job() { runtime_.env().timers.cancel(timer_); }
 
 Session* Job::client() {
-  Session* const session = node_.clients().find(client_);
+  Session* const session = connections_.clients().find(client_);
   // What it waits with has the other one: it may have been unblocked, and wait for something else.
   const bool waits_for_this = reply_.use_count() > 1;
   return session != nullptr && waits_for_this && session->is_blocked() && !session->closing()
@@ -29,7 +31,7 @@ Session* Job::client() {
 
 void Job::ask(const std::string& commands, size_t count, std::function<void(Answers&)> on_answers) {
   InnerClient::Owner& self = *this;
-  if (!inner_) inner_ = std::make_unique<InnerClient>(node_, "errand", self);
+  if (!inner_) inner_ = std::make_unique<InnerClient>(runtime_, connections_, "errand", self);
   asked_ = count;
   answers_.clear();
   on_answers_ = std::move(on_answers);
@@ -50,8 +52,8 @@ void Job::on_reply(resp::Value&& reply) {
 void Job::on_gone() { finish("-ERR the connection within the node was closed\r\n"); }
 
 void Job::later(uint64_t delay_us, std::function<void()> what) {
-  node_.env().timers.cancel(timer_);
-  timer_ = node_.env().timers.schedule(delay_us, [this, what = std::move(what)] {
+  runtime_.env().timers.cancel(timer_);
+  timer_ = runtime_.env().timers.schedule(delay_us, [this, what = std::move(what)] {
     if (!is_over_) what();
   });
 }
@@ -59,7 +61,8 @@ void Job::later(uint64_t delay_us, std::function<void()> what) {
 void Job::finish(const std::string& reply) {
   if (std::exchange(is_over_, true)) return;
   *reply_ = reply;
-  if (Session* const session = client()) node_.clients().unblock(*session, UnblockReason::ready);
+  if (Session* const session = client())
+    connections_.clients().unblock(*session, UnblockReason::ready);
 }
 
 }  // namespace quoris::server

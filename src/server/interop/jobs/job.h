@@ -15,13 +15,14 @@
 
 namespace quoris::server {
 
-class Node;
+class Connections;
+class Runtime;
 class Session;
 
 class Job : protected InnerClient::Owner {
  public:
   // The client waits from now on. REQUIRES: NodeContext::may_block().
-  Job(Node& node, Session& client);
+  Job(Runtime& runtime, Connections& connections, Session& client);
   ~Job() override;
   Job(const Job&) = delete;
   Job& operator=(const Job&) = delete;
@@ -29,7 +30,9 @@ class Job : protected InnerClient::Owner {
   [[nodiscard]] bool is_over() const { return is_over_; }
 
  protected:
-  [[nodiscard]] Node& node() { return node_; }
+  [[nodiscard]] Runtime& runtime() { return runtime_; }
+
+  [[nodiscard]] Connections& connections() { return connections_; }
 
   // Null: it is gone.
   [[nodiscard]] Session* client();
@@ -52,7 +55,8 @@ class Job : protected InnerClient::Owner {
  private:
   void on_reply(resp::Value&& reply) override;
 
-  Node& node_;
+  Runtime& runtime_;
+  Connections& connections_;
   SessionId client_;
   std::unique_ptr<InnerClient> inner_;
   size_t asked_ = 0;

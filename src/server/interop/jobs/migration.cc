@@ -7,8 +7,9 @@
 
 #include "resp/refusals.h"
 #include "script/sha1.h"
+#include "server/connection/connections.h"
 #include "server/interop/replicaof/parcel.h"
-#include "server/node/node.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
@@ -29,8 +30,8 @@ void add_strings(Parcel& parcel, const std::vector<std::string>& words) {
 
 }  // namespace
 
-Migration::Migration(Node& node, Session& session, Options options)
-    : Job(node, session), options_(std::move(options)) {
+Migration::Migration(Runtime& runtime, Connections& connections, Session& session, Options options)
+    : Job(runtime, connections, session), options_(std::move(options)) {
   for (std::string& name : options_.keys) keys_.push_back({.name = std::move(name)});
   later(0, [this] { look(); });
 }
@@ -56,7 +57,7 @@ void Migration::send(Answers& answers) {
     const std::string_view error = resp::error_in(is_payload_error ? payload : expiry);
     if (!error.empty()) return finish(fmt::format("-{}\r\n", error));
     const int64_t expire_at_ms = expiry.integer;
-    const int64_t ttl_ms = expire_at_ms < 0 ? 0 : expire_at_ms - node().now_ms();
+    const int64_t ttl_ms = expire_at_ms < 0 ? 0 : expire_at_ms - runtime().now_ms();
     if (payload.kind != resp::Value::Kind::bulk || expire_at_ms < -1 || ttl_ms < 0) continue;
     std::vector<std::string> words{
         "RESTORE", keys_[i].name,
@@ -69,10 +70,10 @@ void Migration::send(Answers& answers) {
   }
   keys_ = std::move(found);
   if (keys_.empty()) return finish(round_ == 0 ? "+NOKEY\r\n" : "+OK\r\n");
-  Transport* const transport = node().edge().transport();
+  Transport* const transport = runtime().edge().transport();
   if (transport == nullptr) return finish("-IOERR there are no connections to other servers\r\n");
   target_ =
-      std::make_unique<OuterClient>(*transport, node().env().timers,
+      std::make_unique<OuterClient>(*transport, runtime().env().timers,
                                     OuterClient::Request{.to = options_.to,
                                                          .timeout_ms = options_.timeout_ms,
                                                          .commands = std::move(parcel.bytes),

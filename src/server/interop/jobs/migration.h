@@ -28,7 +28,7 @@ class Migration final : public Job {
     std::vector<std::string> keys;
   };
 
-  Migration(Node& node, Session& session, Options options);
+  Migration(Runtime& runtime, Connections& connections, Session& session, Options options);
 
  private:
   struct Key {

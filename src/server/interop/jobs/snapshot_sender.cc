@@ -8,9 +8,10 @@
 
 #include "rdb/payload.h"
 #include "resp/refusals.h"
+#include "server/connection/connections.h"
 #include "server/interop/replicaof/parcel.h"
-#include "server/node/node.h"
 #include "server/runtime/random_hex.h"
+#include "server/runtime/runtime.h"
 #include "server/settings/versions.h"
 
 namespace quoris::server {
@@ -26,8 +27,10 @@ constexpr int kFailuresMax = 150;
 
 }  // namespace
 
-SnapshotSender::SnapshotSender(Node& node, Session& session)
-    : Job(node, session), mark_(random_hex(node.env().rng, kMarkBytes)), file_(kRedisVersion) {
+SnapshotSender::SnapshotSender(Runtime& runtime, Connections& connections, Session& session)
+    : Job(runtime, connections, session),
+      mark_(random_hex(runtime.env().rng, kMarkBytes)),
+      file_(kRedisVersion) {
   later(0, [this] {
     send(fmt::format("$EOF:{}\r\n", mark_));
     go_on();
@@ -38,7 +41,7 @@ void SnapshotSender::send(std::string_view bytes) {
   Session* const session = client();
   if (session == nullptr) return finish({});
   session->out().append(bytes);
-  node().replies().mark(*session);
+  connections().replies().mark(*session);
 }
 
 void SnapshotSender::go_on() {
@@ -48,7 +51,7 @@ void SnapshotSender::go_on() {
   if (!keys_.empty()) return dump();
   if (!is_scanned_) return scan();
   is_scanned_ = false;
-  if (++db_ < databases_for_clients(node())) return scan();
+  if (++db_ < databases_for_clients(runtime())) return scan();
   end();
 }
 
@@ -65,7 +68,7 @@ bool SnapshotSender::are_good(const Answers& answers) {
     later(kRetryUs, [this] { go_on(); });
     return false;
   }
-  node().log().write(LogLevel::warning, "a client's snapshot can't be made: {}", error);
+  runtime().log().write(LogLevel::warning, "a client's snapshot can't be made: {}", error);
   if (Session* const session = client()) session->close_after_reply();
   finish({});
   return false;

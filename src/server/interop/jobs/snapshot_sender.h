@@ -18,7 +18,7 @@ class SnapshotSender final : public Job {
   static constexpr size_t kUnreadMax = size_t{8} << 20;
 
   // REQUIRES: session.takes_unknown_lengths.
-  SnapshotSender(Node& node, Session& session);
+  SnapshotSender(Runtime& runtime, Connections& connections, Session& session);
 
  private:
   // Without an end mark, and with nothing else in what it takes for a dump.

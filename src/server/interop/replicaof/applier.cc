@@ -6,8 +6,10 @@
 #include <utility>
 
 #include "resp/refusals.h"
+#include "server/connection/connections.h"
+#include "server/exec/link_gate.h"
 #include "server/interop/replicaof/repeats.h"
-#include "server/node/node.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
@@ -18,13 +20,15 @@ constexpr uint64_t kPauseMaxUs = 2'000'000;
 
 }  // namespace
 
-Applier::Applier(Node& node, std::string address, LinkSequencer* sequencer, Events events)
-    : node_(node),
+Applier::Applier(Runtime& runtime, Connections& connections, std::string address,
+                 LinkSequencer* sequencer, Events events)
+    : runtime_(runtime),
+      connections_(connections),
       address_(std::move(address)),
       sequencer_(sequencer),
       events_(std::move(events)) {}
 
-Applier::~Applier() { node_.env().timers.cancel(timer_); }
+Applier::~Applier() { runtime_.env().timers.cancel(timer_); }
 
 void Applier::add(Parcel parcel) {
   bytes_ += parcel.bytes.size();
@@ -40,7 +44,7 @@ void Applier::flush() {
   if (is_pausing_ || answered_ > 0) return;
   if (sent_ < parcels_.size() && !client_) {
     InnerClient::Owner& self = *this;
-    client_ = std::make_unique<InnerClient>(node_, address_, self, true);
+    client_ = std::make_unique<InnerClient>(runtime_, connections_, address_, self, true);
     client_db_ = DbIndex{0};
     if (sequencer_ != nullptr) sequencer_->begin_session(client_->session());
   }
@@ -110,7 +114,7 @@ void Applier::on_gone() {
 
 void Applier::wake(uint64_t delay_us) {
   if (timer_ != TimerId{0}) return;
-  timer_ = node_.env().timers.schedule(delay_us, [this] {
+  timer_ = runtime_.env().timers.schedule(delay_us, [this] {
     timer_ = TimerId{0};
     go_on();
   });
@@ -133,7 +137,7 @@ void Applier::try_again() {
       std::make_move_iterator(parcels_.begin() + static_cast<ptrdiff_t>(sent_)));
   parcels_.erase(parcels_.begin(), parcels_.begin() + static_cast<ptrdiff_t>(sent_));
   sent_ = answered_ = 0;
-  if (!keep_repeats(node_.commands(), tried, sequencer_ != nullptr))
+  if (!keep_repeats(runtime_.commands(), tried, sequencer_ != nullptr))
     return events_.on_lost(problem_);
   if (sequencer_ != nullptr) sequencer_->restart_chains();
   parcels_.insert(parcels_.begin(), std::make_move_iterator(tried.begin()),

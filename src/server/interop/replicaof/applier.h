@@ -24,7 +24,8 @@
 
 namespace quoris::server {
 
-class Node;
+class Connections;
+class Runtime;
 
 class Applier final : private InnerClient::Owner {
  public:
@@ -42,7 +43,8 @@ class Applier final : private InnerClient::Owner {
   };
 
   // `sequencer`: of a cluster's fenced link, else null. It outlives this.
-  Applier(Node& node, std::string address, LinkSequencer* sequencer, Events events);
+  Applier(Runtime& runtime, Connections& connections, std::string address, LinkSequencer* sequencer,
+          Events events);
   ~Applier() override;
   Applier(const Applier&) = delete;
   Applier& operator=(const Applier&) = delete;
@@ -77,7 +79,8 @@ class Applier final : private InnerClient::Owner {
   void go_on();
   void try_again();
 
-  Node& node_;
+  Runtime& runtime_;
+  Connections& connections_;
   std::string address_;
   LinkSequencer* sequencer_;
   Events events_;

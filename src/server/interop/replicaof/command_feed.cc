@@ -9,8 +9,7 @@
 #include "cluster/topology/slot.h"
 #include "command/args.h"
 #include "command/source_commands.h"
-#include "server/node/node.h"
-#include "server/routing/shared_data.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
@@ -47,7 +46,7 @@ void CommandFeed::begin(bool is_full_copy) {
 }
 
 bool CommandFeed::takes_database(uint64_t db, std::string_view key) {
-  if (db < databases_for_clients(node_)) return true;
+  if (db < databases_for_clients(runtime_)) return true;
   on_left_out_(fmt::format("something in database {}", db), key);
   return false;
 }
@@ -83,7 +82,7 @@ std::optional<Parcel> CommandFeed::take_translated(const command::Translation& t
   const bool was_open = is_open_;
   if (!was_open) open();
   for (const Words each : commands) {
-    note_slots(*node_.commands().find_original_request(each), each);
+    note_slots(*runtime_.commands().find_original_request(each), each);
     add_to_transaction(DbIndex{static_cast<uint16_t>(db_)}, each);
   }
   if (was_open && transaction_.bytes.size() < kTransactionMax) return std::nullopt;
@@ -92,7 +91,7 @@ std::optional<Parcel> CommandFeed::take_translated(const command::Translation& t
 
 std::optional<Parcel> CommandFeed::take_command(Words words) {
   const std::string_view key = words.size() > 1 ? words[1] : std::string_view();
-  const command::Command* const command = node_.commands().find_original_request(words);
+  const command::Command* const command = runtime_.commands().find_original_request(words);
   const std::string reason = reason_against(command, words);
   if (!reason.empty()) {
     on_left_out_(reason, key);
@@ -135,7 +134,7 @@ std::string CommandFeed::reason_against(const command::Command* command, Words w
   if (!command->may_change_data()) {
     return fmt::format("the command {}, which changes no data", name);
   }
-  if (node_.cluster() != nullptr && command->spec->routing == command::Routing::refused) {
+  if (runtime_.cluster() != nullptr && command->spec->routing == command::Routing::refused) {
     return fmt::format("the command {}, which a cluster doesn't have", name);
   }
   return {};
@@ -164,8 +163,8 @@ void CommandFeed::add_to_transaction(DbIndex db, Words words) {
 }
 
 void CommandFeed::note_slots(const command::Command& command, Words words) {
-  const SharedData* const shared = node_.shared_data();
-  if (shared == nullptr || shared->partitions() == 1 || lies_apart_) return;
+  const member::Replication* const replication = runtime_.replication();
+  if (replication == nullptr || runtime_.partitions() == 1 || lies_apart_) return;
   const auto keys = command::find_keys(command, words);
   if (!keys) return;
   for (const command::FoundKey& key : *keys) {

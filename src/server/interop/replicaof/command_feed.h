@@ -19,7 +19,7 @@ struct Translation;
 
 namespace quoris::server {
 
-class Node;
+class Runtime;
 
 class CommandFeed {
  public:
@@ -27,8 +27,8 @@ class CommandFeed {
   // `kind`: "the command XADD, which is unknown here"; `name`: a key's.
   using OnLeftOut = std::function<void(const std::string& kind, std::string_view name)>;
 
-  CommandFeed(Node& node, OnLeftOut on_left_out)
-      : node_(node), on_left_out_(std::move(on_left_out)) {}
+  CommandFeed(Runtime& runtime, OnLeftOut on_left_out)
+      : runtime_(runtime), on_left_out_(std::move(on_left_out)) {}
 
   // The next command. Gives a parcel where one is complete; it needs its place in the stream.
   [[nodiscard]] std::optional<Parcel> take(Words words);
@@ -59,7 +59,7 @@ class CommandFeed {
   [[nodiscard]] Parcel close();
   void note_slots(const command::Command& command, Words words);
 
-  Node& node_;
+  Runtime& runtime_;
   OnLeftOut on_left_out_;
   uint64_t db_ = 0;
   // The transaction at hand.

@@ -6,8 +6,9 @@
 #include <vector>
 
 #include "base/stream.h"
+#include "server/connection/connections.h"
 #include "server/connection/session.h"
-#include "server/node/node.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
@@ -71,13 +72,14 @@ class InnerClient::Pipe final : public Stream {
   std::string address_;
 };
 
-InnerClient::InnerClient(Node& node, std::string address, Owner& owner, bool is_source)
-    : node_(node), address_(std::move(address)), owner_(owner) {
+InnerClient::InnerClient(Runtime& runtime, Connections& connections, std::string address,
+                         Owner& owner, bool is_source)
+    : runtime_(runtime), connections_(connections), address_(std::move(address)), owner_(owner) {
   auto pipe = std::make_unique<Pipe>(*this);
   pipe_ = pipe.get();
-  session_ = &node_.clients().open(std::move(pipe));
+  session_ = &connections_.clients().open(std::move(pipe));
   session_->trust();
-  session_->consistency = node_.values().consistency;  // whatever the default user's is
+  session_->consistency = runtime_.values().consistency;  // whatever the default user's is
   // At a lower level a write of the source could be lost, or become a hint that outlives the link.
   if (is_source) session_->consistency = {.read = Level::quorum, .write = Level::quorum};
   session_->no_evict = true;
@@ -87,7 +89,7 @@ InnerClient::InnerClient(Node& node, std::string address, Owner& owner, bool is_
 }
 
 InnerClient::~InnerClient() {
-  node_.env().timers.cancel(timer_);
+  runtime_.env().timers.cancel(timer_);
   if (pipe_ == nullptr) return;
   pipe_->forget_client();
   session_->close_now();
@@ -115,9 +117,9 @@ void InnerClient::flush() {
 void InnerClient::later(void (InnerClient::*what)()) {
   if (timer_ != TimerId{0}) {
     if (what == &InnerClient::flush) return;
-    node_.env().timers.cancel(timer_);
+    runtime_.env().timers.cancel(timer_);
   }
-  timer_ = node_.env().timers.schedule(0, [this, what] {
+  timer_ = runtime_.env().timers.schedule(0, [this, what] {
     timer_ = TimerId{0};
     (this->*what)();
   });

@@ -17,7 +17,8 @@
 
 namespace quoris::server {
 
-class Node;
+class Connections;
+class Runtime;
 class Session;
 
 class InnerClient {
@@ -32,7 +33,8 @@ class InnerClient {
 
   // `address`: as CLIENT LIST and MONITOR show the client. `is_source`: see Session. Both
   // references outlive this.
-  InnerClient(Node& node, std::string address, Owner& owner, bool is_source = false);
+  InnerClient(Runtime& runtime, Connections& connections, std::string address, Owner& owner,
+              bool is_source = false);
   ~InnerClient();
   InnerClient(const InnerClient&) = delete;
   InnerClient& operator=(const InnerClient&) = delete;
@@ -52,7 +54,8 @@ class InnerClient {
   void later(void (InnerClient::*what)());
   void end();
 
-  Node& node_;
+  Runtime& runtime_;
+  Connections& connections_;
   std::string address_;
   Owner& owner_;
   Pipe* pipe_ = nullptr;        // belongs to the session; null: that is gone

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/field_codec.h"
 #include "command/errors.h"
+#include "server/exec/link_gate.h"
 #include "server/interop/replicaof/repeats.h"
 #include "server/routing/far_request.h"
 

@@ -15,10 +15,10 @@ class RequestReader;
 
 namespace quoris::server {
 
-class Node;
+class Runtime;
 
 // As clients see them: a cluster has one.
-[[nodiscard]] size_t databases_for_clients(Node& node);
+[[nodiscard]] size_t databases_for_clients(Runtime& runtime);
 
 struct Parcel {
   DbIndex db{0};

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "base/text.h"
-#include "resp/refusals.h"
 #include "resp/request_reader.h"
+#include "server/exec/link_gate.h"
 
 namespace quoris::server {
 
@@ -21,9 +21,6 @@ constexpr std::string_view kRepeatable =
     " del exec expireat flushall flushdb function|load getdel hdel hgetdel hmset hpersist "
     "hpexpireat hset hsetnx lset mset multi persist pexpireat pfadd publish restore sadd select "
     "set setbit setnx setrange spublish srem unlink zrem zremrangebylex zremrangebyscore ";
-
-// What passes by itself for a client that can wait, beside what all of them may try again.
-constexpr auto kPassingToo = std::to_array<std::string_view>({"OOM", "BUSY", "MOVED"});
 
 bool is_repeatable(const command::Command& command, std::span<const std::string_view> words) {
   if (command.full_name == "zadd") {
@@ -63,21 +60,6 @@ Reach reach_of(const command::CommandTable& table, const Parcel& parcel) {
 }
 
 }  // namespace
-
-bool is_worth_another_try(std::string_view error) {
-  const std::string_view code = error.substr(0, error.find(' '));
-  return resp::passes(error) || std::ranges::find(kPassingToo, code) != kPassingToo.end();
-}
-
-std::string_view cause_of_error(std::string_view error) {
-  constexpr std::string_view kAborted = "EXECABORT Transaction discarded because of: ";
-  if (error.starts_with(kAborted)) error.remove_prefix(kAborted.size());
-  return error;
-}
-
-bool is_passing_refusal(std::string_view reply) {
-  return reply.starts_with('-') && is_worth_another_try(cause_of_error(reply.substr(1)));
-}
 
 bool keep_repeats(const command::CommandTable& table, std::deque<Parcel>& parcels,
                   bool is_deduplicated) {

@@ -19,13 +19,4 @@ namespace quoris::server {
 [[nodiscard]] bool keep_repeats(const command::CommandTable& table, std::deque<Parcel>& parcels,
                                 bool is_deduplicated = false);
 
-// The error in a reply says nothing of the command, and another try may do.
-[[nodiscard]] bool is_worth_another_try(std::string_view error);
-
-// Returns the error that made an EXEC fail; any other error as it is.
-[[nodiscard]] std::string_view cause_of_error(std::string_view error);
-
-// The reply, in RESP, is an error that is worth another try.
-[[nodiscard]] bool is_passing_refusal(std::string_view reply);
-
 }  // namespace quoris::server

@@ -13,10 +13,11 @@
 #include "cluster/member/member.h"
 #include "command/args.h"
 #include "rdb/payload.h"
-#include "server/admin/monitoring/info_sections.h"
+#include "server/connection/connections.h"
 #include "server/exec/link_gate.h"
-#include "server/node/node.h"
-#include "server/routing/shared_data.h"
+#include "server/runtime/runtime.h"
+#include "server/stats/info_writer.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
@@ -32,13 +33,13 @@ Replicaof::~Replicaof() = default;
 
 // --- what is to be copied ------------------------------------------------------------------------
 
-bool can_fence_links(Node& node) {
-  return node.shared_data() != nullptr && !node.cluster()->has_seen_first_release();
+bool can_fence_links(Runtime& runtime) {
+  return runtime.replication() != nullptr && !runtime.cluster()->has_seen_first_release();
 }
 
 std::optional<SourceSetting> Replicaof::wanted() const {
-  if (node_.cluster() != nullptr) return source_in(node_.cluster()->map());
-  const HostPort& address = node_.values().replicaof;
+  if (runtime_.cluster() != nullptr) return source_in(runtime_.cluster()->map());
+  const HostPort& address = runtime_.values().replicaof;
   if (address.host.empty()) return std::nullopt;
   return SourceSetting{.address = address};
 }
@@ -46,7 +47,7 @@ std::optional<SourceSetting> Replicaof::wanted() const {
 // After a restart the map may be stale, so the new process has to claim a fenced link first.
 bool Replicaof::keeps_link() const {
   if (!source_) return false;
-  const member::Member* const cluster = node_.cluster();
+  const member::Member* const cluster = runtime_.cluster();
   if (cluster == nullptr) return true;
   const bool is_this_life = !source_->is_fenced() || source_->boot == cluster->boot() ||
                             QUORIS_PLANTED("server: an ended link is not fenced");
@@ -54,8 +55,8 @@ bool Replicaof::keeps_link() const {
 }
 
 void Replicaof::look() {
-  if (node_.cluster() != nullptr) {
-    const LogIndex version = node_.cluster()->map().version;
+  if (runtime_.cluster() != nullptr) {
+    const LogIndex version = runtime_.cluster()->map().version;
     if (std::exchange(map_version_, version) == version) return;
   }
   std::optional<SourceSetting> now = wanted();
@@ -63,11 +64,11 @@ void Replicaof::look() {
   end();
   source_ = std::move(now);
   is_lost_ = false;
-  if (!keeps_link() || source_->is_fenced()) is_copying_ = false;
+  if (!keeps_link() || source_->is_fenced()) upstream_.is_copying = false;
   if (!source_) {
-    node_.log().write(LogLevel::notice, "this is no copy of another server any more");
+    runtime_.log().write(LogLevel::notice, "this is no copy of another server any more");
   } else if (source_->is_fenced()) {
-    node_.cluster()->exclude_first_release("a fenced REPLICAOF link");
+    runtime_.cluster()->exclude_first_release("a fenced REPLICAOF link");
   }
 }
 
@@ -77,8 +78,8 @@ void Replicaof::begin_turn() {
 }
 
 void Replicaof::claim_if_due() {
-  member::Member* const cluster = node_.cluster();
-  if (!source_ || is_claiming_ || !can_fence_links(node_) || !cluster->has_lease()) return;
+  member::Member* const cluster = runtime_.cluster();
+  if (!source_ || is_claiming_ || !can_fence_links(runtime_) || !cluster->has_lease()) return;
   if (source_->is_fenced() && keeps_link()) return;
   if (preferred_holder(cluster->map(), *source_) != cluster->number()) return;
   QUORIS_REACHED("server: a node takes over the link to a source");
@@ -89,8 +90,8 @@ void Replicaof::claim_if_due() {
 
 void Replicaof::tick() {
   look();
-  const bool is_serving = !node_.is_loading() && !node_.is_stopping() &&
-                          (generation() == 0 || node_.shared_data() != nullptr);
+  const bool is_serving = !storage_.is_loading() && !runtime_.is_stopping() &&
+                          (generation() == 0 || runtime_.replication() != nullptr);
   if (is_serving) claim_if_due();
   if (!is_serving || !keeps_link()) return end();
   if (sequencer_ && sequencer_->has_lost_writes()) copy_anew("a partition has lost writes");
@@ -99,9 +100,9 @@ void Replicaof::tick() {
   if (!applier_) begin(!was_lost);
   if (is_resuming_ && applier_->is_through()) resume();
   if (link_ && link_->state() == SourceLink::State::ended) link_.reset();
-  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   // Without a lease the map may be stale, and nothing stops the full copy of an unfenced link.
-  const bool is_current = node_.cluster() == nullptr || node_.cluster()->has_lease();
+  const bool is_current = runtime_.cluster() == nullptr || runtime_.cluster()->has_lease();
   if (!link_ && now_ns >= retry_ns_ && is_current && !is_resuming_) connect();
   if (!link_ || now_ns < told_ns_ + kNsPerSecond) return;
   told_ns_ = now_ns;
@@ -111,22 +112,14 @@ void Replicaof::tick() {
 
 // --- what clients may do -------------------------------------------------------------------------
 
-bool Replicaof::refuses_writes_of(const Caller& caller) const {
-  return is_active() && node_.values().replica_read_only && !caller.is_source;
-}
-
-bool Replicaof::is_partition_incomplete(const Caller& caller) const {
-  if (caller.is_source || QUORIS_PLANTED("server: readers see a full copy in progress")) {
-    return false;
-  }
-  // A node without a lease answers reads at ONE although its map may lack the source.
-  return (is_active() || !node_.cluster()->has_lease()) && is_within_full_copy(node_, caller.db);
-}
-
 // --- the link's session --------------------------------------------------------------------------
 
+member::Ended Replicaof::stamp(member::Command& request, member::Ended ended) {
+  if (!sequencer_->is_session(request.connection)) return ended;
+  return sequencer_->stamp(request, std::move(ended));
+}
+
 void Replicaof::end_command(const resp::ReplyWriter& reply) {
-  if (!sequencer_) return;
   sequencer_->end_command(reply.errors() > 0 ? std::optional(reply.last_error_code())
                                              : std::nullopt);
 }
@@ -144,11 +137,12 @@ void Replicaof::fence(topology::MapChange& change) const {
 
 void Replicaof::begin(bool may_resume) {
   if (source_->is_fenced()) {
-    sequencer_ = std::make_unique<LinkSequencer>(generation(), node_.shared_data()->partitions());
+    sequencer_ = std::make_unique<LinkSequencer>(generation(), runtime_.partitions());
+    upstream_.link = this;
   }
   const std::string address = format_host_port(source_->address);
   applier_ = std::make_unique<Applier>(
-      node_, address, sequencer_.get(),
+      runtime_, connections_, address, sequencer_.get(),
       Applier::Events{.on_progress =
                           [this] {
                             if (link_) link_->go_on();
@@ -162,18 +156,18 @@ void Replicaof::begin(bool may_resume) {
                                       parcel.first_words());
                           }});
   feed_ = std::make_unique<CommandFeed>(
-      node_, [this](const std::string& kind, std::string_view name) { leave_out(kind, name); });
+      runtime_, [this](const std::string& kind, std::string_view name) { leave_out(kind, name); });
   place_ = StreamPlace();
   left_out_ = LeftOut();
   pause_ns_ = retry_ns_ = down_since_ns_ = 0;
   is_resuming_ = sequencer_ && may_resume;
   if (is_resuming_) add_probe(LinkMarker());
   if (source_->generation != source_->origin) {
-    return node_.log().write(LogLevel::notice, "this node takes over the link to {}", address);
+    return runtime_.log().write(LogLevel::notice, "this node takes over the link to {}", address);
   }
-  node_.log().write(LogLevel::notice,
-                    "this becomes a copy of {}: all that is here is replaced by what that has",
-                    address);
+  runtime_.log().write(LogLevel::notice,
+                       "this becomes a copy of {}: all that is here is replaced by what that has",
+                       address);
 }
 
 // Continues behind what earlier links have applied since REPLICAOF, if the partitions agree.
@@ -213,58 +207,60 @@ void Replicaof::add_checkpoint() {
 void Replicaof::end() {
   link_.reset();
   applier_.reset();
+  upstream_.link = nullptr;
   sequencer_.reset();
   feed_.reset();
   parcel_.reset();
 }
 
 void Replicaof::connect() {
-  Transport* const transport = node_.edge().transport();
+  Transport* const transport = runtime_.edge().transport();
   if (transport == nullptr) {
     problem_ = "there are no connections to other servers";
     return;
   }
   SourceLink::Taker& self = *this;
-  link_ = std::make_unique<SourceLink>(node_, *transport,
+  link_ = std::make_unique<SourceLink>(runtime_, storage_, *transport,
                                        SourceLink::Options{.source = source_->address,
-                                                           .user = node_.values().masteruser,
-                                                           .password = node_.values().masterauth,
+                                                           .user = runtime_.values().masteruser,
+                                                           .password = runtime_.values().masterauth,
                                                            .from = place_},
                                        self);
 }
 
 // Called by the link, which goes with the next tick.
 void Replicaof::on_ended(const std::string& why) {
-  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   if (std::exchange(was_up_, false)) down_since_ns_ = now_ns;
   pause_ns_ = std::clamp(pause_ns_ * 2, kPauseNs, kPauseMaxNs);
   retry_ns_ = now_ns + pause_ns_;
   if (std::exchange(problem_, why) != why) {
-    node_.log().write(LogLevel::warning, "the link to {} is down, and is tried again: {}",
-                      format_host_port(source_->address), why);
+    runtime_.log().write(LogLevel::warning, "the link to {} is down, and is tried again: {}",
+                         format_host_port(source_->address), why);
   }
 }
 
 // Called by the applier, which goes with the next tick.
 void Replicaof::copy_anew(const std::string& why) {
   is_lost_ = true;
-  node_.log().write(LogLevel::warning,
-                    "all is copied anew from {}: nobody can tell what became of some writes ({})",
-                    format_host_port(source_->address), why);
+  runtime_.log().write(
+      LogLevel::warning,
+      "all is copied anew from {}: nobody can tell what became of some writes ({})",
+      format_host_port(source_->address), why);
 }
 
 // --- what comes over it --------------------------------------------------------------------------
 
 void Replicaof::begin_snapshot() {
-  node_.log().write(LogLevel::notice, "the keys of {} are on their way",
-                    format_host_port(source_->address));
+  runtime_.log().write(LogLevel::notice, "the keys of {} are on their way",
+                       format_host_port(source_->address));
   ++full_copies_;
   keys_ = 0;
   place_ = StreamPlace();
   feed_->begin(true);
   copy_ = {.generation = generation(), .number = full_copies_};
   checkpoint_ = LinkCheckpoint();
-  is_copying_ = !sequencer_;
+  upstream_.is_copying = !sequencer_;
   for (const auto& words : {std::array<std::string_view, 2>{"FLUSHALL", "ASYNC"},
                             std::array<std::string_view, 2>{"FUNCTION", "FLUSH"}}) {
     Parcel parcel;
@@ -293,7 +289,7 @@ void Replicaof::take_key(const rdb::FileKey& key) {
   payload += static_cast<char>(key.type);
   payload += key.bytes_of_value;
   rdb::append_footer(payload);
-  if (payload.size() > node_.data_settings().proto_max_bulk_len) {
+  if (payload.size() > storage_.data_settings().proto_max_bulk_len) {
     return leave_out("a value above proto-max-bulk-len", key.key);
   }
   const std::string expiry = std::to_string(key.expire_at_ms < 0 ? 0 : key.expire_at_ms);
@@ -312,12 +308,12 @@ void Replicaof::begin_stream(const StreamPlace& place, const rdb::FileStream* sn
   const std::string address = format_host_port(source_->address);
   if (snapshot != nullptr) {
     for (uint64_t i = 0; i < snapshot->notes_of_modules(); ++i) leave_out("a module's data", "");
-    node_.log().write(LogLevel::notice, "{} of {} were read{}: its changes follow",
-                      counted(keys_, "key"), address,
-                      left_out_.empty() ? "" : fmt::format(", NOT TAKEN: {}", left_out_.counts()));
+    runtime_.log().write(
+        LogLevel::notice, "{} of {} were read{}: its changes follow", counted(keys_, "key"),
+        address, left_out_.empty() ? "" : fmt::format(", NOT TAKEN: {}", left_out_.counts()));
     applier_->note_offset(place.offset);
     feed_->select_database(snapshot->stream_database());
-    is_copying_ = false;
+    upstream_.is_copying = false;
   } else {
     // The source has failed over. It vouches for the old stream up to the requested offset,
     // but an earlier link may have applied more of it.
@@ -326,7 +322,7 @@ void Replicaof::begin_stream(const StreamPlace& place, const rdb::FileStream* sn
       return copy_anew("the source has a new replication id");
     }
     feed_->begin(false);
-    node_.log().write(LogLevel::notice, "the link to {} goes on where it was", address);
+    runtime_.log().write(LogLevel::notice, "the link to {} goes on where it was", address);
   }
   place_ = place;
   pause_ns_ = 0;
@@ -355,9 +351,9 @@ void Replicaof::note_offset(uint64_t offset) {
 void Replicaof::leave_out(const std::string& kind, std::string_view name) {
   if (!left_out_.add(kind, name)) return;
   constexpr size_t kNameShown = 80;
-  node_.log().write(LogLevel::warning, "NOT TAKEN from {}: {}{}",
-                    format_host_port(source_->address), kind,
-                    name.empty() ? "" : ": " + quote_for_display(name.substr(0, kNameShown)));
+  runtime_.log().write(LogLevel::warning, "NOT TAKEN from {}: {}{}",
+                       format_host_port(source_->address), kind,
+                       name.empty() ? "" : ": " + quote_for_display(name.substr(0, kNameShown)));
 }
 
 // --- what is said of it --------------------------------------------------------------------------
@@ -369,7 +365,7 @@ bool Replicaof::is_up() const {
 
 void Replicaof::write_info(InfoWriter& out) const {
   using State = SourceLink::State;
-  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   const auto seconds_since = [now_ns](uint64_t then_ns) {
     return static_cast<int64_t>((now_ns - then_ns) / kNsPerSecond);
   };
@@ -399,13 +395,13 @@ void Replicaof::write_info(InfoWriter& out) const {
             down_since_ns_ == 0 ? -1 : seconds_since(down_since_ns_));
   }
   out.add("slave_priority", 0);  // a Sentinel of the source must never promote this node
-  out.add("slave_read_only", node_.values().replica_read_only ? 1 : 0);
+  out.add("slave_read_only", runtime_.values().replica_read_only ? 1 : 0);
   out.add("replica_announced", 1);
 }
 
 void Replicaof::write_more_info(InfoWriter& out) const {
   if (!keeps_link()) {
-    const topology::Member* const keeper = node_.cluster()->map().find(source_->holder);
+    const topology::Member* const keeper = runtime_.cluster()->map().find(source_->holder);
     return out.add("master_link_node", keeper == nullptr ? "?" : keeper->name);
   }
   out.add("master_link_problem",

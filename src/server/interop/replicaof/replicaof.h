@@ -30,22 +30,28 @@
 #include "server/interop/replicaof/link_sequencer.h"
 #include "server/interop/replicaof/source_link.h"
 #include "server/runtime/caller.h"
+#include "server/runtime/runtime.h"
 #include "server/runtime/source_setting.h"
 
 namespace quoris::server {
 
+class Connections;
 class InfoWriter;
-class Node;
+class Storage;
 
 inline constexpr std::string_view kAlreadyConnectedReply =
     "+OK Already connected to specified master\r\n";
 
 // The node's cluster can use a fenced link: it replicates its data, and no member is too old.
-[[nodiscard]] bool can_fence_links(Node& node);
+[[nodiscard]] bool can_fence_links(Runtime& runtime);
 
-class Replicaof final : private SourceLink::Taker {
+class Replicaof final : private SourceLink::Taker, private LinkStamper {
  public:
-  explicit Replicaof(Node& node) : node_(node) {}
+  Replicaof(Runtime& runtime, Storage& storage, Connections& connections)
+      : runtime_(runtime),
+        storage_(storage),
+        connections_(connections),
+        upstream_(runtime.upstream()) {}
 
   ~Replicaof() override;
   Replicaof(const Replicaof&) = delete;
@@ -57,20 +63,8 @@ class Replicaof final : private SourceLink::Taker {
   // The server; REQUIRES: is_active().
   [[nodiscard]] const HostPort& source() const { return source_->address; }
 
-  [[nodiscard]] bool refuses_writes_of(const Caller& caller) const;
-
   // The generation of the cluster's link; 0: there is none, or it is unfenced.
-  [[nodiscard]] uint64_t generation() const { return source_ ? source_->generation : 0; }
-
-  // The caller gets -LOADING, because this node is making a full copy over an unfenced link.
-  [[nodiscard]] bool hides_node_from(const Caller& caller) const {
-    return is_copying_ && !caller.is_source;
-  }
-
-  // The same because the caller's partition is in the middle of a full copy.
-  [[nodiscard]] bool hides_partition_from(const Caller& caller) const {
-    return (source_ || caller.keeps_expired) && is_partition_incomplete(caller);
-  }
+  [[nodiscard]] uint64_t generation() const { return upstream_.generation(); }
 
   // Looks at what the settings or the map say now. REQUIRES: no command on data runs.
   void look();
@@ -81,14 +75,13 @@ class Replicaof final : private SourceLink::Taker {
   // Runs `work` in the next begin_turn(): requests that it submits carry the newest map.
   void at_next_turn(std::function<void()> work) { deferred_.push_back(std::move(work)); }
 
-  // --- for the request path of the link's session
   // Returns null unless the connection is the session of a fenced link.
   [[nodiscard]] LinkSequencer* sequencer_of(uint64_t connection) {
     return sequencer_ && sequencer_->is_session(connection) ? sequencer_.get() : nullptr;
   }
 
-  // The session has executed or routed a command; `reply` has what this node answered itself.
-  void end_command(const resp::ReplyWriter& reply);
+  // --- for the request path of the link's session
+
   // Makes a change of the map that the session asks for depend on the link being current.
   void fence(topology::MapChange& change) const;
 
@@ -128,8 +121,11 @@ class Replicaof final : private SourceLink::Taker {
 
   void on_ended(const std::string& why) override;
 
+  // --- LinkStamper
+  [[nodiscard]] member::Ended stamp(member::Command& request, member::Ended ended) override;
+  void end_command(const resp::ReplyWriter& reply) override;
+
   [[nodiscard]] std::optional<SourceSetting> wanted() const;
-  [[nodiscard]] bool is_partition_incomplete(const Caller& caller) const;
   void claim_if_due();
   void begin(bool may_resume);
   void resume();
@@ -142,8 +138,11 @@ class Replicaof final : private SourceLink::Taker {
   void copy_anew(const std::string& why);
   void leave_out(const std::string& kind, std::string_view name);
 
-  Node& node_;
-  std::optional<SourceSetting> source_;
+  Runtime& runtime_;
+  Storage& storage_;
+  Connections& connections_;
+  Upstream& upstream_;
+  std::optional<SourceSetting>& source_ = upstream_.source;
   LogIndex map_version_{0};  // that source_ is from
   std::vector<std::function<void()>> deferred_;
   bool is_claiming_ = false;
@@ -159,7 +158,6 @@ class Replicaof final : private SourceLink::Taker {
   uint64_t snapshot_parcels_ = 0;
   LinkCheckpoint checkpoint_;  // the last one that was sent
   bool is_resuming_ = false;   // the partitions are being asked how far they are
-  bool is_copying_ = false;    // over an unfenced link
   LeftOut left_out_;
   uint64_t keys_ = 0;  // of the last snapshot
   uint64_t full_copies_ = 0;

@@ -9,8 +9,9 @@
 #include "base/units.h"
 #include "command/args.h"
 #include "resp/reply_writer.h"
-#include "server/node/node.h"
+#include "server/runtime/runtime.h"
 #include "server/settings/client_port.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
@@ -31,11 +32,13 @@ std::string shown_line(std::string_view line) {
 
 }  // namespace
 
-SourceLink::SourceLink(Node& node, Transport& transport, Options options, Taker& taker)
-    : node_(node),
+SourceLink::SourceLink(Runtime& runtime, Storage& storage, Transport& transport, Options options,
+                       Taker& taker)
+    : runtime_(runtime),
+      storage_(storage),
       options_(std::move(options)),
       taker_(taker),
-      heard_ns_(node.env().clock.monotonic_ns()) {
+      heard_ns_(runtime.env().clock.monotonic_ns()) {
   if (!options_.password.empty()) {
     std::vector<std::string> login{"AUTH", options_.password};
     if (!options_.user.empty()) login.insert(login.begin() + 1, options_.user);
@@ -44,7 +47,8 @@ SourceLink::SourceLink(Node& node, Transport& transport, Options options, Taker&
   greetings_.push_back({"PING"});
   // Only a node of a Redis Cluster answers with a number.
   greetings_.push_back({"CLUSTER", "COUNTKEYSINSLOT", "0"});
-  greetings_.push_back({"REPLCONF", "listening-port", std::to_string(client_port(node.values()))});
+  greetings_.push_back(
+      {"REPLCONF", "listening-port", std::to_string(client_port(runtime.values()))});
   greetings_.push_back({"REPLCONF", "capa", "eof", "capa", "psync2"});
   // Valkey writes its snapshot for this version. Without one it has no way to say when fields
   // expire, and breaks off. Redis answers with an error, which does no harm.
@@ -82,7 +86,7 @@ void SourceLink::say_next() {
 }
 
 void SourceLink::on_connected() {
-  heard_ns_ = node_.env().clock.monotonic_ns();
+  heard_ns_ = runtime_.env().clock.monotonic_ns();
   state_ = State::greeting;
   say_next();
 }
@@ -101,7 +105,7 @@ std::span<char> SourceLink::read_buffer() {
 }
 
 void SourceLink::on_read(size_t count) {
-  heard_ns_ = node_.env().clock.monotonic_ns();
+  heard_ns_ = runtime_.env().clock.monotonic_ns();
   std::string_view bytes(buffer_.data(), count);
   while (!bytes.empty() && state_ < State::snapshot) {
     const size_t end = bytes.find('\n');
@@ -133,7 +137,7 @@ void SourceLink::go_on() {
 void SourceLink::tick() {
   if (state_ == State::ended) return;
   // What we don't read can't be heard.
-  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   if (has_stopped_) heard_ns_ = now_ns;
   if (now_ns > heard_ns_ + kSilenceNs) return fail("nothing was heard for a minute");
   if (state_ == State::stream) return acknowledge();
@@ -200,7 +204,7 @@ void SourceLink::take_header(std::string_view line) {
     if (!size || *size == 0) return fail("it announces a snapshot with " + shown_line(line));
     progress_.total = *size;
   }
-  file_ = std::make_unique<rdb::FileStream>(node_.values().client_query_buffer_limit);
+  file_ = std::make_unique<rdb::FileStream>(runtime_.values().client_query_buffer_limit);
   state_ = State::snapshot;
 }
 
@@ -256,8 +260,8 @@ void SourceLink::begin_stream() {
 void SourceLink::take_stream(std::string_view bytes) {
   if (bytes.empty()) return;
   received_ += bytes.size();
-  const resp::RequestLimits limits{.bulk_max = node_.data_settings().proto_max_bulk_len,
-                                   .buffer_max = node_.values().client_query_buffer_limit};
+  const resp::RequestLimits limits{.bulk_max = storage_.data_settings().proto_max_bulk_len,
+                                   .buffer_max = runtime_.values().client_query_buffer_limit};
   if (reader_.feed(bytes, limits) == resp::ReadStatus::over_limit) {
     return fail("one of its commands is larger than client-query-buffer-limit allows");
   }

@@ -27,7 +27,8 @@
 
 namespace quoris::server {
 
-class Node;
+class Runtime;
+class Storage;
 
 // A place in a source's stream.
 struct StreamPlace {
@@ -67,7 +68,8 @@ class SourceLink final : private ConnectHandler {
     StreamPlace from;      // where to go on; without an id: from the beginning
   };
 
-  SourceLink(Node& node, Transport& transport, Options options, Taker& taker);
+  SourceLink(Runtime& runtime, Storage& storage, Transport& transport, Options options,
+             Taker& taker);
   SourceLink(const SourceLink&) = delete;
   SourceLink& operator=(const SourceLink&) = delete;
 
@@ -123,7 +125,8 @@ class SourceLink final : private ConnectHandler {
   void acknowledge();
   [[nodiscard]] bool wants_more() const;
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
   Options options_;
   Taker& taker_;
   std::unique_ptr<Stream> stream_;

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/admin/cluster/node_table.h"
+#include "server/stats/text_table.h"
 
 namespace quoris::server {
 

@@ -4,8 +4,9 @@
 
 #include "base/units.h"
 #include "cluster/member/member.h"
-#include "server/node/node.h"
-#include "server/routing/shared_data.h"
+#include "cluster/member/replication.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
@@ -21,7 +22,7 @@ constexpr unsigned kPatienceMax = 60;
 }  // namespace
 
 NodeNumber TracedRuns::self() const {
-  return node_.cluster() == nullptr ? NodeNumber{0} : node_.cluster()->number();
+  return runtime_.cluster() == nullptr ? NodeNumber{0} : runtime_.cluster()->number();
 }
 
 uint64_t TracedRuns::begin(NodeNumber asker, uint64_t trace,
@@ -33,7 +34,7 @@ uint64_t TracedRuns::begin(NodeNumber asker, uint64_t trace,
   run.partition = partition;
   // What this node sent itself came in this very turn.
   const bool is_own = partition && asker == self();
-  run.came_ns = is_own ? node_.env().clock.monotonic_ns() : node_.turn_began_ns();
+  run.came_ns = is_own ? runtime_.env().clock.monotonic_ns() : runtime_.turn_began_ns();
   run.report.trace = trace;
   run.report.partition = partition.value_or(PartitionIndex{0});
   run.report.steps.push_back({.event = TraceEvent::arrived, .node = self(), .at_us = 0});
@@ -43,7 +44,7 @@ uint64_t TracedRuns::begin(NodeNumber asker, uint64_t trace,
 }
 
 void TracedRuns::wait_for(uint64_t number) {
-  static_cast<void>(node_.env().timers.schedule(kPatienceUs, [this, number] {
+  static_cast<void>(runtime_.env().timers.schedule(kPatienceUs, [this, number] {
     const auto run = runs_.find(number);
     if (run == runs_.end()) return;
     const bool was_answered = std::exchange(run->second.was_answered, run->second.is_answered);
@@ -53,7 +54,7 @@ void TracedRuns::wait_for(uint64_t number) {
 }
 
 void TracedRuns::add(Run& run, TraceEvent event, NodeNumber node) {
-  const uint64_t now_ns = node_.env().clock.monotonic_ns();
+  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   run.report.steps.push_back(
       {.event = event, .node = node, .at_us = (now_ns - run.came_ns) / kNsPerUs});
 }
@@ -69,7 +70,7 @@ void TracedRuns::end(uint64_t number, bool has_changed) {
   ended_last_ = number;
   run.has_changed = has_changed;
   if (!has_changed || !run.partition) return;
-  const member::CopyHere copy = node_.shared_data()->replication().copy(*run.partition);
+  const member::CopyHere copy = runtime_.replication()->copy(*run.partition);
   run.change = copy.place.count;
   run.copies = copy.entry.replicas;
   std::erase(run.copies, self());
@@ -86,7 +87,7 @@ void TracedRuns::note_answered(uint64_t number) {
 
 void TracedRuns::end_turn() {
   for (auto& [number, run] : runs_) {
-    if (run.has_ended && !run.log_end) run.log_end = node_.durability().end_of_turn();
+    if (run.has_ended && !run.log_end) run.log_end = storage_.durability().end_of_turn();
   }
   look();
 }
@@ -102,9 +103,9 @@ void TracedRuns::look() {
 }
 
 void TracedRuns::look_at_log(Run& run) {
-  const Durability& durability = node_.durability();
+  const Durability& durability = storage_.durability();
   const persistence::AppendLog* const log = durability.log();
-  const bool is_logged = log != nullptr && node_.values().appendonly && run.has_changed;
+  const bool is_logged = log != nullptr && runtime_.values().appendonly && run.has_changed;
   if (is_logged && !run.is_written && log->written() >= *run.log_end) {
     run.is_written = true;
     add(run, TraceEvent::written);
@@ -122,7 +123,7 @@ void TracedRuns::look_at_log(Run& run) {
 
 void TracedRuns::look_at_copies(Run& run) {
   if (run.copies.empty()) return;
-  const member::Replication& replication = node_.shared_data()->replication();
+  const member::Replication& replication = *runtime_.replication();
   const member::CopyHere copy = replication.copy(*run.partition);
   if (!copy.is_led) return;
   std::erase_if(run.copies, [&](NodeNumber node) {
@@ -134,7 +135,7 @@ void TracedRuns::look_at_copies(Run& run) {
 }
 
 bool TracedRuns::is_complete(const Run& run) const {
-  const bool is_safe = !run.has_changed || node_.durability().acknowledged() >= *run.log_end;
+  const bool is_safe = !run.has_changed || storage_.durability().acknowledged() >= *run.log_end;
   return run.is_answered && is_safe && run.copies.empty();
 }
 

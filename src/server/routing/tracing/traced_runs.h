@@ -19,7 +19,8 @@
 
 namespace quoris::server {
 
-class Node;
+class Runtime;
+class Storage;
 
 class TracedRuns {
  public:
@@ -28,7 +29,8 @@ class TracedRuns {
   // Gets what was seen. `asker`: the node that has the client.
   using Ended = std::function<void(NodeNumber asker, TraceReport&& report)>;
 
-  TracedRuns(Node& node, Ended ended) : node_(node), ended_(std::move(ended)) {}
+  TracedRuns(Runtime& runtime, Storage& storage, Ended ended)
+      : runtime_(runtime), storage_(storage), ended_(std::move(ended)) {}
 
   // A request begins to run. `partition`: nothing on a node that runs alone. Returns the run's
   // number; 0: there are too many.
@@ -81,7 +83,8 @@ class TracedRuns {
   [[nodiscard]] bool is_complete(const Run& run) const;
   void finish(Runs::iterator run);
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
   Ended ended_;
   Runs runs_;
   uint64_t last_ = 0;

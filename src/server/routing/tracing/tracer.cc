@@ -7,10 +7,12 @@
 #include "base/field_codec.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
-#include "server/admin/cluster/node_table.h"
-#include "server/node/node.h"
+#include "cluster/member/replication.h"
+#include "server/connection/connections.h"
 #include "server/routing/far_request.h"
-#include "server/routing/shared_data.h"
+#include "server/runtime/runtime.h"
+#include "server/stats/text_table.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
@@ -22,7 +24,7 @@ constexpr uint64_t kReportTimeUs = 750'000;
 }  // namespace
 
 uint64_t Tracer::since(const Trace& trace) const {
-  return (node_.env().clock.monotonic_ns() - trace.came_ns) / kNsPerUs;
+  return (runtime_.env().clock.monotonic_ns() - trace.came_ns) / kNsPerUs;
 }
 
 void Tracer::begin(const Session& session) {
@@ -30,8 +32,8 @@ void Tracer::begin(const Session& session) {
   current_ = ++last_;
   Trace& trace = traces_[current_];
   trace.protocol = session.protocol;
-  trace.came_ns = node_.turn_began_ns();
-  if (node_.shared_data() == nullptr) {
+  trace.came_ns = runtime_.turn_began_ns();
+  if (runtime_.replication() == nullptr) {
     trace.run = runs_.begin(NodeNumber{0}, current_, std::nullopt);
   }
 }
@@ -42,8 +44,8 @@ void Tracer::end(SlotId slot) {
   trace.slot = slot;
   trace.has_slot = true;
   trace.ended_us = since(trace);
-  if (trace.run != 0) return runs_.end(trace.run, !node_.outbox().open_batch().empty());
-  if (node_.shared_data() != nullptr) return answer_if_complete(number);
+  if (trace.run != 0) return runs_.end(trace.run, !storage_.outbox().open_batch().empty());
+  if (runtime_.replication() != nullptr) return answer_if_complete(number);
   // There are too many.
   answer(trace, {});
   traces_.erase(number);
@@ -53,7 +55,7 @@ member::Ended Tracer::sent(member::Command& request, member::Ended ended) {
   Trace& trace = traces_.at(current_);
   const size_t part = trace.parts.size();
   trace.parts.push_back({.partition = request.partition,
-                         .to = node_.cluster()->map().find(request.partition)->primary.node,
+                         .to = runtime_.cluster()->map().find(request.partition)->primary.node,
                          .sent_us = since(trace),
                          .steps = {}});
   ++trace.open;
@@ -71,7 +73,7 @@ void Tracer::note_back(uint64_t number, size_t part) {
   Trace& trace = found->second;
   trace.parts[part].back_us = since(trace);
   if (--trace.open > 0) return;
-  static_cast<void>(node_.env().timers.schedule(kReportTimeUs, [this, number] {
+  static_cast<void>(runtime_.env().timers.schedule(kReportTimeUs, [this, number] {
     const auto late = traces_.find(number);
     if (late == traces_.end()) return;
     late->second.is_late = true;
@@ -82,7 +84,7 @@ void Tracer::note_back(uint64_t number, size_t part) {
 
 void Tracer::tell(NodeNumber asker, TraceReport&& report) {
   if (asker == NodeNumber{0}) return take(std::move(report));
-  member::Replication& replication = node_.shared_data()->replication();
+  member::Replication& replication = *runtime_.replication();
   replication.tell(
       asker, {.kind = member::Word::Kind::traced, .subject = {}, .text = encode_fields(report)});
   // What the turn has said may have left already.
@@ -114,12 +116,12 @@ void Tracer::answer_if_complete(uint64_t number) {
   if (!trace.has_slot || trace.open > 0) return;
   const auto has_report = [](const TracePart& part) { return !part.steps.empty(); };
   if (!trace.is_late && !std::ranges::all_of(trace.parts, has_report)) return;
-  const topology::ClusterMap& map = node_.cluster()->map();
+  const topology::ClusterMap& map = runtime_.cluster()->map();
   const auto name_of = [&map](NodeNumber node) {
     const topology::Member* const member = map.find(node);
     return member == nullptr ? std::to_string(raw(node)) : member->name;
   };
-  answer(trace, lines_of(trace.parts, node_.cluster()->number(), name_of, trace.ended_us));
+  answer(trace, lines_of(trace.parts, runtime_.cluster()->number(), name_of, trace.ended_us));
   traces_.erase(number);
 }
 
@@ -127,7 +129,7 @@ void Tracer::answer(const Trace& trace, const std::vector<std::string>& lines) {
   ByteChain bytes;
   resp::ReplyWriter reply(bytes, trace.protocol);
   write_lines(reply, lines);
-  node_.replies().fill(trace.slot, std::move(bytes));
+  connections_.replies().fill(trace.slot, std::move(bytes));
 }
 
 }  // namespace quoris::server

@@ -21,15 +21,19 @@
 
 namespace quoris::server {
 
-class Node;
+class Connections;
+class Runtime;
 class Session;
+class Storage;
 
 class Tracer {
  public:
-  explicit Tracer(Node& node)
-      : node_(node), runs_(node, [this](NodeNumber asker, TraceReport&& report) {
-          tell(asker, std::move(report));
-        }) {}
+  Tracer(Runtime& runtime, Storage& storage, Connections& connections)
+      : runtime_(runtime),
+        storage_(storage),
+        connections_(connections),
+        runs_(runtime, storage,
+              [this](NodeNumber asker, TraceReport&& report) { tell(asker, std::move(report)); }) {}
 
   // --- the node that has the client
   // The session's next request is traced. REQUIRES: no other one is between begin() and end().
@@ -69,7 +73,9 @@ class Tracer {
   void answer_if_complete(uint64_t number);
   void answer(const Trace& trace, const std::vector<std::string>& lines);
 
-  Node& node_;
+  Runtime& runtime_;
+  Storage& storage_;
+  Connections& connections_;
   TracedRuns runs_;
   std::map<uint64_t, Trace> traces_;
   uint64_t last_ = 0;

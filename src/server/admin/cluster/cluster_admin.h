@@ -1,0 +1,42 @@
+// ClusterAdmin: the parts behind EXPLAIN, HOTKEYS and SENTINEL that follow the cluster.
+#pragma once
+
+#include "server/admin/cluster/cluster_commands.h"
+#include "server/admin/cluster/explainer.h"
+#include "server/admin/sentinel/master_queries.h"
+#include "server/admin/sentinel/master_switches.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+
+class ClusterAdmin final : public ClusterObserver {
+ public:
+  ClusterAdmin(Modules& node, member::Member& cluster, SharedData& shared)
+      : node_(node),
+        explainer_(node, shared.replication(), shared.inquiries()),
+        master_switches_(node, cluster),
+        master_queries_(node) {}
+
+  [[nodiscard]] Explainer& explainer() { return explainer_; }
+
+  [[nodiscard]] MasterSwitches& master_switches() { return master_switches_; }
+
+  [[nodiscard]] MasterQueries& master_queries() { return master_queries_; }
+
+  void on_explain(const member::Word& question) override { explainer_.on_question(question); }
+
+  void on_hot_keys(const member::Word& question) override { answer_hot_keys(node_, question); }
+
+  void look() override {
+    master_switches_.look();
+    master_queries_.check();
+  }
+
+ private:
+  Modules& node_;
+  Explainer explainer_;
+  MasterSwitches master_switches_;
+  MasterQueries master_queries_;
+};
+
+}  // namespace quoris::server

@@ -1,0 +1,40 @@
+// CommandRouter: what the dispatcher asks of the part that sends commands to the primaries of their
+// keys.
+//
+// A node that serves no replicated data has none. Router (routing/router.h) implements it.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "command/table.h"
+#include "resp/reply_writer.h"
+#include "server/exec/planned_key.h"
+
+namespace quoris::server {
+
+class Session;
+
+// What became of a command.
+enum class Routed : uint8_t {
+  here,  // it is not about shared data: this node runs it
+  away,  // its reply comes by itself, or an error was written
+};
+
+class CommandRouter {
+ public:
+  virtual ~CommandRouter() = default;
+
+  // REQUIRES: the command has passed the gates of its connection and isn't queued.
+  [[nodiscard]] virtual Routed route(Session& session, const command::Command& command,
+                                     std::span<const std::string_view> arguments, PlannedKey key,
+                                     resp::ReplyWriter& reply) = 0;
+
+  // The command has keys in several slots, and the cluster several partitions: no transaction can
+  // hold it.
+  [[nodiscard]] virtual bool lies_apart(const command::Command& command,
+                                        std::span<const std::string_view> arguments) const = 0;
+};
+
+}  // namespace quoris::server

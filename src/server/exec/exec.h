@@ -1,0 +1,102 @@
+// Exec: the parts that run a command on this node.
+#pragma once
+
+#include "server/exec/command_batches.h"
+#include "server/exec/dispatcher.h"
+#include "server/exec/notifications.h"
+#include "server/exec/pubsub.h"
+#include "server/exec/rights/rights.h"
+#include "server/exec/scripts/functions.h"
+#include "server/exec/scripts/scripts.h"
+#include "server/exec/tracking/tracking.h"
+#include "server/exec/waiting.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+
+class Connections;
+class Runtime;
+struct Modules;
+
+class Exec {
+ public:
+  // `modules` is only handed on to the handlers of node commands (NodeContext).
+  Exec(Runtime& runtime, Storage& storage, Connections& connections, Modules& modules)
+      : storage_(storage),
+        modules_(modules),
+        dispatcher_(runtime, storage, connections, *this),
+        pubsub_(runtime, connections),
+        notifications_(pubsub_),
+        waiting_(runtime, storage, connections, *this),
+        tracking_(runtime, storage, connections, *this),
+        rights_(runtime, connections, *this),
+        scripts_(runtime, storage, connections, *this),
+        functions_(runtime, storage),
+        command_batches_(runtime, storage, connections, *this) {}
+
+  Exec(const Exec&) = delete;
+  Exec& operator=(const Exec&) = delete;
+
+  [[nodiscard]] Modules& modules() { return modules_; }
+
+  [[nodiscard]] Dispatcher& dispatcher() { return dispatcher_; }
+
+  [[nodiscard]] CommandBatches& command_batches() { return command_batches_; }
+
+  [[nodiscard]] PubSub& pubsub() { return pubsub_; }
+
+  [[nodiscard]] Waiting& waiting() { return waiting_; }
+
+  [[nodiscard]] Tracking& tracking() { return tracking_; }
+
+  [[nodiscard]] Rights& rights() { return rights_; }
+
+  [[nodiscard]] Scripts& scripts() { return scripts_; }
+
+  [[nodiscard]] Functions& functions() { return functions_; }
+
+  [[nodiscard]] Notifications& notifications() { return notifications_; }
+
+  // Null until the node serves replicated data.
+  [[nodiscard]] CommandRouter* routing() { return routing_; }
+
+  // From now on commands on data go to the primaries of their keys.
+  void serve(CommandRouter& routing) {
+    routing_ = &routing;
+    notifications_.name_one_database();
+    tracking_.follow_others();
+  }
+
+  // The listener to filled keys while there is routing(). Null: no node waits for one.
+  void set_remote_waiters(store::KeyWaiters* waiters) { remote_waiters_ = waiters; }
+
+  // Listeners to what a writer does now; each is null where nobody listens.
+  [[nodiscard]] store::Writer::Listeners listeners() {
+    return {.sink = storage_.outbox().sink(),
+            .waiters = routing_ != nullptr ? remote_waiters_ : waiting_.listener(),
+            .events = notifications_.listener()};
+  }
+
+  // Storage::writer() with these listeners.
+  [[nodiscard]] store::Writer writer(DbIndex db,
+                                     store::ExpiredKeys expired_keys = store::ExpiredKeys::remove) {
+    return storage_.writer(db, listeners(), expired_keys);
+  }
+
+ private:
+  Storage& storage_;
+  Modules& modules_;
+  CommandRouter* routing_ = nullptr;
+  store::KeyWaiters* remote_waiters_ = nullptr;
+  Dispatcher dispatcher_;
+  PubSub pubsub_;
+  Notifications notifications_;
+  Waiting waiting_;
+  Tracking tracking_;
+  Rights rights_;
+  Scripts scripts_;
+  Functions functions_;
+  CommandBatches command_batches_;
+};
+
+}  // namespace quoris::server

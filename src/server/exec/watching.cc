@@ -1,0 +1,71 @@
+#include "server/exec/watching.h"
+
+#include <algorithm>
+
+#include "base/fault_point.h"
+#include "server/connection/session.h"
+#include "server/exec/exec.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+
+store::Version version_now(Exec& exec, DbIndex db, const store::HashedKey& key) {
+  return exec.writer(db).watched_version(key);
+}
+
+bool have_changed(Exec& exec, const WatchedKeys& watched) {
+  return watched.any_of([&](const WatchedKey& key) {
+    return version_now(exec, key.db, key.hashed()) != key.version;
+  });
+}
+
+void await_change(Storage& storage, Exec& exec, Caller& caller, const WatchedKeys& watched) {
+  const Durability& durability = storage.durability();
+  if (!durability.is_behind()) return;
+  store::Writer::Observed observed;
+  watched.for_each([&](const WatchedKey& key) {
+    const store::Version version = version_now(exec, key.db, key.hashed());
+    observed.newest = std::max(observed.newest, version);
+    observed.absence = observed.absence || version == store::kNoVersion;
+  });
+  caller.await_log(durability.awaited_by(observed));
+}
+
+void run_transaction(Runtime& runtime, Storage& storage, Exec& exec, Caller& caller,
+                     const Transaction& transaction, const WatchedKeys& watched,
+                     resp::ReplyWriter& reply, std::vector<size_t>* ends) {
+  QUORIS_ASSERT(caller.session() == nullptr);
+  QUORIS_ASSERT(!transaction.broken);
+  if (transaction.outdated || have_changed(exec, watched)) {
+    await_change(storage, exec, caller, watched);
+    return reply.null_array();
+  }
+  reply.array(transaction.queue.size());
+  caller.set_in_exec(true);
+  transaction.for_each([&](const command::Command& command, auto arguments) {
+    // Whether its user may do this was looked at where the client is.
+    exec.dispatcher().call(caller, command, arguments, {}, reply);
+    if (ends != nullptr) ends->push_back(reply.out().size());
+  });
+  caller.set_in_exec(false);
+  runtime.refresh_time();
+}
+
+bool watched_keys_changed(Runtime& runtime, Exec& exec, Session& session) {
+  if (session.has_failed_watch() && !QUORIS_PLANTED("server: a failed WATCH does not spoil EXEC")) {
+    return true;
+  }
+  // Of shared data the primary looks when it runs the queue.
+  if (runtime.replication() != nullptr) return false;
+  return session.is_watching() && have_changed(exec, session.watched());
+}
+
+void note_failed_watch(Session& session, const command::Command& command, std::string_view code) {
+  if (!command.has(command::watches) || session.in_multi()) return;
+  // Redis refuses WATCH with these errors too, and runs the EXEC behind it.
+  if (code == "ERR" || code == "NOAUTH" || code == "NOPERM") return;
+  session.watched().spoil();
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,87 @@
+#include "server/runtime/runtime.h"
+
+#include "base/units.h"
+#include "cluster/member/data_time.h"
+#include "cluster/member/member.h"
+#include "cluster/topology/node_name.h"
+#include "server/runtime/random_hex.h"
+
+namespace quoris::server {
+
+Runtime::Runtime(const Parts& parts,
+                 std::span<const std::span<const command::CommandSpec>> commands)
+    : env_(parts.env),
+      host_(parts.host),
+      edge_(parts.edge),
+      settings_(parts.settings),
+      cluster_(parts.cluster),
+      data_phase_(cluster_ != nullptr && !cluster_->is_member() ? DataPhase::newcomer
+                                                                : DataPhase::loading),
+      log_(parts.log_sink),
+      commands_(commands) {
+  for (const auto& [name, other] : values().renamed_commands) {
+    const command::Command* const renamed = commands_.find_original(name);
+    if (renamed != nullptr) commands_.rename(*renamed, other);
+  }
+  stats_.commands.resize(commands_.size());
+}
+
+void Runtime::identify(const std::string* stored_id) {
+  run_id_ = random_hex(env_.rng, 20);
+  node_id_ = cluster_ != nullptr ? cluster_->name() : values().node_id;
+  if (!node_id_.empty()) return;
+  node_id_ =
+      topology::default_node_name(stored_id != nullptr ? *stored_id : random_hex(env_.rng, 20));
+}
+
+uint16_t Runtime::partitions() const {
+  return static_cast<uint16_t>(cluster_->map().partitions.size());
+}
+
+void Runtime::stop_now(int exit_status) {
+  enter(StopPhase::stopping);
+  edge_.stop(exit_status);
+}
+
+// Members that share no data answer from their own keys, each by its own clock.
+std::optional<int64_t> Runtime::known_time_us() {
+  if (cluster_ == nullptr) return env_.clock.wall_us();
+  const bool shares_data =
+      replication_ != nullptr || is_newcomer() || cluster_->map().shares_data();
+  return shares_data ? cluster_->time_us() : env_.clock.wall_us();
+}
+
+int64_t Runtime::read_time_us() {
+  const std::optional<int64_t> time_us = known_time_us();
+  return time_us ? *time_us : env_.clock.wall_us();
+}
+
+void Runtime::refresh_time() {
+  const std::optional<int64_t> time_us = known_time_us();
+  if (time_us && !knows_time_ && started_at_s_ != 0) [[unlikely]] {
+    // The start was noted by the wall clock.
+    started_at_s_ += (*time_us - env_.clock.wall_us()) / 1'000'000;
+  }
+  knows_time_ = time_us.has_value();
+  now_us_ = time_us ? *time_us : env_.clock.wall_us();
+  data_time_ms_ = member::data_time_ms(time_us);
+}
+
+uint64_t Runtime::turn_began_ns() {
+  const int64_t since_us = std::max<int64_t>(read_time_us() - turn_began_us_, 0);
+  const uint64_t now_ns = env_.clock.monotonic_ns();
+  return now_ns - std::min(now_ns, static_cast<uint64_t>(since_us) * kNsPerUs);
+}
+
+void Runtime::count_error(std::string_view code) {
+  if (code.empty()) return;  // it was counted where it arose
+  ++stats_.errors;
+  const auto found = stats_.error_codes.find(code);
+  if (found != stats_.error_codes.end()) {
+    ++found->second;
+  } else if (stats_.error_codes.size() < NodeStats::kErrorCodesMax) {
+    stats_.error_codes.emplace(code, 1);
+  }
+}
+
+}  // namespace quoris::server

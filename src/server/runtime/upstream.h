@@ -1,0 +1,44 @@
+// Upstream: what the request path knows of the server that REPLICAOF follows.
+//
+// Written by Replicaof (interop/replicaof) only.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "cluster/member/contract/request.h"
+#include "resp/reply_writer.h"
+#include "server/runtime/caller.h"
+#include "server/runtime/source_setting.h"
+
+namespace quoris::server {
+
+// Numbers the requests of a fenced link, so that primaries apply each of them once and in order.
+class LinkStamper {
+ public:
+  virtual ~LinkStamper() = default;
+
+  // Stamps the request if it is the link's. Returns the callback to submit it with.
+  [[nodiscard]] virtual member::Ended stamp(member::Command& request, member::Ended ended) = 0;
+
+  // A command of the source has been dispatched; `reply` has what it answered at once.
+  virtual void end_command(const resp::ReplyWriter& reply) = 0;
+};
+
+struct Upstream {
+  std::optional<SourceSetting> source;  // unset: no server is followed
+  bool is_copying = false;              // a full copy is arriving over an unfenced link
+  LinkStamper* link = nullptr;          // null unless this node holds a fenced link
+
+  [[nodiscard]] bool is_active() const { return source.has_value(); }
+
+  // The generation of the link that the cluster map names; 0: there is no fenced link.
+  [[nodiscard]] uint64_t generation() const { return source ? source->generation : 0; }
+
+  // True if the node's data is an incomplete copy that the caller must not see.
+  [[nodiscard]] bool hides_node_from(const Caller& caller) const {
+    return is_copying && !caller.is_source;
+  }
+};
+
+}  // namespace quoris::server

@@ -1,0 +1,62 @@
+// InfoWriter: the text of a section of INFO.
+#pragma once
+
+#include <fmt/format.h>
+
+#include <cstdint>
+#include <iterator>
+#include <string>
+#include <string_view>
+
+#include "server/stats/aliased_name.h"
+
+namespace quoris::server {
+
+// Lines of one section: "name:value".
+class InfoWriter {
+ public:
+  explicit InfoWriter(std::string& out) : out_(out) {}
+
+  void title(std::string_view name) { fmt::format_to(std::back_inserter(out_), "# {}\r\n", name); }
+
+  template <class T>
+  void add(std::string_view name, const T& value) {
+    fmt::format_to(std::back_inserter(out_), "{}:{}\r\n", name, value);
+  }
+
+  template <class T>
+  void add(const Aliased& field, const T& value) {
+    add(field.name, value);
+    add(field.alias, value);
+  }
+
+  // Adds a number with as many decimals as Redis shows there.
+  void add_decimal(std::string_view name, double value, int decimals = 2) {
+    fmt::format_to(std::back_inserter(out_), "{}:{:.{}f}\r\n", name, value, decimals);
+  }
+
+  void add_percent(std::string_view name, double percent) {
+    fmt::format_to(std::back_inserter(out_), "{}:{:.2f}%\r\n", name, percent);
+  }
+
+  // Microseconds, shown as seconds.
+  void add_seconds(std::string_view name, int64_t microseconds) {
+    fmt::format_to(std::back_inserter(out_), "{}:{}.{:06}\r\n", name, microseconds / 1'000'000,
+                   microseconds % 1'000'000);
+  }
+
+  void add_zeros(std::initializer_list<std::string_view> names) {
+    for (const std::string_view name : names) add(name, 0);
+  }
+
+  template <class... Args>
+  void line(fmt::format_string<Args...> format, Args&&... args) {
+    fmt::format_to(std::back_inserter(out_), format, std::forward<Args>(args)...);
+    out_ += "\r\n";
+  }
+
+ private:
+  std::string& out_;
+};
+
+}  // namespace quoris::server

@@ -1,0 +1,153 @@
+#include "server/storage/storage.h"
+
+#include "base/fault_point.h"
+#include "base/units.h"
+#include "cluster/member/member.h"
+#include "cluster/member/replication.h"
+#include "server/runtime/runtime.h"
+
+namespace quoris::server {
+
+namespace {
+
+// Longest string of a client, whatever proto-max-bulk-len says: with its key and what else stands
+// in the log beside it, it fits into a value.
+constexpr uint64_t kStringMax = 4095 * kMiB;
+static_assert(kStringMax < store::kLengthMax);
+
+HashSecret draw_secret(Rng& rng) {
+  HashSecret secret;
+  rng.secret_bytes(std::as_writable_bytes(std::span(&secret.seed, 1)));
+  return secret;
+}
+
+// All members hash alike, and each stamps its writes with its number. A cluster has one database:
+// its partitions are parts of it.
+store::Store member_store(const member::Member& cluster, const SettingValues& settings) {
+  const topology::ClusterMap& map = cluster.map();
+  // The directory of a node that ran alone may tell of all that it had.
+  const size_t databases = std::max(member::Replication::databases_of(map.partitions.size()),
+                                    static_cast<size_t>(settings.databases));
+  return {databases, HashSecret{.seed = map.hash_seed}, cluster.number()};
+}
+
+// A newcomer's holds nothing, and is replaced when it is let in.
+store::Store first_store(Runtime& runtime, const persistence::DataDirectory* directory) {
+  if (runtime.cluster() != nullptr) return member_store(*runtime.cluster(), runtime.values());
+  const HashSecret secret =
+      directory != nullptr ? directory->identity().secret : draw_secret(runtime.env().rng);
+  return {static_cast<size_t>(runtime.values().databases), secret, NodeNumber{0}};
+}
+
+bool is_lfu(EvictionPolicy policy) {
+  return policy == EvictionPolicy::allkeys_lfu || policy == EvictionPolicy::volatile_lfu;
+}
+
+bool is_lru(EvictionPolicy policy) {
+  return policy == EvictionPolicy::allkeys_lru || policy == EvictionPolicy::volatile_lru;
+}
+
+store::CollectionLimits collection_limits_of(const SettingValues& values) {
+  return {
+      .hash_max_packed_fields = static_cast<size_t>(values.hash_max_listpack_entries),
+      .hash_max_packed_bytes = values.hash_max_listpack_value,
+      .set_max_intset_members = static_cast<size_t>(values.set_max_intset_entries),
+      .set_max_packed_members = static_cast<size_t>(values.set_max_listpack_entries),
+      .set_max_packed_bytes = values.set_max_listpack_value,
+      .zset_max_packed_members = static_cast<size_t>(values.zset_max_listpack_entries),
+      .zset_max_packed_bytes = values.zset_max_listpack_value,
+      .list_max_packed = values.list_max_listpack_size,
+      .stream_node_max_bytes = values.stream_node_max_bytes,
+      .stream_node_max_entries = static_cast<uint64_t>(values.stream_node_max_entries),
+  };
+}
+
+}  // namespace
+
+Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirectory* directory)
+    : runtime_(runtime),
+      owner_(owner),
+      store_(first_store(runtime, directory)),
+      key_expiry_({.env = runtime.env(),
+                   .store = store_,
+                   .stats = runtime.stats(),
+                   .outbox = outbox_,
+                   .owns = [this](DbIndex db) { return owns(db); }}),
+      memory_limit_(runtime, *this),
+      defragmentation_(runtime, *this),
+      durability_(runtime, *this, directory) {
+  store_.breath() = Breath(&runtime.edge());
+  outbox_.breath() = Breath(&runtime.edge());
+  data_settings_.is_partition = runtime.cluster() != nullptr;
+}
+
+void Storage::join_cluster() {
+  store_ = member_store(*runtime_.cluster(), runtime_.values());
+  store_.breath() = Breath(&runtime_.edge());
+}
+
+void Storage::settings_changed() {
+  const SettingValues& now = runtime_.values();
+  store::AccessPolicy& access = store_.access();
+  access.mode = is_lfu(now.maxmemory_policy) ? store::AccessMode::lfu : store::AccessMode::lru;
+  access.guides_eviction = is_lfu(now.maxmemory_policy) || is_lru(now.maxmemory_policy);
+  access.lfu_log_factor = static_cast<uint32_t>(now.lfu_log_factor);
+  access.lfu_decay_minutes = static_cast<uint32_t>(now.lfu_decay_time);
+  store_.limits() = collection_limits_of(now);
+  data_settings_.proto_max_bulk_len = std::min(now.proto_max_bulk_len, kStringMax);
+  data_settings_.hll_sparse_max_bytes = now.hll_sparse_max_bytes;
+  data_settings_.lfu = is_lfu(now.maxmemory_policy);
+  // Redis shares its small integers unless entries need an access clock of their own.
+  data_settings_.shared_integers =
+      now.maxmemory == 0 || !(is_lfu(now.maxmemory_policy) || is_lru(now.maxmemory_policy));
+  data_settings_.lazy_user_del = now.lazyfree_lazy_user_del;
+  data_settings_.lazy_user_flush = now.lazyfree_lazy_user_flush;
+  memory_limit_.settings_changed();
+}
+
+size_t Storage::databases() const {
+  if (runtime_.replication() != nullptr) return runtime_.partitions();
+  return runtime_.cluster() != nullptr ? 1 : store_.databases();
+}
+
+bool Storage::owns(DbIndex db) const {
+  const member::Replication* const replication = runtime_.replication();
+  return replication == nullptr || replication->is_led_here(PartitionIndex{raw(db)});
+}
+
+uint64_t Storage::used_memory() const {
+  const uint64_t heap = runtime_.host().thread_heap_bytes();
+  return heap != 0 ? heap : store_.memory();
+}
+
+uint64_t Storage::counted_memory() const {
+  const uint64_t heap = runtime_.host().thread_heap_bytes();
+  if (heap == 0) return store_.memory();
+  // Evicting writes more to the log: it would go on until no key is left.
+  const uint64_t without_log = heap - std::min<uint64_t>(heap, durability_.memory());
+  if (runtime_.replication() == nullptr) return without_log;
+  if (QUORIS_PLANTED("server: replication buffers count as data")) {
+    return without_log - std::min<uint64_t>(without_log, runtime_.replication()->memory());
+  }
+  // In a cluster a buffer on one node would cost keys on all replicas. So this names what counts,
+  // not what doesn't: no buffer can be overlooked, whoever adds it.
+  return std::min(without_log, startup_memory_ + store_.memory() + owner_.script_memory());
+}
+
+uint64_t Storage::uncounted_memory() const {
+  const uint64_t used = used_memory();
+  return used - std::min(used, counted_memory());
+}
+
+void Storage::note_memory() {
+  NodeStats& stats = runtime_.stats();
+  stats.lasting.note_memory(used_memory(), runtime_.now_us() / 1'000'000);
+  const bool over = over_memory_limit();
+  if (over && stats.over_memory_since_us == 0) stats.over_memory_since_us = runtime_.now_us();
+  if (!over && stats.over_memory_since_us != 0) {
+    stats.over_memory_us += static_cast<uint64_t>(runtime_.now_us() - stats.over_memory_since_us);
+    stats.over_memory_since_us = 0;
+  }
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,145 @@
+// Storage: the node's data, kept and bounded: the store, the outbox of its changes, durability,
+// expiry, eviction and defragmentation, and the accounting of memory.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "command/data_context.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/defragmentation.h"
+#include "server/storage/durability.h"
+#include "server/storage/key_expiry.h"
+#include "server/storage/memory_limit.h"
+#include "store/outbox.h"
+#include "store/store.h"
+
+namespace quoris::server {
+
+// What storage tells and asks the parts above it. The assembly implements it.
+class StorageOwner {
+ public:
+  virtual ~StorageOwner() = default;
+
+  // Loading begins: what the cluster wants to know of it.
+  virtual void prepare(persistence::Recovery::Options& recovery) = 0;
+
+  // Loading is over.
+  virtual void data_is_ready() = 0;
+
+  // The log has acknowledged more.
+  virtual void release_replies() = 0;
+
+  // The listeners to an eviction.
+  [[nodiscard]] virtual store::Writer::Listeners listeners() = 0;
+
+  // Bytes that scripts and functions take.
+  [[nodiscard]] virtual uint64_t script_memory() = 0;
+};
+
+class Storage {
+ public:
+  // `directory` outlives this; null: nothing is kept.
+  Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirectory* directory);
+  Storage(const Storage&) = delete;
+  Storage& operator=(const Storage&) = delete;
+
+  [[nodiscard]] StorageOwner& owner() { return owner_; }
+
+  [[nodiscard]] store::Store& store() { return store_; }
+
+  [[nodiscard]] store::Outbox& outbox() { return outbox_; }
+
+  [[nodiscard]] Durability& durability() { return durability_; }
+
+  [[nodiscard]] KeyExpiry& key_expiry() { return key_expiry_; }
+
+  [[nodiscard]] MemoryLimit& memory_limit() { return memory_limit_; }
+
+  [[nodiscard]] Defragmentation& defragmentation() { return defragmentation_; }
+
+  [[nodiscard]] const command::DataSettings& data_settings() const { return data_settings_; }
+
+  // Replaces the empty store of a newcomer with that of a member.
+  void join_cluster();
+
+  // Applies the settings of the store, of commands on data, and of eviction.
+  void settings_changed();
+
+  // There is no data yet: it is being loaded, or will be.
+  [[nodiscard]] bool is_loading() const {
+    return runtime_.is_newcomer() || durability_.is_loading() || runtime_.is_merging() ||
+           runtime_.formation_gate().is_closed();
+  }
+
+  // Expiry, eviction and defragmentation may run: the data is loaded, and changes can be kept.
+  [[nodiscard]] bool may_change_data() const {
+    return !is_loading() && !runtime_.is_sealed() && !durability_.log_fails();
+  }
+
+  // How many of the store's databases hold keys of clients. In a cluster that keeps its data
+  // together each is a partition, and all of them are database 0 to clients.
+  [[nodiscard]] size_t databases() const;
+
+  // Commands, expiry and eviction may change keys of this database here: not those that another
+  // node leads.
+  [[nodiscard]] bool owns(DbIndex db) const;
+
+  // Makes a writer for what is done now to one database: by a command, by a slice of a timer.
+  [[nodiscard]] store::Writer writer(DbIndex db, const store::Writer::Listeners& listeners,
+                                     store::ExpiredKeys expired_keys = store::ExpiredKeys::remove) {
+    if (runtime_.replication() != nullptr && !owns(db)) expired_keys = store::ExpiredKeys::hide;
+    return {store_,
+            db,
+            runtime_.stats().keyspace,
+            runtime_.env().rng,
+            runtime_.data_time_ms(),
+            listeners,
+            expired_keys};
+  }
+
+  // --- memory -----------------------------------------------------------------------------------
+  // Bytes allocated: all of the heap, client buffers included.
+  [[nodiscard]] uint64_t used_memory() const;
+
+  // The part of used_memory() that `maxmemory` doesn't count.
+  [[nodiscard]] uint64_t uncounted_memory() const;
+
+  // The rest, which is compared with `maxmemory`.
+  [[nodiscard]] uint64_t counted_memory() const;
+
+  [[nodiscard]] bool over_memory_limit() const { return memory_excess() > 0; }
+
+  // Bytes above `maxmemory`.
+  [[nodiscard]] uint64_t memory_excess() const {
+    const uint64_t limit = runtime_.values().maxmemory;
+    if (limit == 0) return 0;
+    if (used_memory() <= limit) return 0;
+    return std::max(counted_memory(), limit) - limit;
+  }
+
+  // Bytes in use when the node was ready, without data: used_memory_startup.
+  [[nodiscard]] uint64_t startup_memory() const { return startup_memory_; }
+
+  void note_startup_memory() { startup_memory_ = used_memory(); }
+
+  // Records the peak, and the time spent above `maxmemory`.
+  void note_memory();
+
+  // DEBUG SET-ACTIVE-EXPIRE.
+  bool active_expire = true;
+
+ private:
+  Runtime& runtime_;
+  StorageOwner& owner_;
+  store::Store store_;
+  store::Outbox outbox_;
+  KeyExpiry key_expiry_;
+  MemoryLimit memory_limit_;
+  Defragmentation defragmentation_;
+  Durability durability_;
+  command::DataSettings data_settings_;
+  uint64_t startup_memory_ = 0;
+};
+
+}  // namespace quoris::server
