@@ -20,9 +20,9 @@ class Client;
 // A node with a port for HTTP before it, as the program joins them.
 struct Place {
   Place()
-      : port({.clock = node.node().env().clock,
-              .timers = node.node().env().timers,
-              .clients = node.node().clients(),
+      : port({.clock = node.node().runtime().env().clock,
+              .timers = node.node().runtime().env().timers,
+              .clients = node.node().connections().clients(),
               .node = node.node(),
               .facts = [this] { return facts; }}) {}
 
@@ -265,10 +265,10 @@ TEST_CASE("http: a long reply is streamed as fast as the client reads it", "[htt
   client.command(R"(["GET","a"])");  // 6 MB of JSON
   CHECK(client.stream().stuck > Connection::kUnreadMax);
   CHECK(client.stream().stuck < 3 * Connection::kUnreadMax);
-  CHECK(place.node.node().clients().count() == 1);
+  CHECK(place.node.node().connections().clients().count() == 1);
   client.drain();
   CHECK(client.received().ends_with("x\"}\n\r\n0\r\n\r\n"));
-  CHECK(place.node.node().clients().count() == 0);
+  CHECK(place.node.node().connections().clients().count() == 0);
 
   const std::string head = client.ask("HEAD /keys/a", "Accept: application/json\r\n");
   CHECK(has(head, "Transfer-Encoding: chunked\r\n"));
@@ -335,7 +335,7 @@ TEST_CASE("http: what a client's commands change is gone with the next request",
   CHECK(status_of(client.ask("GET /keys/a")) == 404);
   CHECK(body_of(client.command(R"(["GET","a"])")) == "{\"result\":null}\n");
   place.turn();
-  CHECK(place.node.node().clients().count() == 0);
+  CHECK(place.node.node().connections().clients().count() == 0);
 }
 
 TEST_CASE("http: a command that waits is given up after a minute, or when its client leaves",
@@ -345,16 +345,16 @@ TEST_CASE("http: a command that waits is given up after a minute, or when its cl
   CHECK(patient.command(R"(["BLPOP","a",0])").empty());
   Client leaving(place);
   CHECK(leaving.command(R"(["BLPOP","a",0])").empty());
-  CHECK(place.node.node().clients().blocked_count() == 2);
+  CHECK(place.node.node().connections().clients().blocked_count() == 2);
   CHECK(leaving.end_input());
   place.turn();
   CHECK(leaving.stream().closed_after_write);
   leaving.hang_up();
   place.turn();
-  CHECK(place.node.node().clients().blocked_count() == 1);
+  CHECK(place.node.node().connections().clients().blocked_count() == 1);
   place.advance_ms(Connection::kAnswerMs + 2000);
   CHECK(status_of(patient.received()) == 504);
-  CHECK(place.node.node().clients().count() == 0);  // before it hangs up
+  CHECK(place.node.node().connections().clients().count() == 0);  // before it hangs up
 }
 
 TEST_CASE("http: a session that ends before its answer leaves open what was done", "[http]") {
@@ -383,7 +383,7 @@ TEST_CASE("http: requests of a pipeline are answered in their order", "[http]") 
     at = answers.find(fmt::format("\r\n\r\n{:02}", i), at);
     REQUIRE(at != std::string::npos);
   }
-  CHECK(place.node.node().clients().count() == 1);
+  CHECK(place.node.node().connections().clients().count() == 1);
 }
 
 TEST_CASE("http: users log in, and their rights hold", "[http]") {
@@ -457,7 +457,7 @@ TEST_CASE("http: health needs no login, and tells why a node isn't ready", "[htt
   const std::string answer = client.ask("GET /health/ready");
   CHECK(status_of(answer) == 503);
   CHECK(has(answer, "data is being loaded"));
-  CHECK(place.node.node().clients().count() == 0);
+  CHECK(place.node.node().connections().clients().count() == 0);
 }
 
 TEST_CASE("http: a body that names no node as it should doesn't stand for this one", "[http]") {
@@ -600,7 +600,7 @@ TEST_CASE("http: an answer that is still read isn't cut for those who ask nothin
   Client reader(place);
   reader.stream().takes_nothing = true;
   CHECK(reader.command(R"(["PING"])").empty());
-  CHECK(place.node.node().clients().count() == 0);
+  CHECK(place.node.node().connections().clients().count() == 0);
   std::vector<std::unique_ptr<Client>> others;
   for (size_t i = 0; i < Port::kUnusedMax; ++i) others.push_back(std::make_unique<Client>(place));
   CHECK(!reader.stream().destroyed);
