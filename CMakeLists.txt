@@ -67,6 +67,9 @@ quoris_library(http DIR src/http COLD DEPS base resp)
 quoris_library(net DIR src/net DEPS base)
 quoris_library(tls DIR src/tls DEPS base)
 
+# All modules of the server, for tests and fuzz targets.
+add_library(quoris_server ALIAS quoris_node)
+
 target_link_libraries(quoris_base PUBLIC PkgConfig::xxhash fmt::fmt)
 target_link_libraries(quoris_bus PRIVATE PkgConfig::libcrypto)
 target_link_libraries(quoris_access PRIVATE PkgConfig::libcrypto)
