@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/fault_point.h"
+#include "base/planted.h"
 #include "server/connection/session.h"
 #include "server/exec/exec.h"
 #include "server/runtime/runtime.h"

@@ -1,6 +1,6 @@
 #include "server/storage/storage.h"
 
-#include "base/fault_point.h"
+#include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"

@@ -91,7 +91,7 @@ TEST_CASE("TRACE alone: the reply, then the lines", "[server][trace]") {
   CHECK(client.ask({"TRACE", "INCR", "k"}).starts_with("*2\r\n-ERR value is not an integer"));
   CHECK(client.ask({"TRACE", "GET"}).starts_with("*2\r\n-ERR wrong number of arguments"));
   CHECK(client.ask({"GET", "k"}) == "$1\r\nv\r\n");
-  CHECK(node.node().shared().tracer().runs().empty());
+  CHECK(node.node().modules().tracer.runs().empty());
 }
 
 TEST_CASE("TRACE: runs nothing that isn't on keys, may wait, or is queued", "[server][trace]") {

@@ -47,18 +47,18 @@ void end(const std::shared_ptr<Waiter>& waiter, std::string error) {
 void go_on(const std::shared_ptr<Waiter>& waiter);
 
 void on_result(const std::shared_ptr<Waiter>& waiter, const member::ProposalResult& result) {
-  using Kind = member::ProposalResult::Kind;
+  using Verdict = member::ProposalResult::Kind;
   switch (result.kind) {
-    case Kind::applied:
+    case Verdict::applied:
       ++waiter->next;
       waiter->has_changed = true;
       waiter->tries_left = kTries;
       return go_on(waiter);
-    case Kind::refused:
+    case Verdict::refused:
       // The member changed meanwhile, in some way that may not matter: look again.
       if (result.why == topology::Refusal::late && waiter->tries_left-- > 0) return go_on(waiter);
       return end(waiter, errors::change_refused(result.message));
-    case Kind::unreachable:
+    case Verdict::unreachable:
       return end(waiter, result.was_asked || waiter->has_changed
                              ? errors::change_uncertain(result.message)
                              : errors::change_unavailable(result.message));
