@@ -13,7 +13,6 @@ namespace quoris::server {
 namespace {
 
 namespace errors = command::errors;
-using Kind = PubSub::Kind;
 
 // The first words of what a subscription or its end is answered with.
 struct Words {
@@ -21,24 +20,25 @@ struct Words {
   std::string_view unsubscribe;
 };
 
-Words words(Kind kind) {
+Words words(PubSub::Kind kind) {
   switch (kind) {
-    case Kind::channel:
+    case PubSub::Kind::channel:
       return {"subscribe", "unsubscribe"};
-    case Kind::pattern:
+    case PubSub::Kind::pattern:
       return {"psubscribe", "punsubscribe"};
-    case Kind::shard_channel:
+    case PubSub::Kind::shard_channel:
       break;
   }
   return {"ssubscribe", "sunsubscribe"};
 }
 
 // Channels and patterns are counted together.
-int64_t count_shown(const Session& session, Kind kind) {
+int64_t count_shown(const Session& session, PubSub::Kind kind) {
   const Subscriptions* all = session.subscriptions();
   if (all == nullptr) return 0;
-  const size_t count = kind == Kind::shard_channel ? all->shard_channels.size()
-                                                   : all->channels.size() + all->patterns.size();
+  const size_t count = kind == PubSub::Kind::shard_channel
+                           ? all->shard_channels.size()
+                           : all->channels.size() + all->patterns.size();
   return static_cast<int64_t>(count);
 }
 
@@ -50,7 +50,8 @@ ByteChain& answers_of(NodeContext& context) {
 }
 
 // `name`: null if there was none.
-void answer(NodeContext& context, Kind kind, std::string_view word, const std::string_view* name) {
+void answer(NodeContext& context, PubSub::Kind kind, std::string_view word,
+            const std::string_view* name) {
   const Session& session = context.session();
   resp::ReplyWriter reply(answers_of(context), session.protocol);
   reply.push(3);
@@ -63,7 +64,7 @@ void answer(NodeContext& context, Kind kind, std::string_view word, const std::s
   reply.integer(count_shown(session, kind));
 }
 
-void subscribe(NodeContext& context, Kind kind) {
+void subscribe(NodeContext& context, PubSub::Kind kind) {
   Session& session = context.session();
   // In EXEC the answer is an element of the reply, and messages to the new subscription belong
   // behind it: from here on they go where Redis puts them.
@@ -74,12 +75,12 @@ void subscribe(NodeContext& context, Kind kind) {
   }
 }
 
-void unsubscribe_one(NodeContext& context, Kind kind, std::string_view name) {
+void unsubscribe_one(NodeContext& context, PubSub::Kind kind, std::string_view name) {
   context.node().exec.pubsub().unsubscribe(context.session(), kind, name);
   answer(context, kind, words(kind).unsubscribe, &name);
 }
 
-void unsubscribe(NodeContext& context, Kind kind) {
+void unsubscribe(NodeContext& context, PubSub::Kind kind) {
   Session& session = context.session();
   for (const std::string_view name : context.arguments().subspan(1)) {
     unsubscribe_one(context, kind, name);
@@ -91,7 +92,7 @@ void unsubscribe(NodeContext& context, Kind kind) {
   if (all.empty()) answer(context, kind, words(kind).unsubscribe, nullptr);
 }
 
-void list_channels(NodeContext& context, Kind kind) {
+void list_channels(NodeContext& context, PubSub::Kind kind) {
   if (context.count() > 3) {
     return context.reply().error(errors::bad_subcommand_call(context.argument(1), "PUBSUB"));
   }
@@ -106,7 +107,7 @@ void list_channels(NodeContext& context, Kind kind) {
   reply.close_array(deferred, count);
 }
 
-void count_subscribers(NodeContext& context, Kind kind) {
+void count_subscribers(NodeContext& context, PubSub::Kind kind) {
   const auto asked = context.arguments().subspan(2);
   context.reply().array(2 * asked.size());
   for (const std::string_view name : asked) {
@@ -128,20 +129,22 @@ bool refuse_if_isolated(NodeContext& context) {
 
 }  // namespace
 
-void handle_subscribe(NodeContext& context) { subscribe(context, Kind::channel); }
+void handle_subscribe(NodeContext& context) { subscribe(context, PubSub::Kind::channel); }
 
-void handle_unsubscribe(NodeContext& context) { unsubscribe(context, Kind::channel); }
+void handle_unsubscribe(NodeContext& context) { unsubscribe(context, PubSub::Kind::channel); }
 
-void handle_psubscribe(NodeContext& context) { subscribe(context, Kind::pattern); }
+void handle_psubscribe(NodeContext& context) { subscribe(context, PubSub::Kind::pattern); }
 
-void handle_punsubscribe(NodeContext& context) { unsubscribe(context, Kind::pattern); }
+void handle_punsubscribe(NodeContext& context) { unsubscribe(context, PubSub::Kind::pattern); }
 
 void handle_ssubscribe(NodeContext& context) {
   if (context.session().in_exec()) return context.reply().error(errors::kShardChannelInExec);
-  subscribe(context, Kind::shard_channel);
+  subscribe(context, PubSub::Kind::shard_channel);
 }
 
-void handle_sunsubscribe(NodeContext& context) { unsubscribe(context, Kind::shard_channel); }
+void handle_sunsubscribe(NodeContext& context) {
+  unsubscribe(context, PubSub::Kind::shard_channel);
+}
 
 void handle_publish(NodeContext& context) {
   if (refuse_if_isolated(context)) return;
@@ -157,21 +160,23 @@ void handle_spublish(NodeContext& context) {
   context.reply().integer(static_cast<int64_t>(sent));
 }
 
-void handle_pubsub_channels(NodeContext& context) { list_channels(context, Kind::channel); }
+void handle_pubsub_channels(NodeContext& context) { list_channels(context, PubSub::Kind::channel); }
 
-void handle_pubsub_numsub(NodeContext& context) { count_subscribers(context, Kind::channel); }
+void handle_pubsub_numsub(NodeContext& context) {
+  count_subscribers(context, PubSub::Kind::channel);
+}
 
 void handle_pubsub_numpat(NodeContext& context) {
-  const size_t patterns = context.node().exec.pubsub().channels(Kind::pattern).size();
+  const size_t patterns = context.node().exec.pubsub().channels(PubSub::Kind::pattern).size();
   context.reply().integer(static_cast<int64_t>(patterns));
 }
 
 void handle_pubsub_shardchannels(NodeContext& context) {
-  list_channels(context, Kind::shard_channel);
+  list_channels(context, PubSub::Kind::shard_channel);
 }
 
 void handle_pubsub_shardnumsub(NodeContext& context) {
-  count_subscribers(context, Kind::shard_channel);
+  count_subscribers(context, PubSub::Kind::shard_channel);
 }
 
 void handle_pubsub_help(NodeContext& context) {
