@@ -45,19 +45,19 @@ void AccessSync::hurry(PartitionIndex partition) {
 std::vector<NodeNumber> AccessSync::receivers_of(Partition& partition) const {
   std::vector<NodeNumber> nodes;
   if (partition.is_led_here()) {
-    nodes = partition.leadership().followed_by();
+    nodes = partition.leadership().progress().followed_by();
   } else if (partition.copy().is_in_line()) {
     // A primary that restarts quickly stays the primary, and only its replicas have the clocks.
     nodes.push_back(partition.entry().primary.node);
   }
   std::erase_if(nodes, [this](NodeNumber node) {
-    return !around_.is_after_first_release(node) || !can_send_to(node);
+    return !around_.peers().is_after_first_release(node) || !can_send_to(node);
   });
   return nodes;
 }
 
 bool AccessSync::can_send_to(NodeNumber node) const {
-  return around_.is_linked(node) && around_.fits(node, 0);
+  return around_.peers().is_linked(node) && around_.peers().fits(node, 0);
 }
 
 void AccessSync::plan(PartitionIndex partition) {
@@ -108,7 +108,7 @@ void AccessSync::scan_some(PartitionIndex partition) {
   scan.cursor = store_.db(DbIndex{raw(partition)}).scan(scan.cursor, kScannedOfMessage, visit);
   if (clocks.keys.empty()) return;
   const Item item(std::move(clocks));
-  for (const NodeNumber node : scan.receivers) around_.send(node, item);
+  for (const NodeNumber node : scan.receivers) around_.peers().send(node, item);
 }
 
 void AccessSync::on_restart(NodeNumber node) {

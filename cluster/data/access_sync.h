@@ -24,8 +24,8 @@ namespace quoris::data {
 
 class AccessSync {
  public:
-  AccessSync(Surroundings& around, store::Store& store,
-             const std::vector<std::unique_ptr<Partition>>& partitions, uint16_t count)
+  AccessSync(Surroundings& around, store::Store& store, const Partitions& partitions,
+             uint16_t count)
       : around_(around), store_(store), partitions_(partitions), scans_(count) {}
 
   // A command runs in the partition.
@@ -63,7 +63,7 @@ class AccessSync {
 
   Surroundings& around_;
   store::Store& store_;
-  const std::vector<std::unique_ptr<Partition>>& partitions_;
+  const Partitions& partitions_;
   std::vector<Scan> scans_;
   std::deque<PartitionIndex> running_;
   uint64_t planned_us_ = 0;

@@ -1,6 +1,7 @@
 #include "cluster/data/coordinator.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/fault_point.h"
 #include "base/invariant.h"
@@ -12,9 +13,8 @@ namespace quoris::data {
 
 namespace {
 
-// An old primary that says nothing for so long after a new epoch is not heard any more. Less:
-// writes end as uncertain where a busy node gives partitions away. More: they wait longer for a
-// dead one.
+// An old primary without a link counts as lost once a request has waited this long for it. Less:
+// more retries where a busy node hands over. More: clients wait longer for a dead one.
 constexpr uint64_t kSilenceUs = 100'000;
 
 // The same for an old primary that still has a link. It may have begun a long command, so this
@@ -25,268 +25,281 @@ constexpr uint64_t kLinkedSilenceUs = 250'000;
 // reconnects within its longest backoff and a handshake.
 constexpr uint64_t kReconnectUs = 2'000'000;
 
-// A read that the primary has not answered for so long is asked of the copies, each time anew.
-// Less: copies read where a primary is only busy.
+// The replicas are asked for a read that the primary has not answered for this long, and again at
+// this interval. Less: replicas read where a primary is only slow.
 constexpr uint64_t kReadPatienceUs = 100'000;
 
-// Before a request is given again to the same primary that refused it.
+// The pause before a request goes again to the primary that refused it.
 constexpr uint64_t kPauseUs = 20'000;
+
+// A request that sees a new primary has at least this long left: a takeover may have to wait for
+// the old primary's lease. It gets that time only a few times, so that it ends.
+constexpr uint64_t kFailoverUs = 2'000'000;
+constexpr uint8_t kFailoversMax = 2;
+
+void set_sent(OpenRequest& request, bool is_sent) {
+  if (std::exchange(request.is_sent, is_sent) == is_sent) return;
+  request.lane->unsent = is_sent ? request.lane->unsent - 1 : request.lane->unsent + 1;
+}
+
+// A later request of its lane has ended, and may have run.
+bool is_passed(const OpenRequest& request) {
+  return request.attempt > 0 && request.id < request.lane->executed;
+}
+
+// The primary has to look for earlier attempts: of this request, or of a later write.
+bool needs_lookup(const OpenRequest& request) {
+  if (QUORIS_PLANTED("data: a write is sent twice")) return false;
+  return request.attempt > 0 && (request.id <= request.lane->written || is_passed(request));
+}
+
+template <class Predicate>
+bool has_any(const Lane* lane, const Predicate& matches) {
+  for (const OpenRequest* one = lane == nullptr ? nullptr : lane->first; one != nullptr;
+       one = one->next) {
+    if (matches(*one)) return true;
+  }
+  return false;
+}
+
+Level level_of(const Command& command) { return command.is_read ? command.read : command.write; }
 
 }  // namespace
 
+// --- requests -----------------------------------------------------------------------------------
+
 void Coordinator::submit(Command command, Ended ended) {
-  const LaneKey key(command.partition, command.connection);
+  OpenRequest& request = lanes_.add(std::move(command), std::move(ended));
   const uint64_t working_us = way_.working_us();
-  const uint64_t due_us = working_us + command.timeout_us;
   const uint64_t now_us = way_.now_us();
-  Open request{.id = ++last_id_,
-               .command = std::move(command),
-               .ended = std::move(ended),
-               .executor = {},
-               .held_us = now_us - working_us,
-               .due_us = due_us,
-               .copies_asked_us = now_us,
-               .agreement = {}};
-  lane_of_.emplace(request.id, key);
-  Lane& lane = lanes_[key];
-  lane.requests.push_back(std::move(request));
+  request.held_us = now_us - working_us;
+  request.due_us = working_us + request.command.timeout_us;
+  request.replicas_asked_us = now_us;
+  Lane& lane = *request.lane;
   const topology::Partition* entry =
-      FaultPoints::installed != nullptr ? way_.entry(key.first) : nullptr;
+      FaultPoints::installed != nullptr ? way_.entry(request.command.partition) : nullptr;
   const bool is_early =
       QUORIS_FAULT_POINT(kEarlyAgreementPoint) || (entry != nullptr && is_slow_move(*entry));
   // The replicas get a head start, or the primary would nearly always answer first.
-  if (is_early && may_agree(lane)) lane.requests.back().not_before_us = way_.now_us() + kPauseUs;
+  if (is_early && may_agree(lane)) request.not_before_us = now_us + kPauseUs;
   pump(lane);
-  if (is_early) ask_copies(key.first, lane);
+  if (is_early) ask_copies(lane);
 }
 
-template <class Is>
-bool Coordinator::has_any(const LaneKey& key, const Is& is) const {
-  const auto lane = lanes_.find(key);
-  return lane != lanes_.end() && std::ranges::any_of(lane->second.requests, is, &Open::command);
+Coordinator::Order Coordinator::order_of(PartitionIndex partition, uint64_t connection,
+                                         Epoch epoch) const {
+  const Lane* const lane = lanes_.find(partition, connection);
+  if (lane == nullptr) return Order::first;
+  // A request runs in place only behind others that did, so the last one speaks for all.
+  const bool is_in_place = lane->unsent == 0 && lane->last->waits_in_place() &&
+                           lane->last->epoch == epoch && lane->first->waits_in_place();
+  return is_in_place ? Order::behind : Order::blocked;
 }
 
-bool Coordinator::has_open_command(PartitionIndex partition, uint64_t connection) const {
-  return has_any({partition, connection}, [](const Command& one) { return !one.is_probe; });
-}
-
-bool Coordinator::has_open_write(PartitionIndex partition, uint64_t connection) const {
-  return has_any({partition, connection}, [](const Command& one) { return !one.is_read; });
-}
-
-void Coordinator::give_up_reads(PartitionIndex partition, uint64_t connection) {
-  const auto lane = lanes_.find({partition, connection});
-  if (lane == lanes_.end()) return;
-  for (Open& request : lane->second.requests) request.is_given_up = true;
-}
-
-std::map<NodeNumber, std::vector<uint64_t>> Coordinator::abandon_reads(uint64_t connection,
-                                                                       uint16_t partitions) {
-  std::map<NodeNumber, std::vector<uint64_t>> sent;
-  for (uint16_t i = 0; i < partitions; ++i) {
-    const auto lane = lanes_.find({PartitionIndex{i}, connection});
-    if (lane == lanes_.end()) continue;
-    for (Open& request : lane->second.requests) {
-      if (!request.command.is_read) continue;
-      request.is_given_up = true;
-      if (request.is_sent) sent[request.executor.node].push_back(request.id);
-    }
-  }
-  return sent;
-}
-
-Coordinator::Open* Coordinator::find(const LaneKey& key, uint64_t id) {
-  const auto lane = lanes_.find(key);
-  if (lane == lanes_.end()) return nullptr;
-  const auto found = std::ranges::find(lane->second.requests, id, &Open::id);
-  return found == lane->second.requests.end() ? nullptr : &*found;
+// Its deadline starts only if it is retried: until then the ReplyGate answers it in time.
+uint64_t Coordinator::adopt(Command command, const InPlaceRun& run, bool has_changed, Ended ended) {
+  OpenRequest& request = lanes_.add(std::move(command), std::move(ended));
+  request.in_place = run;
+  request.has_changed = has_changed;
+  request.attempt = 1;
+  request.epoch = run.epoch;
+  set_sent(request, true);
+  return request.id;
 }
 
 void Coordinator::pump(Lane& lane) {
-  if (lane.requests.empty()) return;
-  const topology::Partition* entry = way_.entry(lane.requests.front().command.partition);
-  if (entry == nullptr || !way_.is_current(entry->primary)) return;
-  if (!way_.has_offered(lane.requests.front().command.partition)) return;
-  const bool is_settled = std::ranges::none_of(lane.requests, [&](const Open& request) {
-    return request.is_sent && request.epoch != entry->epoch;
-  });
-  if (!is_settled && !QUORIS_PLANTED("data: a request overtakes those of the last epoch")) return;
-  for (Open& request : lane.requests) {
-    if (request.is_sent || request.is_given_up) continue;
-    if (way_.now_us() < request.not_before_us || is_blocked(request)) return;
-    const bool is_passed = request.attempt > 0 && request.id < lane.executed;
-    if (is_passed && !QUORIS_PLANTED("data: a request is asked again behind a later one")) {
-      continue;  // tick() ends it
-    }
-    // What is out behind it may be executed yet.
-    const bool is_overtaken =
-        request.attempt > 0 && std::ranges::any_of(lane.requests, [&](const Open& other) {
-          return other.is_sent && other.id > request.id;
-        });
-    if (is_overtaken) return;
-    if (request.attempt > 0) QUORIS_REACHED("data: a request is sent again");
-    QUORIS_INVARIANT(entry->epoch >= request.epoch);
-    request.is_sent = true;
-    request.epoch = entry->epoch;
-    request.executor = entry->primary;
-    request.sent_us = way_.now_us();
-    request.outdated_us = 0;
-    request.met_busy_executor = request.awaits_link = false;
-    request.position =
-        way_.send(entry->primary.node,
-                  {.where = {.partition = request.command.partition, .epoch = entry->epoch},
-                   .id = request.id,
-                   .attempt = ++request.attempt,
-                   .read = request.command.read,
-                   .write = request.command.write,
-                   .is_read = request.command.is_read,
-                   .content = request.command.content});
+  if (lane.unsent == 0) return;
+  const PartitionIndex partition = lane.first->command.partition;
+  const topology::Partition* entry = way_.entry(partition);
+  if (entry == nullptr || !way_.is_current(entry->primary) || !way_.has_offered(partition)) return;
+  // Only requests behind the last one that is out may go. An earlier one that was refused waits for
+  // the fate of that one, and so do all behind it.
+  OpenRequest* last_sent = lane.last;
+  size_t behind = 0;
+  for (; last_sent != nullptr && !last_sent->is_sent; last_sent = last_sent->previous) ++behind;
+  if (last_sent != nullptr) {
+    const bool is_settled = last_sent->epoch == entry->epoch;
+    if (!is_settled && !QUORIS_PLANTED("data: a request overtakes those of the last epoch")) return;
+    const auto waits = [&](const OpenRequest& one) {
+      return one.id < last_sent->id && !one.is_sent && !one.is_given_up;
+    };
+    if (behind < lane.unsent && has_any(&lane, waits)) return;
   }
+  OpenRequest* request = last_sent != nullptr ? last_sent->next : lane.first;
+  while (request != nullptr && try_send(*request, *entry)) request = request->next;
 }
 
-void Coordinator::settle(const LaneKey& key, uint64_t id, Outcome outcome, std::string&& reply) {
-  const auto found = lanes_.find(key);
-  Lane& lane = found->second;
-  const auto request = std::ranges::find(lane.requests, id, &Open::id);
-  // A read leaves nothing behind that anybody could be uncertain of.
-  if (request->command.is_read && outcome == Outcome::uncertain) outcome = Outcome::refused;
-  const bool is_refused = outcome != Outcome::done && outcome != Outcome::uncertain;
-  if (!is_refused) lane.executed = std::max(lane.executed, id);
-  const Ended ended = std::move(request->ended);
-  lane.requests.erase(request);
-  lane_of_.erase(id);
-  if (lane.requests.empty()) {
-    lanes_.erase(found);
-  } else {
-    pump(lane);
+bool Coordinator::try_send(OpenRequest& request, const topology::Partition& entry) {
+  if (request.is_given_up) return true;
+  if (request.not_before_us != 0 && way_.now_us() < request.not_before_us) return false;
+  // tick() ends it in both cases. Its end decides what may become of the requests around it.
+  if (is_blocked(request) || is_stranded(request, &entry)) return false;
+  const std::optional<bool> keeps_results = way_.keeps_results(entry.primary.node);
+  if (needs_lookup(request) && !keeps_results) return false;
+  send(request, entry, keeps_results.value_or(false));
+  return true;
+}
+
+bool Coordinator::is_stranded(const OpenRequest& request, const topology::Partition* entry) const {
+  if (request.is_sent || request.attempt == 0) return false;
+  if (is_passed(request) && !request.is_lost) {
+    return !QUORIS_PLANTED("data: a request is asked again behind a later one");
   }
+  if (!needs_lookup(request)) return false;
+  // Release 0.1.0 neither records a request nor looks one up.
+  return !request.is_recorded ||
+         (entry != nullptr && !way_.keeps_results(entry->primary.node).value_or(true));
+}
+
+void Coordinator::send(OpenRequest& request, const topology::Partition& entry, bool is_retryable) {
+  QUORIS_INVARIANT(entry.epoch >= request.epoch);
+  const Command& command = request.command;
+  Request message{.where = {.partition = command.partition, .epoch = entry.epoch},
+                  .id = request.id,
+                  .attempt = request.attempt + 1,
+                  .read = command.read,
+                  .write = command.write,
+                  .is_read = command.is_read,
+                  .content = command.content};
+  if (is_retryable) {
+    RetryInfo& info = message.retry.emplace();
+    info.connection = command.connection;
+    info.floor = lanes_.floor(command.partition);
+    info.previous = request.previous == nullptr ? 0 : request.previous->id;
+    if (needs_lookup(request)) {
+      info.lookup = Lookup{.in_place = request.in_place,
+                           .first_epoch = request.first_epoch,
+                           .may_run = !command.is_read || !is_passed(request)};
+    }
+  }
+  if (request.attempt > 0) QUORIS_REACHED("data: a request is sent again");
+  if (std::exchange(request.is_lost, false)) ++retries_;
+  if (request.first_epoch == Epoch{0}) request.first_epoch = entry.epoch;
+  request.is_recorded = request.is_recorded && is_retryable;
+  request.attempt = message.attempt;
+  request.epoch = entry.epoch;
+  request.executor = entry.primary;
+  request.sent_us = way_.now_us();
+  request.outdated_us = request.not_before_us = 0;
+  request.met_busy_executor = request.met_blocked_executor = request.awaits_link = false;
+  set_sent(request, true);
+  request.position = way_.send(entry.primary.node, std::move(message));
+}
+
+void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply) {
+  const Command& command = request.command;
+  // A refusal speaks only for the last attempt, unless the primary has looked up the others.
+  if (outcome == Outcome::overtaken) {
+    outcome = Outcome::refused;
+  } else if (outcome != Outcome::done && request.is_in_doubt) {
+    outcome = Outcome::uncertain;
+  }
+  // A read leaves nothing behind that anybody could be uncertain of.
+  if (command.is_read && outcome == Outcome::uncertain) outcome = Outcome::refused;
+  if (outcome == Outcome::done || outcome == Outcome::uncertain) {
+    request.lane->executed = std::max(request.lane->executed, request.id);
+    if (!command.is_read) request.lane->written = std::max(request.lane->written, request.id);
+  }
+  if (outcome == Outcome::uncertain) {
+    Unsettled& unsettled = unsettled_[command.partition];
+    unsettled = {.epoch = std::max(unsettled.epoch, request.epoch), .last_id = lanes_.last_id()};
+  }
+  const Ended ended = std::move(request.ended);
+  if (Lane* const lane = lanes_.remove(request)) pump(*lane);
   ended(outcome, std::move(reply));
 }
 
+// --- answers ------------------------------------------------------------------------------------
+
 void Coordinator::on_answer(Answer answer) {
-  QUORIS_PEER_INVARIANT(answer.id <= last_id_);
-  const auto known = lane_of_.find(answer.id);
-  if (known == lane_of_.end()) return;
-  const LaneKey key = known->second;
-  Open* request = find(key, answer.id);
-  if (!request->is_sent || request->attempt != answer.attempt) return;
+  QUORIS_PEER_INVARIANT(answer.id <= lanes_.last_id());
+  OpenRequest* const request = lanes_.find(answer.id);
+  if (request == nullptr || !request->is_sent || request->attempt != answer.attempt) return;
   // Only one primary's queue keeps a connection's order: nothing behind it is in another epoch.
-  QUORIS_INVARIANT(lanes_.at(key).requests.back().epoch <= request->epoch);
-  if (answer.outcome == Outcome::done) {
+  QUORIS_INVARIANT(request->lane->last->epoch <= request->epoch);
+  if (answer.outcome == Outcome::refused) return on_refused(*request);
+  if (answer.outcome == Outcome::uncertain) return on_uncertain(*request);
+  if (answer.outcome == Outcome::unknown) return end(*request, Outcome::refused);
+  if (answer.outcome == Outcome::done && !request->waits_in_place()) {
     uint64_t& oldest = completed_.try_emplace(request->executor.node, answer.id).first->second;
     oldest = std::min(oldest, answer.id);
+    const auto unsettled = unsettled_.find(request->command.partition);
+    if (unsettled != unsettled_.end() && answer.id > unsettled->second.last_id &&
+        level_of(request->command) >= Level::quorum) {
+      unsettled_.erase(unsettled);
+    }
   }
-  if (answer.outcome != Outcome::refused) {
-    return settle(key, answer.id, answer.outcome, std::move(answer.reply));
-  }
-  request->is_sent = false;
-  const topology::Partition* entry = way_.entry(request->command.partition);
-  if (entry != nullptr && entry->epoch == request->epoch) {
-    request->not_before_us = way_.now_us() + kPauseUs;
-  }
-  pump(lanes_.at(key));
+  end(*request, answer.outcome, std::move(answer.reply));
 }
 
-// --- reads while the primary is silent ----------------------------------------------------------
-
-bool Coordinator::may_agree(const Lane& lane) {
-  const Command& command = lane.requests.front().command;
-  // Replicas would show a later write of the connection, also one that has been answered.
-  const bool is_passed = lane.requests.front().id < lane.executed;
-  const bool is_alone = (lane.requests.size() == 1 && !is_passed) ||
-                        QUORIS_PLANTED("data: copies answer in front of others");
-  const bool may_ask = !command.key.empty() || command.has_keys;
-  return is_alone && command.is_read && command.read != Level::all && may_ask;
-}
-
-void Coordinator::ask_copies(PartitionIndex partition, Lane& lane) {
-  if (!may_agree(lane)) return;
-  Open& request = lane.requests.front();
-  const topology::Partition* entry = way_.entry(partition);
-  if (entry == nullptr) return;
-  const uint64_t patience_us = QUORIS_LIMIT(kEarlyAgreementPoint, kReadPatienceUs, 0);
-  if (way_.now_us() < request.copies_asked_us + patience_us && !is_slow_move(*entry)) return;
-  request.copies_asked_us = way_.now_us();
-  request.agreement.clear();
-  way_.ask_copies({.where = {.partition = partition, .epoch = entry->epoch},
-                   .id = request.id,
-                   .key = request.command.key,
-                   .content = request.command.content});
-}
-
-void Coordinator::on_copy_answer(NodeNumber from, CopyAnswer answer) {
-  QUORIS_PEER_INVARIANT(answer.place.synced == answer.where.epoch);
-  const auto known = lane_of_.find(answer.id);
-  if (known == lane_of_.end()) return;
-  const LaneKey key = known->second;
-  const topology::Partition* entry = way_.entry(key.first);
-  const bool is_of_epoch = entry != nullptr && entry->epoch == answer.where.epoch;
-  const uint64_t id = answer.id;
-  if (!is_of_epoch || !may_agree(lanes_.at(key)) || lanes_.at(key).requests.front().id != id)
-    return;
-  Open& request = *find(key, id);
-  // Only copies at the same place surely have the same values of all its keys.
-  if (request.command.has_keys) answer.version = 0;
-  const std::string* reply = request.agreement.add(from, std::move(answer), *entry);
-  if (reply == nullptr) return;
-  QUORIS_INVARIANT(request.command.is_read);
-  QUORIS_REACHED("data: replicas answer a read by agreement");
-  if (Watcher::installed != nullptr) {
-    Watcher::installed->on_agreement(key.first, *entry, request.agreement.position(from));
+void Coordinator::on_refused(OpenRequest& request) {
+  // In place this is a timeout, of a command that has changed nothing.
+  if (request.waits_in_place()) return end(request, Outcome::refused);
+  set_sent(request, false);
+  const topology::Partition* entry = way_.entry(request.command.partition);
+  if (entry != nullptr && entry->epoch == request.epoch) {
+    request.not_before_us = way_.now_us() + kPauseUs;
   }
-  ++agreed_;
-  take_back(request);
-  settle(key, id, Outcome::done, std::string(*reply));
+  pump(*request.lane);
 }
 
-bool Coordinator::take_back(Open& request) {
+// Within its epoch this is the primary's timeout. Otherwise the epoch has ended under the request.
+void Coordinator::on_uncertain(OpenRequest& request) {
+  const topology::Partition* entry = way_.entry(request.command.partition);
+  if (entry == nullptr || entry->epoch == request.epoch) return end(request, Outcome::uncertain);
+  if (request.waits_in_place()) {
+    request.sent_us = request.replicas_asked_us = way_.now_us();
+    request.held_us = request.sent_us - way_.working_us();
+    request.due_us = way_.working_us() + request.command.timeout_us;
+  }
+  retry(request);
+}
+
+// --- retries ------------------------------------------------------------------------------------
+
+void Coordinator::lose(OpenRequest& request) {
+  if (!take_back(request)) return retry(request);
+  set_sent(request, false);
+  ++request.attempt;  // a late answer is to the attempt before
+  pump(*request.lane);
+}
+
+void Coordinator::retry(OpenRequest& request) {
+  const Command& command = request.command;
+  const bool may_have_changed = !request.waits_in_place() || request.has_changed;
+  if (may_have_changed && !command.is_read) {
+    request.is_in_doubt = true;
+    request.lane->written = std::max(request.lane->written, request.id);
+  }
+  // It may be the endless script that has cost its node the partition, and would block the next
+  // primary too.
+  const bool is_endless =
+      (request.met_blocked_executor && !command.is_read) ||
+      (request.met_busy_executor && way_.now_us() > request.sent_us + command.timeout_us);
+  const bool is_unsafe =
+      !command.is_read && !request.is_recorded && !QUORIS_PLANTED("data: a write is sent twice");
+  if (is_endless || is_unsafe || command.content.empty()) return end(request, Outcome::refused);
+  set_sent(request, false);
+  request.is_lost = true;
+  ++request.attempt;  // a late answer is to the attempt before
+  pump(*request.lane);
+}
+
+bool Coordinator::take_back(OpenRequest& request) {
   if (!request.is_sent) return true;
   if (!way_.take_back(request.command.partition, request.executor, request.position)) return false;
   QUORIS_REACHED("data: a request is taken back before it has left");
   return true;
 }
 
-bool Coordinator::is_blocked(const Open& request) const {
-  const Command& command = request.command;
-  return way_.is_blocked(command.partition, command.is_read ? command.read : command.write);
-}
-
-void Coordinator::extend(Open& request, const topology::Partition& entry, uint64_t working_us) {
-  const uint64_t latest_us = working_us + request.command.timeout_us;
-  // Only older requests count as progress: there are finitely many, so the wait ends.
-  const auto completed = completed_.find(entry.primary.node);
-  const bool is_queued = completed != completed_.end() && completed->second < request.id;
-  request.due_us =
-      is_queued ? latest_us
-                : std::min(latest_us, request.due_us + way_.paused_us(request.command.partition));
-}
-
-void Coordinator::on_withdrawn(const topology::Primary& executor,
-                               const member::Withdrawal& withdrawal) {
-  for (auto& [key, lane] : lanes_) {
-    for (Open& request : lane.requests) {
-      const bool is_within =
-          request.position > withdrawal.after && request.position <= withdrawal.last;
-      if (is_within && request.executor == executor) request.is_sent = false;
-    }
-  }
-}
-
-void Coordinator::lose(const LaneKey& key, Open& request) {
-  // A read that has run for long may be an endless script, which would block the next primary too.
-  const bool may_repeat = request.command.is_read
-                              ? way_.now_us() <= request.sent_us + request.command.timeout_us
-                              : QUORIS_PLANTED("data: a write is sent twice");
-  if (!take_back(request) && !may_repeat) return settle(key, request.id, Outcome::uncertain, {});
-  request.is_sent = false;
-  ++request.attempt;  // an answer that comes after all is to the one before
-}
-
-// One that gives the partition away has let requests wait, and refuses them when it knows of the
-// new epoch, which may be later than here.
-bool Coordinator::is_lost(Open& request, const topology::Partition& entry, uint64_t working_us) {
-  if (request.is_sent && way_.is_busy(request.executor.node)) request.met_busy_executor = true;
-  if (!request.is_sent || entry.epoch == request.epoch || entry.primary == request.executor) {
+// A primary that hands over lets requests wait, and refuses them when it learns of the new epoch.
+// That may be later than here.
+bool Coordinator::is_lost(OpenRequest& request, const topology::Partition& entry,
+                          uint64_t working_us) {
+  if (!request.is_sent) return false;
+  if (way_.is_busy(request.executor.node)) request.met_busy_executor = true;
+  if (entry.epoch == request.epoch || entry.primary == request.executor) {
+    if (way_.is_blocked(request.command.partition, Level::one)) request.met_blocked_executor = true;
     return false;
   }
   const uint64_t now_us = way_.now_us();
@@ -299,56 +312,182 @@ bool Coordinator::is_lost(Open& request, const topology::Partition& entry, uint6
   return now_us > request.sent_us + kSilenceUs;
 }
 
+void Coordinator::lose_all(const std::vector<uint64_t>& ids) {
+  for (const uint64_t id : ids) {
+    if (OpenRequest* const request = lanes_.find(id)) lose(*request);
+  }
+  look_again();
+}
+
+// --- events -------------------------------------------------------------------------------------
+
 void Coordinator::look_again() {
-  for (auto& [key, lane] : lanes_) pump(lane);
+  lanes_.for_each([this](OpenRequest& request) {
+    if (request.previous == nullptr) pump(*request.lane);
+  });
 }
 
 void Coordinator::on_restart(NodeNumber node, BootNumber boot) {
   std::vector<uint64_t> lost;
-  for (const auto& [key, lane] : lanes_) {
-    for (const Open& request : lane.requests) {
-      const bool is_lost =
-          request.is_sent && request.executor.node == node && request.executor.boot < boot;
-      if (is_lost) lost.push_back(request.id);
+  lanes_.for_each([&](const OpenRequest& request) {
+    if (request.is_sent && request.executor.node == node && request.executor.boot < boot) {
+      lost.push_back(request.id);
     }
-  }
-  for (const uint64_t id : lost) {
-    const LaneKey key = lane_of_.at(id);
-    lose(key, *find(key, id));
-  }
-  look_again();
+  });
+  lose_all(lost);
+}
+
+void Coordinator::on_withdrawn(const topology::Primary& executor,
+                               const member::Withdrawal& withdrawal) {
+  lanes_.for_each([&](OpenRequest& request) {
+    const bool is_within =
+        request.position > withdrawal.after && request.position <= withdrawal.last;
+    if (is_within && request.executor == executor) set_sent(request, false);
+  });
+}
+
+// --- deadlines ----------------------------------------------------------------------------------
+
+bool Coordinator::is_blocked(const OpenRequest& request) const {
+  return way_.is_blocked(request.command.partition, level_of(request.command));
+}
+
+void Coordinator::extend(OpenRequest& request, const topology::Partition& entry,
+                         uint64_t working_us) {
+  const uint64_t latest_us = working_us + request.command.timeout_us;
+  // Only older requests count as progress: there are finitely many, so the wait ends.
+  const auto completed = completed_.find(entry.primary.node);
+  const bool is_queued = completed != completed_.end() && completed->second < request.id;
+  request.due_us =
+      is_queued ? latest_us
+                : std::min(latest_us, request.due_us + way_.paused_us(request.command.partition));
+  const topology::Primary before = std::exchange(request.awaited, entry.primary);
+  if (before == entry.primary || before.node == NodeNumber{0}) return;
+  if (request.failovers == kFailoversMax) return;
+  ++request.failovers;
+  request.due_us = std::max(request.due_us, std::min(latest_us, working_us + kFailoverUs));
 }
 
 void Coordinator::tick() {
   const uint64_t working_us = way_.working_us();
-  std::vector<uint64_t> ended;
+  std::vector<uint64_t> over;
   std::vector<uint64_t> lost;
-  for (auto& [key, lane] : lanes_) {
-    ask_copies(key.first, lane);
-    const topology::Partition* entry = way_.entry(key.first);
-    for (Open& request : lane.requests) {
-      const bool is_passed = !request.is_sent && request.attempt > 0 && request.id < lane.executed;
-      if (entry != nullptr) extend(request, *entry, working_us);
-      const bool is_over = is_passed || request.is_given_up || working_us > request.due_us;
-      if (is_over || (!request.is_sent && is_blocked(request))) {
-        ended.push_back(request.id);
-      } else if (entry != nullptr && is_lost(request, *entry, working_us)) {
-        lost.push_back(request.id);
-      }
+  lanes_.for_each([&](OpenRequest& request) {
+    if (request.waits_in_place()) return;
+    if (request.previous == nullptr) ask_copies(*request.lane);
+    const topology::Partition* entry = way_.entry(request.command.partition);
+    if (entry != nullptr) extend(request, *entry, working_us);
+    if (request.is_given_up || working_us > request.due_us || is_stranded(request, entry) ||
+        (!request.is_sent && is_blocked(request))) {
+      over.push_back(request.id);
+    } else if (entry != nullptr && is_lost(request, *entry, working_us)) {
+      lost.push_back(request.id);
     }
-  }
+  });
   completed_.clear();
-  for (const uint64_t id : ended) {
-    const LaneKey key = lane_of_.at(id);
-    Open& request = *find(key, id);
-    const Outcome refusal = is_blocked(request) ? Outcome::busy : Outcome::refused;
-    settle(key, id, take_back(request) ? refusal : Outcome::uncertain, {});
+  give_up(over);
+  lose_all(lost);
+}
+
+// All are cancelled before any ends, because an end may send the next request.
+void Coordinator::give_up(const std::vector<uint64_t>& ids) {
+  std::map<std::pair<PartitionIndex, NodeNumber>, std::vector<uint64_t>> cancelled;
+  for (const uint64_t id : ids) {
+    OpenRequest& request = *lanes_.find(id);
+    request.is_given_up = true;
+    if (take_back(request)) continue;
+    request.is_in_doubt = true;
+    cancelled[{request.command.partition, request.executor.node}].push_back(id);
   }
-  for (const uint64_t id : lost) {
-    const auto known = lane_of_.find(id);
-    if (known != lane_of_.end()) lose(known->second, *find(known->second, id));
+  for (auto& [where, some] : cancelled) {
+    if (QUORIS_PLANTED("data: a request that has timed out is not cancelled")) break;
+    way_.cancel(where.second, {.partition = where.first, .ids = std::move(some)});
   }
-  look_again();
+  for (const uint64_t id : ids) {
+    OpenRequest& request = *lanes_.find(id);
+    const bool is_busy = !request.is_in_doubt && is_blocked(request);
+    end(request, is_busy ? Outcome::busy : Outcome::refused);
+  }
+}
+
+// --- connections --------------------------------------------------------------------------------
+
+bool Coordinator::has_open_command(PartitionIndex partition, uint64_t connection) const {
+  return has_any(lanes_.find(partition, connection),
+                 [](const OpenRequest& one) { return !one.command.is_probe; });
+}
+
+bool Coordinator::has_open_write(PartitionIndex partition, uint64_t connection) const {
+  return has_any(lanes_.find(partition, connection),
+                 [](const OpenRequest& one) { return !one.command.is_read; });
+}
+
+void Coordinator::give_up_reads(PartitionIndex partition, uint64_t connection) {
+  const Lane* const lane = lanes_.find(partition, connection);
+  for (OpenRequest* one = lane == nullptr ? nullptr : lane->first; one != nullptr;
+       one = one->next) {
+    if (one->command.is_read) one->is_given_up = true;
+  }
+}
+
+void Coordinator::abandon_reads(uint64_t connection) {
+  for (size_t i = 0; i < lanes_.partitions(); ++i) {
+    give_up_reads(static_cast<PartitionIndex>(i), connection);
+  }
+}
+
+// --- agreement reads ----------------------------------------------------------------------------
+
+// Replicas could miss an open write of the connection, show a later one that has been answered, or
+// miss an uncertain one that takes effect afterwards.
+bool Coordinator::may_agree(const Lane& lane) const {
+  const OpenRequest& request = *lane.first;
+  const Command& command = request.command;
+  const bool may_ask =
+      command.is_read && command.read != Level::all && (!command.key.empty() || command.has_keys);
+  const bool is_alone = (request.next == nullptr && request.id >= lane.executed) ||
+                        QUORIS_PLANTED("data: copies answer in front of others");
+  if (!may_ask || !is_alone) return false;
+  const auto unsettled = unsettled_.find(command.partition);
+  if (unsettled == unsettled_.end()) return true;
+  const topology::Partition* entry = way_.entry(command.partition);
+  return (entry != nullptr && entry->epoch > unsettled->second.epoch) ||
+         QUORIS_PLANTED("data: replicas answer a read after an uncertain write");
+}
+
+void Coordinator::ask_copies(Lane& lane) {
+  if (!may_agree(lane)) return;
+  OpenRequest& request = *lane.first;
+  const topology::Partition* entry = way_.entry(request.command.partition);
+  if (entry == nullptr) return;
+  const uint64_t patience_us = QUORIS_LIMIT(kEarlyAgreementPoint, kReadPatienceUs, 0);
+  if (way_.now_us() < request.replicas_asked_us + patience_us && !is_slow_move(*entry)) return;
+  request.replicas_asked_us = way_.now_us();
+  request.agreement.clear();
+  way_.ask_copies({.where = {.partition = request.command.partition, .epoch = entry->epoch},
+                   .id = request.id,
+                   .key = request.command.key,
+                   .content = request.command.content});
+}
+
+void Coordinator::on_copy_answer(NodeNumber from, CopyAnswer answer) {
+  QUORIS_PEER_INVARIANT(answer.place.synced == answer.where.epoch);
+  OpenRequest* const request = lanes_.find(answer.id);
+  if (request == nullptr || request->previous != nullptr || !may_agree(*request->lane)) return;
+  const PartitionIndex partition = request->command.partition;
+  const topology::Partition* entry = way_.entry(partition);
+  if (entry == nullptr || entry->epoch != answer.where.epoch) return;
+  // Only replicas at the same position surely have the same values of several keys.
+  if (request->command.has_keys) answer.version = 0;
+  const std::string* reply = request->agreement.add(from, std::move(answer), *entry);
+  if (reply == nullptr) return;
+  QUORIS_REACHED("data: replicas answer a read by agreement");
+  if (Watcher::installed != nullptr) {
+    Watcher::installed->on_agreement(partition, *entry, request->agreement.position(from));
+  }
+  ++agreed_;
+  take_back(*request);
+  end(*request, Outcome::done, std::string(*reply));
 }
 
 }  // namespace quoris::data

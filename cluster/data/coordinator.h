@@ -1,27 +1,24 @@
-// Coordinator: clients' requests on their way to the primary of their keys, and back.
+// Coordinator: owns the order, the retries and the deadlines of this node's client requests.
 //
-// Requests of one connection for one partition run in the order in which they were given, whatever
-// becomes of primaries meanwhile: those of an older epoch are settled before others go to the next
-// one; and what was refused is asked again only if nothing behind it was executed. A write whose
-// executor is gone is never sent again. Each request ends once: done, refused (it surely did not
-// happen), or uncertain.
+// Every request joins its lane (lanes.h), whether it is forwarded or has run in place. A lane's
+// requests run in their order, whatever becomes of primaries: those of an older epoch are settled
+// before any goes to the next one. A request whose primary is lost is retried at the next primary,
+// which looks it up first, so it runs exactly once.
 //
-// docs/protocol.md, "Order, and once".
+// Each request ends once: done, refused (it surely did not happen), or uncertain. One that is given
+// up is cancelled, so it can't start after a later request of this node has been answered.
+// docs/protocol.md, "Order" and "Exactly once".
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 #include "base/ids.h"
-#include "cluster/data/agreement.h"
-#include "cluster/data/messages.h"
+#include "cluster/data/lanes.h"
 #include "cluster/member/contract/busy.h"
-#include "cluster/member/contract/request.h"
 #include "cluster/topology/cluster_map.h"
 
 namespace quoris::data {
@@ -38,12 +35,19 @@ class Coordinator {
    public:
     virtual ~Way() = default;
     [[nodiscard]] virtual uint64_t now_us() const = 0;
-    // Null: not known, or nobody can be reached.
+    // These are as in Surroundings and BusyWatch.
+    [[nodiscard]] virtual uint64_t working_us() const = 0;
+    [[nodiscard]] virtual uint64_t paused_us(PartitionIndex partition) const = 0;
     [[nodiscard]] virtual const topology::Partition* entry(PartitionIndex partition) const = 0;
-    // The process that can be talked to is this one.
     [[nodiscard]] virtual bool is_current(const topology::Primary& primary) const = 0;
+    [[nodiscard]] virtual bool is_busy(NodeNumber node) const = 0;
+    [[nodiscard]] virtual bool is_blocked(PartitionIndex partition, Level level) const = 0;
 
-    // All that this node owes to the partition's primary is on its way there: requests may follow.
+    // Whether the node's release has result tables. Returns nothing until the node was heard.
+    [[nodiscard]] virtual std::optional<bool> keeps_results(NodeNumber node) const = 0;
+
+    // Sends this node's hints for the partition. Returns true if none is left, so that requests may
+    // follow.
     [[nodiscard]] virtual bool has_offered(PartitionIndex /*partition*/) { return true; }
 
     // Returns the request's position on its way to that process.
@@ -52,106 +56,98 @@ class Coordinator {
     // because it has neither left this node nor run here.
     virtual bool take_back(PartitionIndex partition, const topology::Primary& executor,
                            uint64_t position) = 0;
-
-    // As in Surroundings.
-    [[nodiscard]] virtual uint64_t working_us() const = 0;
-    [[nodiscard]] virtual uint64_t paused_us(PartitionIndex partition) const = 0;
-    // The node is working on a long command, and keeps its partitions.
-    [[nodiscard]] virtual bool is_busy(NodeNumber node) const = 0;
-    // A script past busy-reply-threshold blocks a node that requests at this level need.
-    [[nodiscard]] virtual bool is_blocked(PartitionIndex partition, Level level) const = 0;
-
-    // Of all who have a copy of the partition.
+    virtual void cancel(NodeNumber at, Cancellation cancellation) = 0;
+    // Sends the question to all replicas of its partition.
     virtual void ask_copies(CopyQuestion question) = 0;
   };
 
   explicit Coordinator(Way& way) : way_(way) {}
 
+  // --- requests ---------------------------------------------------------------------------------
   void submit(Command command, Ended ended);
+
+  enum class Order : uint8_t {
+    first,    // the lane is empty
+    behind,   // all its requests have run in place in this epoch
+    blocked,  // the command would overtake one of them
+  };
+
+  // Tells whether a command may run in place, as far as the order of its connection goes.
+  [[nodiscard]] Order order_of(PartitionIndex partition, uint64_t connection, Epoch epoch) const;
+  // Adds a command that has run in place, and returns its id. An empty answer confirms the reply
+  // that it has given. A command without content is never retried.
+  [[nodiscard]] uint64_t adopt(Command command, const InPlaceRun& run, bool has_changed,
+                               Ended ended);
+
+  // --- events -----------------------------------------------------------------------------------
   void on_answer(Answer answer);
   void on_copy_answer(NodeNumber from, CopyAnswer answer);
-  // The map is new, or a node can be reached.
+  // The map has changed, or a node has become reachable.
   void look_again();
   void on_restart(NodeNumber node, BootNumber boot);
   // The executor has promised to refuse these requests.
   void on_withdrawn(const topology::Primary& executor, const member::Withdrawal& withdrawal);
   void tick();
 
-  [[nodiscard]] size_t open() const { return lane_of_.size(); }
-
-  // Reads that copies have answered, since the start.
-  [[nodiscard]] uint64_t agreed() const { return agreed_; }
-
-  [[nodiscard]] bool has_open(PartitionIndex partition, uint64_t connection) const {
-    return !lanes_.empty() && lanes_.contains({partition, connection});
-  }
-
-  // One of them is no probe.
+  // --- connections ------------------------------------------------------------------------------
+  // The lane has a request that is not a probe.
   [[nodiscard]] bool has_open_command(PartitionIndex partition, uint64_t connection) const;
   [[nodiscard]] bool has_open_write(PartitionIndex partition, uint64_t connection) const;
-  // A later write of the connection goes another way, and they must not see it: they are sent no
-  // more, and end with the next tick. REQUIRES: !has_open_write().
+  // The lane's reads are not sent again, and end with the next tick. They must not see a hint that
+  // the connection is about to write.
   void give_up_reads(PartitionIndex partition, uint64_t connection);
-  // The connection has closed: its reads end with the next tick. Returns the ids of those that were
-  // sent, by their executor.
-  [[nodiscard]] std::map<NodeNumber, std::vector<uint64_t>> abandon_reads(uint64_t connection,
-                                                                          uint16_t partitions);
+  // The same in all partitions, for a connection that has closed.
+  void abandon_reads(uint64_t connection);
+
+  [[nodiscard]] size_t open() const { return lanes_.size(); }
+
+  // The reads that replicas have answered by agreement, since the start.
+  [[nodiscard]] uint64_t agreed() const { return agreed_; }
+
+  // The attempts that were sent after an earlier one was lost, since the start.
+  [[nodiscard]] uint64_t retries() const { return retries_; }
 
  private:
-  struct Open {
-    uint64_t id = 0;  // grows within a lane
-    Command command;
-    Ended ended;
-    uint32_t attempt = 0;
-    bool is_sent = false;
-    bool is_given_up = false;
-    Epoch epoch{0};  // of the last attempt
-    topology::Primary executor;
-    uint64_t position = 0;  // Way::send()
-    uint64_t sent_us = 0;
-    uint64_t outdated_us = 0;  // when tick() first saw a later epoch; 0: it has not
-    uint64_t held_us = 0;      // how long this node had been busy in all when the request came
-    bool met_busy_executor = false;
-    bool awaits_link = false;  // a long command has cost the link to its executor
-    uint64_t not_before_us = 0;
-    uint64_t due_us = 0;           // by Way::working_us()
-    uint64_t copies_asked_us = 0;  // or when it came
-    Agreement agreement;
+  // A write that has ended as uncertain, and may still take effect in `epoch`.
+  struct Unsettled {
+    Epoch epoch{0};
+    uint64_t last_id = 0;  // at that time; the confirmed answer to a higher id settles it
   };
 
-  // Requests of one connection for one partition.
-  struct Lane {
-    std::deque<Open> requests;
-    uint64_t executed = 0;  // the last one that was, or may have been
-  };
-
-  using LaneKey = std::pair<PartitionIndex, uint64_t>;
-
-  template <class Is>
-  [[nodiscard]] bool has_any(const LaneKey& key, const Is& is) const;
   void pump(Lane& lane);
-  void settle(const LaneKey& key, uint64_t id, Outcome outcome, std::string&& reply);
-  // Returns true if the request surely never runs.
-  bool take_back(Open& request);
-  [[nodiscard]] bool is_blocked(const Open& request) const;
+  // Returns false if the lane has to wait.
+  [[nodiscard]] bool try_send(OpenRequest& request, const topology::Partition& entry);
+  void send(OpenRequest& request, const topology::Partition& entry, bool is_retryable);
+  void end(OpenRequest& request, Outcome outcome, std::string&& reply = {});
+  void on_refused(OpenRequest& request);
+  void on_uncertain(OpenRequest& request);
+  // The executor can't tell any more what became of the last attempt.
+  void lose(OpenRequest& request);
+  // The last attempt may have run. Queues a retry, or ends the request if it can't have one.
+  void retry(OpenRequest& request);
+  // Returns true if the last attempt surely never runs.
+  bool take_back(OpenRequest& request);
+  [[nodiscard]] bool is_blocked(const OpenRequest& request) const;
+  // It waits to be sent, but never can be.
+  [[nodiscard]] bool is_stranded(const OpenRequest& request,
+                                 const topology::Partition* entry) const;
   // Moves the request's deadline while it waits for a node that is working.
-  void extend(Open& request, const topology::Partition& entry, uint64_t working_us);
-  // The executor can't say any more what became of it.
-  void lose(const LaneKey& key, Open& request);
-  // The executor is none any more, and has had time to say what became of the request.
-  [[nodiscard]] bool is_lost(Open& request, const topology::Partition& entry, uint64_t working_us);
-  [[nodiscard]] Open* find(const LaneKey& key, uint64_t id);
-  // The copies may answer it: they could miss, or foresee, other requests of its connection.
-  [[nodiscard]] static bool may_agree(const Lane& lane);
-  void ask_copies(PartitionIndex partition, Lane& lane);
+  void extend(OpenRequest& request, const topology::Partition& entry, uint64_t working_us);
+  // The executor has been replaced, and has had time to answer.
+  [[nodiscard]] bool is_lost(OpenRequest& request, const topology::Partition& entry,
+                             uint64_t working_us);
+  void give_up(const std::vector<uint64_t>& ids);
+  void lose_all(const std::vector<uint64_t>& ids);
+  [[nodiscard]] bool may_agree(const Lane& lane) const;
+  void ask_copies(Lane& lane);
 
   Way& way_;
-  std::map<LaneKey, Lane> lanes_;
-  std::map<uint64_t, LaneKey> lane_of_;  // of each open request
+  Lanes lanes_;
   // The oldest request that each primary has completed since the last tick.
   std::map<NodeNumber, uint64_t> completed_;
-  uint64_t last_id_ = 0;
+  std::map<PartitionIndex, Unsettled> unsettled_;
   uint64_t agreed_ = 0;
+  uint64_t retries_ = 0;
 };
 
 }  // namespace quoris::data

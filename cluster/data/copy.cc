@@ -1,5 +1,7 @@
 #include "cluster/data/copy.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -72,7 +74,7 @@ void Copy::go_on_installing(bool is_shortened) {
     target.lose(CopyState::shortened, {.synced = target.place.synced, .count = kAnyPlace.count});
   }
   installation_->promise(target, around_.now_ms());
-  around_.note_work(index_);
+  around_.scheduler().note_work(index_);
 }
 
 void Copy::forget() {
@@ -90,7 +92,7 @@ void Copy::keep_mark(bool drops_parts) {
   copies.keep(index_, mark_, around_.now_ms());
   copies.end();
   is_mark_safe_ = false;
-  around_.note_written(index_, generation_, mark_.place.count, true);
+  around_.log_progress().note_written(index_, generation_, mark_.place.count, true);
 }
 
 // --- epochs -------------------------------------------------------------------------------------
@@ -116,6 +118,7 @@ void Copy::leave_walk() {
   if (walk_ != nullptr) QUORIS_REACHED("data: a resync is abandoned");
   walk_.reset();
   removals_.reset();
+  next_results_.reset();
   later_.clear();
   later_bytes_ = 0;
   if (installation_ == nullptr) return;
@@ -133,17 +136,18 @@ void Copy::stand(NodeNumber primary) {
                raw(index_), raw(primary), mark_.place.count);
   asked_us_ = around_.now_us();
   tries_ = std::min(tries_ + 1, kTriesMax);
-  around_.send(primary, Standing{.where = where(),
-                                 .request = request_,
-                                 .mark = mark_,
-                                 .keys = around_.copies().size(index_)});
+  around_.peers().send(primary, Standing{.where = where(),
+                                         .request = request_,
+                                         .mark = mark_,
+                                         .keys = around_.copies().size(index_)});
 }
 
 void Copy::tick(NodeNumber primary) {
   settle_doubt(primary);
   // Without a link it is said already: that waits for the link.
-  if (is_in_line_ || installation_ != nullptr || !around_.is_linked(primary)) return;
-  if (around_.is_receiving(primary) || around_.log_room() < kRoomToReturn) return;
+  if (is_in_line_ || installation_ != nullptr || !around_.peers().is_linked(primary)) return;
+  if (around_.peers().is_receiving(primary) || around_.log_progress().room() < kRoomToReturn)
+    return;
   const uint64_t patience_us =
       walk_ != nullptr ? kWalkPatienceUs : kAskAgainUs << (std::max(tries_, 1U) - 1);
   if (around_.now_us() > asked_us_ + patience_us) stand(primary);
@@ -157,6 +161,7 @@ void Copy::drop() {
   if (mark_.claim.synced > epoch_) none.claim = mark_.claim;
   if (mark_ == none && around_.copies().is_empty(index_)) return;
   mark_ = none;
+  results_.lose();
   flaw_ = Flaw::none;
   giver_.forget_changes();
   ++generation_;
@@ -172,6 +177,8 @@ void Copy::begin_epoch(Epoch epoch) {
   leave_walk();
   QUORIS_ASSERT(installation_ == nullptr);
   const bool was_partial = mark_.state == CopyState::partial;
+  if (was_partial) results_.lose();
+  results_.begin_epoch(epoch);
   mark_.enter(epoch);
   mark_.mend();
   ++generation_;
@@ -194,7 +201,7 @@ uint64_t Copy::add_own(Bytes batch) {
   QUORIS_INVARIANT(mark_.place.synced == epoch_);
   ++mark_.place.count;
   giver_.remember(epoch_, std::move(batch));
-  around_.note_written(index_, generation_, mark_.place.count, false);
+  around_.log_progress().note_written(index_, generation_, mark_.place.count, false);
   return mark_.place.count;
 }
 
@@ -223,37 +230,38 @@ bool Copy::take(Epoch of, uint64_t count, const std::string& batch) {
   }
   if (!is_good) return false;
   giver_.remember(of, std::make_shared<const std::string>(batch));
-  around_.note_written(index_, generation_, count, is_new_epoch);
+  around_.log_progress().note_written(index_, generation_, count, is_new_epoch);
   return true;
 }
 
 // The disk stands still, and no more may wait for it. The copy keeps its place, and leaves the
 // stream until there is room (tick()): the primary goes on with the others.
 bool Copy::is_held_up() {
-  if (installation_ != nullptr || around_.log_room() > 0) return false;
+  if (installation_ != nullptr || around_.log_progress().room() > 0) return false;
   leave_walk();
   is_in_line_ = false;
   ++request_;
   return true;
 }
 
-void Copy::on_change(const Change& change, NodeNumber primary) {
+void Copy::on_change(Change&& change, NodeNumber primary) {
   if (is_late_ || is_held_up()) return;
   if (walk_ != nullptr) return change_in_walk(change, primary);
-  if (installation_ != nullptr || !later_.empty()) return put_off(change);
+  if (installation_ != nullptr || !later_.empty()) return put_off(std::move(change));
   if (QUORIS_FAULT_POINT("data: a replica drops out of sync")) return stand(primary);
-  take_next(change, primary);
+  take_next(std::move(change), primary);
 }
 
-void Copy::take_next(const Change& change, NodeNumber primary) {
+void Copy::take_next(Change&& change, NodeNumber primary) {
   const bool takes = is_in_line_ || (mark_.state != CopyState::partial &&
                                      QUORIS_PLANTED("data: a copy out of line takes changes"));
   if (!takes || change.count <= mark_.place.count) return;
   const bool has_gap = change.count != mark_.place.count + 1;
   if ((has_gap && !QUORIS_PLANTED("data: a gap is passed over")) ||
       !take(change.where.epoch, change.count, change.batch)) {
-    stand(primary);
+    return stand(primary);
   }
+  if (change.results) results_.add(std::move(*change.results), around_.result_limits());
 }
 
 void Copy::lose_place(NodeNumber primary) {
@@ -269,7 +277,7 @@ size_t Copy::awaiting() const {
   return aside + later_bytes_ + (installation_ == nullptr ? 0 : installation_->size());
 }
 
-void Copy::put_off(const Change& change) {
+void Copy::put_off(Change&& change) {
   later_bytes_ += change.batch.size();
   QUORIS_REACHED("data: a change waits for the installation of a resync");
   if (later_bytes_ > QUORIS_LIMIT("data: resyncs go in tiny slices", kLaterBytesMax, 100)) {
@@ -277,7 +285,7 @@ void Copy::put_off(const Change& change) {
     later_.clear();
     later_bytes_ = change.batch.size();
   }
-  later_.push_back(change);
+  later_.push_back(std::move(change));
 }
 
 void Copy::change_in_walk(const Change& change, NodeNumber primary) {
@@ -303,6 +311,8 @@ void Copy::on_tail(const TailChange& change) {
   QUORIS_PEER_INVARIANT(mark_.state != CopyState::partial);
   asked_us_ = around_.now_us();
   if (change.count != mark_.place.count + 1) return;
+  // The backlog holds no results. They come at the end, all at once.
+  if (!QUORIS_PLANTED("data: a resync keeps the old result table")) results_.lose();
   if (!take(change.of, change.count, change.batch)) ++request_;  // tick() asks anew
 }
 
@@ -340,7 +350,7 @@ void Copy::on_leaves(const Leaves& leaves, NodeNumber giver, NodeNumber primary)
       answer.leaves.push_back(copies.keys_of(index_, leaves.bits, leaf));
     }
   }
-  around_.send(giver, answer);
+  around_.peers().send(giver, answer);
 }
 
 void Copy::on_values(const Values& values, NodeNumber primary) {
@@ -370,6 +380,11 @@ void Copy::on_removals(const WalkRemovals& message) {
   if (awaits(message.where.epoch, message.request)) removals_ = message.removals;
 }
 
+void Copy::on_results(ResyncResults&& message) {
+  if (!awaits(message.where.epoch, message.request) || installation_ != nullptr) return;
+  next_results_ = std::move(message.snapshot);
+}
+
 void Copy::on_digest(const Digest& message, NodeNumber primary) {
   // Behind a change that is still to come nothing can be said.
   if (!is_at(message.count)) return;
@@ -396,7 +411,7 @@ void Copy::on_contents(const Contents& message, NodeNumber primary) {
   if (differing.empty() || doubt_) return;
   doubt_ =
       Doubt{.bits = message.bits, .leaves = std::move(differing), .since_us = around_.now_us()};
-  around_.send(primary, own);
+  around_.peers().send(primary, own);
 }
 
 void Copy::doubt(const Contents& others) {
@@ -454,7 +469,10 @@ void Copy::fail(NodeNumber primary) {
 
 // By a walk.
 void Copy::mend(NodeNumber primary, Flaw flaw) {
-  around_.report_difference(index_);
+  around_.log(
+      fmt::format("Partition {}: this node's copy differs from the primary's; it is brought into "
+                  "line",
+                  raw(index_)));
   flaw_ = flaw;
   fail(primary);
 }
@@ -488,6 +506,7 @@ bool Copy::on_in_line(const InLine& message, NodeNumber primary) {
 // False: it failed, or takes more than one slice.
 bool Copy::install(const InLine& message) {
   Copies& copies = around_.copies();
+  if (!QUORIS_PLANTED("data: a resync keeps the old result table")) results_.lose();
   Mark target = message.mark;
   target.mend();
   // A fetched copy may lack what this node has acknowledged, and its takeover may never finish.
@@ -515,7 +534,7 @@ bool Copy::install(const InLine& message) {
     copies.end();
     if (ran_alone) removals_ = removals;
     installation_ = std::make_unique<Installation>(copies, index_, target, std::move(batches));
-    around_.note_work(index_);
+    around_.scheduler().note_work(index_);
     return false;
   }
   copies.begin();
@@ -534,16 +553,20 @@ bool Copy::install(const InLine& message) {
 
 // The copy has another place than by its last changes.
 void Copy::arrive() {
+  std::optional<ResultSnapshot> results = std::exchange(next_results_, std::nullopt);
+  if (results && !QUORIS_PLANTED("data: a resync keeps the old result table")) {
+    results_.load(std::move(*results));
+  }
   ++generation_;
   logged_ = 0;
   is_mark_safe_ = false;
-  around_.note_written(index_, generation_, mark_.place.count, true);
+  around_.log_progress().note_written(index_, generation_, mark_.place.count, true);
   tries_ = 0;
 }
 
 Copy::Worked Copy::work(NodeNumber primary) {
   if (installation_ != nullptr) {
-    if (around_.log_room() == 0) return {};
+    if (around_.log_progress().room() == 0) return {};
     const Installation::State state = installation_->step(mark_, around_.now_ms());
     if (removals_ && installation_->is_promised()) {
       // The old copy is gone. A tombstone of one of its unreplicated deletes would stop a hint.
@@ -568,10 +591,10 @@ Copy::Worked Copy::work(NodeNumber primary) {
   if (later_.empty()) return {.looks = giver_.work()};
   size_t taken = 0;
   for (; taken < kChangesAtOnce && !is_held_up() && !later_.empty(); ++taken) {
-    const Change change = std::move(later_.front());
+    Change change = std::move(later_.front());
     later_.pop_front();
     later_bytes_ -= change.batch.size();
-    take_next(change, primary);
+    take_next(std::move(change), primary);
   }
   return {.looks = taken};
 }

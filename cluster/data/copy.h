@@ -28,7 +28,10 @@ namespace quoris::data {
 class Copy {
  public:
   Copy(Surroundings& around, PartitionIndex index)
-      : around_(around), index_(index), giver_(around, index, mark_) {}
+      : around_(around),
+        index_(index),
+        results_(around.result_bytes()),
+        giver_(around, index, mark_, results_) {}
 
   Copy(const Copy&) = delete;
   Copy& operator=(const Copy&) = delete;
@@ -84,7 +87,7 @@ class Copy {
   // --- changes ----------------------------------------------------------------------------------
   // Made here, by a command. Returns its number.
   uint64_t add_own(Bytes batch);
-  void on_change(const Change& change, NodeNumber primary);
+  void on_change(Change&& change, NodeNumber primary);
   // Changes that the primary had for it were dropped.
   void lose_place(NodeNumber primary);
 
@@ -93,6 +96,7 @@ class Copy {
   void on_leaves(const Leaves& leaves, NodeNumber giver, NodeNumber primary);
   void on_values(const Values& values, NodeNumber primary);
   void on_removals(const WalkRemovals& message);
+  void on_results(ResyncResults&& message);
   // The primary's, to be compared. A copy that differs comes into line by a walk.
   void on_digest(const Digest& message, NodeNumber primary);
   // The same value by value. The primary is told what is here instead: if most copies have the
@@ -121,6 +125,8 @@ class Copy {
 
   // What has come for it and is not in it yet, in bytes.
   [[nodiscard]] size_t awaiting() const;
+
+  [[nodiscard]] ResultTable& results() { return results_; }
 
   // --- other copies -----------------------------------------------------------------------------
   [[nodiscard]] Giver& giver() { return giver_; }
@@ -159,8 +165,8 @@ class Copy {
   [[nodiscard]] Where where() const { return {.partition = index_, .epoch = epoch_}; }
 
   [[nodiscard]] bool take(Epoch of, uint64_t count, const std::string& batch);
-  void take_next(const Change& change, NodeNumber primary);
-  void put_off(const Change& change);
+  void take_next(Change&& change, NodeNumber primary);
+  void put_off(Change&& change);
   // `drops_parts`: in the same batch, what a walk that came to no end has left of large values.
   void keep_mark(bool drops_parts = false);
   void begin_walk(const Leaves& leaves);
@@ -192,11 +198,13 @@ class Copy {
   unsigned tries_ = 0;
   Epoch epoch_{0};
   Mark mark_;
+  ResultTable results_;
   Giver giver_;
   uint64_t request_ = 0;  // of the last Standing or Fetch
   uint64_t asked_us_ = 0;
   std::unique_ptr<Walk> walk_;
-  std::optional<Remembered> removals_;  // as they came with it
+  std::optional<Remembered> removals_;          // as they came with it
+  std::optional<ResultSnapshot> next_results_;  // they replace results_ when the resync ends
   std::optional<Doubt> doubt_;
   std::unique_ptr<Installation> installation_;
   // Changes that came during the installation, and behind those.

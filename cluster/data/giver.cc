@@ -48,7 +48,7 @@ void Giver::remember(Epoch epoch, Bytes batch) {
   note_change(*batch);
   const size_t bytes = batch->size() + kRecentOverhead;
   recent_.push_back({.epoch = epoch, .count = mark_.place.count, .batch = std::move(batch)});
-  around_.note_recent(index_, bytes);  // which may forget it at once
+  around_.backlog().add(index_, bytes);  // which may forget it at once
 }
 
 void Giver::note_change(std::string_view batch) {
@@ -74,7 +74,7 @@ bool Giver::has_tail(NodeNumber to, uint64_t count) const {
   for (const Recent& change : recent_) {
     if (change.count > count) bytes += change.batch->size() + kRecentOverhead;
   }
-  return bytes == 0 || around_.fits(to, bytes);
+  return bytes == 0 || around_.peers().fits(to, bytes);
 }
 
 // --- other copies --------------------------------------------------------------------------------
@@ -94,20 +94,19 @@ void Giver::give(NodeNumber to, uint64_t request, const Mark& mark, uint64_t key
   if (gets_tail) {
     if (mark.place.count == mark_.place.count) return send_end(to, request);
     tails_[to] = {.request = request, .count = mark.place.count, .keys = keys};
-    return around_.note_work(index_);
+    return around_.scheduler().note_work(index_);
   }
   if (around_.copies().is_empty(index_)) {
     around_.offers().tell_removals(to, where(), request);
-    return around_.send(
-        to, InLine{.where = where(), .request = request, .mark = mark_, .is_empty = true});
+    return send_end(to, request, true);
   }
   ask_for_walk(to, {.request = request, .keys = keys});
 }
 
 void Giver::ask_for_walk(NodeNumber to, const Asked& asked) {
-  if (around_.may_begin_walk(to)) return begin_walk(to, asked);
+  if (around_.scheduler().may_begin_walk(to)) return begin_walk(to, asked);
   asked_[to] = asked;
-  around_.queue_walk(index_, to);
+  around_.scheduler().queue_walk(index_, to);
 }
 
 void Giver::begin_asked_walk(NodeNumber to) {
@@ -124,28 +123,34 @@ void Giver::begin_walk(NodeNumber to, const Asked& asked) {
                 .bits = leaf_bits_for(keys, around_.walk_sizes().keys_of_leaf),
                 .differing = {},
                 .at_us = around_.now_us()};
-  around_.note_walk(index_, to);
-  around_.note_work(index_);
+  around_.scheduler().note_walk(index_, to);
+  around_.scheduler().note_work(index_);
 }
 
 void Giver::tick() {
   // A large value may be on its way for long.
   for (auto& [to, walk] : walks_) {
-    if (!around_.has_room(to)) walk.at_us = around_.now_us();
+    if (!around_.peers().has_room(to)) walk.at_us = around_.now_us();
   }
   std::erase_if(walks_, [this](const auto& given) {
     return around_.now_us() > given.second.at_us + kWalkSilenceUs;
   });
 }
 
-void Giver::send_end(NodeNumber to, uint64_t request) {
-  around_.send(to, InLine{.where = where(), .request = request, .mark = mark_});
+void Giver::send_end(NodeNumber to, uint64_t request, bool is_empty) {
+  Peers& peers = around_.peers();
+  std::optional<ResultSnapshot> snapshot = results_.snapshot();
+  if (snapshot && peers.is_after_first_release(to)) {
+    peers.send(
+        to, ResyncResults{.where = where(), .request = request, .snapshot = std::move(*snapshot)});
+  }
+  peers.send(to, InLine{.where = where(), .request = request, .mark = mark_, .is_empty = is_empty});
 }
 
 size_t Giver::work() {
   for (auto tail = tails_.begin(); tail != tails_.end(); ++tail) {
     const auto [to, given] = *tail;
-    if (!around_.has_room(to)) continue;
+    if (!around_.peers().has_room(to)) continue;
     const size_t done = continue_tail(to, tail->second);
     if (tail->second.count == mark_.place.count) {
       send_end(to, given.request);
@@ -159,11 +164,11 @@ size_t Giver::work() {
   }
   // Not where a new primary waits for what this copy has.
   const bool can_rest = mark_.place.synced == epoch_;
-  if (can_rest && !around_.may_walk()) return 0;
+  if (can_rest && !around_.scheduler().may_walk()) return 0;
   for (auto walk = walks_.begin(); walk != walks_.end(); ++walk) {
     const size_t done = continue_walk(walk->first, walk->second);
     if (done == 0) continue;
-    if (can_rest) around_.note_walked(done);
+    if (can_rest) around_.scheduler().note_walked(done);
     if (walk->second.through == uint32_t{1} << walk->second.bits) {
       around_.offers().tell_removals(walk->first, where(), walk->second.request);
       send_end(walk->first, walk->second.request);
@@ -182,11 +187,11 @@ size_t Giver::continue_tail(NodeNumber to, Tail& tail) {
   size_t bytes = 0;
   auto change = recent_.begin() + static_cast<ptrdiff_t>(tail.count + 1 - recent_.front().count);
   for (; change != recent_.end() && bytes < around_.walk_sizes().bytes_at_once; ++change) {
-    around_.send(to, TailChange{.where = where(),
-                                .request = tail.request,
-                                .of = change->epoch,
-                                .count = change->count,
-                                .batch = *change->batch});
+    around_.peers().send(to, TailChange{.where = where(),
+                                        .request = tail.request,
+                                        .of = change->epoch,
+                                        .count = change->count,
+                                        .batch = *change->batch});
     bytes += change->batch->size() + kRecentOverhead;
     tail.count = change->count;
     ++around_.figures().tail_changes;
@@ -210,11 +215,11 @@ void Giver::on_differing(NodeNumber from, const Differing& message) {
     return is_odd;
   });
   walk.at_us = around_.now_us();
-  around_.note_work(index_);
+  around_.scheduler().note_work(index_);
 }
 
 size_t Giver::continue_walk(NodeNumber to, Walk& walk) {
-  if (!around_.has_room(to)) return 0;
+  if (!around_.peers().has_room(to)) return 0;
   if (!walk.differing.empty()) return send_values(to, walk);
   const uint32_t ahead = kStretchesAhead * around_.walk_sizes().leaves_at_once;
   const bool is_due = walk.hashed < uint32_t{1} << walk.bits && walk.hashed - walk.through < ahead;
@@ -224,7 +229,7 @@ size_t Giver::continue_walk(NodeNumber to, Walk& walk) {
 size_t Giver::send_leaves(NodeNumber to, Walk& walk) {
   const uint32_t from = walk.hashed;
   walk.hashed = std::min(from + around_.walk_sizes().leaves_at_once, uint32_t{1} << walk.bits);
-  around_.send(
+  around_.peers().send(
       to, Leaves{.where = where(),
                  .request = walk.request,
                  .count = mark_.place.count,
@@ -246,11 +251,11 @@ size_t Giver::send_values(NodeNumber to, Walk& walk) {
                   .removed = {},
                   .batch = {}};
     const size_t before = walk.next;
-    const Filled filled = fill_values(to, walk, values);
+    const Filled filled = fill_values(walk, values);
     around_.figures().walk_keys += filled.keys;
     looks += (walk.next - before) * around_.walk_sizes().keys_of_leaf +
              filled.keys * kLooksOfValue + filled.elements + values.batch.size() / kBytesOfLook;
-    around_.send(to, values);
+    around_.peers().send(to, values);
     walk.bytes += values.batch.size();
     walk.at_us = around_.now_us();
     if (walk.next < differing.leaves.size()) return looks;
@@ -262,9 +267,9 @@ size_t Giver::send_values(NodeNumber to, Walk& walk) {
 }
 
 // As much of what is lacking there as goes into a message.
-Giver::Filled Giver::fill_values(NodeNumber to, Walk& walk, Values& values) {
+Giver::Filled Giver::fill_values(Walk& walk, Values& values) {
   const Differing& differing = walk.differing.front();
-  const size_t bytes = around_.slice_bytes();
+  const size_t bytes = around_.scheduler().slice_bytes();
   const size_t value_bytes = around_.walk_sizes().bytes_at_once;
   if (walk.leaf == nullptr) {
     const size_t before = walk.next;

@@ -27,9 +27,9 @@ namespace quoris::data {
 
 class Giver {
  public:
-  // `mark`: where the copy stands; it outlives this.
-  Giver(Surroundings& around, PartitionIndex index, const Mark& mark)
-      : around_(around), index_(index), mark_(mark) {}
+  // `mark` and `results` are the replica's, and outlive this.
+  Giver(Surroundings& around, PartitionIndex index, const Mark& mark, const ResultTable& results)
+      : around_(around), index_(index), mark_(mark), results_(results) {}
 
   // Whatever was asked for in another one is asked for again.
   void begin_epoch(Epoch epoch);
@@ -121,13 +121,14 @@ class Giver {
     size_t elements = 0;  // of large values
   };
 
-  [[nodiscard]] Filled fill_values(NodeNumber to, Walk& walk, Values& values);
+  [[nodiscard]] Filled fill_values(Walk& walk, Values& values);
   void note_change(std::string_view batch);
-  void send_end(NodeNumber to, uint64_t request);
+  void send_end(NodeNumber to, uint64_t request, bool is_empty = false);
 
   Surroundings& around_;
   PartitionIndex index_;
   const Mark& mark_;
+  const ResultTable& results_;
   Epoch epoch_{0};
   std::deque<Recent> recent_;  // the last changes, without gaps
   std::map<NodeNumber, Tail> tails_;

@@ -24,7 +24,7 @@ bool changes_key(const store::Mutation& mutation) {
 void KeptValues::tell(NodeNumber node) {
   if (!is_following_ && told_.empty()) return;
   if (told_.contains(node) == is_following_ || !is_told_by(node)) return;
-  around_.send(node, Following{.is_on = is_following_});
+  around_.peers().send(node, Following{.is_on = is_following_});
   if (is_following_) {
     told_.insert(node);
   } else {
@@ -37,7 +37,7 @@ void KeptValues::lose_track() {
 }
 
 bool KeptValues::is_told_by(NodeNumber node) const {
-  return node == around_.self() || around_.has_heard(node);
+  return node == around_.self() || around_.peers().has_heard(node);
 }
 
 bool KeptValues::is_told_by_all() const {
@@ -82,8 +82,9 @@ void KeptValues::end_turn() {
   const bool has_news = changed_.is_all || !changed_.keys.empty();
   for (auto& [node, has_missed] : followers_) {
     if (!has_news && !has_missed) continue;
-    const bool is_sent = around_.is_linked(node) && around_.fits(node, bytes_);
-    if (is_sent) around_.send(node, has_missed ? Changed{.is_all = true, .keys = {}} : changed_);
+    const bool is_sent = around_.peers().is_linked(node) && around_.peers().fits(node, bytes_);
+    if (is_sent)
+      around_.peers().send(node, has_missed ? Changed{.is_all = true, .keys = {}} : changed_);
     has_missed = !is_sent;
   }
   if (has_news) changed_ = {};

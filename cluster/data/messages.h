@@ -29,6 +29,53 @@ struct Where {
   static constexpr FieldList<&Where::partition, &Where::epoch> kFields{};
 };
 
+// --- results of requests (result_table.h) -------------------------------------------------------
+// Sent only to nodes that know them (bus::kVersionAfterFirstRelease).
+
+// The process of a coordinator. Its requests are numbered from 1 on.
+struct Origin {
+  NodeNumber node{0};
+  BootNumber boot{0};
+
+  static constexpr FieldList<&Origin::node, &Origin::boot> kFields{};
+};
+
+struct RequestResult {
+  uint64_t id = 0;
+  uint64_t connection = 0;
+  std::optional<std::string> reply;  // unset: the request has run, but its reply is not kept
+
+  static constexpr FieldList<&RequestResult::id, &RequestResult::connection, &RequestResult::reply>
+      kFields{};
+};
+
+// In a change, all requests below `floor` have ended. In a snapshot, their results may be missing.
+struct Results {
+  Origin origin;
+  uint64_t floor = 0;
+  std::vector<RequestResult> results;
+
+  static constexpr FieldList<&Results::origin, &Results::floor, &Results::results> kFields{};
+};
+
+struct ResultSnapshot {
+  Epoch complete_from{0};
+  std::vector<Results> origins;
+
+  static constexpr FieldList<&ResultSnapshot::complete_from, &ResultSnapshot::origins> kFields{};
+};
+
+// Comes just before the InLine that ends a resync: the sender's result table at that position.
+struct ResyncResults {
+  Where where;
+  uint64_t request = 0;
+  ResultSnapshot snapshot;
+
+  static constexpr FieldList<&ResyncResults::where, &ResyncResults::request,
+                             &ResyncResults::snapshot>
+      kFields{};
+};
+
 // --- changes ----------------------------------------------------------------------------------
 
 // The primary's change number `count`: a batch of mutations (persistence/mutation_codec.h).
@@ -36,8 +83,15 @@ struct Change {
   Where where;
   uint64_t count = 0;
   std::string batch;
+  std::optional<Results> results = {};
 
   static constexpr FieldList<&Change::where, &Change::count, &Change::batch> kFields{};
+};
+
+// The same with its results on the wire (bus::kVersionAfterFirstRelease).
+struct ChangeWithResults : Change {
+  static constexpr FieldList<&Change::where, &Change::count, &Change::batch, &Change::results>
+      kFields{};
 };
 
 // The sender has all changes up to `count`, as safe as `appendfsync` wants it.
@@ -160,6 +214,38 @@ struct Values {
 
 [[nodiscard]] constexpr bool is_valid(Level level) { return level <= Level::strong; }
 
+// A command that ran in place, on its client's own node. That node has the reply, which is valid if
+// the changes `first` to `last` of that epoch have survived. They are the command's own changes; if
+// it made none, they are the next change of any command.
+struct InPlaceRun {
+  Epoch epoch{0};
+  uint64_t first = 0;
+  uint64_t last = 0;
+
+  static constexpr FieldList<&InPlaceRun::epoch, &InPlaceRun::first, &InPlaceRun::last> kFields{};
+};
+
+// Where the primary has to look for earlier attempts before it runs a retry.
+struct Lookup {
+  std::optional<InPlaceRun> in_place;
+  Epoch first_epoch{0};  // in which the request was first sent; 0: it has only run in place
+  bool may_run = true;   // false: a later request of its connection has been answered
+
+  static constexpr FieldList<&Lookup::in_place, &Lookup::first_epoch, &Lookup::may_run> kFields{};
+};
+
+// What makes a request safe to retry.
+struct RetryInfo {
+  uint64_t connection = 0;
+  uint64_t floor = 0;     // the sender's lowest open id in this partition
+  uint64_t previous = 0;  // the open request before it of the same connection and partition, or 0
+  std::optional<Lookup> lookup;
+
+  static constexpr FieldList<&RetryInfo::connection, &RetryInfo::floor, &RetryInfo::previous,
+                             &RetryInfo::lookup>
+      kFields{};
+};
+
 // A client's command for the primary of its keys. `content` is the executor's.
 struct Request {
   Where where;
@@ -169,16 +255,24 @@ struct Request {
   Level write = Level::quorum;
   bool is_read = false;  // it can't change anything
   std::string content;
+  std::optional<RetryInfo> retry = {};
 
   static constexpr FieldList<&Request::where, &Request::id, &Request::attempt, &Request::read,
                              &Request::write, &Request::is_read, &Request::content>
       kFields{};
 };
 
+// The same with its RetryInfo on the wire (bus::kVersionAfterFirstRelease).
+struct RetryableRequest : Request {
+  static constexpr FieldList<&Request::where, &Request::id, &Request::attempt, &Request::read,
+                             &Request::write, &Request::is_read, &Request::content, &Request::retry>
+      kFields{};
+};
+
 using member::Outcome;
 
 [[nodiscard]] constexpr bool is_valid(Outcome outcome) {
-  return outcome >= Outcome::done && outcome <= Outcome::hopeless;
+  return outcome >= Outcome::done && outcome <= Outcome::unknown && outcome != Outcome::busy;
 }
 
 struct Answer {
@@ -351,7 +445,7 @@ using member::Asker;
 using member::Changed;
 using member::ChangedKey;
 
-// --- LRU and LFU clocks, abandoned reads ---------------------------------------------------------
+// --- LRU and LFU clocks, cancelled requests ---------------------------------------------------------
 // Sent only to nodes that know them (bus::kVersionAfterFirstRelease).
 
 struct KeyUsage {
@@ -371,28 +465,45 @@ struct AccessClocks {
       kFields{};
 };
 
-// The client of these reads is gone. Those that still wait for room need not run, nor be answered.
-struct AbandonedReads {
-  std::vector<uint64_t> ids;
+// The coordinator has given up on these requests. Those that still wait must not run.
+struct Cancellation {
+  PartitionIndex partition{0};
+  std::vector<uint64_t> ids;  // ascending
 
-  static constexpr FieldList<&AbandonedReads::ids> kFields{};
+  static constexpr FieldList<&Cancellation::partition, &Cancellation::ids> kFields{};
 };
 
 using Item = std::variant<Change, Acknowledged, LostPlace, Standing, Fetch, TailChange, InLine,
                           Leaves, Differing, Values, Request, Answer, Question, Confirmation, Offer,
                           WalkRemovals, Floor, CopyQuestion, CopyAnswer, Digest, Newest, Full,
-                          Eased, Contents, Following, Changed, AccessClocks, AbandonedReads>;
+                          Eased, Contents, Following, Changed, AccessClocks, Cancellation,
+                          ChangeWithResults, ResyncResults, RetryableRequest>;
 
-// A Change as an item, from a batch that lies elsewhere.
+// The ordinal of a message on the wire.
+template <class Message, size_t kFrom = 0>
+[[nodiscard]] constexpr uint64_t ordinal_of() {
+  if constexpr (std::is_same_v<std::variant_alternative_t<kFrom, Item>, Message>) {
+    return kFrom;
+  } else {
+    return ordinal_of<Message, kFrom + 1>();
+  }
+}
+
+// Encodes a Change as an item without copying its batch first. With `results` it is a
+// ChangeWithResults.
 [[nodiscard]] inline std::string encode_change(const Where& where, uint64_t count,
-                                               std::string_view batch) {
-  static_assert(std::is_same_v<std::variant_alternative_t<0, Item>, Change>);
+                                               std::string_view batch,
+                                               const Results* results = nullptr) {
+  constexpr size_t kResultsBytes = 48;  // enough for one short reply
   std::string item;
-  item.reserve(kVarintMax + batch.size());
-  append_fields(item, uint64_t{0});
+  item.reserve(2 * kVarintMax + batch.size() + (results == nullptr ? 0 : kResultsBytes));
+  append_fields(item, results == nullptr ? ordinal_of<Change>() : ordinal_of<ChangeWithResults>());
   append_fields(item, where);
   append_fields(item, count);
   append_fields(item, batch);
+  if (results == nullptr) return item;
+  append_fields(item, true);
+  append_fields(item, *results);
   return item;
 }
 

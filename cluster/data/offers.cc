@@ -36,7 +36,6 @@ constexpr size_t kLookedMax = size_t{1} << 20;
 
 Offers::Offers(const Parts& parts)
     : around_(parts.around),
-      way_(parts.way),
       store_(parts.store),
       outbox_(parts.outbox),
       db_(owed_of(parts.partitions)),
@@ -92,15 +91,15 @@ void Offers::remove(std::string_view key, Ended ended) {
 bool Offers::offer(uint64_t stamp, bool is_first) {
   QUORIS_INVARIANT(stamp >= kStampsFrom);
   Owed::Write& write = *owed_.find(stamp);
-  const topology::Partition* entry = way_.entry(write.partition);
-  if (entry == nullptr || !way_.is_current(entry->primary)) return false;
+  const topology::Partition* entry = around_.entry(write.partition);
+  if (entry == nullptr || !around_.is_current(entry->primary)) return false;
   const NodeNumber to = entry->primary.node;
   const bool is_here = to == around_.self();
   if (!is_here) {
-    if (!around_.has_heard(to)) return false;
+    if (!around_.peers().has_heard(to)) return false;
     // The first offer goes in front of what its connection asks next, so it doesn't wait for room.
-    const bool may_crowd = is_first && around_.is_linked(to);
-    if (!may_crowd && !around_.has_room(to)) return false;
+    const bool may_crowd = is_first && around_.peers().is_linked(to);
+    if (!may_crowd && !around_.peers().has_room(to)) return false;
   }
   write.attempt = ++attempts_;
   write.epoch = entry->epoch;
@@ -112,7 +111,7 @@ bool Offers::offer(uint64_t stamp, bool is_first) {
   if (is_here) {
     around_.offer_here(std::move(offer));
   } else {
-    around_.send(to, offer);
+    around_.peers().send(to, offer);
   }
   return true;
 }
@@ -137,7 +136,7 @@ bool Offers::offer_for(PartitionIndex partition) {
 void Offers::look_again() {
   if (owed_.size() == 0) return;
   owed_.await_others([this](PartitionIndex partition) {
-    const topology::Partition* entry = way_.entry(partition);
+    const topology::Partition* entry = around_.entry(partition);
     return entry == nullptr ? Epoch{0} : entry->epoch;
   });
   offer_waiting();
@@ -182,7 +181,7 @@ void Offers::take_answer(const Answer& answer) {
     QUORIS_REACHED("data: a hint is refused and waits");
     // Requests that were sent behind it would overtake it, unless their epoch is over as well.
     QUORIS_PEER_INVARIANT(answer.outcome == Outcome::uncertain ||
-                          way_.entry(write->partition)->epoch > write->epoch);
+                          around_.entry(write->partition)->epoch > write->epoch);
     owed_.await(answer.id);
   }
 }
@@ -311,9 +310,9 @@ void Offers::note_given_up(const store::Entry& entry, const ConflictSide& kept) 
 // --- removals ------------------------------------------------------------------------------------
 
 void Offers::tell_removals(NodeNumber to, const Where& where, uint64_t request) {
-  if (!around_.has_heard(to)) return;
+  if (!around_.peers().has_heard(to)) return;
   if (QUORIS_PLANTED("data: a walk brings no memory of removals")) return;
-  around_.send(
+  around_.peers().send(
       to, WalkRemovals{
               .where = where, .request = request, .removals = removals_.whole(where.partition)});
 }
@@ -369,12 +368,12 @@ void Offers::tell_floors() {
   const bool wants = !have_all_spoken || !removals_.is_empty();
   wants_sync_ = wants || !asking_.empty();
   for (const NodeNumber member : members) {
-    if (member == around_.self() || !around_.is_linked(member)) continue;
-    if (!around_.has_heard(member)) {
+    if (member == around_.self() || !around_.peers().is_linked(member)) continue;
+    if (!around_.peers().has_heard(member)) {
       // Any answer will do.
-      around_.send(member, Question{});
+      around_.peers().send(member, Question{});
     } else if (wants || asking_.contains(member)) {
-      around_.send(member, Floor{.version = own, .asks = wants});
+      around_.peers().send(member, Floor{.version = own, .asks = wants});
     }
   }
   asking_.clear();

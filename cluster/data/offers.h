@@ -26,7 +26,6 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/data/coordinator.h"
 #include "cluster/data/owed.h"
 #include "cluster/data/removals.h"
 #include "cluster/data/surroundings.h"
@@ -46,7 +45,6 @@ class Offers {
 
   struct Parts {
     Surroundings& around;
-    Coordinator::Way& way;
     store::Store& store;
     store::Outbox& outbox;
     uint16_t partitions = 0;
@@ -148,7 +146,6 @@ class Offers {
   void forget_removals(uint64_t until, const std::vector<NodeNumber>& speakers);
 
   Surroundings& around_;
-  Coordinator::Way& way_;
   store::Store& store_;
   store::Outbox& outbox_;
   DbIndex db_;

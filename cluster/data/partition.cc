@@ -45,7 +45,7 @@ void Partition::enter(const topology::Partition& entry, BootNumber boot) {
   }
   if (is_open_) begin(is_next ? last.get() : nullptr);
   if (last == nullptr) return;
-  if (last->outvoted_by() && !is_primary_) copy_.doubt(last->contradicted());
+  if (last->contradicted() != nullptr && !is_primary_) copy_.doubt(*last->contradicted());
   last->end();
 }
 
@@ -153,7 +153,7 @@ void Partition::acknowledge() {
   if (leadership_ != nullptr) {
     leadership_->on_acknowledged(around_.self(), *count);
   } else {
-    around_.send(
+    around_.peers().send(
         entry_.primary.node,
         Acknowledged{.where = {.partition = index_, .epoch = entry_.epoch}, .count = *count});
   }
@@ -161,30 +161,40 @@ void Partition::acknowledge() {
 
 void Partition::on_own_change(const Bytes& batch) {
   QUORIS_ASSERT(is_led_here());
-  leadership_->send_change(copy_.add_own(batch), *batch);
+  leadership_->runner().on_change(batch);
 }
 
 // --- messages -----------------------------------------------------------------------------------
 
 template <>
-void Partition::on(NodeNumber from, const Change& message) {
+void Partition::on(NodeNumber from, Change& message) {
   if (leadership_ != nullptr || from != entry_.primary.node) return;
   // It resyncs with the next tick, and acknowledges that before it falls behind again.
   const bool falls_behind = is_slow_move(entry_) && acknowledged_ && copy_.is_in_line() &&
                             topology::contains(entry_.future, around_.self());
   if (falls_behind) return copy_.leave_stream(entry_.epoch);
-  copy_.on_change(message, from);
+  copy_.on_change(std::move(message), from);
 }
 
 template <>
-void Partition::on(NodeNumber from, const Acknowledged& message) {
+void Partition::on(NodeNumber from, ChangeWithResults& message) {
+  on<Change>(from, message);
+}
+
+template <>
+void Partition::on(NodeNumber /*from*/, ResyncResults& message) {
+  copy_.on_results(std::move(message));
+}
+
+template <>
+void Partition::on(NodeNumber from, Acknowledged& message) {
   if (leadership_ == nullptr) return;
   copy_.giver().note_in_line(from);
   leadership_->on_acknowledged(from, message.count);
 }
 
 template <>
-void Partition::on(NodeNumber from, const Standing& message) {
+void Partition::on(NodeNumber from, Standing& message) {
   if (leadership_ == nullptr || !is_valid(message.mark)) return;
   const bool had = !predecessors_.empty();
   std::erase_if(predecessors_, [&](const Predecessor& one) { return one.primary.node == from; });
@@ -193,7 +203,7 @@ void Partition::on(NodeNumber from, const Standing& message) {
 }
 
 template <>
-void Partition::on(NodeNumber from, const Fetch& message) {
+void Partition::on(NodeNumber from, Fetch& message) {
   if (from != entry_.primary.node || !is_valid(message.mark)) return;
   const bool has_it = copy_.mark().place == message.of && copy_.mark().state != CopyState::partial;
   if (has_it) {
@@ -204,43 +214,43 @@ void Partition::on(NodeNumber from, const Fetch& message) {
 }
 
 template <>
-void Partition::on(NodeNumber /*from*/, const TailChange& message) {
+void Partition::on(NodeNumber /*from*/, TailChange& message) {
   copy_.on_tail(message);
 }
 
 template <>
-void Partition::on(NodeNumber from, const Leaves& message) {
+void Partition::on(NodeNumber from, Leaves& message) {
   copy_.on_leaves(message, from, entry_.primary.node);
 }
 
 template <>
-void Partition::on(NodeNumber from, const Differing& message) {
+void Partition::on(NodeNumber from, Differing& message) {
   copy_.giver().on_differing(from, message);
 }
 
 template <>
-void Partition::on(NodeNumber /*from*/, const Values& message) {
+void Partition::on(NodeNumber /*from*/, Values& message) {
   copy_.on_values(message, entry_.primary.node);
 }
 
 template <>
-void Partition::on(NodeNumber /*from*/, const InLine& message) {
+void Partition::on(NodeNumber /*from*/, InLine& message) {
   if (!is_valid(message.mark)) return;
   if (copy_.on_in_line(message, entry_.primary.node)) on_in_line();
 }
 
 template <>
-void Partition::on(NodeNumber /*from*/, const WalkRemovals& message) {
+void Partition::on(NodeNumber /*from*/, WalkRemovals& message) {
   copy_.on_removals(message);
 }
 
 template <>
-void Partition::on(NodeNumber from, const Digest& message) {
+void Partition::on(NodeNumber from, Digest& message) {
   if (leadership_ == nullptr && from == entry_.primary.node) copy_.on_digest(message, from);
 }
 
 template <>
-void Partition::on(NodeNumber from, const Contents& message) {
+void Partition::on(NodeNumber from, Contents& message) {
   if (leadership_ != nullptr) {
     leadership_->on_contents(from, message);
   } else if (from == entry_.primary.node) {
@@ -249,19 +259,24 @@ void Partition::on(NodeNumber from, const Contents& message) {
 }
 
 template <>
-void Partition::on(NodeNumber from, const Offer& message) {
-  if (leadership_ != nullptr) leadership_->on_offer(from, message);
+void Partition::on(NodeNumber from, Offer& message) {
+  if (leadership_ == nullptr) return;
+  const Request hint{.where = message.where,
+                     .id = message.stamp,
+                     .attempt = message.attempt,
+                     .content = std::move(message.batch)};
+  leadership_->queue().admit(from, hint, true);
 }
 
 template <>
-void Partition::on(NodeNumber from, const CopyQuestion& message) {
+void Partition::on(NodeNumber from, CopyQuestion& message) {
   const std::optional<uint64_t> safe = copy_.acknowledged();
   const bool is_in_line = safe || QUORIS_PLANTED("data: a copy out of line answers reads");
   const bool is_logged = safe.value_or(0) >= copy_.mark().place.count ||
                          QUORIS_PLANTED("data: a copy answers what its log lacks");
   if (!is_replica() || !is_in_line || !is_logged) return;
   // Values may be large, and are asked for again.
-  if (from != around_.self() && !around_.has_room(from)) return;
+  if (from != around_.self() && !around_.peers().has_room(from)) return;
   CopyAnswer answer{.where = message.where,
                     .id = message.id,
                     .place = copy_.mark().place,
@@ -271,37 +286,25 @@ void Partition::on(NodeNumber from, const CopyQuestion& message) {
   around_.answer_for_copy(from, std::move(answer));
 }
 
-template <>
-void Partition::on(NodeNumber /*from*/, const CopyAnswer& /*message*/) {
-  // The coordinator's.
+bool Partition::is_current(Epoch epoch) const {
+  return epoch == entry_.epoch ||
+         (epoch < entry_.epoch && QUORIS_PLANTED("data: a message of an older epoch counts"));
 }
 
-template <>
-void Partition::on(NodeNumber from, const Request& message) {
-  if (leadership_ != nullptr) {
-    leadership_->on_request(from, message);
-  } else {
-    around_.answer(
-        from,
-        {.id = message.id, .attempt = message.attempt, .outcome = Outcome::refused, .reply = {}});
+void Partition::on_request(NodeNumber from, const Request& request) {
+  if (leadership_ == nullptr || !is_current(request.where.epoch)) {
+    return around_.refuse(from, request);
   }
+  leadership_->queue().admit(from, request);
 }
 
-void Partition::on_item(NodeNumber from, const Item& item) {
+void Partition::on_item(NodeNumber from, Item& item) {
   std::visit(
-      [&](const auto& message) {
-        using Message = std::decay_t<decltype(message)>;
-        if constexpr (requires { message.where; }) {
-          const bool is_old = message.where.epoch < entry_.epoch;
-          if (message.where.epoch == entry_.epoch ||
-              (is_old && QUORIS_PLANTED("data: a message of an older epoch counts"))) {
-            on(from, message);
-          } else if constexpr (std::is_same_v<Message, Request>) {
-            around_.answer(from, {.id = message.id,
-                                  .attempt = message.attempt,
-                                  .outcome = Outcome::refused,
-                                  .reply = {}});
-          }
+      [&]<class Message>(Message& message) {
+        constexpr bool kGoesElsewhere =
+            std::is_base_of_v<Request, Message> || std::is_same_v<Message, CopyAnswer>;
+        if constexpr (!kGoesElsewhere && requires { message.where; }) {
+          if (is_current(message.where.epoch)) on(from, message);
         }
       },
       item);

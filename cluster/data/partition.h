@@ -53,14 +53,12 @@ class Partition {
 
   [[nodiscard]] const Leadership& leadership() const { return *leadership_; }
 
-  // A connection of this node asks something by the coordinator, or has a write owed.
-  void note_request(uint64_t connection) {
-    if (leadership_ != nullptr) leadership_->note_request(connection);
-  }
+  // Refuses the request unless this node is the primary in its epoch.
+  void on_request(NodeNumber from, const Request& request);
 
-  // Leadership::withdraw_own().
-  [[nodiscard]] bool withdraw_own(uint64_t id) {
-    return leadership_ != nullptr && leadership_->withdraw_own(id);
+  // As RequestQueue::cancel().
+  size_t cancel(NodeNumber from, std::span<const uint64_t> ids) {
+    return leadership_ == nullptr ? 0 : leadership_->queue().cancel(from, ids);
   }
 
   void enter(const topology::Partition& entry, BootNumber boot);
@@ -80,7 +78,8 @@ class Partition {
   void on_logged(uint64_t generation, uint64_t count, bool is_mark);
 
   // --- messages ---------------------------------------------------------------------------------
-  void on_item(NodeNumber from, const Item& item);
+  // It may move from the item.
+  void on_item(NodeNumber from, Item& item);
   void on_restart(NodeNumber node);
   // Changes from there were dropped on their way.
   void on_lost_place(NodeNumber from);
@@ -92,6 +91,7 @@ class Partition {
   };
 
   [[nodiscard]] bool is_replica() const;
+  [[nodiscard]] bool is_current(Epoch epoch) const;
   // `last`: the leadership of the epoch just before, if there was one here.
   void begin(Leadership* last);
   void remember_predecessor(Epoch next);
@@ -100,7 +100,7 @@ class Partition {
   void on_in_line();
 
   template <class Message>
-  void on(NodeNumber from, const Message& message);
+  void on(NodeNumber from, Message& message);
 
   Surroundings& around_;
   PartitionIndex index_;

@@ -27,13 +27,13 @@ bool has_copy(const topology::Partition& entry, NodeNumber node) {
 // --- this node is full ---------------------------------------------------------------------------
 
 bool Relief::can_ask(NodeNumber node) const {
-  return around_.is_linked(node) && around_.has_heard(node);
+  return around_.peers().is_linked(node) && around_.peers().has_heard(node);
 }
 
 void Relief::note_excess(uint64_t bytes) {
   if (bytes == 0) {
     for (const auto& [node, round] : told_) {
-      if (around_.map().find(node) != nullptr) around_.send(node, Full{.is_full = false});
+      if (around_.map().find(node) != nullptr) around_.peers().send(node, Full{.is_full = false});
     }
     told_.clear();
     awaited_.clear();
@@ -41,7 +41,7 @@ void Relief::note_excess(uint64_t bytes) {
     next_round_us_ = 0;
     return;
   }
-  std::erase_if(awaited_, [this](NodeNumber node) { return !around_.is_linked(node); });
+  std::erase_if(awaited_, [this](NodeNumber node) { return !around_.peers().is_linked(node); });
   if (awaited_.empty() && around_.now_us() >= next_round_us_) begin_round(bytes);
 }
 
@@ -78,7 +78,8 @@ void Relief::begin_round(uint64_t excess) {
       own_share_ = share;
       continue;
     }
-    around_.send(primary, Full{.round = round_, .is_full = true, .bytes = is_in_vain ? 0 : share});
+    around_.peers().send(primary,
+                         Full{.round = round_, .is_full = true, .bytes = is_in_vain ? 0 : share});
     told_[primary] = round_;
     awaited_.insert(primary);
   }
@@ -94,7 +95,7 @@ void Relief::tell_stuck() {
     const auto told = told_.find(node);
     if (told != told_.end() && (told->second == round_ || told->second == kNoRound)) continue;
     told_[node] = kNoRound;
-    around_.send(node, Full{.round = kNoRound, .is_full = true, .bytes = 0});
+    around_.peers().send(node, Full{.round = kNoRound, .is_full = true, .bytes = 0});
   }
 }
 
@@ -123,7 +124,7 @@ void Relief::on_full(NodeNumber from, const Full& message) {
 
 std::optional<NodeNumber> Relief::next_full() const {
   for (const auto& [number, node] : full_) {
-    if (node.bytes > 0 && around_.is_linked(number)) return number;
+    if (node.bytes > 0 && around_.peers().is_linked(number)) return number;
   }
   return std::nullopt;
 }
@@ -142,13 +143,13 @@ void Relief::answer() {
   for (auto& [number, node] : full_) {
     if (!node.is_asking || node.bytes > 0) continue;
     node.is_asking = false;
-    around_.send(number, Eased{.round = node.round, .is_stuck = node.is_stuck});
+    around_.peers().send(number, Eased{.round = node.round, .is_stuck = node.is_stuck});
   }
 }
 
 bool Relief::may_grow(PartitionIndex partition) const {
   return std::ranges::none_of(full_, [&](const auto& one) {
-    return one.second.is_stuck && around_.is_linked(one.first) &&
+    return one.second.is_stuck && around_.peers().is_linked(one.first) &&
            is_copied_at(one.first, partition);
   });
 }

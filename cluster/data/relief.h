@@ -19,20 +19,16 @@
 #include <cstdint>
 #include <limits>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
-#include <vector>
 
 #include "cluster/data/surroundings.h"
 
 namespace quoris::data {
 
-class Partition;
-
 class Relief {
  public:
-  Relief(Surroundings& around, const std::vector<std::unique_ptr<Partition>>& partitions)
+  Relief(Surroundings& around, const Partitions& partitions)
       : around_(around), partitions_(partitions) {}
 
   // --- for the server, which measures memory and evicts: cluster/member/relief.h says what each is
@@ -75,7 +71,7 @@ class Relief {
   [[nodiscard]] bool can_ask(NodeNumber node) const;
 
   Surroundings& around_;
-  const std::vector<std::unique_ptr<Partition>>& partitions_;
+  const Partitions& partitions_;
 
   // Nodes that take this one for full, and the round in which each was told last.
   std::map<NodeNumber, uint64_t> told_;

@@ -46,8 +46,8 @@ void Review::go_on(uint64_t every_us) {
 size_t Review::read_some(PartitionIndex index) {
   Partition& partition = *partitions_[raw(index)];
   std::vector<NodeNumber> nodes;
-  if (partition.is_led_here()) nodes = partition.leadership().followed_by();
-  std::erase_if(nodes, [this](NodeNumber node) { return !around_.has_heard(node); });
+  if (partition.is_led_here()) nodes = partition.leadership().progress().followed_by();
+  std::erase_if(nodes, [this](NodeNumber node) { return !around_.peers().has_heard(node); });
   Copies& copies = around_.copies();
   if (nodes.empty() || copies.is_empty(index)) {
     next_partition();
@@ -74,7 +74,7 @@ size_t Review::read_some(PartitionIndex index) {
     parts = leaf.parts;
     if (parts > 1) break;
   }
-  for (const NodeNumber node : nodes) around_.send(node, contents);
+  for (const NodeNumber node : nodes) around_.peers().send(node, contents);
   if (part_ + 1 < parts) {
     ++part_;
     return looks;

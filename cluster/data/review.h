@@ -23,7 +23,7 @@ namespace quoris::data {
 class Review {
  public:
   // Both outlive this.
-  Review(Surroundings& around, const std::vector<std::unique_ptr<Partition>>& partitions)
+  Review(Surroundings& around, const Partitions& partitions)
       : around_(around), partitions_(partitions) {}
 
   // A slice, each tick. A pass over everything begins `every_us` after the last one did, or when
@@ -36,7 +36,7 @@ class Review {
   void next_partition();
 
   Surroundings& around_;
-  const std::vector<std::unique_ptr<Partition>>& partitions_;
+  const Partitions& partitions_;
   size_t partition_ = 0;   // behind the last one: the pass is through
   uint32_t position_ = 0;  // a leaf, if there were 2^kLeafBitsMax of them
   uint32_t part_ = 0;

@@ -263,7 +263,6 @@ void Replication::receive() {
       }
     }
   }
-  replicator_->settle_all();
   hand_over();
 }
 

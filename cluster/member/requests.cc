@@ -11,18 +11,20 @@ void Requests::submit(Command command, Ended ended) {
   replicator_.submit(std::move(command), std::move(ended));
 }
 
-void Requests::abandon_reads(uint64_t connection) { replicator_.abandon_reads(connection); }
+void Requests::abandon_reads(uint64_t connection) {
+  replicator_.coordinator().abandon_reads(connection);
+}
 
 bool Requests::has_open_command(PartitionIndex partition, uint64_t connection) const {
-  return replicator_.has_open_command(partition, connection);
+  return replicator_.coordinator().has_open_command(partition, connection);
 }
 
 bool Requests::has_open_write(PartitionIndex partition, uint64_t connection) const {
-  return replicator_.has_open_write(partition, connection);
+  return replicator_.coordinator().has_open_write(partition, connection);
 }
 
 void Requests::note_owed(PartitionIndex partition, uint64_t connection) {
-  replicator_.note_owed(partition, connection);
+  replicator_.coordinator().give_up_reads(partition, connection);
 }
 
 bool Requests::is_silent(PartitionIndex partition) const {
@@ -34,23 +36,15 @@ bool Requests::is_silent(PartitionIndex partition) const {
 std::optional<LocalRun> Requests::begin_run(PartitionIndex partition, uint64_t connection,
                                             Level read, Level write, bool is_read) {
   if (QUORIS_FAULT_POINT("member: a local command is forwarded")) return std::nullopt;
-  if (!replicator_.may_run_here(partition, connection, write)) return std::nullopt;
-  if (replicator_.is_blocked(partition, is_read ? read : write)) return std::nullopt;
-  return replicator_.begin_run(partition, read, write, is_read);
+  return replicator_.begin_run(partition, connection, read, write, is_read);
 }
 
-bool Requests::is_settled(PartitionIndex partition, const LocalRun& run, uint64_t connection,
-                          uint64_t now_us) {
-  return replicator_.is_settled(partition, run, connection, now_us);
+bool Requests::is_settled(PartitionIndex partition, const LocalRun& run, uint64_t now_us) {
+  return replicator_.is_settled(partition, run, now_us);
 }
 
-bool Requests::has_changed_nothing(PartitionIndex partition, const LocalRun& run) const {
-  return replicator_.has_changed_nothing(partition, run);
-}
-
-void Requests::settle_later(PartitionIndex partition, const LocalRun& run, const Ticket& ticket,
-                            std::string&& content) {
-  replicator_.settle_later(partition, run, ticket, std::move(content));
+void Requests::settle_later(Command command, const LocalRun& run, Ended ended) {
+  replicator_.settle_later(std::move(command), run, std::move(ended));
 }
 
 // --- owed writes --------------------------------------------------------------------------------

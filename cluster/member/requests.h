@@ -41,21 +41,19 @@ class Requests {
   // The partition's primary can't be reached, or has not answered for a while.
   [[nodiscard]] bool is_silent(PartitionIndex partition) const;
 
-  // --- commands that run here at once -----------------------------------------------------------
-  // Nothing: the command has to be submitted, as this node doesn't lead the partition, or something
-  // of the connection is on its way there. Else it runs now. `write`: its level, if it is a write.
+  // --- commands that run in place ---------------------------------------------------------------
+  // Returns nothing if the command has to be submitted: this node doesn't lead the partition, or the
+  // command would have to wait. Otherwise the caller runs it now.
   [[nodiscard]] std::optional<LocalRun> begin_run(PartitionIndex partition, uint64_t connection,
                                                   Level read, Level write, bool is_read);
 
-  // Called behind the command. True: its reply may leave. Else settle_later() is the next call.
-  // `now_us`: any time since it ran.
-  [[nodiscard]] bool is_settled(PartitionIndex partition, const LocalRun& run, uint64_t connection,
-                                uint64_t now_us);
-  [[nodiscard]] bool has_changed_nothing(PartitionIndex partition, const LocalRun& run) const;
-  // Lets the reply wait: Executor::settle() follows. `content`: the command, if it has changed
-  // nothing and may be submitted again; else empty.
-  void settle_later(PartitionIndex partition, const LocalRun& run, const Ticket& ticket,
-                    std::string&& content);
+  // Call it after the command. Returns true if its reply may leave; otherwise settle_later() must be
+  // the next call. `now_us`: any time since it ran.
+  [[nodiscard]] bool is_settled(PartitionIndex partition, const LocalRun& run, uint64_t now_us);
+  // Makes the command an open request. `ended` gets an empty reply if the one that the command has
+  // given is valid, or a new one if it had to run again after a failover. A command without content
+  // never runs again.
+  void settle_later(Command command, const LocalRun& run, Ended ended);
 
   // --- owed writes ------------------------------------------------------------------------------
   [[nodiscard]] bool may_owe() const;

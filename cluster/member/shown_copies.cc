@@ -16,28 +16,28 @@ CopyHere Replication::copy(PartitionIndex partition) const {
 }
 
 std::optional<uint64_t> Replication::lag_of(PartitionIndex partition, NodeNumber node) const {
-  return replicator_->lag_of(partition, node);
+  return replicator_->partition(partition).leadership().progress().lag_of(node);
 }
 
 bool Replication::has_all_copies(PartitionIndex partition) const {
-  return replicator_->has_all_copies(partition);
+  return replicator_->partition(partition).leadership().progress().has_all_copies();
 }
 
 size_t Replication::good_replicas(PartitionIndex partition, uint64_t lag_max_us) const {
-  return replicator_->good_replicas(partition, lag_max_us);
+  return replicator_->partition(partition).leadership().good_replicas(lag_max_us);
 }
 
 bool Replication::is_ready() const {
   return readiness_.is_ready(parts_.env.clock.monotonic_ns() / kNsPerUs);
 }
 
-bool Replication::has_heard(NodeNumber node) const { return replicator_->has_heard(node); }
+bool Replication::has_heard(NodeNumber node) const { return replicator_->peers().has_heard(node); }
 
 ShownCopies Replication::shown() const {
   data::Offers& offers = replicator_->offers();
   return {.total = replicator_->total(),
           .walks = replicator_->walks(),
-          .reads_agreed = replicator_->agreed_reads(),
+          .reads_agreed = replicator_->coordinator().agreed(),
           .memory = replicator_->memory(),
           .backlog_bytes = replicator_->backlog_bytes(),
           .may_owe = offers.may_take(),

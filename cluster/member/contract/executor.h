@@ -61,11 +61,6 @@ class Executor {
     return {};
   }
 
-  // Tells the fate of a command that ran at once (LocalRun). `content`: a refused command that may
-  // be submitted now; else empty. An executor that runs none at once hears nothing.
-  virtual void settle(const Ticket& /*ticket*/, PartitionIndex /*partition*/, Outcome /*outcome*/,
-                      std::string&& /*content*/) {}
-
   // --- values that clients keep
   // Names the node whose client the next request to be executed comes from.
   virtual void note_origin(NodeNumber /*node*/) {}

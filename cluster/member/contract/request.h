@@ -18,6 +18,9 @@ enum class Outcome : uint8_t {
   uncertain = 3,  // it may have happened, and may yet take effect
   hopeless = 4,   // as refused, and asked again it would be so for a while
   busy = 5,       // as hopeless, because a script blocks a node. Never sent to another node
+  // The last two answer a retry, and only the coordinator sees them.
+  overtaken = 6,  // it has not happened, and a later request of its connection has
+  unknown = 7,    // the primary can't tell whether an earlier attempt has run
 };
 
 // How long a request waits for a primary without progress. Above a failover, below what client
@@ -43,21 +46,13 @@ struct Command {
 // The fate of a command. Called from a turn, never from within the call that gave it.
 using Ended = std::function<void(Outcome outcome, std::string&& reply)>;
 
-// --- commands that run at once, by themselves, where the client is connected ---------------------
-
-// A command that is about to run at once.
+// A command that runs in place: at once, on the node of its client, which is the primary.
 struct LocalRun {
-  uint64_t before = 0;  // changes that the copy has seen until then (Place::count)
+  uint64_t before = 0;  // the partition's number of changes before it
   Level read = Level::quorum;
   Level write = Level::quorum;
   bool is_read = false;  // by its kind, whatever it changes
-};
-
-// The reply to a command that ran at once, while it may not leave yet.
-struct Ticket {
-  uint64_t connection = 0;
-  uint64_t place = 0;     // for the executor, which alone reads it
-  uint64_t began_ns = 0;  // for the executor, too
+  bool is_first = true;  // its connection has no open request in the partition
 };
 
 }  // namespace quoris::member

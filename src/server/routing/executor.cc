@@ -194,11 +194,6 @@ bool Executor::read(PartitionIndex partition, std::string_view content, std::str
   return QUORIS_PLANTED("server: a replica answers a read by its own view of expiry");
 }
 
-void Executor::settle(const member::Ticket& ticket, PartitionIndex partition,
-                      member::Outcome outcome, std::string&& content) {
-  shared_.router().settle(ticket, partition, outcome, std::move(content));
-}
-
 void Executor::run_command(FarRequestReader& request, ForwardedCaller& caller,
                            resp::ReplyWriter& reply, uint32_t needs) {
   request.words(arguments_);

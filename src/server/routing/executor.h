@@ -26,8 +26,6 @@ class Executor final : public member::Executor {
   void execute(PartitionIndex partition, std::string_view content, std::string& reply) override;
   [[nodiscard]] bool read(PartitionIndex partition, std::string_view content,
                           std::string& reply) override;
-  void settle(const member::Ticket& ticket, PartitionIndex partition, member::Outcome outcome,
-              std::string&& content) override;
 
   [[nodiscard]] bool has_only_read() const override;
 

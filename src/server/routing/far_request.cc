@@ -16,9 +16,13 @@ constexpr uint8_t kNumbered = 4;
 constexpr uint8_t kBound = 8;
 constexpr uint8_t kTraced = 16;
 
+// A small command fits without a second allocation.
+constexpr size_t kUsualBytes = 95;
+
 }  // namespace
 
 FarRequestWriter::FarRequestWriter(FarKind kind, const Caller& caller, const access::User* user) {
+  bytes_.reserve(kUsualBytes);
   bytes_ += static_cast<char>(kind);
   const uint64_t client = caller.number_for_others();
   const int flags = (caller.protocol == resp::Protocol::resp3 ? kResp3 : 0) |

@@ -44,32 +44,6 @@ AskedAt asked_at(const Consistency& levels, bool is_write) {
   return {.level = is_write ? levels.write : levels.read, .is_write = is_write};
 }
 
-// What the place of a Ticket tells. The connection may have other levels by the time it is settled.
-struct TicketPlace {
-  static constexpr unsigned kLevelBits = 3;
-  static constexpr uint64_t kLevelMask = (1U << kLevelBits) - 1;
-  static_assert(LevelCounts::kLevels <= kLevelMask + 1);
-
-  uint64_t slot = 0;  // its number
-  Consistency levels;
-  bool is_write = false;
-
-  [[nodiscard]] uint64_t packed() const {
-    const uint64_t with_read = slot << kLevelBits | static_cast<uint64_t>(levels.read);
-    const uint64_t with_write = with_read << kLevelBits | static_cast<uint64_t>(levels.write);
-    return with_write << 1U | (is_write ? 1U : 0U);
-  }
-
-  [[nodiscard]] static TicketPlace of(const member::Ticket& ticket) {
-    const uint64_t with_write = ticket.place >> 1U;
-    const uint64_t with_read = with_write >> kLevelBits;
-    return {.slot = with_read >> kLevelBits,
-            .levels = {.read = static_cast<Level>(with_read & kLevelMask),
-                       .write = static_cast<Level>(with_write & kLevelMask)},
-            .is_write = (ticket.place & 1U) != 0};
-  }
-};
-
 // It always has one key, at the same place.
 bool has_one_key(const command::Command& command) {
   return command.first_key != 0 && command.first_key == command.last_key &&
@@ -256,11 +230,9 @@ void Router::send(Session& session, PartitionIndex partition, const command::Com
 
 void Router::ask(const Session& session, PartitionIndex partition, const command::Command& command,
                  std::span<const std::string_view> arguments, Ended ended) {
-  FarRequestWriter content(FarKind::command, session, user_of(session, command));
-  std::vector<std::string_view> scratch;
-  content.words(exec_.scripts().for_others(command, arguments, scratch));
-  member::Command request = request_of(session.id(), session.consistency, partition,
-                                       !command.may_change_data(), content.take());
+  member::Command request =
+      request_of(session.id(), session.consistency, partition, !command.may_change_data(),
+                 content_of(session, command, arguments));
   // Copies don't tell what changes.
   const bool is_kept = session.tracking() != nullptr && session.tracking()->keeps_reads();
   if (!is_kept) name_keys(session, request, command, arguments);
@@ -324,55 +296,37 @@ void Router::run_here(Session& session, PartitionIndex partition, const member::
   resp::ReplyWriter writer(is_apart ? apart : reply.out(), session.protocol);
   exec_.dispatcher().run_for(caller, command, arguments, writer, key);
   const AskedAt asked = asked_at(session.consistency, command.may_change_data());
-  const uint64_t now_us = exec_.dispatcher().clock_ns() / kNsPerUs;
+  const uint64_t ended_ns = exec_.dispatcher().clock_ns();
   member::Requests& requests = replication_.requests();
-  if (requests.is_settled(partition, run, raw(session.id()), now_us)) {
-    count(asked, member::Outcome::done, exec_.dispatcher().clock_ns() - began_ns);
+  if (requests.is_settled(partition, run, ended_ns / kNsPerUs)) {
+    count(asked, member::Outcome::done, ended_ns - began_ns);
     if (is_apart) reply.out().splice(std::move(apart));
     return;
   }
   if (!is_apart) apart = reply.out().take_behind(begin);
   const SlotId slot = connections_.replies().open_slot(session);
   connections_.replies().put(slot, std::move(apart));
-  std::string content;
-  const access::User* const user = user_of(session, command);
-  const bool may_run_again =
-      requests.has_changed_nothing(partition, run) && !Scripts::is_debugged(caller, command);
-  if (may_run_again) {
-    FarRequestWriter request(FarKind::command, session, user);
-    std::vector<std::string_view> scratch;
-    request.words(exec_.scripts().for_others(command, arguments, scratch));
-    content = request.take();
-  }
-  const TicketPlace place{
-      .slot = slot.number, .levels = session.consistency, .is_write = asked.is_write};
-  requests.settle_later(
-      partition, run,
-      {.connection = raw(slot.session), .place = place.packed(), .began_ns = began_ns},
-      std::move(content));
+  // A script that has blocked this node would block the next primary too.
+  const auto threshold_ms = static_cast<uint64_t>(runtime_.values().busy_reply_threshold_ms);
+  const bool has_blocked = threshold_ms > 0 && (ended_ns - began_ns) / kNsPerMs >= threshold_ms;
+  const bool may_retry = !has_blocked && !Scripts::is_debugged(caller, command);
+  auto ended = [this, slot, asked, began_ns](member::Outcome outcome, std::string&& new_reply) {
+    count(asked, outcome, since(began_ns));
+    if (outcome != member::Outcome::done) new_reply = error_of(outcome);
+    if (!new_reply.empty()) connections_.replies().retract(slot);
+    connections_.replies().fill(slot, std::string_view(new_reply));
+  };
+  requests.settle_later(request_of(session.id(), session.consistency, partition, run.is_read,
+                                   may_retry ? content_of(session, command, arguments) : ""),
+                        run, std::move(ended));
 }
 
-void Router::settle(const member::Ticket& ticket, PartitionIndex partition, member::Outcome outcome,
-                    std::string&& content) {
-  const TicketPlace place = TicketPlace::of(ticket);
-  const SlotId slot{.session = SessionId{ticket.connection}, .number = place.slot};
-  const AskedAt asked = asked_at(place.levels, place.is_write);
-  if (outcome == member::Outcome::done) {
-    count(asked, outcome, since(ticket.began_ns));
-    return connections_.replies().fill(slot, std::string_view());
-  }
-  connections_.replies().retract(slot);
-  // A read may have expired a key, but it leaves its client nothing to be uncertain about.
-  if (!place.is_write) outcome = member::Outcome::refused;
-  if (content.empty() || connections_.clients().find(slot.session) == nullptr) {
-    count(asked, outcome, since(ticket.began_ns));
-    return connections_.replies().fill(slot, error_of(outcome));
-  }
-  // A write that has changed nothing may change something when it runs again.
-  submit(request_of(slot.session, place.levels, partition, !place.is_write, std::move(content)),
-         asked, [this, slot](member::Outcome /*outcome*/, std::string&& reply) {
-           connections_.replies().fill(slot, std::string_view(reply));
-         });
+std::string Router::content_of(const Session& session, const command::Command& command,
+                               std::span<const std::string_view> arguments) const {
+  FarRequestWriter content(FarKind::command, session, user_of(session, command));
+  std::vector<std::string_view> scratch;
+  content.words(exec_.scripts().for_others(command, arguments, scratch));
+  return content.take();
 }
 
 std::string_view Router::error_of(member::Outcome outcome) const {
@@ -454,11 +408,13 @@ void Router::count(const AskedAt& asked, member::Outcome outcome, uint64_t took_
       if (runtime_.values().latency_tracking) ends.note_latency(took_ns);
       break;
     case member::Outcome::uncertain:
+    case member::Outcome::unknown:
       ++ends.uncertain;
       break;
     case member::Outcome::refused:
     case member::Outcome::hopeless:
     case member::Outcome::busy:
+    case member::Outcome::overtaken:
       ++ends.refused;
       break;
   }

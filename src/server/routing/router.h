@@ -105,10 +105,6 @@ class Router final : public CommandRouter {
   // The error that refuse_if_cut_off() writes.
   [[nodiscard]] std::string_view cut_off_error(const Session& session) const;
 
-  // The fate of a command that ran here at once.
-  void settle(const member::Ticket& ticket, PartitionIndex partition, member::Outcome outcome,
-              std::string&& content);
-
   [[nodiscard]] uint32_t partitions() const;
 
   // Those that a command without keys is about, ascending: all, or for clients that go from node to
@@ -149,6 +145,9 @@ class Router final : public CommandRouter {
   void run_here(Session& session, PartitionIndex partition, const member::LocalRun& run,
                 const command::Command& command, std::span<const std::string_view> arguments,
                 PlannedKey key, resp::ReplyWriter& reply);
+  // Encodes the command for the Executor of its primary.
+  [[nodiscard]] std::string content_of(const Session& session, const command::Command& command,
+                                       std::span<const std::string_view> arguments) const;
   // `counted`: nothing, if no client has asked for it.
   void submit(member::Command command, std::optional<AskedAt> counted, Ended ended);
   // `took_ns`: until its answer may leave.

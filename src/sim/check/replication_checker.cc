@@ -146,7 +146,7 @@ void ReplicationChecker::look_at_primary(Machine& machine, PartitionIndex index)
     complain_of(index, fmt::format("epoch {} has two primaries", raw(entry.epoch)));
     state.primary = entry.primary;
   }
-  const data::Leadership::Promised& promised = partition.leadership().promised();
+  const data::ReplyGate::Promised& promised = partition.leadership().gate().promised();
   if (promised.by_quorum) {
     const data::Place position{.synced = entry.epoch, .count = *promised.by_quorum};
     const bool is_lost = entry.epoch < state.epoch && !losses_.of(index).empty();

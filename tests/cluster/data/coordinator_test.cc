@@ -47,6 +47,14 @@ struct Desk : Coordinator::Way {
     return false;
   }
 
+  [[nodiscard]] std::optional<bool> keeps_results(NodeNumber /*node*/) const override {
+    return has_result_tables;
+  }
+
+  void cancel(NodeNumber /*at*/, Cancellation cancellation) override {
+    cancelled.insert(cancelled.end(), cancellation.ids.begin(), cancellation.ids.end());
+  }
+
   void ask_copies(CopyQuestion question) override { questions.push_back(std::move(question)); }
 
   void ask(const std::string& content, bool is_read = false) {
@@ -73,6 +81,8 @@ struct Desk : Coordinator::Way {
   uint64_t now = 1'000;
   uint64_t held_us = 0;  // by long commands on this node
   NodeNumber busy{0};
+  std::optional<bool> has_result_tables = false;  // as in release 0.1.0
+  std::vector<uint64_t> cancelled;
   uint64_t last_left = UINT64_MAX;  // later requests are still on this node
   topology::Partition entry_;
   topology::Primary reachable{.node = NodeNumber{1}, .boot = BootNumber{1}};

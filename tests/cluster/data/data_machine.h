@@ -56,15 +56,6 @@ struct DataWorld::Machine : store::BatchListener, Journal, Network, Executor {
     store::Outbox outbox;
     store::KeyspaceStats stats;
     std::unique_ptr<Replicator> replicator;
-
-    // Commands that ran by themselves and are not settled, by their operation.
-    struct Open {
-      size_t client = 0;
-      Command command;
-      std::string reply;
-    };
-
-    std::map<uint64_t, Open> open{};
   };
 
   Machine(DataWorld& of, size_t position)
@@ -152,11 +143,6 @@ struct DataWorld::Machine : store::BatchListener, Journal, Network, Executor {
                          wall_ms(), {.sink = nullptr});
     run(writer, words_of(content), reply);
     return true;
-  }
-
-  void settle(const Ticket& ticket, PartitionIndex /*partition*/, Outcome outcome,
-              std::string&& content) override {
-    world.settle(index, ticket, outcome, !content.empty());
   }
 
   static void run(store::Writer& writer, const std::vector<std::string>& words,

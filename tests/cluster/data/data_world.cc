@@ -520,36 +520,22 @@ bool DataWorld::run_here(size_t position, size_t index, const Command& command) 
   Client& client = *clients_[index];
   Machine& machine = *machines_[client.node];
   Replicator& replicator = *machine.life->replicator;
-  if (!replicator.may_run_here(command.partition, command.connection, command.write)) return false;
-  const auto ran =
-      replicator.begin_run(command.partition, command.read, command.write, command.is_read);
+  const std::optional<LocalRun> run = replicator.begin_run(
+      command.partition, command.connection, command.read, command.write, command.is_read);
+  if (!run) return false;
   std::string reply;
   machine.execute(command.partition, command.content, reply);
-  if (replicator.is_settled(command.partition, ran, command.connection, now_us_)) {
-    note_end(position, raw(machine.boot), Outcome::done, reply);
-    --client.open;
-    return true;
+  const auto ended = [this, position, index, connection = command.connection,
+                      life = raw(machine.boot), reply](Outcome outcome, std::string&& new_reply) {
+    note_end(position, life, outcome, new_reply.empty() ? reply : new_reply);
+    if (clients_[index]->connection == connection) --clients_[index]->open;
+  };
+  if (replicator.is_settled(command.partition, *run, now_us_)) {
+    ended(Outcome::done, {});
+  } else {
+    replicator.settle_later(command, *run, ended);
   }
-  std::string content;
-  if (replicator.has_changed_nothing(command.partition, ran)) content = command.content;
-  machine.life->open[position] = {.client = index, .command = command, .reply = reply};
-  replicator.settle_later(command.partition, ran,
-                          {.connection = command.connection, .place = position},
-                          std::move(content));
   return true;
-}
-
-void DataWorld::settle(size_t node, const Ticket& ticket, Outcome outcome, bool may_ask_again) {
-  Machine& machine = *machines_[node];
-  const auto found = machine.life->open.find(ticket.place);
-  const Machine::Life::Open open = std::move(found->second);
-  machine.life->open.erase(found);
-  if (outcome != Outcome::done && may_ask_again) {
-    return submit(node, ticket.place, open.client, open.command);
-  }
-  note_end(ticket.place, raw(machine.boot), outcome, open.reply);
-  Client& client = *clients_[open.client];
-  if (client.connection == ticket.connection) --client.open;
 }
 
 void DataWorld::note_end(size_t position, uint64_t /*life*/, Outcome outcome,

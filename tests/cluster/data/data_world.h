@@ -91,7 +91,6 @@ class DataWorld {
   void submit(size_t node, size_t operation, size_t client, Command command);
   // False: it has to be submitted.
   [[nodiscard]] bool run_here(size_t operation, size_t client, const Command& command);
-  void settle(size_t node, const Ticket& ticket, Outcome outcome, bool may_ask_again);
   void note_end(size_t operation, uint64_t life, Outcome outcome, const std::string& reply);
   void compare_copies(size_t node);
   [[nodiscard]] bool is_settled();

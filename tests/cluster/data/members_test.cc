@@ -357,7 +357,7 @@ TEST_CASE("members: frames that wait for a map are held once, however often they
     Turn frame{.from = BootNumber{1}, .to = BootNumber{1}, .map = LogIndex{9}, .parts = {}};
     while (pipe.next(frame)) REQUIRE(bench.replicator->on_turn(kThird, frame));
   }
-  CHECK(bench.replicator->held() == 1);
+  CHECK(bench.replicator->peers().held_frames() == 1);
 }
 
 TEST_CASE("members: a version behind which there is none is refused", "[data]") {

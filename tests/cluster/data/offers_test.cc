@@ -221,7 +221,7 @@ TEST_CASE("offers: requests don't overtake a long list of owed writes", "[data]"
   size_t offered = 0;
   for (int i = 0; i < 20; ++i) {
     offered += bench.heard<Offer>(kSecond).size();
-    if (!bench.heard<Request>(kSecond).empty()) break;
+    if (!bench.heard<RetryableRequest>(kSecond).empty()) break;
     offered += bench.heard<Offer>(kSecond).size();
     bench.pass(25);
   }
@@ -241,7 +241,7 @@ TEST_CASE("offers: a local command does not overtake a hint behind a write at AL
     owe(bench, "a");
     bench.turn();
     REQUIRE(bench.value_of("b") == "-");
-    REQUIRE(bench.replicator->may_run_here(PartitionIndex{0}, 2, Level::quorum));
+    REQUIRE(bench.replicator->begin_run(PartitionIndex{0}, 2, Level::quorum, Level::quorum, false));
     return bench.value_of("a") == "-";
   });
 }
@@ -255,11 +255,11 @@ TEST_CASE("offers: a read that its primary's restart has lost follows the hint a
     bench.replicator->submit({.connection = 1, .is_read = true, .content = "GET a"},
                              [](Outcome, std::string&&) {});
     bench.turn();
-    REQUIRE(bench.heard<Request>(kSecond).size() == 1);
+    REQUIRE(bench.heard<RetryableRequest>(kSecond).size() == 1);
     bench.restart(kSecond, kThird);
     bool is_offered = false;
     for (const Item& item : bench.heard_all(kThird)) {
-      if (std::holds_alternative<Request>(item)) return is_offered;
+      if (std::holds_alternative<RetryableRequest>(item)) return is_offered;
       is_offered = is_offered || std::holds_alternative<Offer>(item);
     }
     return false;
@@ -273,7 +273,8 @@ TEST_CASE("offers: an overloaded primary refuses no hint", "[data]") {
     lead(bench);
     bench.ask(kSecond, 1, "SET large " + std::string(size_t{1} << 20, 'x'));
     for (uint64_t id = 2; id < 70; ++id) bench.ask(kSecond, id, "GET large");
-    REQUIRE(!bench.replicator->may_run_here(PartitionIndex{0}, 2, Level::quorum));
+    REQUIRE(
+        !bench.replicator->begin_run(PartitionIndex{0}, 2, Level::quorum, Level::quorum, false));
     offer(bench, kThird, 10, late_put(bench, "a", 10));
     return bench.value_of("a") == "late";
   });

@@ -88,7 +88,7 @@ TEST_CASE("replication: frames that come before the data have a limit, and come 
   while (sent < 40) send();
   late.replication.begin({});
   late.replication.receive();
-  const size_t held = late.replication.replicator().held();
+  const size_t held = late.replication.replicator().peers().held_frames();
   CHECK(held > 10);
   CHECK(held < 33);
   CHECK(is_linked());

@@ -1,0 +1,109 @@
+#include "cluster/data/admission.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/fault_point.h"
+#include "base/planted.h"
+#include "cluster/data/offers.h"
+#include "cluster/data/partition.h"
+
+namespace quoris::data {
+
+bool has_room_for_reply(const Surroundings& around, const ReplyGate& gate, NodeNumber from) {
+  if (QUORIS_PLANTED("data: replies to another node's clients have no limit")) return true;
+  const size_t limit = around.parts().waiting_bytes_max;
+  if (*around.unanswered_bytes() >= limit / kNodeShare) return false;
+  if (gate.bytes() >= limit / kPartitionShare) return false;
+  if (QUORIS_FAULT_POINT("data: a request waits for room for its reply")) return false;
+  // Changes don't count here: a slow replica must not stop the clients of its node.
+  const Peers::Peer* peer = from == around.self() ? nullptr : around.peers().find(from);
+  return peer == nullptr ||
+         peer->pipe.waiting_bytes() - peer->pipe.change_bytes() < limit / kPeerShare;
+}
+
+bool Admission::is_outdated(const Request& request) const {
+  return partition_of(request).entry().epoch != request.where.epoch;
+}
+
+bool Admission::has_room_for(NodeNumber from, const Request& request) const {
+  const Partition& partition = partition_of(request);
+  // Such a request doesn't run now: it is refused, or waits for the takeover.
+  if (!partition.is_led_here() || is_outdated(request)) return true;
+  return has_room_for_reply(around_, partition.leadership().gate(), from);
+}
+
+void Admission::admit(NodeNumber from, Request&& request) {
+  if (is_outdated(request) || (deferred_.empty() && has_room_for(from, request))) [[likely]] {
+    return pass_on(from, request);
+  }
+  const std::string client(around_.executor().client_of(request.content));
+  const Request head{.where = {}, .id = request.id, .attempt = request.attempt, .content = {}};
+  if (!deferred_.add(from, client, std::move(request), around_.now_us())) {
+    around_.refuse(from, head);
+  }
+}
+
+void Admission::pass_on(NodeNumber from, const Request& request) {
+  partition_of(request).on_request(from, request);
+  around_.touched().add(request.where.partition);
+}
+
+bool Admission::can_run_in_place(PartitionIndex partition, Level write) const {
+  Partition& led = *partitions_[raw(partition)];
+  const bool follows_hint =
+      around_.mailbox().offers > 0 || around_.offers().owed().waiting_for(partition) != 0;
+  return led.is_led_here() && !follows_hint && deferred_.empty() &&
+         has_room_for_reply(around_, led.leadership().gate(), around_.self()) &&
+         led.leadership().queue().can_run(write);
+}
+
+void Admission::serve_deferred() {
+  if (deferred_.empty()) return;
+  const uint64_t now_us = around_.now_us();
+  deferred_.serve(
+      [this](NodeNumber from, const Request& request) { return has_room_for(from, request); },
+      [this](NodeNumber from, Request&& request) {
+        const size_t& unanswered = *around_.unanswered_bytes();
+        const size_t before = unanswered;
+        pass_on(from, request);
+        return unanswered - std::min(before, unanswered);
+      },
+      now_us);
+  for (const auto& stalled : deferred_.take_stalled(now_us)) {
+    QUORIS_REACHED("data: a request has waited for room in vain");
+    around_.refuse(stalled.from, stalled.request);
+  }
+}
+
+bool Admission::can_serve_deferred() const {
+  return !deferred_.empty() && deferred_.can_serve([this](NodeNumber from, const Request& request) {
+    return has_room_for(from, request);
+  });
+}
+
+void Admission::refuse_outdated() {
+  const auto matches = [this](NodeNumber /*from*/, const Request& request) {
+    return is_outdated(request);
+  };
+  for (const auto& outdated : deferred_.take_if(matches)) {
+    around_.refuse(outdated.from, outdated.request);
+  }
+}
+
+void Admission::drop_requests_of(NodeNumber node) {
+  deferred_.take_if([node](NodeNumber from, const Request& /*request*/) { return from == node; });
+}
+
+size_t Admission::cancel(NodeNumber from, const Cancellation& cancellation) {
+  const auto matches = [&](NodeNumber node, const Request& request) {
+    return node == from && std::ranges::binary_search(cancellation.ids, request.id);
+  };
+  const size_t dropped = deferred_.take_if(matches).size() +
+                         partitions_[raw(cancellation.partition)]->cancel(from, cancellation.ids);
+  if (dropped > 0) QUORIS_REACHED("data: a request is cancelled while it waits");
+  return dropped;
+}
+
+}  // namespace quoris::data

@@ -1,0 +1,63 @@
+// Admission: the entry to the partitions that this node leads, for the requests of all nodes.
+//
+// A request goes on to its partition's RequestQueue when there is room for its reply, and waits
+// here until then. A command of this node's own client may run in place instead, if it would
+// neither wait nor overtake anything on that way.
+// docs/protocol.md, "Memory".
+#pragma once
+
+#include <span>
+
+#include "cluster/data/deferred_requests.h"
+#include "cluster/data/reply_gate.h"
+
+namespace quoris::data {
+
+// Requests wait while unanswered ones hold more than replication-buffer-limit / kNodeShare in all
+// partitions or / kPartitionShare in their own, or while replies of more than / kPeerShare wait for
+// their node. All are below the limit, so that writes at QUORUM slow down before the replicas of
+// their quorum lose changes.
+inline constexpr size_t kNodeShare = 2;
+inline constexpr size_t kPartitionShare = 4;
+inline constexpr size_t kPeerShare = 8;
+
+// `gate`: that of the request's partition.
+[[nodiscard]] bool has_room_for_reply(const Surroundings& around, const ReplyGate& gate,
+                                      NodeNumber from);
+
+class Admission {
+ public:
+  Admission(Surroundings& around, const Partitions& partitions)
+      : around_(around), partitions_(partitions) {}
+
+  void admit(NodeNumber from, Request&& request);
+  // A command would run now if it were admitted. `write`: its level, if it may change something.
+  [[nodiscard]] bool can_run_in_place(PartitionIndex partition, Level write) const;
+
+  // Drops these requests if they still wait, here or in their partition. Returns how many did.
+  size_t cancel(NodeNumber from, const Cancellation& cancellation);
+  // The node's next process would take their answers for those to its own requests.
+  void drop_requests_of(NodeNumber node);
+  // Refuses the requests of past epochs, so that their coordinators send them to the new primary.
+  void refuse_outdated();
+
+  void serve_deferred();
+  [[nodiscard]] bool can_serve_deferred() const;
+
+  [[nodiscard]] size_t memory() const { return deferred_.memory(); }
+
+ private:
+  [[nodiscard]] Partition& partition_of(const Request& request) const {
+    return *partitions_[raw(request.where.partition)];
+  }
+
+  [[nodiscard]] bool is_outdated(const Request& request) const;
+  [[nodiscard]] bool has_room_for(NodeNumber from, const Request& request) const;
+  void pass_on(NodeNumber from, const Request& request);
+
+  Surroundings& around_;
+  const Partitions& partitions_;
+  DeferredRequests deferred_;
+};
+
+}  // namespace quoris::data

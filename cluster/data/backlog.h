@@ -1,0 +1,34 @@
+// Backlog: keeps the replication backlog of all partitions within one limit.
+//
+// Each partition's Giver holds its own changes. This class knows their order and size, and makes
+// the partition with the oldest change drop it.
+#pragma once
+
+#include <deque>
+#include <utility>
+
+#include "cluster/data/partition_set.h"
+
+namespace quoris::data {
+
+class Backlog {
+ public:
+  Backlog(const Partitions& partitions, size_t bytes_max)
+      : partitions_(partitions), bytes_max_(bytes_max) {}
+
+  // The partition has added a change. It may have to drop it at once.
+  void add(PartitionIndex partition, size_t bytes);
+  void set_limit(size_t bytes_max);
+
+  [[nodiscard]] size_t bytes() const { return bytes_; }
+
+ private:
+  void trim();
+
+  const Partitions& partitions_;
+  size_t bytes_max_;
+  std::deque<std::pair<PartitionIndex, size_t>> changes_;  // with their sizes, oldest first
+  size_t bytes_ = 0;
+};
+
+}  // namespace quoris::data

@@ -1,0 +1,128 @@
+// Lanes: a coordinator's open requests. A lane is the requests of one connection for one partition,
+// in the order in which the client sent them. It exists while one of them is open.
+//
+// Ids grow with every request, so a partition's oldest open request gives its floor. Pure.
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <optional>
+#include <unordered_map>
+#include <vector>
+
+#include "cluster/data/agreement.h"
+#include "cluster/data/messages.h"
+#include "cluster/member/contract/request.h"
+
+namespace quoris::data {
+
+struct Lane;
+
+struct OpenRequest {
+  uint64_t id = 0;
+  member::Command command;
+  member::Ended ended;
+
+  // --- all attempts
+  uint32_t attempt = 0;
+  std::optional<InPlaceRun> in_place;  // the first attempt, if it ran in place
+  Epoch first_epoch{0};                // of the first attempt that was sent
+  bool has_changed = false;            // in place
+  bool is_recorded = true;             // every attempt went to a node that keeps results
+  bool is_in_doubt = false;            // an attempt may have changed something
+  bool is_given_up = false;
+  topology::Primary awaited;  // the primary at the last tick
+  uint8_t failovers = 0;      // that have extended its deadline
+
+  // --- the last attempt
+  bool is_sent = false;
+  bool is_lost = false;  // its fate is unknown, as opposed to refused
+  bool met_busy_executor = false;
+  bool met_blocked_executor = false;
+  bool awaits_link = false;  // a long command has cost the link to its executor
+  Epoch epoch{0};
+  topology::Primary executor;
+  uint64_t position = 0;  // Coordinator::Way::send()
+  uint64_t sent_us = 0;
+  uint64_t outdated_us = 0;  // when a tick first saw a later epoch; 0: none has
+
+  // --- time
+  uint64_t held_us = 0;  // how long this node had been busy in total when the request came
+  uint64_t not_before_us = 0;
+  uint64_t due_us = 0;             // by Way::working_us()
+  uint64_t replicas_asked_us = 0;  // or when the request came
+  Agreement agreement;
+
+  // --- set by Lanes
+  Lane* lane = nullptr;
+  OpenRequest* previous = nullptr;
+  OpenRequest* next = nullptr;
+
+  // It has run in place, and waits at this node's ReplyGate.
+  [[nodiscard]] bool waits_in_place() const { return in_place && attempt == 1 && is_sent; }
+};
+
+struct Lane {
+  OpenRequest* first = nullptr;
+  OpenRequest* last = nullptr;
+  size_t unsent = 0;
+  // The highest ids that have ended as done or uncertain; and that have ended so or are in doubt,
+  // and are writes.
+  uint64_t executed = 0;
+  uint64_t written = 0;
+};
+
+class Lanes {
+ public:
+  // The request is not sent yet.
+  OpenRequest& add(member::Command&& command, member::Ended&& ended);
+  // Returns its lane, or null if that has ended with it.
+  Lane* remove(OpenRequest& request);
+
+  [[nodiscard]] OpenRequest* find(uint64_t id);
+  [[nodiscard]] const Lane* find(PartitionIndex partition, uint64_t connection) const;
+
+  // The lowest open id. REQUIRES: the partition has an open request.
+  [[nodiscard]] uint64_t floor(PartitionIndex partition) const {
+    return by_partition_[raw(partition)].front().id;
+  }
+
+  [[nodiscard]] uint64_t last_id() const { return last_id_; }
+
+  [[nodiscard]] size_t size() const { return by_id_.size(); }
+
+  // Visits the requests by partition and id. `visit` must not add or remove any.
+  template <class Visit>
+  void for_each(const Visit& visit) {
+    if (by_id_.empty()) return;
+    for (std::list<OpenRequest>& requests : by_partition_) {
+      for (OpenRequest& request : requests) visit(request);
+    }
+  }
+
+  // One more than the highest partition that has had a request.
+  [[nodiscard]] size_t partitions() const { return by_partition_.size(); }
+
+ private:
+  struct Key {
+    PartitionIndex partition{0};
+    uint64_t connection = 0;
+
+    bool operator==(const Key&) const = default;
+  };
+
+  struct KeyHash {
+    size_t operator()(const Key& key) const noexcept {
+      return key.connection << 16U | raw(key.partition);
+    }
+  };
+
+  // A std::list keeps its elements in place when the vector grows. The hash tables are never
+  // iterated, so their order has no effect.
+  std::vector<std::list<OpenRequest>> by_partition_;
+  std::unordered_map<uint64_t, std::list<OpenRequest>::iterator> by_id_;
+  std::unordered_map<Key, Lane, KeyHash> lanes_;
+  uint64_t last_id_ = 0;
+};
+
+}  // namespace quoris::data

@@ -1,0 +1,55 @@
+// LogProgress: tells each replica when its writes have become durable in this node's log.
+//
+// A change counts once the log has acknowledged it, as `appendfsync` defines that. A replica's
+// state record counts only after an fsync, under every policy.
+// docs/protocol.md, "Changes".
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <vector>
+
+#include "cluster/data/partition_set.h"
+#include "cluster/member/contract/journal.h"
+
+namespace quoris::data {
+
+class LogProgress {
+ public:
+  LogProgress(member::Journal& journal, const Partitions& partitions)
+      : journal_(journal), partitions_(partitions) {}
+
+  // The replica has written in this turn. Partition::on_logged() follows with the same arguments.
+  void note_written(PartitionIndex partition, uint64_t generation, uint64_t count, bool is_mark) {
+    (is_mark ? states_ : changes_)
+        .fresh.push_back({.partition = partition, .generation = generation, .count = count});
+  }
+
+  // The bytes that may still be appended before the log has to catch up.
+  [[nodiscard]] uint64_t room() const { return journal_.room(); }
+
+  // REQUIRES: the log has all writes of the turn. Adds the partitions that advanced to `advanced`.
+  void end_turn(PartitionSet& advanced);
+
+ private:
+  struct Written {
+    PartitionIndex partition{0};
+    uint64_t generation = 0;
+    uint64_t count = 0;
+    uint64_t log_end = 0;
+  };
+
+  struct Queue {
+    std::vector<Written> fresh;  // written in this turn, so `log_end` is not known yet
+    std::deque<Written> waiting;
+  };
+
+  void advance(Queue& queue, uint64_t durable, PartitionSet& advanced);
+
+  member::Journal& journal_;
+  const Partitions& partitions_;
+  Queue changes_;
+  Queue states_;
+};
+
+}  // namespace quoris::data

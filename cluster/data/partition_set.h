@@ -1,0 +1,43 @@
+// PartitionSet: a set of partitions that keeps the order of insertion. Pure.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "base/ids.h"
+
+namespace quoris::data {
+
+class Partition;
+
+// All partitions of the cluster as this node sees them, by index.
+using Partitions = std::vector<std::unique_ptr<Partition>>;
+
+class PartitionSet {
+ public:
+  explicit PartitionSet(size_t partitions) : contains_(partitions) {}
+
+  void add(PartitionIndex index) {
+    if (contains_[raw(index)]) return;
+    contains_[raw(index)] = true;
+    all_.push_back(index);
+  }
+
+  // Visits and removes all members. What `visit` adds stays for the next call.
+  template <class Visit>
+  void take(const Visit& visit) {
+    std::vector<PartitionIndex> taken;
+    taken.swap(all_);
+    for (const PartitionIndex index : taken) contains_[raw(index)] = false;
+    for (const PartitionIndex index : taken) visit(index);
+    if (!all_.empty()) return;
+    taken.clear();
+    all_.swap(taken);  // keeps its capacity
+  }
+
+ private:
+  std::vector<PartitionIndex> all_;
+  std::vector<bool> contains_;
+};
+
+}  // namespace quoris::data

@@ -1,0 +1,181 @@
+#include "cluster/data/peers.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/field_codec.h"
+
+namespace quoris::data {
+
+namespace {
+
+// Background traffic continues while the send queue is shorter than this. The receiver has to
+// handle that much in one turn.
+constexpr size_t kBackgroundQueueMax = size_t{1} << 20;
+
+// Bytes that a turn receives from one peer, and sends to it. More lets a returning member catch up
+// sooner, but delays clients for longer.
+constexpr size_t kPeerBytesOfTurn = size_t{1} << 20;
+
+// Limits the store's work for received frames, in units of Breath: a megabyte may hold very many
+// elements.
+constexpr uint64_t kStoreWorkOfTurn = 40'000;
+
+}  // namespace
+
+bool Peers::note_boot(NodeNumber node, BootNumber boot) {
+  Peer& peer = at(node);
+  if (boot <= peer.boot) return false;
+  peer.boot = boot;
+  peer.pipe.restart();
+  peer.held.clear();
+  peer.told_newest = 0;
+  peer.is_heard = false;
+  peer.is_after_first_release = false;
+  return true;
+}
+
+void Peers::apply_buffer_limit() {
+  for (auto& [node, peer] : peers_) peer.pipe.set_waiting_max(parts_.waiting_bytes_max);
+}
+
+// --- sending ------------------------------------------------------------------------------------
+
+void Peers::send(NodeNumber to, const Item& item) {
+  QUORIS_ASSERT(to != parts_.self);
+  at(to).pipe.add(std::make_shared<const std::string>(encode_fields(item)));
+}
+
+void Peers::send_change(NodeNumber to, const Bytes& item) {
+  QUORIS_ASSERT(to != parts_.self);
+  at(to).pipe.add_change(item);
+}
+
+void Peers::tell_newest(NodeNumber to) {
+  Peer& peer = at(to);
+  if (!peer.is_heard) return;
+  const uint64_t newest = raw(parts_.store.versions().last());
+  if (std::exchange(peer.told_newest, newest) != newest) send(to, Newest{.version = newest});
+}
+
+void Peers::flush(LogIndex map) {
+  work_before_turn_ = parts_.store.breath().total();
+  const uint64_t now_us = parts_.now_us();
+  for (auto& [node, peer] : peers_) {
+    peer.received_bytes = 0;
+    peer.pipe.note_time(now_us);
+    Turn turn{.from = parts_.boot, .to = peer.boot, .map = map, .parts = {}};
+    for (size_t bytes = 0; peer.is_up && peer.pipe.next(turn); bytes += turn.parts.size()) {
+      if (!parts_.network.send(node, turn)) {
+        peer.pipe.take_back(turn);
+        break;
+      }
+      if (bytes < kPeerBytesOfTurn || !peer.pipe.has_more()) continue;
+      has_work_ = true;
+      break;
+    }
+  }
+}
+
+// --- receiving ----------------------------------------------------------------------------------
+
+void Peers::hold(NodeNumber from, Turn turn) {
+  Peer& peer = at(from);
+  peer.is_heard = true;
+  // Never taken back: a replica that has a result table must get the result of every change.
+  if (turn.is_after_first_release) peer.is_after_first_release = true;
+  peer.alive_us = parts_.now_us();
+  // After a reconnect the peer sends again what is held here.
+  while (!peer.held.empty() && peer.held.back().first >= turn.first) peer.held.pop_back();
+  peer.held.push_back(std::move(turn));
+}
+
+void Peers::receive(NodeNumber from, LogIndex map, const OnItem& on_item) {
+  Peer& peer = at(from);
+  while (!peer.held.empty() && peer.held.front().map <= map) {
+    const bool is_long = parts_.store.breath().total() > work_before_turn_ + kStoreWorkOfTurn;
+    if (peer.received_bytes > kPeerBytesOfTurn || (is_long && peer.received_bytes > 0)) {
+      has_work_ = true;
+      return;
+    }
+    const Turn turn = std::move(peer.held.front());
+    peer.held.pop_front();
+    peer.received_bytes += turn.parts.size();
+    const auto take = [&](std::string_view item) { return on_item(from, item); };
+    if (!peer.pipe.receive(turn, take)) peer.is_malformed = true;
+  }
+}
+
+void Peers::receive_all(LogIndex map, const OnItem& on_item) {
+  for (const auto& [node, peer] : peers_) {
+    if (!peer.held.empty()) receive(node, map, on_item);
+  }
+}
+
+void Peers::tick() {
+  for (auto& [node, peer] : peers_) {
+    if (peer.is_up && peer.pipe.is_idle()) peer.alive_us = parts_.now_us();
+  }
+}
+
+// --- queries ------------------------------------------------------------------------------------
+
+bool Peers::is_linked(NodeNumber node) const {
+  const Peer* peer = find(node);
+  return peer != nullptr && peer->is_up;
+}
+
+bool Peers::has_heard(NodeNumber node) const {
+  const Peer* peer = find(node);
+  return peer != nullptr && peer->is_heard;
+}
+
+bool Peers::is_after_first_release(NodeNumber node) const {
+  const Peer* peer = find(node);
+  return peer != nullptr && peer->is_after_first_release;
+}
+
+bool Peers::has_room(NodeNumber node) const {
+  const Peer* peer = find(node);
+  return peer != nullptr && peer->pipe.waiting_bytes() < kBackgroundQueueMax;
+}
+
+bool Peers::fits(NodeNumber node, size_t bytes) const {
+  const Peer* peer = find(node);
+  return peer != nullptr && peer->pipe.waiting_bytes() + bytes <= parts_.waiting_bytes_max / 2;
+}
+
+bool Peers::is_receiving(NodeNumber node) const {
+  const Peer* peer = find(node);
+  return peer != nullptr && peer->is_up && peer->pipe.has_begun_item();
+}
+
+bool Peers::is_silent(NodeNumber node, uint64_t for_us) const {
+  const Peer* peer = find(node);
+  return peer == nullptr || parts_.now_us() > peer->alive_us + for_us;
+}
+
+size_t Peers::held_frames() const {
+  size_t frames = 0;
+  for (const auto& [node, peer] : peers_) frames += peer.held.size();
+  return frames;
+}
+
+size_t Peers::memory() const {
+  size_t bytes = 0;
+  for (const auto& [node, peer] : peers_) {
+    bytes += peer.pipe.memory();
+    for (const Turn& turn : peer.held) bytes += sizeof(Turn) + turn.parts.size();
+  }
+  return bytes;
+}
+
+size_t Peers::longest_queue_bytes() const {
+  size_t longest = 0;
+  for (const auto& [node, peer] : peers_) longest = std::max(longest, peer.pipe.waiting_bytes());
+  return longest;
+}
+
+}  // namespace quoris::data

@@ -1,0 +1,111 @@
+// Peers: the pipes to the other members, and what is known about the process at each far end.
+//
+// A frame that was sent with a newer map is held until this node has that map, so every item that
+// is handed on belongs to an epoch that this node knows. A turn receives and sends a bounded number
+// of bytes per peer.
+// docs/protocol.md, "Fence".
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <string_view>
+
+#include "cluster/data/pipe.h"
+#include "cluster/data/replicator_parts.h"
+
+namespace quoris::data {
+
+class Peers {
+ public:
+  struct Peer {
+    explicit Peer(size_t waiting_max) : pipe(waiting_max) {}
+
+    Pipe pipe;
+    BootNumber boot{0};
+    bool is_up = false;
+    bool is_heard = false;  // a frame of this boot has arrived
+    bool is_after_first_release = false;
+    bool is_malformed = false;  // one of its frames was
+    uint64_t told_newest = 0;   // the newest version that it was told of
+    uint64_t alive_us = 0;      // when it last sent a frame, or owed no acknowledgement
+    std::deque<Turn> held;
+    size_t received_bytes = 0;  // in this turn
+  };
+
+  // Returns false if the item is malformed.
+  using OnItem = std::function<bool(NodeNumber from, std::string_view item)>;
+
+  explicit Peers(const ReplicatorParts& parts) : parts_(parts) {}
+
+  // Creates the peer on first use.
+  [[nodiscard]] Peer& at(NodeNumber node) {
+    return peers_.try_emplace(node, parts_.waiting_bytes_max).first->second;
+  }
+
+  [[nodiscard]] const Peer* find(NodeNumber node) const {
+    const auto found = peers_.find(node);
+    return found == peers_.end() ? nullptr : &found->second;
+  }
+
+  [[nodiscard]] const std::map<NodeNumber, Peer>& all() const { return peers_; }
+
+  // Returns true if `boot` is a new process. All that waited for the old one is dropped.
+  [[nodiscard]] bool note_boot(NodeNumber node, BootNumber boot);
+
+  void remove(NodeNumber node) { peers_.erase(node); }
+
+  // ReplicatorParts::waiting_bytes_max has changed.
+  void apply_buffer_limit();
+
+  // --- sending ----------------------------------------------------------------------------------
+  void send(NodeNumber to, const Item& item);
+  // The change is dropped if the peer falls too far behind. The peer is then told so.
+  void send_change(NodeNumber to, const Bytes& item);
+  // Sends the newest version of this node, unless the peer knows it already.
+  void tell_newest(NodeNumber to);
+  // Gives what waits to the network. `map`: the version that this node has applied.
+  void flush(LogIndex map);
+
+  // --- receiving --------------------------------------------------------------------------------
+  // REQUIRES: the frame is from the peer's current process.
+  void hold(NodeNumber from, Turn turn);
+  // Hands on the items of the held frames that need no newer map than `map`.
+  void receive(NodeNumber from, LogIndex map, const OnItem& on_item);
+  void receive_all(LogIndex map, const OnItem& on_item);
+
+  // --- the turn ---------------------------------------------------------------------------------
+  void begin_turn() { has_work_ = false; }
+
+  void tick();
+
+  // The limit of a turn has left something to receive or to send.
+  [[nodiscard]] bool has_work() const { return has_work_; }
+
+  // --- queries ----------------------------------------------------------------------------------
+  [[nodiscard]] bool is_linked(NodeNumber node) const;
+  // A frame from the node's current process has arrived here.
+  [[nodiscard]] bool has_heard(NodeNumber node) const;
+  // The node is known to speak bus::kVersionAfterFirstRelease.
+  [[nodiscard]] bool is_after_first_release(NodeNumber node) const;
+  // The send queue is short enough for background traffic, such as a resync.
+  [[nodiscard]] bool has_room(NodeNumber node) const;
+  // This many bytes of changes fit into the send queue, and leave as much room for new ones.
+  [[nodiscard]] bool fits(NodeNumber node, size_t bytes) const;
+  // A large item is arriving from the node, so it is not silent.
+  [[nodiscard]] bool is_receiving(NodeNumber node) const;
+  [[nodiscard]] bool is_silent(NodeNumber node, uint64_t for_us) const;
+
+  [[nodiscard]] size_t held_frames() const;
+  [[nodiscard]] size_t memory() const;
+  [[nodiscard]] size_t longest_queue_bytes() const;
+
+ private:
+  const ReplicatorParts& parts_;
+  std::map<NodeNumber, Peer> peers_;
+  uint64_t work_before_turn_ = 0;  // the store's Breath::total()
+  bool has_work_ = false;
+};
+
+}  // namespace quoris::data

@@ -1,0 +1,68 @@
+// What a Replicator gets from the node around it, and its tunable limits.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string_view>
+
+#include "base/log.h"
+#include "cluster/data/messages.h"
+#include "cluster/data/owed.h"
+#include "cluster/data/pipe.h"
+#include "cluster/member/contract/busy.h"
+#include "cluster/member/contract/executor.h"
+#include "cluster/member/contract/journal.h"
+#include "store/outbox.h"
+
+namespace quoris::data {
+
+using member::Executor;
+using member::Journal;
+
+class Network {
+ public:
+  virtual ~Network() = default;
+  // Returns false if the frame surely does not arrive.
+  [[nodiscard]] virtual bool send(NodeNumber to, const Turn& turn) = 0;
+};
+
+// How finely a resync divides a partition, and how much it does at a time.
+struct WalkSizes {
+  // Smaller leaves list fewer keys where little differs, but need more hashes. 8 is best when one
+  // key in a hundred differs.
+  uint32_t keys_of_leaf = 8;
+  uint32_t leaves_at_once = 256;
+  size_t bytes_at_once = size_t{128} << 10;
+  // Key lookups per turn, about a millisecond. More brings replicas in sync sooner, but delays
+  // clients for longer.
+  size_t looks_of_turn = 8'000;
+};
+
+struct ReplicatorParts {
+  std::function<uint64_t()> now_us;          // monotonic
+  std::function<int64_t()> now_ms;           // the cluster time
+  std::function<uint64_t()> lease_until_us;  // 0: this node has no lease
+  // All new replicas of a move are in sync. Called once per epoch, so the callee must repeat what
+  // gets lost on the way to the leader. It must not call on_map().
+  std::function<void(PartitionIndex, Epoch)> report_move;
+  // The partition has no open request, and can get another primary. The same rules apply.
+  std::function<void(PartitionIndex, Epoch)> report_drained = {};
+  std::function<void(std::string_view)> log;
+  store::Store& store;
+  store::Outbox& outbox;
+  Journal& journal;
+  Network& network;
+  Executor& executor;
+  NodeNumber self{0};
+  BootNumber boot{0};
+  uint64_t lease_us = 0;  // the longest lease of any member, including the drift of two clocks
+  size_t recent_bytes_max = size_t{64} << 20;    // repl-backlog-size
+  size_t waiting_bytes_max = Pipe::kWaitingMax;  // replication-buffer-limit
+  WalkSizes walks = {};
+  uint64_t compare_every_us = 30'000'000;  // the interval of anti-entropy; 0: never
+  Log* topics = nullptr;                   // for Surroundings::tell(); may be null
+  Owed::PartitionOf partition_of = {};     // maps a key to its partition; unset: by its slot
+  member::BusyPeers* busy = nullptr;       // null: no node is ever busy
+};
+
+}  // namespace quoris::data

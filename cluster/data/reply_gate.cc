@@ -1,0 +1,169 @@
+#include "cluster/data/reply_gate.h"
+
+#include <utility>
+
+#include "base/fault_point.h"
+#include "base/planted.h"
+#include "cluster/data/watcher.h"
+
+namespace quoris::data {
+
+namespace {
+
+// While more than this waits, requests are refused.
+constexpr size_t kRepliesMax = 100'000;
+constexpr size_t kReplyBytesMax = size_t{64} << 20;
+
+Outcome outcome_of_unconfirmed(const ReplyGate::Reply& reply) {
+  return reply.condition.is_read ? Outcome::refused : Outcome::uncertain;
+}
+
+}  // namespace
+
+void ReplyGate::inherit(ReplyGate& last) {
+  if (!last.empty()) QUORIS_REACHED("data: open replies go on in the next epoch");
+  replies_ = std::exchange(last.replies_, {});
+  bytes_.set(last.bytes_.take());
+  progress_us_ = last.progress_us_;
+}
+
+bool ReplyGate::has_room() const {
+  return replies_.size() < kRepliesMax && bytes() < kReplyBytesMax;
+}
+
+bool ReplyGate::is_met(const Condition& condition, uint64_t round, uint64_t now_us) const {
+  switch (condition.level) {
+    case Level::any:
+    case Level::one:
+      // A quorum is at least as safe, and this node's disk may be failing.
+      return progress_.has_acknowledged(around_.self(), condition.count) ||
+             progress_.is_on_quorum(condition.count);
+    case Level::all:
+      if (!progress_.is_on_all(condition.count)) return false;
+      break;
+    case Level::quorum:
+    case Level::strong:
+      if (!progress_.is_on_quorum(condition.count)) return false;
+      break;
+  }
+  if (!condition.is_read) return true;
+  if (condition.level == Level::strong &&
+      (around_.has_lease(now_us) || QUORIS_PLANTED("data: a lease never ends"))) {
+    return true;
+  }
+  const bool is_alone = entry_.replicas.size() == 1 && !entry_.is_moving();
+  return is_alone || (round != 0 && progress_.is_confirmed(round));
+}
+
+void ReplyGate::note_passed(const Condition& condition) {
+  answered_ = std::max(answered_, condition.count);
+  if (Watcher::installed != nullptr) [[unlikely]] {
+    Watcher::installed->on_reply(
+        index_, entry_,
+        {.level = condition.level, .count = condition.count, .read = condition.watched});
+  }
+  if (condition.level < Level::quorum) return;
+  promised_.by_quorum = std::max(promised_.by_quorum.value_or(0), condition.count);
+  if (condition.level != Level::all) return;
+  promised_.by_all = std::max(promised_.by_all.value_or(0), condition.count);
+}
+
+bool ReplyGate::passes(const Condition& condition, uint64_t now_us) {
+  if (!is_met(condition, 0, now_us)) return false;
+  note_passed(condition);
+  if (!condition.is_read) {
+    around_.tell(LogTopic::replication, "partition {}: change {} is answered at once", raw(index_),
+                 condition.count);
+  }
+  return true;
+}
+
+void ReplyGate::add(Reply reply) {
+  const Condition& condition = reply.condition;
+  if (condition.is_read && condition.level >= Level::quorum &&
+      (condition.level != Level::strong || !around_.has_lease(around_.now_us()))) {
+    reply.round = around_.rounds().join(index_);
+  }
+  // Only the oldest reply times out, so tick() can set the time of the others.
+  if (replies_.empty()) reply.since_us = around_.busy().working_us();
+  bytes_ += reply.bytes();
+  replies_.push_back(std::move(reply));
+}
+
+void ReplyGate::send(Reply& reply, bool is_met) {
+  around_.tell(LogTopic::replication, "partition {}: a {} that needs change {} is {}", raw(index_),
+               reply.condition.is_read ? "read" : "write", reply.condition.count,
+               is_met ? "answered" : "given up");
+  if (reply.traced != 0) [[unlikely]]
+    around_.executor().on_answered(reply.traced);
+  around_.answer(reply.to, std::move(reply.answer));
+}
+
+void ReplyGate::give_up(Reply& reply, Outcome outcome) {
+  bytes_ -= reply.bytes();
+  reply.answer.outcome = outcome;
+  reply.answer.reply.clear();
+  send(reply, false);
+}
+
+void ReplyGate::release() {
+  if (replies_.empty()) return;
+  const uint64_t now_us = around_.now_us();
+  const Reply* const oldest = &replies_.front();
+  bool awaits_round = false;
+  std::erase_if(replies_, [&](Reply& reply) {
+    const Condition& condition = reply.condition;
+    if (!is_met(condition, reply.round, now_us)) {
+      const bool needs_lease = condition.is_read && condition.level == Level::strong;
+      if (needs_lease && reply.round == 0 && !around_.has_lease(now_us)) {
+        reply.round = around_.rounds().join(index_);
+      }
+      awaits_round = awaits_round || reply.round != 0;
+      return false;
+    }
+    if (&reply == oldest) has_progressed_ = true;
+    note_passed(condition);
+    bytes_ -= reply.bytes();
+    send(reply, true);
+    return true;
+  });
+  if (awaits_round) around_.rounds().await(index_);
+}
+
+// Replicas that work through a backlog, or that are busy, are waited for.
+void ReplyGate::tick() {
+  const bool has_progressed = std::exchange(has_progressed_, false);
+  if (replies_.empty()) return;
+  const uint64_t now_us = around_.busy().working_us();
+  bool has_round = false;
+  for (Reply& reply : replies_) {
+    if (reply.since_us == 0) reply.since_us = now_us;
+    has_round = has_round || reply.round != 0;
+  }
+  const auto since_us = [this] { return std::max(replies_.front().since_us, progress_us_); };
+  progress_us_ = has_progressed ? now_us : std::min(now_us, since_us() + around_.paused_us(index_));
+  while (!replies_.empty() && now_us > since_us() + member::kRequestUs) {
+    give_up(replies_.front(), outcome_of_unconfirmed(replies_.front()));
+    replies_.pop_front();
+  }
+  // A question is lost if the process that was asked ends, so a new one is asked.
+  if (has_round) static_cast<void>(around_.rounds().join(index_));
+}
+
+void ReplyGate::give_up_all() {
+  // Even a read is in doubt: a later change may have carried its reply to the next primary.
+  for (Reply& reply : replies_) {
+    give_up(reply, reply.is_retryable ? Outcome::uncertain : outcome_of_unconfirmed(reply));
+  }
+  replies_.clear();
+}
+
+void ReplyGate::drop_replies_to(NodeNumber node) {
+  if (QUORIS_PLANTED("data: the next process gets the last one's answers")) return;
+  std::erase_if(replies_, [&](const Reply& reply) {
+    if (reply.to == node) bytes_ -= reply.bytes();
+    return reply.to == node;
+  });
+}
+
+}  // namespace quoris::data

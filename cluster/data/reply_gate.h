@@ -1,0 +1,101 @@
+// ReplyGate: holds a primary's replies until their consistency level is met.
+//
+// A reply may leave when enough replicas have the newest change that its request has seen. If the
+// request changed nothing, a quorum must also confirm that no newer epoch exists; at STRONG the
+// lease does that.
+//
+// Invariant: every reply that is added is answered once: done, or given up at its timeout or at the
+// end of the epoch.
+// docs/protocol.md, "Replies".
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+
+#include "base/tally.h"
+#include "cluster/data/progress.h"
+
+namespace quoris::data {
+
+class ReplyGate {
+ public:
+  // What a reply waits for.
+  struct Condition {
+    Level level = Level::quorum;
+    uint64_t count = 0;    // the change that the replicas must have
+    bool is_read = false;  // the request changed nothing
+    uint64_t watched = 0;  // Watcher::on_read()
+  };
+
+  struct Reply {
+    NodeNumber to{0};
+    Answer answer;
+    Condition condition;
+    bool is_retryable = false;
+    size_t change_bytes = 0;  // what its change holds in the send queues
+    uint64_t traced = 0;      // Executor::take_traced()
+    uint64_t round = 0;       // of ReadRounds; 0: none
+    uint64_t since_us = 0;    // by BusyWatch::working_us()
+
+    [[nodiscard]] size_t bytes() const { return answer.reply.size() + change_bytes; }
+  };
+
+  // The highest counts that replies of this epoch have relied on. The simulator checks them.
+  struct Promised {
+    std::optional<uint64_t> by_quorum;
+    std::optional<uint64_t> by_all;
+  };
+
+  ReplyGate(Surroundings& around, PartitionIndex index, const topology::Partition& entry,
+            const Progress& progress)
+      : around_(around), index_(index), entry_(entry), progress_(progress) {
+    bytes_.attach(around.unanswered_bytes());
+  }
+
+  // Takes over the replies of the epoch before this one, which this process led too.
+  void inherit(ReplyGate& last);
+
+  // Returns true if a reply under this condition may leave now. `now_us`: any time since it ran.
+  [[nodiscard]] bool passes(const Condition& condition, uint64_t now_us);
+  void add(Reply reply);
+  // Sends the replies whose condition is met. REQUIRES: the primary serves requests.
+  void release();
+  void tick();
+  // The epoch is over, or its replica will be replaced.
+  void give_up_all();
+  // The node's next process numbers its requests anew, and must not get these answers.
+  void drop_replies_to(NodeNumber node);
+
+  [[nodiscard]] bool empty() const { return replies_.empty(); }
+
+  [[nodiscard]] bool has_room() const;
+
+  // The bytes of the replies, and of the changes that they wait for.
+  [[nodiscard]] size_t bytes() const { return bytes_.value(); }
+
+  // The highest count that a client was told of, in this epoch or an earlier one.
+  [[nodiscard]] uint64_t answered() const { return std::max(answered_, progress_.first()); }
+
+  [[nodiscard]] const Promised& promised() const { return promised_; }
+
+ private:
+  [[nodiscard]] bool is_met(const Condition& condition, uint64_t round, uint64_t now_us) const;
+  void note_passed(const Condition& condition);
+  void send(Reply& reply, bool is_met);
+  void give_up(Reply& reply, Outcome outcome);
+
+  Surroundings& around_;
+  PartitionIndex index_;
+  const topology::Partition& entry_;
+  const Progress& progress_;
+  std::deque<Reply> replies_;
+  Tally bytes_;
+  bool has_progressed_ = false;  // the oldest reply has left since the last tick
+  uint64_t progress_us_ = 0;     // no timeout starts earlier
+  uint64_t answered_ = 0;
+  Promised promised_;
+};
+
+}  // namespace quoris::data

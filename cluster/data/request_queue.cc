@@ -1,0 +1,112 @@
+#include "cluster/data/request_queue.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/fault_point.h"
+#include "base/planted.h"
+#include "cluster/data/admission.h"
+
+namespace quoris::data {
+
+namespace {
+
+// More requests than this don't wait, but are refused. Hints may take as much again, because the
+// next command of a refused hint's connection could overtake it.
+constexpr size_t kQueuedMax = 10'000;
+constexpr size_t kQueuedBytesMax = size_t{16} << 20;
+
+// How long writes at ALL wait for a replica that is out of sync or unreachable. Longer: fewer are
+// refused when it returns soon. Shorter: the requests behind them wait less.
+constexpr uint64_t kLackingUs = 250'000;
+
+}  // namespace
+
+void RequestQueue::set_open(bool is_open) {
+  if (std::exchange(is_open_, is_open) != is_open && is_open) serve_waiting();
+}
+
+void RequestQueue::admit(NodeNumber from, const Request& request, bool is_hint) {
+  // A hint's client has its answer, so its next commands would overtake a hint that waits or is
+  // refused. The hint overtakes nothing: its connection had no request open in this partition.
+  const bool is_urgent = is_hint && !QUORIS_PLANTED("data: a hint waits like a request");
+  if (is_open_ && is_urgent) return runner_.run_hint(from, request);
+  if (is_open_ && !held_up_.contains(from)) {
+    if (!gate_.has_room() || QUORIS_FAULT_POINT("data: the primary is overloaded")) {
+      return around_.refuse(from, request);
+    }
+    if (is_hint) return runner_.run_hint(from, request);
+    if (can_run(request.is_read ? Level::one : request.write)) return runner_.run(from, request);
+    if (lacks_since_us_ == 0) lacks_since_us_ = around_.now_us();
+    // The write could not succeed, and refusing it before it runs leaves nothing uncertain.
+    if (is_replica_given_up()) return around_.refuse(from, request, Outcome::hopeless);
+    held_up_.insert(from);
+  }
+  const size_t shares = is_hint ? 2 : 1;
+  if (waiting_.size() >= shares * kQueuedMax || waiting_bytes_ >= shares * kQueuedBytesMax) {
+    return around_.refuse(from, request);
+  }
+  waiting_.push_back({.from = from, .request = request, .is_hint = is_hint});
+  waiting_bytes_ += request.content.size();
+}
+
+void RequestQueue::serve_waiting() {
+  const std::deque<Waiting> waiting = std::exchange(waiting_, {});
+  waiting_bytes_ = 0;
+  held_up_.clear();
+  waits_for_room_ = false;
+  for (const Waiting& one : waiting) {
+    // Admission has checked the room for the reply, but that may have been long ago.
+    const bool is_next = is_open_ && !one.is_hint && !held_up_.contains(one.from);
+    if (is_next && !has_room_for_reply(around_, gate_, one.from)) {
+      held_up_.insert(one.from);
+      waits_for_room_ = true;
+    }
+    admit(one.from, one.request, one.is_hint);
+  }
+}
+
+void RequestQueue::tick() {
+  if (waits_for_room_) serve_waiting();
+  serve_held_up();
+}
+
+bool RequestQueue::is_replica_given_up() const {
+  return around_.now_us() > lacks_since_us_ + kLackingUs;
+}
+
+void RequestQueue::serve_held_up() {
+  if (lacks_since_us_ == 0) return;
+  const bool can_go_on = progress_.can_write_all();
+  // This comes first: a replica may be missing again when a write is served, which then waits anew.
+  if (can_go_on) lacks_since_us_ = 0;
+  if (is_open_ && !held_up_.empty() && (can_go_on || is_replica_given_up())) serve_waiting();
+}
+
+template <class Predicate>
+size_t RequestQueue::drop_if(const Predicate& matches) {
+  return std::erase_if(waiting_, [&](const Waiting& one) {
+    if (!matches(one)) return false;
+    waiting_bytes_ -= one.request.content.size();
+    return true;
+  });
+}
+
+size_t RequestQueue::cancel(NodeNumber from, std::span<const uint64_t> ids) {
+  return drop_if([&](const Waiting& one) {
+    return one.from == from && !one.is_hint && std::ranges::binary_search(ids, one.request.id);
+  });
+}
+
+void RequestQueue::drop_requests_of(NodeNumber node) {
+  held_up_.erase(node);
+  drop_if([node](const Waiting& one) { return one.from == node; });
+}
+
+void RequestQueue::refuse_all() {
+  for (const Waiting& one : std::exchange(waiting_, {})) around_.refuse(one.from, one.request);
+}
+
+void RequestQueue::inherit(RequestQueue& last) { waiting_ = std::exchange(last.waiting_, {}); }
+
+}  // namespace quoris::data

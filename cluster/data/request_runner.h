@@ -1,0 +1,64 @@
+// RequestRunner: runs requests at the primary, exactly once, and replicates what they change.
+//
+// A retry is first looked up, and is answered without running if an earlier attempt has survived.
+// The changes of a retryable request are sent when it has ended, because they carry its reply. Every
+// reply goes to the ReplyGate.
+// docs/protocol.md, "Changes" and "Exactly once".
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "cluster/data/reply_gate.h"
+
+namespace quoris::data {
+
+using member::LocalRun;
+
+class RequestRunner {
+ public:
+  RequestRunner(Surroundings& around, PartitionIndex index, Copy& copy,
+                const topology::Partition& entry, Progress& progress, ReplyGate& gate)
+      : around_(around),
+        index_(index),
+        copy_(copy),
+        entry_(entry),
+        progress_(progress),
+        gate_(gate) {}
+
+  void run(NodeNumber from, const Request& request);
+  // `hint`: the id is the hint's version, and the content its batch.
+  void run_hint(NodeNumber from, const Request& hint);
+
+  // A command has run in place. Returns true if its reply may leave. `now_us`: any time since then.
+  [[nodiscard]] bool is_settled(const LocalRun& run, uint64_t now_us);
+  // Otherwise this node's coordinator gets an empty answer to `id` once the reply may leave.
+  void await(const LocalRun& run, uint64_t id);
+
+  // A command, expiry or eviction has made this change here.
+  void on_change(const Bytes& batch);
+
+ private:
+  [[nodiscard]] uint64_t count() const { return copy_.mark().place.count; }
+
+  // Describes the reply of the command that has just run.
+  [[nodiscard]] ReplyGate::Reply reply_to(NodeNumber to, const LocalRun& run, Answer answer) const;
+  [[nodiscard]] ReplyGate::Condition condition_of(const LocalRun& run) const;
+  [[nodiscard]] ResultTable::Found look_up(const Origin& origin, const Request& request,
+                                           const Lookup& lookup);
+  void answer_retry(NodeNumber from, const Request& request, const ResultTable::Found& found);
+  void record(const Origin& origin, const Request& request, std::string_view reply);
+  void send_change(uint64_t count, std::string_view batch, const Results* results);
+
+  Surroundings& around_;
+  PartitionIndex index_;
+  Copy& copy_;
+  const topology::Partition& entry_;
+  Progress& progress_;
+  ReplyGate& gate_;
+  bool holds_changes_ = false;  // while a retryable request runs
+  std::vector<Bytes> held_;
+  size_t last_change_bytes_ = 0;
+};
+
+}  // namespace quoris::data

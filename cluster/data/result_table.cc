@@ -1,0 +1,220 @@
+#include "cluster/data/result_table.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/fault_point.h"
+#include "base/planted.h"
+
+namespace quoris::data {
+
+namespace {
+
+// A coordinator sends its floor only with a request, so its last results stay behind when it
+// becomes idle. They are dropped after this time, which is far above the timeout of a request.
+constexpr unsigned kIdleSecondsMax = 15;
+
+constexpr uint64_t kAboveAllIds = std::numeric_limits<uint64_t>::max();
+
+size_t memory_of(const RequestResult& result) {
+  return sizeof(RequestResult) + (result.reply ? result.reply->size() : 0);
+}
+
+RequestResult result_of(const Request& request, std::string_view reply, bool keeps_reply) {
+  QUORIS_ASSERT(request.retry.has_value());
+  RequestResult result{.id = request.id, .connection = request.retry->connection, .reply = {}};
+  if (keeps_reply) result.reply.emplace(reply);
+  return result;
+}
+
+}  // namespace
+
+ResultTable::Limits ResultTable::Limits::of(size_t buffer_limit, size_t partitions) {
+  const size_t node_bytes = buffer_limit / 8;
+  return {.node_bytes = node_bytes,
+          .share_bytes = node_bytes / partitions,
+          .reply_bytes = node_bytes / 8,
+          .read_bytes = node_bytes / 128};
+}
+
+ResultTable::Shelf* ResultTable::shelf_of(const Origin& origin) {
+  Shelf& shelf = shelves_[origin.node];
+  if (origin.boot < shelf.origin.boot) return nullptr;
+  if (origin.boot > shelf.origin.boot) {
+    drop_below(shelf, kAboveAllIds);
+    shelf.origin = origin;
+    shelf.forgotten = 0;
+  }
+  shelf.idle_seconds = 0;
+  return &shelf;
+}
+
+// --- dropping -----------------------------------------------------------------------------------
+
+// REQUIRES: the shelf has a replicated result.
+void ResultTable::drop_oldest(Shelf& shelf) {
+  const bool is_indexed = !shelf.indexed.empty();
+  const RequestResult& oldest = is_indexed ? shelf.indexed.begin()->second : shelf.appended.front();
+  if (!QUORIS_PLANTED("data: a dropped result counts as never run")) {
+    shelf.forgotten = std::max(shelf.forgotten, oldest.id);
+  }
+  bytes_ -= memory_of(oldest);
+  if (!is_indexed) return shelf.appended.pop_front();
+  shelf.indexed.erase(shelf.indexed.begin());
+  if (shelf.indexed.empty()) shelf.latest.clear();
+}
+
+void ResultTable::drop_unreplicated(Shelf& shelf, uint64_t floor) {
+  while (!shelf.unreplicated.empty() && shelf.unreplicated.begin()->first < floor) {
+    bytes_ -= memory_of(shelf.unreplicated.begin()->second.result);
+    shelf.unreplicated.erase(shelf.unreplicated.begin());
+  }
+}
+
+// `appended` is only nearly sorted, so a result below the floor may stay until a later call.
+void ResultTable::drop_below(Shelf& shelf, uint64_t floor) {
+  drop_unreplicated(shelf, floor);
+  while (!shelf.indexed.empty() && shelf.indexed.begin()->first < floor) drop_oldest(shelf);
+  if (!shelf.indexed.empty()) return;
+  while (!shelf.appended.empty() && shelf.appended.front().id < floor) drop_oldest(shelf);
+}
+
+void ResultTable::age() {
+  for (auto& [node, shelf] : shelves_) {
+    if (++shelf.idle_seconds == kIdleSecondsMax) drop_below(shelf, kAboveAllIds);
+  }
+}
+
+void ResultTable::lose() {
+  shelves_.clear();
+  bytes_.set(0);
+  complete_from_.reset();
+}
+
+// --- every replica ------------------------------------------------------------------------------
+
+void ResultTable::add(Results results, const Limits& limits) {
+  Shelf* const shelf = complete_from_ ? shelf_of(results.origin) : nullptr;
+  if (shelf == nullptr) return;
+  drop_below(*shelf, results.floor);
+  for (RequestResult& result : results.results) {
+    bytes_ += memory_of(result);
+    shelf->appended.push_back(std::move(result));
+  }
+  const auto is_over_limit = [&] {
+    return (*node_bytes_ > limits.node_bytes && bytes_.value() > limits.share_bytes) ||
+           QUORIS_FAULT_POINT("data: the result table is full");
+  };
+  while ((!shelf->indexed.empty() || !shelf->appended.empty()) && is_over_limit()) {
+    drop_oldest(*shelf);
+  }
+}
+
+std::optional<ResultSnapshot> ResultTable::snapshot() const {
+  if (!complete_from_) return std::nullopt;
+  ResultSnapshot snapshot{.complete_from = *complete_from_, .origins = {}};
+  for (const auto& [node, shelf] : shelves_) {
+    Results& results = snapshot.origins.emplace_back();
+    results.origin = shelf.origin;
+    results.floor = shelf.forgotten + 1;
+    for (const auto& [id, result] : shelf.indexed) results.results.push_back(result);
+    results.results.insert(results.results.end(), shelf.appended.begin(), shelf.appended.end());
+  }
+  return snapshot;
+}
+
+void ResultTable::load(ResultSnapshot snapshot) {
+  lose();
+  complete_from_ = snapshot.complete_from;
+  for (Results& results : snapshot.origins) {
+    Shelf& shelf = shelves_[results.origin.node];
+    shelf.origin = results.origin;
+    shelf.forgotten = results.floor - 1;
+    for (RequestResult& result : results.results) {
+      bytes_ += memory_of(result);
+      shelf.appended.push_back(std::move(result));
+    }
+  }
+}
+
+// --- the primary --------------------------------------------------------------------------------
+
+void ResultTable::begin_epoch(Epoch epoch) {
+  for (auto& [node, shelf] : shelves_) drop_unreplicated(shelf, kAboveAllIds);
+  if (complete_from_) return;
+  complete_from_ =
+      QUORIS_PLANTED("data: a lost result table counts as complete") ? Epoch{0} : epoch;
+}
+
+void ResultTable::keep_unreplicated(const Origin& origin, const Request& request,
+                                    std::string_view reply, const Limits& limits) {
+  Shelf* const shelf = shelf_of(origin);
+  if (shelf == nullptr) return;
+  QUORIS_ASSERT(request.retry.has_value());
+  drop_below(*shelf, request.retry->floor);
+  // Half of the limit is left for the results of changes, which can't be had again.
+  const bool is_crowded =
+      *node_bytes_ > limits.node_bytes / 2 && bytes_.value() > limits.share_bytes / 2;
+  if (is_crowded) return;
+  Unreplicated kept{.previous = request.retry->previous,
+                    .result = result_of(request, reply, reply.size() <= limits.read_bytes)};
+  bytes_ += memory_of(kept.result);
+  const size_t before = shelf->unreplicated.size();
+  Unreplicated& slot =
+      shelf->unreplicated.try_emplace(shelf->unreplicated.end(), request.id)->second;
+  if (shelf->unreplicated.size() == before) bytes_ -= memory_of(slot.result);
+  slot = std::move(kept);
+}
+
+Results ResultTable::results_of(const Origin& origin, const Request& request,
+                                std::string_view reply, const Limits& limits) {
+  QUORIS_ASSERT(request.retry.has_value());
+  Results results{.origin = origin, .floor = request.retry->floor, .results = {}};
+  Shelf* const shelf = shelf_of(origin);
+  const auto take = [&](uint64_t id) -> std::optional<Unreplicated> {
+    if (shelf == nullptr || shelf->unreplicated.empty()) return std::nullopt;
+    auto taken = shelf->unreplicated.extract(id);
+    if (taken.empty()) return std::nullopt;
+    bytes_ -= memory_of(taken.mapped().result);
+    return std::move(taken.mapped());
+  };
+  static_cast<void>(take(request.id));  // an earlier attempt may have changed nothing
+  for (auto earlier = take(request.retry->previous); earlier; earlier = take(earlier->previous)) {
+    if (QUORIS_PLANTED("data: a change carries no earlier replies")) break;
+    // Without its reply it is found overtaken, which is the truth.
+    if (earlier->result.reply) results.results.push_back(std::move(earlier->result));
+  }
+  std::ranges::reverse(results.results);
+  results.results.push_back(result_of(request, reply, reply.size() <= limits.reply_bytes));
+  return results;
+}
+
+ResultTable::Found ResultTable::find(const Origin& origin, const Request& request,
+                                     Epoch first_epoch) {
+  QUORIS_ASSERT(request.retry.has_value());
+  Shelf* const shelf = shelf_of(origin);
+  if (shelf == nullptr) return {.verdict = Verdict::unknown};
+  for (RequestResult& result : shelf->appended) {
+    uint64_t& latest = shelf->latest[result.connection];
+    latest = std::max(latest, result.id);
+    const auto [slot, is_new] = shelf->indexed.try_emplace(result.id);
+    if (!is_new) bytes_ -= memory_of(slot->second);
+    slot->second = std::move(result);
+  }
+  shelf->appended.clear();
+  if (const auto found = shelf->indexed.find(request.id); found != shelf->indexed.end()) {
+    const std::optional<std::string>& reply = found->second.reply;
+    return reply ? Found{.verdict = Verdict::answered, .reply = *reply}
+                 : Found{.verdict = Verdict::unknown};
+  }
+  const bool is_complete = complete_from_ && *complete_from_ <= first_epoch;
+  if (!is_complete || request.id <= shelf->forgotten) return {.verdict = Verdict::unknown};
+  const auto latest = shelf->latest.find(request.retry->connection);
+  const bool is_overtaken = latest != shelf->latest.end() && latest->second > request.id &&
+                            !QUORIS_PLANTED("data: a retry runs behind a later write");
+  return {.verdict = is_overtaken ? Verdict::overtaken : Verdict::absent};
+}
+
+}  // namespace quoris::data

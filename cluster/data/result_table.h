@@ -1,0 +1,110 @@
+// ResultTable: the replies of a partition's recent requests, so that a new primary can answer a
+// retry without running it twice (RIFL, Lee et al. 2015).
+//
+// A change carries the reply of the request that made it, and the replies of the same connection's
+// earlier requests that changed nothing. Primary and replicas keep them, in memory only, until the
+// coordinator's floor says that the request has ended.
+//
+// Invariants: the table holds the results of exactly those changes that the replica has; a resync
+// replaces both together. Whatever was dropped, for any reason, is at or below its coordinator's
+// `forgotten`. So find() says "absent" only of a request that has made no change.
+// Pure. docs/protocol.md, "Exactly once".
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/tally.h"
+#include "cluster/data/messages.h"
+
+namespace quoris::data {
+
+class ResultTable {
+ public:
+  struct Limits {
+    size_t node_bytes = 0;   // for all tables together, apart from their guaranteed shares
+    size_t share_bytes = 0;  // what one table may always keep
+    size_t reply_bytes = 0;  // a longer reply is not kept
+    size_t read_bytes = 0;   // the same for a request that changed nothing
+
+    // `buffer_limit`: replication-buffer-limit.
+    [[nodiscard]] static Limits of(size_t buffer_limit, size_t partitions);
+  };
+
+  enum class Verdict : uint8_t {
+    absent,     // it has changed nothing, and may run
+    overtaken,  // it has changed nothing, but a later request of its connection has
+    answered,   // `reply` is its reply
+    unknown,    // it may have run
+  };
+
+  struct Found {
+    Verdict verdict = Verdict::absent;
+    std::string_view reply = {};  // valid until the table changes
+  };
+
+  // `node_bytes`: the sum over all tables of the node.
+  explicit ResultTable(const Tally::Sum& node_bytes) : node_bytes_(node_bytes) {
+    bytes_.attach(node_bytes);
+  }
+
+  // --- every replica ----------------------------------------------------------------------------
+  // The replica has applied the change that carried these results.
+  void add(Results results, const Limits& limits);
+  // The replica has changed in another way. The table knows nothing until load() or begin_epoch().
+  void lose();
+  // Returns nothing if the table is lost.
+  [[nodiscard]] std::optional<ResultSnapshot> snapshot() const;
+  void load(ResultSnapshot snapshot);
+  // Called about once a second. Drops the results of coordinators that have become idle.
+  void age();
+
+  // --- the primary ------------------------------------------------------------------------------
+  void begin_epoch(Epoch epoch);
+  // The request has run and changed nothing. Keeps its reply for the connection's next change.
+  // REQUIRES: request.retry.
+  void keep_unreplicated(const Origin& origin, const Request& request, std::string_view reply,
+                         const Limits& limits);
+  // The request has made a change. Returns what that change carries. REQUIRES: request.retry.
+  [[nodiscard]] Results results_of(const Origin& origin, const Request& request,
+                                   std::string_view reply, const Limits& limits);
+  // Looks up a request whose first attempt was sent in `first_epoch`. REQUIRES: request.retry.
+  [[nodiscard]] Found find(const Origin& origin, const Request& request, Epoch first_epoch);
+
+ private:
+  struct Unreplicated {
+    uint64_t previous = 0;
+    RequestResult result;
+  };
+
+  // What is kept for one coordinator.
+  struct Shelf {
+    Origin origin;
+    uint64_t forgotten = 0;
+    unsigned idle_seconds = 0;
+    std::deque<RequestResult>
+        appended;  // in the order of the changes; find() moves them to `indexed`
+    std::map<uint64_t, RequestResult> indexed;
+    std::map<uint64_t, uint64_t> latest;  // the highest id in `indexed`, by connection
+    std::map<uint64_t, Unreplicated> unreplicated;
+  };
+
+  // Null if a later process of that node is known.
+  [[nodiscard]] Shelf* shelf_of(const Origin& origin);
+  void drop_below(Shelf& shelf, uint64_t floor);
+  void drop_oldest(Shelf& shelf);
+  void drop_unreplicated(Shelf& shelf, uint64_t floor);
+
+  Tally::Sum node_bytes_;
+  Tally bytes_;
+  std::map<NodeNumber, Shelf> shelves_;
+  // The table has the results of all changes from this epoch on. Unset: it is lost.
+  std::optional<Epoch> complete_from_;
+};
+
+}  // namespace quoris::data

@@ -1,0 +1,72 @@
+// Takeover: how a new primary finds the replica that has every acknowledged write.
+//
+// It collects the positions of a majority. The highest one wins; if another node has it, that node
+// first resyncs this one. A replica that may have lost acknowledged writes counts only if a whole
+// one covers them.
+// docs/protocol.md, "Takeover".
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "cluster/data/copy.h"
+
+namespace quoris::data {
+
+class Takeover {
+ public:
+  enum class Phase : uint8_t {
+    gathering,  // the positions of the replicas
+    fetching,   // from the node with the highest position
+    complete,   // this node's replica is the one to lead with
+  };
+
+  Takeover(Surroundings& around, PartitionIndex index, Copy& copy, const topology::Partition& entry)
+      : around_(around), index_(index), copy_(copy), entry_(entry) {}
+
+  [[nodiscard]] Phase phase() const { return phase_; }
+
+  // What each replica last said about itself in this epoch.
+  [[nodiscard]] const std::map<NodeNumber, Standing>& standings() const { return standings_; }
+
+  // The takeover waits, and a replica that has answered may have lost acknowledged writes.
+  [[nodiscard]] bool is_held_by_damage() const;
+
+  void on_standing(NodeNumber from, const Standing& message) { standings_[from] = message; }
+
+  void on_fetched();
+  void on_restart(NodeNumber node);
+  // Gives up a fetch that makes no progress.
+  void tick();
+  // Moves on to the next phase if enough replicas have answered.
+  void decide();
+
+ private:
+  // The best replica among those that answered, and whether they are enough.
+  struct Choice {
+    NodeNumber best{0};
+    Place place;
+    size_t counted = 0;  // towards a majority
+    size_t answered = 0;
+    size_t lacking = 0;
+    size_t removed = 0;  // did not answer; removed, but not given up
+    size_t sure = 0;     // answered, and acknowledged nothing that the best one lacks
+    size_t damaged = 0;  // answered, and may have lost what they acknowledged
+  };
+
+  [[nodiscard]] Choice choose(bool with_shortened) const;
+  [[nodiscard]] bool can_skip_removed(const Choice& choice) const;
+  void choose_the_rest(size_t lacking);
+  void take(const Choice& choice);
+
+  Surroundings& around_;
+  PartitionIndex index_;
+  Copy& copy_;
+  const topology::Partition& entry_;
+  Phase phase_ = Phase::gathering;
+  std::map<NodeNumber, Standing> standings_;
+  NodeNumber source_{0};  // of the fetch
+  unsigned failed_fetches_ = 0;
+};
+
+}  // namespace quoris::data

@@ -1,0 +1,86 @@
+#include "cluster/data/transfer.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "base/fault_point.h"
+#include "base/invariant.h"
+#include "base/planted.h"
+#include "cluster/data/slow_moves.h"
+#include "cluster/data/watcher.h"
+#include "cluster/topology/stranded_moves.h"
+
+namespace quoris::data {
+
+namespace {
+
+// The longest pause. The next epoch takes the leader one commit. Longer: fewer requests are
+// interrupted when that is slow. Shorter: the partition stands still for less when none comes.
+constexpr uint64_t kRequestPauseUs = 1'000'000;
+
+// After a handover that failed, requests run for this long before the next one. Shorter: the
+// partition stands still for more of the time when none succeeds.
+constexpr uint64_t kBetweenPausesUs = 3'000'000;
+
+}  // namespace
+
+void Transfer::pause() {
+  pause_until_us_ = around_.now_us() + kRequestPauseUs;
+  is_pausing_ = true;
+}
+
+bool Transfer::end_expired_pause() {
+  if (!is_pausing_ || around_.now_us() <= pause_until_us_) return false;
+  QUORIS_REACHED("data: a handover times out");
+  is_pausing_ = false;
+  return true;
+}
+
+void Transfer::hand_over(NodeNumber to) {
+  if (is_pausing_) return;
+  if (pause_until_us_ != 0 && around_.now_us() < pause_until_us_ + kBetweenPausesUs) return;
+  // The partition would stand still until that replica is in sync.
+  if (!progress_.has_in_line(to)) return;
+  pause();
+  hands_over_ = true;
+  advance_handover();
+}
+
+void Transfer::advance() {
+  advance_move();
+  advance_handover();
+}
+
+void Transfer::advance_handover() {
+  // A write at ONE may have been answered although no other replica has it yet.
+  if (!hands_over_ || !gate_.empty() || !progress_.is_on_quorum(gate_.answered())) return;
+  hands_over_ = false;
+  const auto& report_drained = around_.parts().report_drained;
+  if (is_pausing_ && report_drained) report_drained(index_, entry_.epoch);
+}
+
+void Transfer::advance_move() {
+  if (!entry_.is_moving() || is_move_reported_) return;
+  const bool is_slowed = progress_.first() > 0 && is_slow_move(entry_);
+  if (is_slowed && around_.now_us() < progress_.began_us() + kSlowMoveUs) return;
+  const auto has = [this](uint64_t count) {
+    return [this, count](NodeNumber node) { return progress_.has_acknowledged(node, count); };
+  };
+  const std::vector<NodeNumber> awaited = topology::awaited_replicas(around_.map(), entry_);
+  if (!std::ranges::all_of(awaited, has(progress_.first()))) return;
+  progress_.count_newcomers();
+  const bool have_all = is_majority(awaited, has(gate_.answered())) ||
+                        QUORIS_PLANTED("data: a move ends before newcomers have what was answered");
+  if (!have_all) return;
+  // If this node stays the primary, open replies carry over into the next epoch.
+  if (!topology::contains(entry_.future, around_.self())) {
+    if (pause_until_us_ == 0) pause();
+    if (is_pausing_ && !gate_.empty()) return;
+  }
+  QUORIS_INVARIANT(progress_.do_newcomers_count());
+  is_move_reported_ = true;
+  if (Watcher::installed != nullptr) Watcher::installed->on_move_complete(index_, entry_);
+  around_.parts().report_move(index_, entry_.epoch);
+}
+
+}  // namespace quoris::data
