@@ -225,6 +225,7 @@ void Run::add_clients() {
     scenarios_.push_back(find_scenario(name)->make({.world = world_,
                                                     .options = options_,
                                                     .disturbances = faults_.disturbances(),
+                                                    .faults = faults_,
                                                     .losses = losses_,
                                                     .time = time_}));
     checkers_.push_back(scenarios_.back().get());

@@ -1,5 +1,6 @@
 // The scenarios of client workloads pass on the code as it is, and each reports a planted bug.
 #include <catch2/catch.hpp>
+#include <numeric>
 #include <string>
 
 #include "base/planted.h"
@@ -21,6 +22,17 @@ TEST_CASE("client scenarios: all pass together under crashes and partitions", "[
   const SimReport report = run_simulation(options, 1);
   INFO(complaints_of(report));
   CHECK(report.passed());
+}
+
+TEST_CASE("client scenarios: a failover causes no error at the other nodes", "[sim]") {
+  const SimOptions options =
+      options_of({"--search", "--scenario", "failover", "--time", "20s", "--partitions", "4"});
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    const SimReport report = run_simulation(options, seed);
+    INFO("seed " << seed << ": " << complaints_of(report));
+    CHECK(report.passed());
+    CHECK(std::accumulate(report.faults.begin(), report.faults.end(), uint64_t{0}) > 0);
+  }
 }
 
 TEST_CASE("client scenarios: each reports a planted bug", "[sim]") {

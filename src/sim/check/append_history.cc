@@ -221,6 +221,20 @@ void AppendHistory::add_real_time_order(Graph& graph) const {
   }
 }
 
+void AppendHistory::add_finality(Graph& graph) const {
+  for (size_t id = 0; id < entries_.size(); ++id) {
+    const Entry& failed = entries_[id];
+    if (!failed.is_final) continue;
+    for (size_t later = 0; later < entries_.size(); ++later) {
+      const Entry& entry = entries_[later];
+      if (entry.outcome == Outcome::ok && entry.node == failed.node && entry.life == failed.life &&
+          entry.sent_us > failed.ended_us) {
+        graph.add_edge(id, later);
+      }
+    }
+  }
+}
+
 std::string AppendHistory::check_order() const {
   constexpr size_t kShownMax = 6;
   const std::vector<bool> is_effective = find_effective();
@@ -231,6 +245,7 @@ std::string AppendHistory::check_order() const {
   }
   add_connection_order(is_effective, graph);
   add_real_time_order(graph);
+  add_finality(graph);
   std::vector<size_t> cycle = graph.find_cycle();
   if (cycle.empty()) return {};
   std::erase_if(cycle, [this](size_t vertex) { return vertex >= entries_.size(); });
@@ -251,7 +266,7 @@ std::string AppendHistory::describe(size_t id) const {
         fmt::format("read of {} tokens in log {}, ", read.content.size() / kTokenBytes, read.log);
   }
   return text + fmt::format("node {}, {} to {} us, {})", entry.node + 1, entry.sent_us,
-                            entry.ended_us, name_of(entry.outcome));
+                            entry.ended_us, entry.is_final ? "UNCERTAIN" : name_of(entry.outcome));
 }
 
 }  // namespace quoris::sim

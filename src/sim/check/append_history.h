@@ -5,7 +5,9 @@
 // of dependencies, real-time order and connection order has no cycle.
 //
 // An append with an unknown outcome counts if a read shows it. It keeps its place among the appends
-// of its connection, but a later read of that connection may miss it.
+// of its connection, but a later read of that connection may miss it. If the node has answered
+// -UNCERTAIN, the append precedes every later operation through that process or never shows. All
+// logs must therefore be in one partition.
 // Pure.
 // Sources: Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental
 // Observations" (2020).
@@ -40,7 +42,9 @@ class AppendHistory {
     const void* client = nullptr;  // only compared; null: no order but that of time
     uint64_t connection = 0;
     Outcome outcome = Outcome::unknown;
+    bool is_final = false;  // the unknown outcome is an -UNCERTAIN at QUORUM or above
     size_t node = 0;
+    uint64_t life = 0;  // of the node's process
     uint64_t sent_us = 0;
     uint64_t ended_us = 0;
     std::vector<Append> appends = {};
@@ -76,6 +80,7 @@ class AppendHistory {
   void add_dependencies(size_t log, const std::vector<bool>& is_effective, Graph& graph) const;
   void add_connection_order(const std::vector<bool>& is_effective, Graph& graph) const;
   void add_real_time_order(Graph& graph) const;
+  void add_finality(Graph& graph) const;
   [[nodiscard]] std::string describe(size_t id) const;
 
   size_t logs_;

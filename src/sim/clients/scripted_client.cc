@@ -106,6 +106,7 @@ void ScriptedClient::arm_deadline() {
 
 void ScriptedClient::on_connected() {
   is_connected_ = true;
+  life_ = world_.machine(node_).lives();
   flush();
 }
 
@@ -130,6 +131,7 @@ void ScriptedClient::take(resp::Value value) {
   Reply reply{.outcome = Outcome::ok,
               .value = std::move(value),
               .node = node_,
+              .life = life_,
               .sent_us = open.sent_us,
               .ended_us = world_.now_us()};
   if (!reply.code().empty()) {

@@ -32,6 +32,7 @@ struct Reply {
   // Without a reply from the node this is the error NOTSENT, TIMEOUT or CLOSED.
   resp::Value value = {};
   size_t node = 0;
+  uint64_t life = 0;  // of the node's process that has answered (Machine::lives); 0: none has
   uint64_t sent_us = 0;
   uint64_t ended_us = 0;
 
@@ -125,6 +126,7 @@ class ScriptedClient final : private ConnectHandler {
   std::optional<size_t> pinned_;
   std::vector<Words> setup_;
   size_t node_ = 0;
+  uint64_t life_ = 0;
   std::unique_ptr<Stream> stream_;
   bool is_connected_ = false;
   bool is_reading_ = true;

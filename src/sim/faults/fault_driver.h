@@ -56,6 +56,9 @@ class FaultDriver final : public Observer {
 
   void start();
 
+  // Plays a fault now. It ends after `lasts_us`.
+  void begin(const Planned& planned);
+
   // It is played when its time comes, if nothing hinders it then. REQUIRES: that is not past.
   void add_act(const Act& act);
 
@@ -83,7 +86,6 @@ class FaultDriver final : public Observer {
   void on_proposal(const Proposal& proposal) override;
 
   void make_plan(const Options& options);
-  void begin(const Planned& planned);
   void begin_on_network(const Planned& planned);
   void begin_on_disk(const Planned& planned);
   void begin_on_clock(const Planned& planned);

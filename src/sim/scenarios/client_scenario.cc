@@ -34,7 +34,9 @@ AppendHistory::Entry& RecordedHistory::end(size_t id, const Reply& reply) {
   period.add(reply);
   Entry& entry = at(id);
   entry.outcome = reply.outcome;
+  entry.is_final = reply.code() == "UNCERTAIN";
   entry.node = reply.node;
+  entry.life = reply.life;
   entry.sent_us = reply.sent_us;
   entry.ended_us = reply.ended_us;
   return entry;
@@ -43,6 +45,7 @@ AppendHistory::Entry& RecordedHistory::end(size_t id, const Reply& reply) {
 void RecordedHistory::add_final(const Reply& reply, std::vector<Read> reads) {
   add({.outcome = reply.outcome,
        .node = reply.node,
+       .life = reply.life,
        .sent_us = reply.sent_us,
        .ended_us = reply.ended_us,
        .reads = std::move(reads)});

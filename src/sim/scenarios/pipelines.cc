@@ -3,7 +3,8 @@
 // Writers do not wait for replies, and change their levels in mid-pipeline. STRONG readers stay at
 // the node that was the primary when they connected, also after it is deposed, and keep sending
 // while it is frozen. All keys of a hash tag are checked as one object (AppendHistory): each append
-// runs at most once, a connection's commands run in order, and no read is stale.
+// runs at most once, a connection's commands run in order, -UNCERTAIN is final, and no read is
+// stale.
 #include <fmt/format.h>
 
 #include <array>
@@ -175,6 +176,7 @@ class PipelinesScenario final : public ClientScenario {
 
   static void record(RecordedHistory& history, const Sent& sent, const Reply& reply) {
     AppendHistory::Entry& entry = history.end(sent.id, reply);
+    if (sent.kind == Kind::weak_append) entry.is_final = false;
     if (!reply.is_ok()) return;
     const std::vector<resp::Value>& items = reply.value.items;
     switch (sent.kind) {

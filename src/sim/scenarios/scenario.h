@@ -8,6 +8,7 @@
 #include "sim/check/losses.h"
 #include "sim/check/time_checker.h"
 #include "sim/faults/disturbances.h"
+#include "sim/faults/fault_driver.h"
 #include "sim/observer.h"
 #include "sim/simulation.h"
 #include "sim/world.h"
@@ -21,6 +22,7 @@ class Scenario : public Checker {
     World& world;
     const SimOptions& options;  // as drawn for this run
     const Disturbances& disturbances;
+    FaultDriver& faults;  // for an exclusive scenario that plays its own
     Losses& losses;
     const TimeChecker& time;
   };

@@ -11,6 +11,7 @@ extern const ScenarioRow kAccessClocksScenario;
 extern const ScenarioRow kBankScenario;
 extern const ScenarioRow kBootstrapScenario;
 extern const ScenarioRow kEvictionScenario;
+extern const ScenarioRow kFailoverScenario;
 extern const ScenarioRow kLongScriptsScenario;
 extern const ScenarioRow kMinReplicasScenario;
 extern const ScenarioRow kMixedLevelsScenario;
@@ -36,6 +37,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kBankScenario,           //
       &kBootstrapScenario,      //
       &kEvictionScenario,       //
+      &kFailoverScenario,       //
       &kLongScriptsScenario,    //
       &kMinReplicasScenario,    //
       &kMixedLevelsScenario,    //

@@ -67,6 +67,30 @@ TEST_CASE_METHOD(TwoLogs, "append history: an uncertain append may come late, bu
   CHECK_THAT(violation(), Contains("cycle"));
 }
 
+TEST_CASE_METHOD(TwoLogs, "append history: -UNCERTAIN is final at its own process", "[sim]") {
+  const size_t failed = append({10, 20}, {{.log = 0}}, Outcome::unknown);
+  history.at(failed).is_final = true;
+  read({15, 25}, {{}});
+  SECTION("it never runs") {
+    read({30, 40}, {{}});
+    CHECK(violation().empty());
+  }
+  SECTION("it has run by the next read") {
+    read({30, 40}, {{failed}});
+    CHECK(violation().empty());
+  }
+  SECTION("it runs after the next read") {
+    read({30, 40}, {{}});
+    read({50, 60}, {{failed}});
+    CHECK_THAT(violation(), Contains("cycle") && Contains("UNCERTAIN"));
+    history.at(failed).node = 1;
+    CHECK(violation().empty());
+    history.at(failed).node = 0;
+    history.at(failed).life = 1;
+    CHECK(violation().empty());
+  }
+}
+
 TEST_CASE_METHOD(TwoLogs, "append history: an append shows once, unless it is refused", "[sim]") {
   const size_t uncertain = append({10, 20}, {{.log = 0}}, Outcome::unknown);
   const size_t refused = append({10, 20}, {{.log = 0}}, Outcome::refused);
