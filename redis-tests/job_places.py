@@ -52,7 +52,7 @@ class ThreeNodes(ClusterTest, JobTest):
 
     def setUp(self):
         super().setUp()
-        self.nodes = self.cluster(3, "--partitions", "1", "--close-on-uncertain", "yes")
+        self.nodes = self.cluster(3, "--partitions", "1")
         self.nodes.wait_takes_streams()
         self.primary = self.nodes.primary_of("any")
         self.ports = [node.port for node in [self.primary, *self.nodes.others(self.primary)]]

@@ -13,6 +13,7 @@ MARKS = {
         "test_cluster_large.*",
         "test_crash.Crash.*",
         "test_disk_trouble.*",
+        "test_failover.*",
         "test_history.Faults.*",
         "test_hostile.*",
         "test_metrics.*",
@@ -32,6 +33,7 @@ MARKS = {
     ),
     "slow": (
         "test_cluster_large.*",
+        "test_failover.Soak.*",
         "test_jobs.*.test_celery",
         "test_jobs.*.test_sidekiq",
         "test_package.*",

@@ -30,7 +30,7 @@ TEST_CASE("without a primary: blind writes at ANY are taken, all else is refused
   CHECK(members.run_until([&] { return members.ask(1, {"GET", key}) == "$1\r\n5\r\n"; }, 30'000));
 }
 
-TEST_CASE("a primary that dies with a command: an error, or with close-on-uncertain the end",
+TEST_CASE("a majority that dies with a command: an error, or with close-on-uncertain the end",
           "[server]") {
   const bool closes = GENERATE(false, true);
   ThreeMembers members;
@@ -40,6 +40,7 @@ TEST_CASE("a primary that dies with a command: an error, or with close-on-uncert
   members.machine(0).send(client, {"INCR", key});
   members.machine(0).turn();
   members.kill(2);
+  members.kill(1);
   const auto record = client.record;
   REQUIRE(members.run_until([&] { return record->destroyed || !record->received.empty(); }));
   CHECK(record->destroyed == closes);
