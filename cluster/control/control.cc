@@ -543,8 +543,8 @@ void Control::decline_partitions(bool declines) {
   publish_notes();
 }
 
-void Control::set_owes_writes(bool owes) {
-  if (status_.set_flag(membership::Notes::kOwesWrites, owes)) publish_notes();
+void Control::set_has_hints(bool owes) {
+  if (status_.set_flag(membership::Notes::kHasHints, owes)) publish_notes();
 }
 
 void Control::set_loading(bool is_loading) {

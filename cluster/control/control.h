@@ -216,7 +216,7 @@ class Control final : private raft::StorageOwner {
   void set_tls_port(uint16_t port) { announcer_.set_tls_port(port); }
 
   // It is not removed before it has given them away.
-  void set_owes_writes(bool owes);
+  void set_has_hints(bool owes);
 
   // This node holds what programs don't know that speak an older version of the protocol: they are
   // not let in any more. `what` outlives this.

@@ -440,7 +440,7 @@ class Decider {
              !QUORIS_PLANTED("control: a leaver that is down is dropped");
     }
     const MemberView seen = view_.look(member.number);
-    return !has_loaded(seen) || (seen.flags & membership::Notes::kOwesWrites) != 0;
+    return !has_loaded(seen) || (seen.flags & membership::Notes::kHasHints) != 0;
   }
 
   const topology::ClusterMap& map_;

@@ -122,7 +122,7 @@ bool DutyRunner::run(raft::Raft* raft, const membership::Gossip* gossip) {
 NodeNumber DutyRunner::best_successor(const raft::Raft& raft,
                                       const membership::Gossip& gossip) const {
   using membership::Notes;
-  constexpr uint32_t kHarmless = Notes::kClockKnown | Notes::kHasLoaded | Notes::kOwesWrites |
+  constexpr uint32_t kHarmless = Notes::kClockKnown | Notes::kHasLoaded | Notes::kHasHints |
                                  Notes::kBehind | Notes::kSpare | Notes::kDamaged;
   const View view(*this, raft, gossip);
   for (const NodeNumber voter : raft.configuration().voters) {

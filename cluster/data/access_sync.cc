@@ -27,8 +27,8 @@ constexpr size_t kSyncedKeyBytesMax = 4'096;
 
 void AccessSync::tick() {
   spent_ = 0;
-  if (store_.access().guides_eviction && around_.now_us() >= planned_us_ + kBetweenScansUs) {
-    planned_us_ = around_.now_us();
+  if (store_.access().guides_eviction && context_.now_us() >= planned_us_ + kBetweenScansUs) {
+    planned_us_ = context_.now_us();
     for (size_t i = 0; i < scans_.size(); ++i) plan(PartitionIndex{static_cast<uint16_t>(i)});
   }
   work();
@@ -45,19 +45,19 @@ void AccessSync::hurry(PartitionIndex partition) {
 std::vector<NodeNumber> AccessSync::receivers_of(Partition& partition) const {
   std::vector<NodeNumber> nodes;
   if (partition.is_led_here()) {
-    nodes = partition.leadership().progress().followed_by();
-  } else if (partition.copy().is_in_line()) {
+    nodes = partition.leadership().progress().in_sync_replicas();
+  } else if (partition.replica().is_in_sync()) {
     // A primary that restarts quickly stays the primary, and only its replicas have the clocks.
     nodes.push_back(partition.entry().primary.node);
   }
   std::erase_if(nodes, [this](NodeNumber node) {
-    return !around_.peers().is_after_first_release(node) || !can_send_to(node);
+    return !context_.peers().is_after_first_release(node) || !can_send_to(node);
   });
   return nodes;
 }
 
 bool AccessSync::can_send_to(NodeNumber node) const {
-  return around_.peers().is_linked(node) && around_.peers().fits(node, 0);
+  return context_.peers().is_linked(node) && context_.peers().fits(node, 0);
 }
 
 void AccessSync::plan(PartitionIndex partition) {
@@ -69,7 +69,7 @@ void AccessSync::plan(PartitionIndex partition) {
   if (!has_new && (scan.is_running || !scan.is_used || receivers.empty())) return;
   if (!scan.is_running) running_.push_back(partition);
   scan = {.receivers = std::move(receivers),
-          .began_us = around_.now_us(),
+          .began_us = context_.now_us(),
           .since_us = scan.began_us,
           .is_full = has_new,
           .is_running = true};
@@ -92,8 +92,8 @@ void AccessSync::work() {
 void AccessSync::scan_some(PartitionIndex partition) {
   Scan& scan = scans_[raw(partition)];
   const store::AccessPolicy& policy = store_.access();
-  const int64_t now_ms = around_.now_ms();
-  const uint64_t since_s = (around_.now_us() - scan.since_us) / kUsPerSecond + 1;
+  const int64_t now_ms = context_.now_ms();
+  const uint64_t since_s = (context_.now_us() - scan.since_us) / kUsPerSecond + 1;
   AccessClocks clocks{
       .partition = partition, .is_lfu = policy.mode == store::AccessMode::lfu, .keys = {}};
   ++spent_;
@@ -108,7 +108,7 @@ void AccessSync::scan_some(PartitionIndex partition) {
   scan.cursor = store_.db(DbIndex{raw(partition)}).scan(scan.cursor, kScannedOfMessage, visit);
   if (clocks.keys.empty()) return;
   const Item item(std::move(clocks));
-  for (const NodeNumber node : scan.receivers) around_.peers().send(node, item);
+  for (const NodeNumber node : scan.receivers) context_.peers().send(node, item);
 }
 
 void AccessSync::on_restart(NodeNumber node) {
@@ -120,7 +120,7 @@ bool AccessSync::on_clocks(const AccessClocks& clocks) {
   const store::AccessPolicy& policy = store_.access();
   if (clocks.is_lfu != (policy.mode == store::AccessMode::lfu)) return true;
   store::Keyspace& keyspace = store_.db(DbIndex{raw(clocks.partition)});
-  const int64_t now_ms = around_.now_ms();
+  const int64_t now_ms = context_.now_ms();
   for (const KeyUsage& one : clocks.keys) {
     store::Entry* const entry = keyspace.find(keyspace.hashed(one.key));
     if (entry == nullptr) continue;

@@ -16,17 +16,16 @@
 #include <memory>
 #include <vector>
 
+#include "cluster/data/context.h"
 #include "cluster/data/partition.h"
-#include "cluster/data/surroundings.h"
 #include "store/store.h"
 
 namespace quoris::data {
 
 class AccessSync {
  public:
-  AccessSync(Surroundings& around, store::Store& store, const Partitions& partitions,
-             uint16_t count)
-      : around_(around), store_(store), partitions_(partitions), scans_(count) {}
+  AccessSync(Context& context, store::Store& store, const Partitions& partitions, uint16_t count)
+      : context_(context), store_(store), partitions_(partitions), scans_(count) {}
 
   // A command runs in the partition.
   void note_used(PartitionIndex partition) { scans_[raw(partition)].is_used = true; }
@@ -61,7 +60,7 @@ class AccessSync {
   void work();
   void scan_some(PartitionIndex partition);
 
-  Surroundings& around_;
+  Context& context_;
   store::Store& store_;
   const Partitions& partitions_;
   std::vector<Scan> scans_;

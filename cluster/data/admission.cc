@@ -6,19 +6,19 @@
 
 #include "base/fault_point.h"
 #include "base/planted.h"
-#include "cluster/data/offers.h"
+#include "cluster/data/hint_delivery.h"
 #include "cluster/data/partition.h"
 
 namespace quoris::data {
 
-bool has_room_for_reply(const Surroundings& around, const ReplyGate& gate, NodeNumber from) {
+bool has_room_for_reply(const Context& context, const ReplyGate& gate, NodeNumber from) {
   if (QUORIS_PLANTED("data: replies to another node's clients have no limit")) return true;
-  const size_t limit = around.parts().waiting_bytes_max;
-  if (*around.unanswered_bytes() >= limit / kNodeShare) return false;
+  const size_t limit = context.parts().waiting_bytes_max;
+  if (*context.unanswered_bytes() >= limit / kNodeShare) return false;
   if (gate.bytes() >= limit / kPartitionShare) return false;
   if (QUORIS_FAULT_POINT("data: a request waits for room for its reply")) return false;
   // Changes don't count here: a slow replica must not stop the clients of its node.
-  const Peers::Peer* peer = from == around.self() ? nullptr : around.peers().find(from);
+  const Peers::Peer* peer = from == context.self() ? nullptr : context.peers().find(from);
   return peer == nullptr ||
          peer->pipe.waiting_bytes() - peer->pipe.change_bytes() < limit / kPeerShare;
 }
@@ -31,41 +31,41 @@ bool Admission::has_room_for(NodeNumber from, const Request& request) const {
   const Partition& partition = partition_of(request);
   // Such a request doesn't run now: it is refused, or waits for the takeover.
   if (!partition.is_led_here() || is_outdated(request)) return true;
-  return has_room_for_reply(around_, partition.leadership().gate(), from);
+  return has_room_for_reply(context_, partition.leadership().gate(), from);
 }
 
 void Admission::admit(NodeNumber from, Request&& request) {
   if (is_outdated(request) || (deferred_.empty() && has_room_for(from, request))) [[likely]] {
     return pass_on(from, request);
   }
-  const std::string client(around_.executor().client_of(request.content));
+  const std::string client(context_.executor().client_of(request.content));
   const Request head{.where = {}, .id = request.id, .attempt = request.attempt, .content = {}};
-  if (!deferred_.add(from, client, std::move(request), around_.now_us())) {
-    around_.refuse(from, head);
+  if (!deferred_.add(from, client, std::move(request), context_.now_us())) {
+    context_.refuse(from, head);
   }
 }
 
 void Admission::pass_on(NodeNumber from, const Request& request) {
   partition_of(request).on_request(from, request);
-  around_.touched().add(request.where.partition);
+  context_.touched().add(request.where.partition);
 }
 
 bool Admission::can_run_in_place(PartitionIndex partition, Level write) const {
   Partition& led = *partitions_[raw(partition)];
-  const bool follows_hint =
-      around_.mailbox().offers > 0 || around_.offers().owed().waiting_for(partition) != 0;
+  const bool follows_hint = context_.mailbox().hint_delivery > 0 ||
+                            context_.hint_delivery().hints().waiting_for(partition) != 0;
   return led.is_led_here() && !follows_hint && deferred_.empty() &&
-         has_room_for_reply(around_, led.leadership().gate(), around_.self()) &&
+         has_room_for_reply(context_, led.leadership().gate(), context_.self()) &&
          led.leadership().queue().can_run(write);
 }
 
 void Admission::serve_deferred() {
   if (deferred_.empty()) return;
-  const uint64_t now_us = around_.now_us();
+  const uint64_t now_us = context_.now_us();
   deferred_.serve(
       [this](NodeNumber from, const Request& request) { return has_room_for(from, request); },
       [this](NodeNumber from, Request&& request) {
-        const size_t& unanswered = *around_.unanswered_bytes();
+        const size_t& unanswered = *context_.unanswered_bytes();
         const size_t before = unanswered;
         pass_on(from, request);
         return unanswered - std::min(before, unanswered);
@@ -73,7 +73,7 @@ void Admission::serve_deferred() {
       now_us);
   for (const auto& stalled : deferred_.take_stalled(now_us)) {
     QUORIS_REACHED("data: a request has waited for room in vain");
-    around_.refuse(stalled.from, stalled.request);
+    context_.refuse(stalled.from, stalled.request);
   }
 }
 
@@ -88,7 +88,7 @@ void Admission::refuse_outdated() {
     return is_outdated(request);
   };
   for (const auto& outdated : deferred_.take_if(matches)) {
-    around_.refuse(outdated.from, outdated.request);
+    context_.refuse(outdated.from, outdated.request);
   }
 }
 

@@ -22,13 +22,13 @@ inline constexpr size_t kPartitionShare = 4;
 inline constexpr size_t kPeerShare = 8;
 
 // `gate`: that of the request's partition.
-[[nodiscard]] bool has_room_for_reply(const Surroundings& around, const ReplyGate& gate,
+[[nodiscard]] bool has_room_for_reply(const Context& context, const ReplyGate& gate,
                                       NodeNumber from);
 
 class Admission {
  public:
-  Admission(Surroundings& around, const Partitions& partitions)
-      : around_(around), partitions_(partitions) {}
+  Admission(Context& context, const Partitions& partitions)
+      : context_(context), partitions_(partitions) {}
 
   void admit(NodeNumber from, Request&& request);
   // A command would run now if it were admitted. `write`: its level, if it may change something.
@@ -55,7 +55,7 @@ class Admission {
   [[nodiscard]] bool has_room_for(NodeNumber from, const Request& request) const;
   void pass_on(NodeNumber from, const Request& request);
 
-  Surroundings& around_;
+  Context& context_;
   const Partitions& partitions_;
   DeferredRequests deferred_;
 };

@@ -9,16 +9,16 @@ namespace quoris::data {
 
 namespace {
 
-bool say_the_same(const CopyAnswer& one, const CopyAnswer& other) {
-  return one.version == other.version && (one.version != 0 || one.place == other.place ||
+bool say_the_same(const ReplicaReadReply& one, const ReplicaReadReply& other) {
+  return one.version == other.version && (one.version != 0 || one.position == other.position ||
                                           QUORIS_PLANTED("data: absent keys agree anywhere"));
 }
 
 }  // namespace
 
-const std::string* Agreement::add(NodeNumber from, CopyAnswer answer,
+const std::string* Agreement::add(NodeNumber from, ReplicaReadReply answer,
                                   const topology::Partition& entry) {
-  const CopyAnswer& last = answers_.insert_or_assign(from, std::move(answer)).first->second;
+  const ReplicaReadReply& last = answers_.insert_or_assign(from, std::move(answer)).first->second;
   const auto agrees = [&](NodeNumber node) {
     const auto found = answers_.find(node);
     return found != answers_.end() && say_the_same(found->second, last);
@@ -32,11 +32,11 @@ const std::string* Agreement::add(NodeNumber from, CopyAnswer answer,
   return is_enough || QUORIS_PLANTED("data: one copy answers a read") ? &last.reply : nullptr;
 }
 
-Place Agreement::position(NodeNumber node) const {
-  const CopyAnswer& agreed = answers_.at(node);
-  Place lowest = agreed.place;
+Position Agreement::position(NodeNumber node) const {
+  const ReplicaReadReply& agreed = answers_.at(node);
+  Position lowest = agreed.position;
   for (const auto& [other, answer] : answers_) {
-    if (say_the_same(answer, agreed)) lowest = std::min(lowest, answer.place);
+    if (say_the_same(answer, agreed)) lowest = std::min(lowest, answer.position);
   }
   return lowest;
 }

@@ -20,16 +20,16 @@ namespace quoris::data {
 class Agreement {
  public:
   // What the replicas agree on with this answer; null: nothing yet.
-  [[nodiscard]] const std::string* add(NodeNumber from, CopyAnswer answer,
+  [[nodiscard]] const std::string* add(NodeNumber from, ReplicaReadReply answer,
                                        const topology::Partition& entry);
 
   // The lowest position among the replicas that agree with `node`. REQUIRES: it has answered.
-  [[nodiscard]] Place position(NodeNumber node) const;
+  [[nodiscard]] Position position(NodeNumber node) const;
 
   void clear() { answers_.clear(); }
 
  private:
-  std::map<NodeNumber, CopyAnswer> answers_;
+  std::map<NodeNumber, ReplicaReadReply> answers_;
 };
 
 }  // namespace quoris::data

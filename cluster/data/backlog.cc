@@ -20,7 +20,7 @@ void Backlog::trim() {
     const auto [partition, bytes] = changes_.front();
     changes_.pop_front();
     bytes_ -= bytes;
-    partitions_[raw(partition)]->copy().giver().forget_oldest();
+    partitions_[raw(partition)]->replica().resync_sender().forget_oldest();
   }
 }
 

@@ -1,7 +1,7 @@
 // Backlog: keeps the replication backlog of all partitions within one limit.
 //
-// Each partition's Giver holds its own changes. This class knows their order and size, and makes
-// the partition with the oldest change drop it.
+// Each partition's ResyncSender holds its own changes. This class knows their order and size, and
+// makes the partition with the oldest change drop it.
 #pragma once
 
 #include <deque>

@@ -70,20 +70,20 @@ Level level_of(const Command& command) { return command.is_read ? command.read :
 
 void Coordinator::submit(Command command, Ended ended) {
   OpenRequest& request = lanes_.add(std::move(command), std::move(ended));
-  const uint64_t working_us = way_.working_us();
-  const uint64_t now_us = way_.now_us();
+  const uint64_t working_us = delegate_.working_us();
+  const uint64_t now_us = delegate_.now_us();
   request.held_us = now_us - working_us;
   request.due_us = working_us + request.command.timeout_us;
   request.replicas_asked_us = now_us;
   Lane& lane = *request.lane;
   const topology::Partition* entry =
-      FaultPoints::installed != nullptr ? way_.entry(request.command.partition) : nullptr;
+      FaultPoints::installed != nullptr ? delegate_.entry(request.command.partition) : nullptr;
   const bool is_early =
       QUORIS_FAULT_POINT(kEarlyAgreementPoint) || (entry != nullptr && is_slow_move(*entry));
   // The replicas get a head start, or the primary would nearly always answer first.
   if (is_early && may_agree(lane)) request.not_before_us = now_us + kPauseUs;
   pump(lane);
-  if (is_early) ask_copies(lane);
+  if (is_early) ask_replicas(lane);
 }
 
 Coordinator::Order Coordinator::order_of(PartitionIndex partition, uint64_t connection,
@@ -110,8 +110,10 @@ uint64_t Coordinator::adopt(Command command, const InPlaceRun& run, bool has_cha
 void Coordinator::pump(Lane& lane) {
   if (lane.unsent == 0) return;
   const PartitionIndex partition = lane.first->command.partition;
-  const topology::Partition* entry = way_.entry(partition);
-  if (entry == nullptr || !way_.is_current(entry->primary) || !way_.has_offered(partition)) return;
+  const topology::Partition* entry = delegate_.entry(partition);
+  if (entry == nullptr || !delegate_.is_current(entry->primary) ||
+      !delegate_.has_sent_hints(partition))
+    return;
   // Only requests behind the last one that is out may go. An earlier one that was refused waits for
   // the fate of that one, and so do all behind it.
   OpenRequest* last_sent = lane.last;
@@ -131,10 +133,10 @@ void Coordinator::pump(Lane& lane) {
 
 bool Coordinator::try_send(OpenRequest& request, const topology::Partition& entry) {
   if (request.is_given_up) return true;
-  if (request.not_before_us != 0 && way_.now_us() < request.not_before_us) return false;
+  if (request.not_before_us != 0 && delegate_.now_us() < request.not_before_us) return false;
   // tick() ends it in both cases. Its end decides what may become of the requests around it.
   if (is_blocked(request) || is_stranded(request, &entry)) return false;
-  const std::optional<bool> keeps_results = way_.keeps_results(entry.primary.node);
+  const std::optional<bool> keeps_results = delegate_.keeps_results(entry.primary.node);
   if (needs_lookup(request) && !keeps_results) return false;
   send(request, entry, keeps_results.value_or(false));
   return true;
@@ -148,7 +150,7 @@ bool Coordinator::is_stranded(const OpenRequest& request, const topology::Partit
   if (!needs_lookup(request)) return false;
   // Release 0.1.0 neither records a request nor looks one up.
   return !request.is_recorded ||
-         (entry != nullptr && !way_.keeps_results(entry->primary.node).value_or(true));
+         (entry != nullptr && !delegate_.keeps_results(entry->primary.node).value_or(true));
 }
 
 void Coordinator::send(OpenRequest& request, const topology::Partition& entry, bool is_retryable) {
@@ -179,11 +181,11 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
   request.attempt = message.attempt;
   request.epoch = entry.epoch;
   request.executor = entry.primary;
-  request.sent_us = way_.now_us();
+  request.sent_us = delegate_.now_us();
   request.outdated_us = request.not_before_us = 0;
   request.met_busy_executor = request.met_blocked_executor = request.awaits_link = false;
   set_sent(request, true);
-  request.position = way_.send(entry.primary.node, std::move(message));
+  request.position = delegate_.send(entry.primary.node, std::move(message));
 }
 
 void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply) {
@@ -191,7 +193,7 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
   // A refusal speaks only for the last attempt, unless the primary has looked up the others.
   if (outcome == Outcome::overtaken) {
     outcome = Outcome::refused;
-  } else if (outcome != Outcome::done && request.is_in_doubt) {
+  } else if (outcome != Outcome::done && request.has_scrub_mismatch) {
     outcome = Outcome::uncertain;
   }
   // A read leaves nothing behind that anybody could be uncertain of.
@@ -236,21 +238,21 @@ void Coordinator::on_refused(OpenRequest& request) {
   // In place this is a timeout, of a command that has changed nothing.
   if (request.waits_in_place()) return end(request, Outcome::refused);
   set_sent(request, false);
-  const topology::Partition* entry = way_.entry(request.command.partition);
+  const topology::Partition* entry = delegate_.entry(request.command.partition);
   if (entry != nullptr && entry->epoch == request.epoch) {
-    request.not_before_us = way_.now_us() + kPauseUs;
+    request.not_before_us = delegate_.now_us() + kPauseUs;
   }
   pump(*request.lane);
 }
 
 // Within its epoch this is the primary's timeout. Otherwise the epoch has ended under the request.
 void Coordinator::on_uncertain(OpenRequest& request) {
-  const topology::Partition* entry = way_.entry(request.command.partition);
+  const topology::Partition* entry = delegate_.entry(request.command.partition);
   if (entry == nullptr || entry->epoch == request.epoch) return end(request, Outcome::uncertain);
   if (request.waits_in_place()) {
-    request.sent_us = request.replicas_asked_us = way_.now_us();
-    request.held_us = request.sent_us - way_.working_us();
-    request.due_us = way_.working_us() + request.command.timeout_us;
+    request.sent_us = request.replicas_asked_us = delegate_.now_us();
+    request.held_us = request.sent_us - delegate_.working_us();
+    request.due_us = delegate_.working_us() + request.command.timeout_us;
   }
   retry(request);
 }
@@ -268,14 +270,14 @@ void Coordinator::retry(OpenRequest& request) {
   const Command& command = request.command;
   const bool may_have_changed = !request.waits_in_place() || request.has_changed;
   if (may_have_changed && !command.is_read) {
-    request.is_in_doubt = true;
+    request.has_scrub_mismatch = true;
     request.lane->written = std::max(request.lane->written, request.id);
   }
   // It may be the endless script that has cost its node the partition, and would block the next
   // primary too.
   const bool is_endless =
       (request.met_blocked_executor && !command.is_read) ||
-      (request.met_busy_executor && way_.now_us() > request.sent_us + command.timeout_us);
+      (request.met_busy_executor && delegate_.now_us() > request.sent_us + command.timeout_us);
   const bool is_unsafe =
       !command.is_read && !request.is_recorded && !QUORIS_PLANTED("data: a write is sent twice");
   if (is_endless || is_unsafe || command.content.empty()) return end(request, Outcome::refused);
@@ -287,7 +289,8 @@ void Coordinator::retry(OpenRequest& request) {
 
 bool Coordinator::take_back(OpenRequest& request) {
   if (!request.is_sent) return true;
-  if (!way_.take_back(request.command.partition, request.executor, request.position)) return false;
+  if (!delegate_.take_back(request.command.partition, request.executor, request.position))
+    return false;
   QUORIS_REACHED("data: a request is taken back before it has left");
   return true;
 }
@@ -297,14 +300,17 @@ bool Coordinator::take_back(OpenRequest& request) {
 bool Coordinator::is_lost(OpenRequest& request, const topology::Partition& entry,
                           uint64_t working_us) {
   if (!request.is_sent) return false;
-  if (way_.is_busy(request.executor.node)) request.met_busy_executor = true;
+  if (delegate_.is_busy(request.executor.node)) request.met_busy_executor = true;
   if (entry.epoch == request.epoch || entry.primary == request.executor) {
-    if (way_.is_blocked(request.command.partition, Level::one)) request.met_blocked_executor = true;
+    if (delegate_.is_blocked(request.command.partition, Level::one))
+      request.met_blocked_executor = true;
     return false;
   }
-  const uint64_t now_us = way_.now_us();
-  if (request.outdated_us == 0 || way_.is_busy(request.executor.node)) request.outdated_us = now_us;
-  const bool is_there = way_.is_current(request.executor) || way_.is_busy(request.executor.node);
+  const uint64_t now_us = delegate_.now_us();
+  if (request.outdated_us == 0 || delegate_.is_busy(request.executor.node))
+    request.outdated_us = now_us;
+  const bool is_there =
+      delegate_.is_current(request.executor) || delegate_.is_busy(request.executor.node);
   const bool was_busy_here = now_us > working_us + request.held_us + kSilenceUs;
   if (!is_there && (was_busy_here || request.met_busy_executor)) request.awaits_link = true;
   if (request.awaits_link) return now_us > request.outdated_us + kReconnectUs;
@@ -349,7 +355,7 @@ void Coordinator::on_withdrawn(const topology::Primary& executor,
 // --- deadlines ----------------------------------------------------------------------------------
 
 bool Coordinator::is_blocked(const OpenRequest& request) const {
-  return way_.is_blocked(request.command.partition, level_of(request.command));
+  return delegate_.is_blocked(request.command.partition, level_of(request.command));
 }
 
 void Coordinator::extend(OpenRequest& request, const topology::Partition& entry,
@@ -359,8 +365,9 @@ void Coordinator::extend(OpenRequest& request, const topology::Partition& entry,
   const auto completed = completed_.find(entry.primary.node);
   const bool is_queued = completed != completed_.end() && completed->second < request.id;
   request.due_us =
-      is_queued ? latest_us
-                : std::min(latest_us, request.due_us + way_.paused_us(request.command.partition));
+      is_queued
+          ? latest_us
+          : std::min(latest_us, request.due_us + delegate_.paused_us(request.command.partition));
   const topology::Primary before = std::exchange(request.awaited, entry.primary);
   if (before == entry.primary || before.node == NodeNumber{0}) return;
   if (request.failovers == kFailoversMax) return;
@@ -369,13 +376,13 @@ void Coordinator::extend(OpenRequest& request, const topology::Partition& entry,
 }
 
 void Coordinator::tick() {
-  const uint64_t working_us = way_.working_us();
+  const uint64_t working_us = delegate_.working_us();
   std::vector<uint64_t> over;
   std::vector<uint64_t> lost;
   lanes_.for_each([&](OpenRequest& request) {
     if (request.waits_in_place()) return;
-    if (request.previous == nullptr) ask_copies(*request.lane);
-    const topology::Partition* entry = way_.entry(request.command.partition);
+    if (request.previous == nullptr) ask_replicas(*request.lane);
+    const topology::Partition* entry = delegate_.entry(request.command.partition);
     if (entry != nullptr) extend(request, *entry, working_us);
     if (request.is_given_up || working_us > request.due_us || is_stranded(request, entry) ||
         (!request.is_sent && is_blocked(request))) {
@@ -396,16 +403,16 @@ void Coordinator::give_up(const std::vector<uint64_t>& ids) {
     OpenRequest& request = *lanes_.find(id);
     request.is_given_up = true;
     if (take_back(request)) continue;
-    request.is_in_doubt = true;
+    request.has_scrub_mismatch = true;
     cancelled[{request.command.partition, request.executor.node}].push_back(id);
   }
   for (auto& [where, some] : cancelled) {
     if (QUORIS_PLANTED("data: a request that has timed out is not cancelled")) break;
-    way_.cancel(where.second, {.partition = where.first, .ids = std::move(some)});
+    delegate_.cancel(where.second, {.partition = where.first, .ids = std::move(some)});
   }
   for (const uint64_t id : ids) {
     OpenRequest& request = *lanes_.find(id);
-    const bool is_busy = !request.is_in_doubt && is_blocked(request);
+    const bool is_busy = !request.has_scrub_mismatch && is_blocked(request);
     end(request, is_busy ? Outcome::busy : Outcome::refused);
   }
 }
@@ -450,32 +457,32 @@ bool Coordinator::may_agree(const Lane& lane) const {
   if (!may_ask || !is_alone) return false;
   const auto unsettled = unsettled_.find(command.partition);
   if (unsettled == unsettled_.end()) return true;
-  const topology::Partition* entry = way_.entry(command.partition);
+  const topology::Partition* entry = delegate_.entry(command.partition);
   return (entry != nullptr && entry->epoch > unsettled->second.epoch) ||
          QUORIS_PLANTED("data: replicas answer a read after an uncertain write");
 }
 
-void Coordinator::ask_copies(Lane& lane) {
+void Coordinator::ask_replicas(Lane& lane) {
   if (!may_agree(lane)) return;
   OpenRequest& request = *lane.first;
-  const topology::Partition* entry = way_.entry(request.command.partition);
+  const topology::Partition* entry = delegate_.entry(request.command.partition);
   if (entry == nullptr) return;
   const uint64_t patience_us = QUORIS_LIMIT(kEarlyAgreementPoint, kReadPatienceUs, 0);
-  if (way_.now_us() < request.replicas_asked_us + patience_us && !is_slow_move(*entry)) return;
-  request.replicas_asked_us = way_.now_us();
+  if (delegate_.now_us() < request.replicas_asked_us + patience_us && !is_slow_move(*entry)) return;
+  request.replicas_asked_us = delegate_.now_us();
   request.agreement.clear();
-  way_.ask_copies({.where = {.partition = request.command.partition, .epoch = entry->epoch},
-                   .id = request.id,
-                   .key = request.command.key,
-                   .content = request.command.content});
+  delegate_.ask_replicas({.where = {.partition = request.command.partition, .epoch = entry->epoch},
+                          .id = request.id,
+                          .key = request.command.key,
+                          .content = request.command.content});
 }
 
-void Coordinator::on_copy_answer(NodeNumber from, CopyAnswer answer) {
-  QUORIS_PEER_INVARIANT(answer.place.synced == answer.where.epoch);
+void Coordinator::on_replica_read_reply(NodeNumber from, ReplicaReadReply answer) {
+  QUORIS_PEER_INVARIANT(answer.position.synced == answer.where.epoch);
   OpenRequest* const request = lanes_.find(answer.id);
   if (request == nullptr || request->previous != nullptr || !may_agree(*request->lane)) return;
   const PartitionIndex partition = request->command.partition;
-  const topology::Partition* entry = way_.entry(partition);
+  const topology::Partition* entry = delegate_.entry(partition);
   if (entry == nullptr || entry->epoch != answer.where.epoch) return;
   // Only replicas at the same position surely have the same values of several keys.
   if (request->command.has_keys) answer.version = 0;

@@ -31,11 +31,11 @@ inline constexpr std::string_view kEarlyAgreementPoint = "data: an agreement rea
 
 class Coordinator {
  public:
-  class Way {
+  class Delegate {
    public:
-    virtual ~Way() = default;
+    virtual ~Delegate() = default;
     [[nodiscard]] virtual uint64_t now_us() const = 0;
-    // These are as in Surroundings and BusyWatch.
+    // These are as in Context and BusyWatch.
     [[nodiscard]] virtual uint64_t working_us() const = 0;
     [[nodiscard]] virtual uint64_t paused_us(PartitionIndex partition) const = 0;
     [[nodiscard]] virtual const topology::Partition* entry(PartitionIndex partition) const = 0;
@@ -48,7 +48,7 @@ class Coordinator {
 
     // Sends this node's hints for the partition. Returns true if none is left, so that requests may
     // follow.
-    [[nodiscard]] virtual bool has_offered(PartitionIndex /*partition*/) { return true; }
+    [[nodiscard]] virtual bool has_sent_hints(PartitionIndex /*partition*/) { return true; }
 
     // Returns the request's position on its way to that process.
     virtual uint64_t send(NodeNumber to, Request request) = 0;
@@ -58,10 +58,10 @@ class Coordinator {
                            uint64_t position) = 0;
     virtual void cancel(NodeNumber at, Cancellation cancellation) = 0;
     // Sends the question to all replicas of its partition.
-    virtual void ask_copies(CopyQuestion question) = 0;
+    virtual void ask_replicas(ReplicaReadRequest question) = 0;
   };
 
-  explicit Coordinator(Way& way) : way_(way) {}
+  explicit Coordinator(Delegate& delegate) : delegate_(delegate) {}
 
   // --- requests ---------------------------------------------------------------------------------
   void submit(Command command, Ended ended);
@@ -81,7 +81,7 @@ class Coordinator {
 
   // --- events -----------------------------------------------------------------------------------
   void on_answer(Answer answer);
-  void on_copy_answer(NodeNumber from, CopyAnswer answer);
+  void on_replica_read_reply(NodeNumber from, ReplicaReadReply answer);
   // The map has changed, or a node has become reachable.
   void look_again();
   void on_restart(NodeNumber node, BootNumber boot);
@@ -139,9 +139,9 @@ class Coordinator {
   void give_up(const std::vector<uint64_t>& ids);
   void lose_all(const std::vector<uint64_t>& ids);
   [[nodiscard]] bool may_agree(const Lane& lane) const;
-  void ask_copies(Lane& lane);
+  void ask_replicas(Lane& lane);
 
-  Way& way_;
+  Delegate& delegate_;
   Lanes lanes_;
   // The oldest request that each primary has completed since the last tick.
   std::map<NodeNumber, uint64_t> completed_;

@@ -3,51 +3,51 @@
 
 #include "cluster/data/admission.h"
 #include "cluster/data/coordinator.h"
-#include "cluster/data/kept_values.h"
+#include "cluster/data/invalidations.h"
 
 namespace quoris::data {
 
-class Forwarder final : public Coordinator::Way {
+class Forwarder final : public Coordinator::Delegate {
  public:
-  Forwarder(Surroundings& around, Admission& admission, KeptValues& kept_values)
-      : around_(around), admission_(admission), kept_values_(kept_values) {}
+  Forwarder(Context& context, Admission& admission, Invalidations& invalidations)
+      : context_(context), admission_(admission), invalidations_(invalidations) {}
 
-  [[nodiscard]] uint64_t now_us() const override { return around_.now_us(); }
+  [[nodiscard]] uint64_t now_us() const override { return context_.now_us(); }
 
-  [[nodiscard]] uint64_t working_us() const override { return around_.busy().working_us(); }
+  [[nodiscard]] uint64_t working_us() const override { return context_.busy().working_us(); }
 
   [[nodiscard]] uint64_t paused_us(PartitionIndex partition) const override {
-    return around_.paused_us(partition);
+    return context_.paused_us(partition);
   }
 
   [[nodiscard]] const topology::Partition* entry(PartitionIndex partition) const override {
-    return around_.entry(partition);
+    return context_.entry(partition);
   }
 
   [[nodiscard]] bool is_current(const topology::Primary& primary) const override {
-    return around_.is_current(primary);
+    return context_.is_current(primary);
   }
 
   [[nodiscard]] bool is_busy(NodeNumber node) const override {
-    return around_.busy().is_busy(node);
+    return context_.busy().is_busy(node);
   }
 
   [[nodiscard]] bool is_blocked(PartitionIndex partition, Level level) const override {
-    return around_.is_blocked(partition, level);
+    return context_.is_blocked(partition, level);
   }
 
   [[nodiscard]] std::optional<bool> keeps_results(NodeNumber node) const override;
-  [[nodiscard]] bool has_offered(PartitionIndex partition) override;
+  [[nodiscard]] bool has_sent_hints(PartitionIndex partition) override;
   uint64_t send(NodeNumber to, Request request) override;
   bool take_back(PartitionIndex partition, const topology::Primary& executor,
                  uint64_t position) override;
   void cancel(NodeNumber at, Cancellation cancellation) override;
-  void ask_copies(CopyQuestion question) override;
+  void ask_replicas(ReplicaReadRequest question) override;
 
  private:
-  Surroundings& around_;
+  Context& context_;
   Admission& admission_;
-  KeptValues& kept_values_;
+  Invalidations& invalidations_;
 };
 
 }  // namespace quoris::data

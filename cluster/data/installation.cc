@@ -16,7 +16,7 @@ constexpr uint64_t kPromise = 0;
 }  // namespace
 
 // All pieces of a large value come together, and no note holds more than 4 GB.
-void Aside::add(std::span<const store::Mutation> mutations) {
+void StagedBatches::add(std::span<const store::Mutation> mutations) {
   while (!mutations.empty()) {
     if (batches_.empty() || batches_.back().size() >= batch_bytes_) {
       batches_.emplace_back();
@@ -37,97 +37,100 @@ void Aside::add(std::span<const store::Mutation> mutations) {
   }
 }
 
-Installation::Installation(Copies& copies, PartitionIndex index, Mark target,
+Installation::Installation(ReplicaStore& replica_store, PartitionIndex index, ReplicaState target,
                            std::vector<std::string> batches)
-    : copies_(copies),
+    : replica_store_(replica_store),
       index_(index),
       promise_({.target = std::move(target), .notes = batches.size()}),
       batches_(std::move(batches)) {
   for (const std::string& batch : batches_) bytes_ += batch.size();
 }
 
-Installation::State Installation::step(Mark& mark, int64_t now_ms) {
-  copies_.begin();
-  State state = State::going_on;
+Installation::State Installation::step(ReplicaState& state, int64_t now_ms) {
+  replica_store_.begin();
+  State progress = State::going_on;
   if (is_promised_) {
-    state = install_note(mark, now_ms);
+    progress = install_note(state, now_ms);
   } else {
-    state = write_note(mark, now_ms);
+    progress = write_note(state, now_ms);
   }
-  copies_.end();
-  return state;
+  replica_store_.end();
+  return progress;
 }
 
-Installation::State Installation::write_note(Mark& mark, int64_t now_ms) {
+Installation::State Installation::write_note(ReplicaState& state, int64_t now_ms) {
   const std::string batch = std::exchange(batches_[written_], {});
-  if (!copies_.keep_note(index_, written_ + 1, batch, now_ms)) {
+  if (!replica_store_.keep_note(index_, written_ + 1, batch, now_ms)) {
     drop_notes(1, written_);
     return State::failed;
   }
   if (++written_ < promise_.notes) return State::going_on;
   keep_promise(now_ms);
-  mark.lose(CopyState::partial, mark.place);
-  copies_.keep(index_, mark, now_ms);
+  state.lose(Completeness::partial, state.position);
+  replica_store_.keep(index_, state, now_ms);
   is_promised_ = true;
   return State::going_on;
 }
 
 void Installation::keep_promise(int64_t now_ms) {
-  const bool is_kept = copies_.keep_note(index_, kPromise, encode_fields(promise_), now_ms);
+  const bool is_kept = replica_store_.keep_note(index_, kPromise, encode_fields(promise_), now_ms);
   QUORIS_ASSERT(is_kept);
 }
 
-Installation::State Installation::install_note(Mark& mark, int64_t now_ms) {
-  const std::optional<std::string> batch = copies_.note(index_, installed_ + 1);
-  const bool is_good = batch && copies_.apply(index_, *batch);
+Installation::State Installation::install_note(ReplicaState& state, int64_t now_ms) {
+  const std::optional<std::string> batch = replica_store_.note(index_, installed_ + 1);
+  const bool is_good = batch && replica_store_.apply(index_, *batch);
   if (!is_good) {
     drop_notes(installed_ + 1, promise_.notes);
-    copies_.drop_note(index_, kPromise);
-    copies_.keep(index_, mark, now_ms);
+    replica_store_.drop_note(index_, kPromise);
+    replica_store_.keep(index_, state, now_ms);
     return State::failed;
   }
-  copies_.drop_note(index_, ++installed_);
+  replica_store_.drop_note(index_, ++installed_);
   bytes_ -= std::min(bytes_, batch->size());
   const bool is_through = installed_ == promise_.notes;
   if (is_through) {
-    copies_.drop_note(index_, kPromise);
-    mark = promise_.target;
+    replica_store_.drop_note(index_, kPromise);
+    state = promise_.target;
   }
-  copies_.keep(index_, mark, now_ms);
+  replica_store_.keep(index_, state, now_ms);
   return is_through ? State::through : State::going_on;
 }
 
 void Installation::drop_notes(uint64_t from, uint64_t until) {
-  for (uint64_t number = from; number <= until; ++number) copies_.drop_note(index_, number);
+  for (uint64_t number = from; number <= until; ++number) replica_store_.drop_note(index_, number);
 }
 
-void Installation::promise(const Mark& target, int64_t now_ms) {
+void Installation::promise(const ReplicaState& target, int64_t now_ms) {
   promise_.target = target;
-  copies_.begin();
+  replica_store_.begin();
   keep_promise(now_ms);
-  copies_.end();
+  replica_store_.end();
 }
 
 void Installation::abandon() {
-  copies_.begin();
+  replica_store_.begin();
   drop_notes(installed_ + 1, is_promised_ ? promise_.notes : written_);
-  if (is_promised_) copies_.drop_note(index_, kPromise);
-  copies_.end();
+  if (is_promised_) replica_store_.drop_note(index_, kPromise);
+  replica_store_.end();
 }
 
-std::unique_ptr<Installation> Installation::find(Copies& copies, PartitionIndex index) {
-  const std::optional<std::string> note = copies.note(index, kPromise);
+std::unique_ptr<Installation> Installation::find(ReplicaStore& replica_store,
+                                                 PartitionIndex index) {
+  const std::optional<std::string> note = replica_store.note(index, kPromise);
   const auto promise = note ? decode_fields<Promise>(*note) : std::nullopt;
-  auto found = std::make_unique<Installation>(copies, index, Mark(), std::vector<std::string>());
+  auto found = std::make_unique<Installation>(replica_store, index, ReplicaState(),
+                                              std::vector<std::string>());
   found->is_promised_ = note.has_value();
   if (promise && is_valid(promise->target)) {
     found->promise_ = *promise;
-    while (found->installed_ < promise->notes && !copies.note(index, found->installed_ + 1)) {
+    while (found->installed_ < promise->notes &&
+           !replica_store.note(index, found->installed_ + 1)) {
       ++found->installed_;
     }
     return found;
   }
-  while (copies.note(index, found->written_ + 1)) ++found->written_;
+  while (replica_store.note(index, found->written_ + 1)) ++found->written_;
   found->promise_.notes = found->written_;
   if (note || found->written_ > 0) found->abandon();
   return nullptr;

@@ -6,7 +6,7 @@
 // the log, as a note beside the copy; then a last note promises the rest, and from that moment on
 // the copy counts as what it will be: a start that finds the promise keeps it (find()).
 //
-// Pure but for Copies.
+// Pure but for ReplicaStore.
 #pragma once
 
 #include <cstdint>
@@ -16,15 +16,15 @@
 #include <vector>
 
 #include "base/fields.h"
-#include "cluster/data/copies.h"
+#include "cluster/data/replica_store.h"
 #include "persistence/mutation_codec.h"
 
 namespace quoris::data {
 
-class Aside {
+class StagedBatches {
  public:
   // A batch is full when it has so many bytes.
-  explicit Aside(size_t batch_bytes) : batch_bytes_(batch_bytes) {}
+  explicit StagedBatches(size_t batch_bytes) : batch_bytes_(batch_bytes) {}
 
   void add(std::span<const store::Mutation> mutations);
 
@@ -43,22 +43,23 @@ class Aside {
 class Installation {
  public:
   // The copy is to have what `target` says once `batches` are in it.
-  Installation(Copies& copies, PartitionIndex index, Mark target, std::vector<std::string> batches);
+  Installation(ReplicaStore& replica_store, PartitionIndex index, ReplicaState target,
+               std::vector<std::string> batches);
 
   enum class State : uint8_t { going_on, through, failed };
 
   // One batch further. `mark`: the copy's, which is kept with it. After a failure the copy is
   // partial, or as it was if nothing was promised.
-  [[nodiscard]] State step(Mark& mark, int64_t now_ms);
+  [[nodiscard]] State step(ReplicaState& state, int64_t now_ms);
 
   // The old copy is there no more: the next one has to come to its end.
   [[nodiscard]] bool is_promised() const { return is_promised_; }
 
   // What the copy is to have.
-  [[nodiscard]] const Mark& target() const { return promise_.target; }
+  [[nodiscard]] const ReplicaState& target() const { return promise_.target; }
 
   // The same values, but something else is known of them. REQUIRES: is_promised().
-  void promise(const Mark& target, int64_t now_ms);
+  void promise(const ReplicaState& target, int64_t now_ms);
 
   // Drops what is still to be put in. The old copy is as it was if nothing was promised; else what
   // is there is of no use.
@@ -69,22 +70,23 @@ class Installation {
 
   // What a start has found half done, for step() to go on with. Null: nothing is promised, and what
   // there was beside the copy is dropped.
-  [[nodiscard]] static std::unique_ptr<Installation> find(Copies& copies, PartitionIndex index);
+  [[nodiscard]] static std::unique_ptr<Installation> find(ReplicaStore& replica_store,
+                                                          PartitionIndex index);
 
  private:
   struct Promise {
-    Mark target;
+    ReplicaState target;
     uint64_t notes = 0;  // numbered from 1 on
 
     static constexpr FieldList<&Promise::target, &Promise::notes> kFields{};
   };
 
-  [[nodiscard]] State write_note(Mark& mark, int64_t now_ms);
+  [[nodiscard]] State write_note(ReplicaState& state, int64_t now_ms);
   void keep_promise(int64_t now_ms);
-  [[nodiscard]] State install_note(Mark& mark, int64_t now_ms);
+  [[nodiscard]] State install_note(ReplicaState& state, int64_t now_ms);
   void drop_notes(uint64_t from, uint64_t until);
 
-  Copies& copies_;
+  ReplicaStore& replica_store_;
   PartitionIndex index_;
   Promise promise_;
   std::vector<std::string> batches_;

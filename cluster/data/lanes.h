@@ -29,7 +29,7 @@ struct OpenRequest {
   Epoch first_epoch{0};                // of the first attempt that was sent
   bool has_changed = false;            // in place
   bool is_recorded = true;             // every attempt went to a node that keeps results
-  bool is_in_doubt = false;            // an attempt may have changed something
+  bool has_scrub_mismatch = false;     // an attempt may have changed something
   bool is_given_up = false;
   topology::Primary awaited;  // the primary at the last tick
   uint8_t failovers = 0;      // that have extended its deadline
@@ -42,14 +42,14 @@ struct OpenRequest {
   bool awaits_link = false;  // a long command has cost the link to its executor
   Epoch epoch{0};
   topology::Primary executor;
-  uint64_t position = 0;  // Coordinator::Way::send()
+  uint64_t position = 0;  // Coordinator::Delegate::send()
   uint64_t sent_us = 0;
   uint64_t outdated_us = 0;  // when a tick first saw a later epoch; 0: none has
 
   // --- time
   uint64_t held_us = 0;  // how long this node had been busy in total when the request came
   uint64_t not_before_us = 0;
-  uint64_t due_us = 0;             // by Way::working_us()
+  uint64_t due_us = 0;             // by Delegate::working_us()
   uint64_t replicas_asked_us = 0;  // or when the request came
   Agreement agreement;
 

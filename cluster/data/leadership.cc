@@ -9,11 +9,11 @@
 
 namespace quoris::data {
 
-Leadership::Leadership(Surroundings& around, PartitionIndex index, Copy& copy,
+Leadership::Leadership(Context& context, PartitionIndex index, Replica& replica,
                        topology::Partition entry, uint64_t wait_until_us)
-    : around_(around),
+    : context_(context),
       index_(index),
-      copy_(copy),
+      replica_(replica),
       entry_(std::move(entry)),
       wait_until_us_(wait_until_us) {}
 
@@ -28,8 +28,8 @@ void Leadership::inherit(Leadership& last) {
 }
 
 void Leadership::start() {
-  QUORIS_INVARIANT(entry_.primary.node == around_.self());
-  QUORIS_INVARIANT(!copy_.is_in_line());
+  QUORIS_INVARIANT(entry_.primary.node == context_.self());
+  QUORIS_INVARIANT(!replica_.is_in_sync());
   advance();
 }
 
@@ -45,26 +45,28 @@ void Leadership::advance() {
   if (takeover_.phase() == Takeover::Phase::fetching) gate_.give_up_all();
   if (takeover_.phase() != Takeover::Phase::complete) return;
   if (!std::exchange(has_begun_, true)) {
-    copy_.begin_epoch(entry_.epoch);
+    replica_.begin_epoch(entry_.epoch);
     progress_.begin();
-    for (const auto& [node, standing] : takeover_.standings()) resync(node, standing);
+    for (const auto& [node, position_report] : takeover_.position_reports())
+      resync(node, position_report);
   }
-  if (around_.now_us() < wait_until_us_) return;
+  if (context_.now_us() < wait_until_us_) return;
   is_active_ = true;
   queue_.set_open(true);
 }
 
-void Leadership::resync(NodeNumber node, const Standing& standing) {
+void Leadership::resync(NodeNumber node, const PositionReport& position_report) {
   if (topology::contains(entry_.replicas, node) || topology::contains(entry_.future, node)) {
-    copy_.giver().give(node, standing.request, standing.mark, standing.keys);
+    replica_.resync_sender().bring_in_sync(node, position_report.request, position_report.state,
+                                           position_report.keys);
   }
 }
 
 // --- events -------------------------------------------------------------------------------------
 
-void Leadership::on_standing(NodeNumber from, const Standing& message) {
-  takeover_.on_standing(from, message);
-  progress_.note_out_of_sync(from, message.mark.place.count);
+void Leadership::on_position_report(NodeNumber from, const PositionReport& message) {
+  takeover_.on_position_report(from, message);
+  progress_.note_out_of_sync(from, message.state.position.count);
   if (has_begun_) return resync(from, message);
   advance();
 }
@@ -73,9 +75,9 @@ void Leadership::on_acknowledged(NodeNumber from, uint64_t count) {
   QUORIS_PEER_INVARIANT(has_begun_);
   progress_.on_acknowledged(from, count);
   // This node's own acknowledgement comes at the end of a turn, when no request may run.
-  if (from == around_.self()) return;
-  around_.tell(LogTopic::replication, "partition {}: node {} has all up to change {}", raw(index_),
-               raw(from), count);
+  if (from == context_.self()) return;
+  context_.debug_log(LogTopic::replication, "partition {}: node {} has all up to change {}",
+                     raw(index_), raw(from), count);
   queue_.serve_held_up();
 }
 
@@ -122,17 +124,17 @@ void Leadership::release() {
 
 // --- anti-entropy -------------------------------------------------------------------------------
 
-size_t Leadership::compare_copies() {
+size_t Leadership::start_anti_entropy() {
   if (!is_active_) return 0;
   const Digest digest{.where = {.partition = index_, .epoch = entry_.epoch},
-                      .count = copy_.mark().place.count,
-                      .digest = around_.copies().digest(index_)};
-  const std::vector<NodeNumber> nodes = progress_.followed_by();
-  for (const NodeNumber node : nodes) around_.peers().send(node, digest);
+                      .count = replica_.state().position.count,
+                      .digest = context_.replica_store().digest(index_)};
+  const std::vector<NodeNumber> nodes = progress_.in_sync_replicas();
+  for (const NodeNumber node : nodes) context_.peers().send(node, digest);
   return nodes.size();
 }
 
-void Leadership::on_contents(NodeNumber from, const Contents& held) {
+void Leadership::on_contents(NodeNumber from, const ScrubHashes& held) {
   if (!is_active_ || outvoted_by_) return;
   contradictions_.insert_or_assign(from, held);
   const auto agrees = [&](NodeNumber node) {
@@ -141,7 +143,7 @@ void Leadership::on_contents(NodeNumber from, const Contents& held) {
   };
   if (!is_majority(entry_.replicas, agrees)) return;
   outvoted_by_ = from;
-  around_.log(
+  context_.log(
       fmt::format("Partition {}: a value in this node's memory differs from that of most copies; "
                   "node {} is to lead",
                   raw(index_), raw(from)));

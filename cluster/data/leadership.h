@@ -25,7 +25,7 @@ namespace quoris::data {
 class Leadership {
  public:
   // Until `wait_until_us` an earlier primary may answer reads by its lease.
-  Leadership(Surroundings& around, PartitionIndex index, Copy& copy, topology::Partition entry,
+  Leadership(Context& context, PartitionIndex index, Replica& replica, topology::Partition entry,
              uint64_t wait_until_us);
 
   // `last`: this process led the epoch just before this one. Call it before start().
@@ -46,7 +46,7 @@ class Leadership {
   [[nodiscard]] bool is_complete() const { return is_active_ && progress_.are_all_in_sync(); }
 
   [[nodiscard]] size_t good_replicas(uint64_t lag_max_us) const {
-    return progress_.good_replicas(lag_max_us, takeover_.standings());
+    return progress_.good_replicas(lag_max_us, takeover_.position_reports());
   }
 
   [[nodiscard]] const Takeover& takeover() const { return takeover_; }
@@ -59,7 +59,7 @@ class Leadership {
 
   [[nodiscard]] RequestRunner& runner() { return runner_; }
 
-  void on_standing(NodeNumber from, const Standing& message);
+  void on_position_report(NodeNumber from, const PositionReport& message);
   void on_acknowledged(NodeNumber from, uint64_t count);
   // This node's replica has been resynced from the one that the takeover chose.
   void on_fetched();
@@ -74,38 +74,38 @@ class Leadership {
 
   // --- anti-entropy -----------------------------------------------------------------------------
   // Sends the partition's digest to the replicas that are in sync. Returns their number.
-  size_t compare_copies();
+  size_t start_anti_entropy();
   // A replica holds other values than this node.
-  void on_contents(NodeNumber from, const Contents& held);
+  void on_contents(NodeNumber from, const ScrubHashes& held);
 
   // A node that should lead instead: a majority holds the same values as it, and this node doesn't.
   [[nodiscard]] std::optional<NodeNumber> outvoted_by() const { return outvoted_by_; }
 
   // The leaves that differ, with the majority's hashes. Null unless outvoted_by().
-  [[nodiscard]] const Contents* contradicted() const {
+  [[nodiscard]] const ScrubHashes* contradicted() const {
     return outvoted_by_ ? &contradictions_.at(*outvoted_by_) : nullptr;
   }
 
  private:
   // Enters the next phases, as far as they are due.
   void advance();
-  void resync(NodeNumber node, const Standing& standing);
+  void resync(NodeNumber node, const PositionReport& position_report);
 
-  Surroundings& around_;
+  Context& context_;
   PartitionIndex index_;
-  Copy& copy_;
+  Replica& replica_;
   topology::Partition entry_;
   uint64_t wait_until_us_;
   bool has_begun_ = false;
   bool is_active_ = false;
-  Takeover takeover_{around_, index_, copy_, entry_};
-  Progress progress_{around_, copy_, entry_};
-  ReplyGate gate_{around_, index_, entry_, progress_};
-  RequestRunner runner_{around_, index_, copy_, entry_, progress_, gate_};
-  RequestQueue queue_{around_, progress_, gate_, runner_};
-  Transfer transfer_{around_, index_, entry_, progress_, gate_};
+  Takeover takeover_{context_, index_, replica_, entry_};
+  Progress progress_{context_, replica_, entry_};
+  ReplyGate gate_{context_, index_, entry_, progress_};
+  RequestRunner runner_{context_, index_, replica_, entry_, progress_, gate_};
+  RequestQueue queue_{context_, progress_, gate_, runner_};
+  Transfer transfer_{context_, index_, entry_, progress_, gate_};
 
-  std::map<NodeNumber, Contents> contradictions_;  // the last one of each replica
+  std::map<NodeNumber, ScrubHashes> contradictions_;  // the last one of each replica
   std::optional<NodeNumber> outvoted_by_;
 };
 

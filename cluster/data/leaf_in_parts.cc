@@ -35,8 +35,9 @@ void LeafInParts::on_change(std::span<const store::Mutation> batch) {
   }
 }
 
-bool LeafInParts::fill(const Sizes& sizes, Values& values) {
-  const Copies::LeafDifference differing = copies_.difference(partition_, bits_, there_);
+bool LeafInParts::fill(const Sizes& sizes, LeafValues& values) {
+  const ReplicaStore::LeafDifference differing =
+      replica_store_.difference(partition_, bits_, there_);
   // Before the first part of what takes its place.
   for (const uint64_t key : differing.removed) {
     if (removed_.insert(key).second) values.removed.push_back(key);

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/data/copies.h"
+#include "cluster/data/replica_store.h"
 #include "cluster/data/whole_writes.h"
 #include "store/value_parts.h"
 
@@ -25,8 +25,13 @@ class LeafInParts {
   };
 
   // `there`: the keys that the other copy has in this leaf.
-  LeafInParts(Copies& copies, PartitionIndex partition, unsigned bits, const KeysOfLeaf& there)
-      : copies_(copies), partition_(partition), bits_(bits), there_(there), writes_(batch_) {}
+  LeafInParts(ReplicaStore& replica_store, PartitionIndex partition, unsigned bits,
+              const KeysOfLeaf& there)
+      : replica_store_(replica_store),
+        partition_(partition),
+        bits_(bits),
+        there_(there),
+        writes_(batch_) {}
 
   LeafInParts(const LeafInParts&) = delete;
   LeafInParts& operator=(const LeafInParts&) = delete;
@@ -35,7 +40,7 @@ class LeafInParts {
   void on_change(std::span<const store::Mutation> batch);
 
   // Fills `removed` and `batch` of the next message. True: with that all of the leaf has come.
-  [[nodiscard]] bool fill(const Sizes& sizes, Values& values);
+  [[nodiscard]] bool fill(const Sizes& sizes, LeafValues& values);
 
   // Keys that went out, when the leaf is through.
   [[nodiscard]] size_t keys() const { return keys_; }
@@ -49,7 +54,7 @@ class LeafInParts {
  private:
   [[nodiscard]] store::ValueParts& parts_of(const store::Entry& entry);
 
-  Copies& copies_;
+  ReplicaStore& replica_store_;
   PartitionIndex partition_;
   unsigned bits_;
   KeysOfLeaf there_;

@@ -20,8 +20,9 @@ class LogProgress {
       : journal_(journal), partitions_(partitions) {}
 
   // The replica has written in this turn. Partition::on_logged() follows with the same arguments.
-  void note_written(PartitionIndex partition, uint64_t generation, uint64_t count, bool is_mark) {
-    (is_mark ? states_ : changes_)
+  void note_written(PartitionIndex partition, uint64_t generation, uint64_t count,
+                    bool is_state_record) {
+    (is_state_record ? states_ : changes_)
         .fresh.push_back({.partition = partition, .generation = generation, .count = count});
   }
 

@@ -15,18 +15,18 @@
 #include "base/consistency.h"
 #include "base/field_codec.h"
 #include "base/ids.h"
-#include "cluster/data/place.h"
+#include "cluster/data/replica_state.h"
 #include "cluster/member/contract/executor.h"
 
 namespace quoris::data {
 
 // A partition in an epoch.
-struct Where {
+struct PartitionEpoch {
   PartitionIndex partition{0};
   Epoch epoch{0};
 
-  bool operator==(const Where&) const = default;
-  static constexpr FieldList<&Where::partition, &Where::epoch> kFields{};
+  bool operator==(const PartitionEpoch&) const = default;
+  static constexpr FieldList<&PartitionEpoch::partition, &PartitionEpoch::epoch> kFields{};
 };
 
 // --- results of requests (result_table.h) -------------------------------------------------------
@@ -65,9 +65,9 @@ struct ResultSnapshot {
   static constexpr FieldList<&ResultSnapshot::complete_from, &ResultSnapshot::origins> kFields{};
 };
 
-// Comes just before the InLine that ends a resync: the sender's result table at that position.
+// Comes just before the InSync that ends a resync: the sender's result table at that position.
 struct ResyncResults {
-  Where where;
+  PartitionEpoch where;
   uint64_t request = 0;
   ResultSnapshot snapshot;
 
@@ -80,7 +80,7 @@ struct ResyncResults {
 
 // The primary's change number `count`: a batch of mutations (persistence/mutation_codec.h).
 struct Change {
-  Where where;
+  PartitionEpoch where;
   uint64_t count = 0;
   std::string batch;
   std::optional<Results> results = {};
@@ -96,14 +96,14 @@ struct ChangeWithResults : Change {
 
 // The sender has all changes up to `count`, as safe as `appendfsync` wants it.
 struct Acknowledged {
-  Where where;
+  PartitionEpoch where;
   uint64_t count = 0;
 
   static constexpr FieldList<&Acknowledged::where, &Acknowledged::count> kFields{};
 };
 
 // Changes to the receiver were dropped for want of memory.
-struct LostPlace {
+struct ChangesDropped {
   static constexpr FieldList<> kFields{};
 };
 
@@ -111,31 +111,33 @@ struct LostPlace {
 
 // Where the sender's copy stands. `request` is named by all that answers it. `keys`: how many it
 // has.
-struct Standing {
-  Where where;
+struct PositionReport {
+  PartitionEpoch where;
   uint64_t request = 0;
-  Mark mark;
+  ReplicaState state;
   uint64_t keys = 0;
 
-  static constexpr FieldList<&Standing::where, &Standing::request, &Standing::mark, &Standing::keys>
+  static constexpr FieldList<&PositionReport::where, &PositionReport::request,
+                             &PositionReport::state, &PositionReport::keys>
       kFields{};
 };
 
 // The primary asks the holder of the highest place to bring it into line. `of`: that place.
 struct Fetch {
-  Where where;
+  PartitionEpoch where;
   uint64_t request = 0;
-  Place of;
-  Mark mark;  // the primary's own
+  Position of;
+  ReplicaState state;  // the primary's own
   uint64_t keys = 0;
 
-  static constexpr FieldList<&Fetch::where, &Fetch::request, &Fetch::of, &Fetch::mark, &Fetch::keys>
+  static constexpr FieldList<&Fetch::where, &Fetch::request, &Fetch::of, &Fetch::state,
+                             &Fetch::keys>
       kFields{};
 };
 
 // A change of the past, made in epoch `of`.
 struct TailChange {
-  Where where;
+  PartitionEpoch where;
   uint64_t request = 0;
   Epoch of{0};
   uint64_t count = 0;
@@ -148,28 +150,28 @@ struct TailChange {
 
 // The end of the tail, or of a walk: the receiver has what `mark` says. `is_empty`: there is no
 // key, and nothing came before this.
-struct InLine {
-  Where where;
+struct InSync {
+  PartitionEpoch where;
   uint64_t request = 0;
-  Mark mark;
+  ReplicaState state;
   bool is_empty = false;
 
-  static constexpr FieldList<&InLine::where, &InLine::request, &InLine::mark, &InLine::is_empty>
+  static constexpr FieldList<&InSync::where, &InSync::request, &InSync::state, &InSync::is_empty>
       kFields{};
 };
 
 // A stretch of a walk: the hashes of the sender's leaves from `from` on, as they are at `count`.
 // There are 2^bits leaves.
-struct Leaves {
-  Where where;
+struct LeafHashes {
+  PartitionEpoch where;
   uint64_t request = 0;
   uint64_t count = 0;
   uint8_t bits = 0;
   uint32_t from = 0;
   std::vector<uint64_t> hashes;
 
-  static constexpr FieldList<&Leaves::where, &Leaves::request, &Leaves::count, &Leaves::bits,
-                             &Leaves::from, &Leaves::hashes>
+  static constexpr FieldList<&LeafHashes::where, &LeafHashes::request, &LeafHashes::count,
+                             &LeafHashes::bits, &LeafHashes::from, &LeafHashes::hashes>
       kFields{};
 };
 
@@ -182,14 +184,14 @@ struct KeysOfLeaf {
 };
 
 // The answer to a stretch, which ends before `until`: its leaves that differ, in order.
-struct Differing {
-  Where where;
+struct DifferingLeaves {
+  PartitionEpoch where;
   uint64_t request = 0;
   uint32_t until = 0;
   std::vector<KeysOfLeaf> leaves;
 
-  static constexpr FieldList<&Differing::where, &Differing::request, &Differing::until,
-                             &Differing::leaves>
+  static constexpr FieldList<&DifferingLeaves::where, &DifferingLeaves::request,
+                             &DifferingLeaves::until, &DifferingLeaves::leaves>
       kFields{};
 };
 
@@ -197,16 +199,16 @@ struct Differing {
 // are at `count`: which of the keys that it named have to go, then mutations that put what it
 // lacks. The leaf at `until` may begin here as well: which keys have to go in it, and parts of
 // large values.
-struct Values {
-  Where where;
+struct LeafValues {
+  PartitionEpoch where;
   uint64_t request = 0;
   uint64_t count = 0;
   uint32_t until = 0;
   std::vector<uint64_t> removed;
   std::string batch;
 
-  static constexpr FieldList<&Values::where, &Values::request, &Values::count, &Values::until,
-                             &Values::removed, &Values::batch>
+  static constexpr FieldList<&LeafValues::where, &LeafValues::request, &LeafValues::count,
+                             &LeafValues::until, &LeafValues::removed, &LeafValues::batch>
       kFields{};
 };
 
@@ -248,7 +250,7 @@ struct RetryInfo {
 
 // A client's command for the primary of its keys. `content` is the executor's.
 struct Request {
-  Where where;
+  PartitionEpoch where;
   uint64_t id = 0;       // of the sender's
   uint32_t attempt = 0;  // how often it was sent
   Level read = Level::quorum;
@@ -286,17 +288,17 @@ struct Answer {
 };
 
 // Does the receiver know a newer map? For all reads of a turn at once.
-struct Question {
+struct MapCheckRequest {
   uint64_t round = 0;
 
-  static constexpr FieldList<&Question::round> kFields{};
+  static constexpr FieldList<&MapCheckRequest::round> kFields{};
 };
 
-struct Confirmation {
+struct MapCheckReply {
   uint64_t round = 0;
   LogIndex map{0};  // the version that the sender had applied
 
-  static constexpr FieldList<&Confirmation::round, &Confirmation::map> kFields{};
+  static constexpr FieldList<&MapCheckReply::round, &MapCheckReply::map> kFields{};
 };
 
 // --- owed writes ------------------------------------------------------------------------------
@@ -304,14 +306,13 @@ struct Confirmation {
 // What the sender owes of one key, for the key's primary: a batch as take_writes() takes it. It is
 // answered like a request with the number `stamp`, which is the write's version; "1": the key was
 // there.
-struct Offer {
-  Where where;
+struct Hint {
+  PartitionEpoch where;
   uint64_t stamp = 0;
   uint32_t attempt = 0;
   std::string batch;
 
-  static constexpr FieldList<&Offer::where, &Offer::stamp, &Offer::attempt, &Offer::batch>
-      kFields{};
+  static constexpr FieldList<&Hint::where, &Hint::stamp, &Hint::attempt, &Hint::batch> kFields{};
 };
 
 struct KeyVersion {
@@ -322,22 +323,23 @@ struct KeyVersion {
   static constexpr FieldList<&KeyVersion::hash, &KeyVersion::version> kFields{};
 };
 
-// What a copy remembers of removals (removals.h).
-struct Remembered {
+// What a copy remembers of removals (tombstones.h).
+struct TombstoneSet {
   uint64_t all = 0;  // of every key that is not there, up to this version
   std::vector<KeyVersion> keys;
 
-  bool operator==(const Remembered&) const = default;
-  static constexpr FieldList<&Remembered::all, &Remembered::keys> kFields{};
+  bool operator==(const TombstoneSet&) const = default;
+  static constexpr FieldList<&TombstoneSet::all, &TombstoneSet::keys> kFields{};
 };
 
-// Comes just before the InLine that ends a walk.
-struct WalkRemovals {
-  Where where;
+// Comes just before the InSync that ends a walk.
+struct ResyncTombstones {
+  PartitionEpoch where;
   uint64_t request = 0;
-  Remembered removals;
+  TombstoneSet tombstones;
 
-  static constexpr FieldList<&WalkRemovals::where, &WalkRemovals::request, &WalkRemovals::removals>
+  static constexpr FieldList<&ResyncTombstones::where, &ResyncTombstones::request,
+                             &ResyncTombstones::tombstones>
       kFields{};
 };
 
@@ -353,33 +355,34 @@ struct Floor {
 // --- reads while the primary is silent ----------------------------------------------------------
 
 // What does your copy say to a read of one key? `content` is the executor's.
-struct CopyQuestion {
-  Where where;
+struct ReplicaReadRequest {
+  PartitionEpoch where;
   uint64_t id = 0;
   std::string key;
   std::string content;
 
-  static constexpr FieldList<&CopyQuestion::where, &CopyQuestion::id, &CopyQuestion::key,
-                             &CopyQuestion::content>
+  static constexpr FieldList<&ReplicaReadRequest::where, &ReplicaReadRequest::id,
+                             &ReplicaReadRequest::key, &ReplicaReadRequest::content>
       kFields{};
 };
 
 // `version`: the key's; 0: it is not there.
-struct CopyAnswer {
-  Where where;
+struct ReplicaReadReply {
+  PartitionEpoch where;
   uint64_t id = 0;
-  Place place;
+  Position position;
   uint64_t version = 0;
   std::string reply;
 
-  static constexpr FieldList<&CopyAnswer::where, &CopyAnswer::id, &CopyAnswer::place,
-                             &CopyAnswer::version, &CopyAnswer::reply>
+  static constexpr FieldList<&ReplicaReadReply::where, &ReplicaReadReply::id,
+                             &ReplicaReadReply::position, &ReplicaReadReply::version,
+                             &ReplicaReadReply::reply>
       kFields{};
 };
 
 // What the primary's copy holds behind so many changes. Copies in line compare it with theirs.
 struct Digest {
-  Where where;
+  PartitionEpoch where;
   uint64_t count = 0;
   uint64_t digest = 0;
 
@@ -388,10 +391,10 @@ struct Digest {
 
 // The newest version at the sender. Comes with its answers, so that whoever gets one stamps its
 // next write above it.
-struct Newest {
+struct NewestVersion {
   uint64_t version = 0;
 
-  static constexpr FieldList<&Newest::version> kFields{};
+  static constexpr FieldList<&NewestVersion::version> kFields{};
 };
 
 // --- upkeep -------------------------------------------------------------------------------------
@@ -399,53 +402,55 @@ struct Newest {
 // The sender's memory is above its limit. Of what it copies of the receiver's partitions so many
 // bytes are to be evicted; 0: that would not bring it below, so nothing is. Until it says that it
 // is not full any more, these partitions may not grow where nothing can be evicted.
-struct Full {
+struct EvictionRequest {
   uint64_t round = 0;  // the answer names it
   bool is_full = false;
   uint64_t bytes = 0;
 
-  static constexpr FieldList<&Full::round, &Full::is_full, &Full::bytes> kFields{};
+  static constexpr FieldList<&EvictionRequest::round, &EvictionRequest::is_full,
+                             &EvictionRequest::bytes>
+      kFields{};
 };
 
 // All of that is evicted, by changes that came before this. `is_stuck`: no more may go.
-struct Eased {
+struct EvictionReply {
   uint64_t round = 0;
   bool is_stuck = false;
 
-  static constexpr FieldList<&Eased::round, &Eased::is_stuck> kFields{};
+  static constexpr FieldList<&EvictionReply::round, &EvictionReply::is_stuck> kFields{};
 };
 
 // What the primary's leaves from `from` on hold behind so many changes, values included. There are
 // 2^bits leaves. `part`: of large values, which are read in parts. A copy that holds something else
 // says so in the same way.
-struct Contents {
-  Where where;
+struct ScrubHashes {
+  PartitionEpoch where;
   uint64_t count = 0;
   uint8_t bits = 0;
   uint32_t from = 0;
   uint32_t part = 0;
   std::vector<uint64_t> hashes;
 
-  bool operator==(const Contents&) const = default;
-  static constexpr FieldList<&Contents::where, &Contents::count, &Contents::bits, &Contents::from,
-                             &Contents::part, &Contents::hashes>
+  bool operator==(const ScrubHashes&) const = default;
+  static constexpr FieldList<&ScrubHashes::where, &ScrubHashes::count, &ScrubHashes::bits,
+                             &ScrubHashes::from, &ScrubHashes::part, &ScrubHashes::hashes>
       kFields{};
 };
 
 // --- values that clients keep --------------------------------------------------------------------
 
 // The sender has clients that keep values: it wants to hear of each key that the receiver changes.
-struct Following {
+struct InvalidationSubscription {
   bool is_on = false;
 
-  static constexpr FieldList<&Following::is_on> kFields{};
+  static constexpr FieldList<&InvalidationSubscription::is_on> kFields{};
 };
 
-using member::Asker;
-using member::Changed;
 using member::ChangedKey;
+using member::ChangedKeys;
+using member::Requester;
 
-// --- LRU and LFU clocks, cancelled requests ---------------------------------------------------------
+// --- LRU and LFU clocks, cancelled requests ------------------------------------------------------
 // Sent only to nodes that know them (bus::kVersionAfterFirstRelease).
 
 struct KeyUsage {
@@ -473,11 +478,13 @@ struct Cancellation {
   static constexpr FieldList<&Cancellation::partition, &Cancellation::ids> kFields{};
 };
 
-using Item = std::variant<Change, Acknowledged, LostPlace, Standing, Fetch, TailChange, InLine,
-                          Leaves, Differing, Values, Request, Answer, Question, Confirmation, Offer,
-                          WalkRemovals, Floor, CopyQuestion, CopyAnswer, Digest, Newest, Full,
-                          Eased, Contents, Following, Changed, AccessClocks, Cancellation,
-                          ChangeWithResults, ResyncResults, RetryableRequest>;
+using Item =
+    std::variant<Change, Acknowledged, ChangesDropped, PositionReport, Fetch, TailChange, InSync,
+                 LeafHashes, DifferingLeaves, LeafValues, Request, Answer, MapCheckRequest,
+                 MapCheckReply, Hint, ResyncTombstones, Floor, ReplicaReadRequest, ReplicaReadReply,
+                 Digest, NewestVersion, EvictionRequest, EvictionReply, ScrubHashes,
+                 InvalidationSubscription, ChangedKeys, AccessClocks, Cancellation,
+                 ChangeWithResults, ResyncResults, RetryableRequest>;
 
 // The ordinal of a message on the wire.
 template <class Message, size_t kFrom = 0>
@@ -491,7 +498,7 @@ template <class Message, size_t kFrom = 0>
 
 // Encodes a Change as an item without copying its batch first. With `results` it is a
 // ChangeWithResults.
-[[nodiscard]] inline std::string encode_change(const Where& where, uint64_t count,
+[[nodiscard]] inline std::string encode_change(const PartitionEpoch& where, uint64_t count,
                                                std::string_view batch,
                                                const Results* results = nullptr) {
   constexpr size_t kResultsBytes = 48;  // enough for one short reply
@@ -510,7 +517,7 @@ template <class Message, size_t kFrom = 0>
 // --- the frame --------------------------------------------------------------------------------
 
 // What a process has for another in a turn. Parts of items are numbered from 1 on.
-struct Turn {
+struct Frame {
   BootNumber from{0};
   BootNumber to{0};
   LogIndex map{0};            // the sender has applied it; the receiver waits until it has as well
@@ -520,8 +527,8 @@ struct Turn {
   // Not on the wire: the sender speaks bus::kVersionAfterFirstRelease.
   bool is_after_first_release = true;
 
-  static constexpr FieldList<&Turn::from, &Turn::to, &Turn::map, &Turn::acknowledged, &Turn::first,
-                             &Turn::parts>
+  static constexpr FieldList<&Frame::from, &Frame::to, &Frame::map, &Frame::acknowledged,
+                             &Frame::first, &Frame::parts>
       kFields{};
 };
 

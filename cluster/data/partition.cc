@@ -11,8 +11,8 @@
 namespace quoris::data {
 
 bool Partition::is_replica() const {
-  return topology::contains(entry_.replicas, around_.self()) ||
-         topology::contains(entry_.future, around_.self());
+  return topology::contains(entry_.replicas, context_.self()) ||
+         topology::contains(entry_.future, context_.self());
 }
 
 // --- epochs -------------------------------------------------------------------------------------
@@ -23,7 +23,7 @@ void Partition::remember_predecessor(Epoch next) {
   // After a gap it may be anybody.
   const bool has_gap = raw(next) > raw(entry_.epoch) + 1;
   const topology::Primary last = has_gap ? topology::Primary{} : entry_.primary;
-  const uint64_t now_us = around_.now_us();
+  const uint64_t now_us = context_.now_us();
   std::erase_if(predecessors_, [&](const Predecessor& one) {
     return one.primary == last || one.replaced_us + times_.lease_us <= now_us;
   });
@@ -36,16 +36,17 @@ void Partition::enter(const topology::Partition& entry, BootNumber boot) {
   const std::unique_ptr<Leadership> last = std::move(leadership_);
   const bool is_next = raw(entry.epoch) == raw(entry_.epoch) + 1;
   entry_ = entry;
-  is_primary_ = entry.primary.node == around_.self() && entry.primary.boot == boot;
+  is_primary_ = entry.primary.node == context_.self() && entry.primary.boot == boot;
   acknowledged_.reset();
-  copy_.leave_stream(entry.epoch);
-  const bool is_newer = entry.epoch > copy_.synced();
+  replica_.leave_stream(entry.epoch);
+  const bool is_newer = entry.epoch > replica_.synced();
   if (!is_replica() && (is_newer || QUORIS_PLANTED("data: an old entry costs a copy"))) {
-    copy_.drop();
+    replica_.drop();
   }
   if (is_open_) begin(is_next ? last.get() : nullptr);
   if (last == nullptr) return;
-  if (last->contradicted() != nullptr && !is_primary_) copy_.doubt(*last->contradicted());
+  if (last->contradicted() != nullptr && !is_primary_)
+    replica_.note_mismatch(*last->contradicted());
   last->end();
 }
 
@@ -57,12 +58,12 @@ void Partition::open() {
 void Partition::begin(Leadership* last) {
   if (is_primary_) {
     leadership_ =
-        std::make_unique<Leadership>(around_, index_, copy_, entry_, predecessors_until_us());
+        std::make_unique<Leadership>(context_, index_, replica_, entry_, predecessors_until_us());
     if (last != nullptr) leadership_->inherit(*last);
     leadership_->start();
-  } else if (entry_.primary.node != around_.self()) {
+  } else if (entry_.primary.node != context_.self()) {
     // Also from outside of R and N: an earlier primary says that it knows of the epoch.
-    copy_.stand(entry_.primary.node);
+    replica_.report_position(entry_.primary.node);
   }
 }
 
@@ -72,10 +73,10 @@ uint64_t Partition::predecessors_until_us() {
   uint64_t until = 0;
   std::erase_if(predecessors_, [&](const Predecessor& one) {
     const uint64_t ends = one.replaced_us + times_.lease_us;
-    if (ends <= around_.now_us()) return true;
+    if (ends <= context_.now_us()) return true;
     if (one.primary.node != NodeNumber{0}) {
-      if (one.primary.node == around_.self()) return true;
-      const topology::Member* member = around_.map().find(one.primary.node);
+      if (one.primary.node == context_.self()) return true;
+      const topology::Member* member = context_.map().find(one.primary.node);
       const bool is_gone = member == nullptr || member->boot != one.primary.boot ||
                            member->state == topology::MemberState::down;
       if (is_gone) return true;
@@ -87,43 +88,44 @@ uint64_t Partition::predecessors_until_us() {
 }
 
 void Partition::on_restart(NodeNumber node) {
-  copy_.giver().forget(node);
+  replica_.resync_sender().forget(node);
   if (leadership_ != nullptr) leadership_->on_restart(node);
 }
 
-void Partition::on_lost_place(NodeNumber from) {
+void Partition::on_changes_dropped(NodeNumber from) {
   const bool is_behind = is_open_ && leadership_ == nullptr && from == entry_.primary.node;
-  if (is_behind && is_replica()) copy_.lose_place(from);
+  if (is_behind && is_replica()) replica_.on_changes_dropped(from);
 }
 
 // --- a turn -------------------------------------------------------------------------------------
 
 bool Partition::is_at_rest() const {
-  if (copy_.giver().is_giving()) return false;
+  if (replica_.resync_sender().is_sending()) return false;
   if (!is_replica()) return true;
   if (leadership_ != nullptr) return leadership_->is_at_rest();
-  return copy_.is_in_line() && !copy_.is_in_doubt();
+  return replica_.is_in_sync() && !replica_.has_scrub_mismatch();
 }
 
 void Partition::tick() {
   if (!is_open_ || entry_.epoch == Epoch{0}) return;
-  copy_.giver().tick();
+  replica_.resync_sender().tick();
   if (leadership_ != nullptr) {
     leadership_->tick();
-  } else if (is_replica() && entry_.primary.node != around_.self()) {
-    copy_.tick(entry_.primary.node);
+  } else if (is_replica() && entry_.primary.node != context_.self()) {
+    replica_.tick(entry_.primary.node);
   }
 }
 
 size_t Partition::work() {
-  const Copy::Worked worked = copy_.work(entry_.primary.node);
-  if (worked.has_come_into_line) on_in_line();
-  return worked.looks;
+  const Replica::Worked worked = replica_.work(entry_.primary.node);
+  if (worked.has_become_in_sync) on_in_sync();
+  return worked.lookups;
 }
 
-void Partition::on_in_line() {
-  around_.tell(LogTopic::repair, "partition {}: the copy here is in line at change {}, epoch {}",
-               raw(index_), copy_.mark().place.count, raw(entry_.epoch));
+void Partition::on_in_sync() {
+  context_.debug_log(LogTopic::repair,
+                     "partition {}: the copy here is in line at change {}, epoch {}", raw(index_),
+                     replica_.state().position.count, raw(entry_.epoch));
   if (leadership_ != nullptr) leadership_->on_fetched();
   acknowledged_.reset();
 }
@@ -133,27 +135,27 @@ void Partition::end_turn() {
   if (leadership_ != nullptr) leadership_->release();
 }
 
-void Partition::on_logged(uint64_t generation, uint64_t count, bool is_mark) {
-  copy_.on_logged(generation, count, is_mark);
+void Partition::on_logged(uint64_t generation, uint64_t count, bool is_state_record) {
+  replica_.on_logged(generation, count, is_state_record);
   if (Watcher::installed == nullptr) [[likely]] {
     return;
   }
-  if (const std::optional<uint64_t> logged = copy_.acknowledged()) {
-    Watcher::installed->on_logged(index_, around_.self(),
+  if (const std::optional<uint64_t> logged = replica_.acknowledged()) {
+    Watcher::installed->on_logged(index_, context_.self(),
                                   {.synced = entry_.epoch, .count = *logged});
   }
 }
 
 void Partition::acknowledge() {
-  const std::optional<uint64_t> count = copy_.acknowledged();
+  const std::optional<uint64_t> count = replica_.acknowledged();
   if (!count || (acknowledged_ && *count <= *acknowledged_)) return;
   acknowledged_ = count;
-  around_.tell(LogTopic::replication, "partition {}: the log here has all up to change {}",
-               raw(index_), *count);
+  context_.debug_log(LogTopic::replication, "partition {}: the log here has all up to change {}",
+                     raw(index_), *count);
   if (leadership_ != nullptr) {
-    leadership_->on_acknowledged(around_.self(), *count);
+    leadership_->on_acknowledged(context_.self(), *count);
   } else {
-    around_.peers().send(
+    context_.peers().send(
         entry_.primary.node,
         Acknowledged{.where = {.partition = index_, .epoch = entry_.epoch}, .count = *count});
   }
@@ -170,10 +172,10 @@ template <>
 void Partition::on(NodeNumber from, Change& message) {
   if (leadership_ != nullptr || from != entry_.primary.node) return;
   // It resyncs with the next tick, and acknowledges that before it falls behind again.
-  const bool falls_behind = is_slow_move(entry_) && acknowledged_ && copy_.is_in_line() &&
-                            topology::contains(entry_.future, around_.self());
-  if (falls_behind) return copy_.leave_stream(entry_.epoch);
-  copy_.on_change(std::move(message), from);
+  const bool falls_behind = is_slow_move(entry_) && acknowledged_ && replica_.is_in_sync() &&
+                            topology::contains(entry_.future, context_.self());
+  if (falls_behind) return replica_.leave_stream(entry_.epoch);
+  replica_.on_change(std::move(message), from);
 }
 
 template <>
@@ -183,83 +185,84 @@ void Partition::on(NodeNumber from, ChangeWithResults& message) {
 
 template <>
 void Partition::on(NodeNumber /*from*/, ResyncResults& message) {
-  copy_.on_results(std::move(message));
+  replica_.on_results(std::move(message));
 }
 
 template <>
 void Partition::on(NodeNumber from, Acknowledged& message) {
   if (leadership_ == nullptr) return;
-  copy_.giver().note_in_line(from);
+  replica_.resync_sender().note_in_sync(from);
   leadership_->on_acknowledged(from, message.count);
 }
 
 template <>
-void Partition::on(NodeNumber from, Standing& message) {
-  if (leadership_ == nullptr || !is_valid(message.mark)) return;
+void Partition::on(NodeNumber from, PositionReport& message) {
+  if (leadership_ == nullptr || !is_valid(message.state)) return;
   const bool had = !predecessors_.empty();
   std::erase_if(predecessors_, [&](const Predecessor& one) { return one.primary.node == from; });
   if (had && predecessors_until_us() == 0) leadership_->on_predecessors_gone();
-  leadership_->on_standing(from, message);
+  leadership_->on_position_report(from, message);
 }
 
 template <>
 void Partition::on(NodeNumber from, Fetch& message) {
-  if (from != entry_.primary.node || !is_valid(message.mark)) return;
-  const bool has_it = copy_.mark().place == message.of && copy_.mark().state != CopyState::partial;
+  if (from != entry_.primary.node || !is_valid(message.state)) return;
+  const bool has_it = replica_.state().position == message.of &&
+                      replica_.state().completeness != Completeness::partial;
   if (has_it) {
-    copy_.giver().give(from, message.request, message.mark, message.keys);
+    replica_.resync_sender().bring_in_sync(from, message.request, message.state, message.keys);
   } else {
-    copy_.stand(from);
+    replica_.report_position(from);
   }
 }
 
 template <>
 void Partition::on(NodeNumber /*from*/, TailChange& message) {
-  copy_.on_tail(message);
+  replica_.on_tail(message);
 }
 
 template <>
-void Partition::on(NodeNumber from, Leaves& message) {
-  copy_.on_leaves(message, from, entry_.primary.node);
+void Partition::on(NodeNumber from, LeafHashes& message) {
+  replica_.on_leaves(message, from, entry_.primary.node);
 }
 
 template <>
-void Partition::on(NodeNumber from, Differing& message) {
-  copy_.giver().on_differing(from, message);
+void Partition::on(NodeNumber from, DifferingLeaves& message) {
+  replica_.resync_sender().on_differing(from, message);
 }
 
 template <>
-void Partition::on(NodeNumber /*from*/, Values& message) {
-  copy_.on_values(message, entry_.primary.node);
+void Partition::on(NodeNumber /*from*/, LeafValues& message) {
+  replica_.on_values(message, entry_.primary.node);
 }
 
 template <>
-void Partition::on(NodeNumber /*from*/, InLine& message) {
-  if (!is_valid(message.mark)) return;
-  if (copy_.on_in_line(message, entry_.primary.node)) on_in_line();
+void Partition::on(NodeNumber /*from*/, InSync& message) {
+  if (!is_valid(message.state)) return;
+  if (replica_.on_in_sync(message, entry_.primary.node)) on_in_sync();
 }
 
 template <>
-void Partition::on(NodeNumber /*from*/, WalkRemovals& message) {
-  copy_.on_removals(message);
+void Partition::on(NodeNumber /*from*/, ResyncTombstones& message) {
+  replica_.on_tombstones(message);
 }
 
 template <>
 void Partition::on(NodeNumber from, Digest& message) {
-  if (leadership_ == nullptr && from == entry_.primary.node) copy_.on_digest(message, from);
+  if (leadership_ == nullptr && from == entry_.primary.node) replica_.on_digest(message, from);
 }
 
 template <>
-void Partition::on(NodeNumber from, Contents& message) {
+void Partition::on(NodeNumber from, ScrubHashes& message) {
   if (leadership_ != nullptr) {
     leadership_->on_contents(from, message);
   } else if (from == entry_.primary.node) {
-    copy_.on_contents(message, from);
+    replica_.on_contents(message, from);
   }
 }
 
 template <>
-void Partition::on(NodeNumber from, Offer& message) {
+void Partition::on(NodeNumber from, Hint& message) {
   if (leadership_ == nullptr) return;
   const Request hint{.where = message.where,
                      .id = message.stamp,
@@ -269,21 +272,21 @@ void Partition::on(NodeNumber from, Offer& message) {
 }
 
 template <>
-void Partition::on(NodeNumber from, CopyQuestion& message) {
-  const std::optional<uint64_t> safe = copy_.acknowledged();
-  const bool is_in_line = safe || QUORIS_PLANTED("data: a copy out of line answers reads");
-  const bool is_logged = safe.value_or(0) >= copy_.mark().place.count ||
+void Partition::on(NodeNumber from, ReplicaReadRequest& message) {
+  const std::optional<uint64_t> safe = replica_.acknowledged();
+  const bool is_in_sync = safe || QUORIS_PLANTED("data: a copy out of line answers reads");
+  const bool is_logged = safe.value_or(0) >= replica_.state().position.count ||
                          QUORIS_PLANTED("data: a copy answers what its log lacks");
-  if (!is_replica() || !is_in_line || !is_logged) return;
+  if (!is_replica() || !is_in_sync || !is_logged) return;
   // Values may be large, and are asked for again.
-  if (from != around_.self() && !around_.peers().has_room(from)) return;
-  CopyAnswer answer{.where = message.where,
-                    .id = message.id,
-                    .place = copy_.mark().place,
-                    .version = raw(around_.copies().version_of(index_, message.key)),
-                    .reply = {}};
-  if (!around_.executor().read(index_, message.content, answer.reply)) return;
-  around_.answer_for_copy(from, std::move(answer));
+  if (from != context_.self() && !context_.peers().has_room(from)) return;
+  ReplicaReadReply answer{.where = message.where,
+                          .id = message.id,
+                          .position = replica_.state().position,
+                          .version = raw(context_.replica_store().version_of(index_, message.key)),
+                          .reply = {}};
+  if (!context_.executor().read(index_, message.content, answer.reply)) return;
+  context_.answer_replica_read(from, std::move(answer));
 }
 
 bool Partition::is_current(Epoch epoch) const {
@@ -293,7 +296,7 @@ bool Partition::is_current(Epoch epoch) const {
 
 void Partition::on_request(NodeNumber from, const Request& request) {
   if (leadership_ == nullptr || !is_current(request.where.epoch)) {
-    return around_.refuse(from, request);
+    return context_.refuse(from, request);
   }
   leadership_->queue().admit(from, request);
 }
@@ -302,7 +305,7 @@ void Partition::on_item(NodeNumber from, Item& item) {
   std::visit(
       [&]<class Message>(Message& message) {
         constexpr bool kGoesElsewhere =
-            std::is_base_of_v<Request, Message> || std::is_same_v<Message, CopyAnswer>;
+            std::is_base_of_v<Request, Message> || std::is_same_v<Message, ReplicaReadReply>;
         if constexpr (!kGoesElsewhere && requires { message.where; }) {
           if (is_current(message.where.epoch)) on(from, message);
         }

@@ -9,9 +9,9 @@
 #include <memory>
 #include <vector>
 
-#include "cluster/data/copy.h"
+#include "cluster/data/context.h"
 #include "cluster/data/leadership.h"
-#include "cluster/data/surroundings.h"
+#include "cluster/data/replica.h"
 #include "cluster/topology/cluster_map.h"
 
 namespace quoris::data {
@@ -23,12 +23,12 @@ class Partition {
     uint64_t lease_us = 0;  // with the drift of two clocks
   };
 
-  Partition(Surroundings& around, PartitionIndex index, const Times& times)
-      : around_(around), index_(index), times_(times), copy_(around, index) {}
+  Partition(Context& context, PartitionIndex index, const Times& times)
+      : context_(context), index_(index), times_(times), replica_(context, index) {}
 
-  [[nodiscard]] Copy& copy() { return copy_; }
+  [[nodiscard]] Replica& replica() { return replica_; }
 
-  [[nodiscard]] const Copy& copy() const { return copy_; }
+  [[nodiscard]] const Replica& replica() const { return replica_; }
 
   [[nodiscard]] const topology::Partition& entry() const { return entry_; }
 
@@ -75,14 +75,14 @@ class Partition {
   // A batch that a command, expiry or eviction made here. REQUIRES: is_led_here().
   void on_own_change(const Bytes& batch);
   // Of this node's log.
-  void on_logged(uint64_t generation, uint64_t count, bool is_mark);
+  void on_logged(uint64_t generation, uint64_t count, bool is_state_record);
 
   // --- messages ---------------------------------------------------------------------------------
   // It may move from the item.
   void on_item(NodeNumber from, Item& item);
   void on_restart(NodeNumber node);
   // Changes from there were dropped on their way.
-  void on_lost_place(NodeNumber from);
+  void on_changes_dropped(NodeNumber from);
 
  private:
   struct Predecessor {
@@ -97,18 +97,18 @@ class Partition {
   void remember_predecessor(Epoch next);
   [[nodiscard]] uint64_t predecessors_until_us();
   void acknowledge();
-  void on_in_line();
+  void on_in_sync();
 
   template <class Message>
   void on(NodeNumber from, Message& message);
 
-  Surroundings& around_;
+  Context& context_;
   PartitionIndex index_;
   Times times_;
   topology::Partition entry_;
   bool is_primary_ = false;  // by the map, in this life
   bool is_open_ = false;
-  Copy copy_;
+  Replica replica_;
   std::unique_ptr<Leadership> leadership_;
   std::vector<Predecessor> predecessors_;
   std::optional<uint64_t> acknowledged_;  // as the primary was told in this epoch

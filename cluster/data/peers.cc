@@ -57,7 +57,7 @@ void Peers::tell_newest(NodeNumber to) {
   Peer& peer = at(to);
   if (!peer.is_heard) return;
   const uint64_t newest = raw(parts_.store.versions().last());
-  if (std::exchange(peer.told_newest, newest) != newest) send(to, Newest{.version = newest});
+  if (std::exchange(peer.told_newest, newest) != newest) send(to, NewestVersion{.version = newest});
 }
 
 void Peers::flush(LogIndex map) {
@@ -66,10 +66,10 @@ void Peers::flush(LogIndex map) {
   for (auto& [node, peer] : peers_) {
     peer.received_bytes = 0;
     peer.pipe.note_time(now_us);
-    Turn turn{.from = parts_.boot, .to = peer.boot, .map = map, .parts = {}};
-    for (size_t bytes = 0; peer.is_up && peer.pipe.next(turn); bytes += turn.parts.size()) {
-      if (!parts_.network.send(node, turn)) {
-        peer.pipe.take_back(turn);
+    Frame frame{.from = parts_.boot, .to = peer.boot, .map = map, .parts = {}};
+    for (size_t bytes = 0; peer.is_up && peer.pipe.next(frame); bytes += frame.parts.size()) {
+      if (!parts_.network.send(node, frame)) {
+        peer.pipe.take_back(frame);
         break;
       }
       if (bytes < kPeerBytesOfTurn || !peer.pipe.has_more()) continue;
@@ -81,15 +81,15 @@ void Peers::flush(LogIndex map) {
 
 // --- receiving ----------------------------------------------------------------------------------
 
-void Peers::hold(NodeNumber from, Turn turn) {
+void Peers::hold(NodeNumber from, Frame frame) {
   Peer& peer = at(from);
   peer.is_heard = true;
   // Never taken back: a replica that has a result table must get the result of every change.
-  if (turn.is_after_first_release) peer.is_after_first_release = true;
+  if (frame.is_after_first_release) peer.is_after_first_release = true;
   peer.alive_us = parts_.now_us();
   // After a reconnect the peer sends again what is held here.
-  while (!peer.held.empty() && peer.held.back().first >= turn.first) peer.held.pop_back();
-  peer.held.push_back(std::move(turn));
+  while (!peer.held.empty() && peer.held.back().first >= frame.first) peer.held.pop_back();
+  peer.held.push_back(std::move(frame));
 }
 
 void Peers::receive(NodeNumber from, LogIndex map, const OnItem& on_item) {
@@ -100,11 +100,11 @@ void Peers::receive(NodeNumber from, LogIndex map, const OnItem& on_item) {
       has_work_ = true;
       return;
     }
-    const Turn turn = std::move(peer.held.front());
+    const Frame frame = std::move(peer.held.front());
     peer.held.pop_front();
-    peer.received_bytes += turn.parts.size();
+    peer.received_bytes += frame.parts.size();
     const auto take = [&](std::string_view item) { return on_item(from, item); };
-    if (!peer.pipe.receive(turn, take)) peer.is_malformed = true;
+    if (!peer.pipe.receive(frame, take)) peer.is_malformed = true;
   }
 }
 
@@ -167,7 +167,7 @@ size_t Peers::memory() const {
   size_t bytes = 0;
   for (const auto& [node, peer] : peers_) {
     bytes += peer.pipe.memory();
-    for (const Turn& turn : peer.held) bytes += sizeof(Turn) + turn.parts.size();
+    for (const Frame& frame : peer.held) bytes += sizeof(Frame) + frame.parts.size();
   }
   return bytes;
 }

@@ -30,7 +30,7 @@ class Peers {
     bool is_malformed = false;  // one of its frames was
     uint64_t told_newest = 0;   // the newest version that it was told of
     uint64_t alive_us = 0;      // when it last sent a frame, or owed no acknowledgement
-    std::deque<Turn> held;
+    std::deque<Frame> held;
     size_t received_bytes = 0;  // in this turn
   };
 
@@ -70,7 +70,7 @@ class Peers {
 
   // --- receiving --------------------------------------------------------------------------------
   // REQUIRES: the frame is from the peer's current process.
-  void hold(NodeNumber from, Turn turn);
+  void hold(NodeNumber from, Frame frame);
   // Hands on the items of the held frames that need no newer map than `map`.
   void receive(NodeNumber from, LogIndex map, const OnItem& on_item);
   void receive_all(LogIndex map, const OnItem& on_item);

@@ -59,7 +59,7 @@ void Pipe::drop_changes() {
   }
   lost_ += std::exchange(changes_, 0);
   if (!has_dropped) return;
-  add(std::make_shared<const std::string>(encode_fields(Item(LostPlace()))), false);
+  add(std::make_shared<const std::string>(encode_fields(Item(ChangesDropped()))), false);
   lost_at_ = acknowledged_ + parts_.size();
 }
 
@@ -74,29 +74,29 @@ bool Pipe::withdraw(uint64_t position) {
   return position > left_;
 }
 
-bool Pipe::next(Turn& turn) {
+bool Pipe::next(Frame& frame) {
   if (!has_more()) return false;
-  turn.acknowledged = received_;
-  turn.first = acknowledged_ + sent_ + 1;
-  turn.parts.clear();
+  frame.acknowledged = received_;
+  frame.first = acknowledged_ + sent_ + 1;
+  frame.parts.clear();
   while (sent_ < parts_.size()) {
     const Part& part = parts_[sent_];
-    if (!turn.parts.empty() && turn.parts.size() + part.size > kFrameBytes) break;
+    if (!frame.parts.empty() && frame.parts.size() + part.size > kFrameBytes) break;
     const uint64_t flags = (part.is_last ? kLast : 0) | (part.item == nullptr ? kDropped : 0);
-    append_head(turn.parts, part.size, flags);
-    if (part.item != nullptr) turn.parts.append(*part.item, part.begin, part.size);
+    append_head(frame.parts, part.size, flags);
+    if (part.item != nullptr) frame.parts.append(*part.item, part.begin, part.size);
     ++sent_;
   }
   left_before_ = std::exchange(left_, std::max(left_, acknowledged_ + sent_));
-  owes_word_ = false;
+  needs_ack_ = false;
   return true;
 }
 
-void Pipe::take_back(const Turn& turn) {
-  QUORIS_ASSERT(turn.first > acknowledged_);
-  sent_ = std::min(sent_, static_cast<size_t>(turn.first - acknowledged_ - 1));
+void Pipe::take_back(const Frame& frame) {
+  QUORIS_ASSERT(frame.first > acknowledged_);
+  sent_ = std::min(sent_, static_cast<size_t>(frame.first - acknowledged_ - 1));
   left_ = left_before_;
-  owes_word_ = true;
+  needs_ack_ = true;
 }
 
 void Pipe::note_time(uint64_t now_us) {
@@ -118,13 +118,13 @@ void Pipe::on_acknowledged(uint64_t number) {
   while (!ages_.empty() && ages_.front().last <= acknowledged_) ages_.pop_front();
 }
 
-bool Pipe::receive(const Turn& turn, const std::function<bool(std::string_view)>& handle) {
-  QUORIS_PEER_INVARIANT(turn.acknowledged <= acknowledged_ + parts_.size());
-  if (turn.acknowledged > acknowledged_ + parts_.size()) return false;
-  on_acknowledged(turn.acknowledged);
-  const char* at = turn.parts.data();
-  const char* const end = at + turn.parts.size();
-  for (uint64_t number = turn.first; at != end; ++number) {
+bool Pipe::receive(const Frame& frame, const std::function<bool(std::string_view)>& handle) {
+  QUORIS_PEER_INVARIANT(frame.acknowledged <= acknowledged_ + parts_.size());
+  if (frame.acknowledged > acknowledged_ + parts_.size()) return false;
+  on_acknowledged(frame.acknowledged);
+  const char* at = frame.parts.data();
+  const char* const end = at + frame.parts.size();
+  for (uint64_t number = frame.first; at != end; ++number) {
     uint64_t head = 0;
     if (!get_varint(at, end, head)) return false;
     const uint64_t size = head >> kFlagBits;
@@ -132,12 +132,12 @@ bool Pipe::receive(const Turn& turn, const std::function<bool(std::string_view)>
     const std::string_view bytes(at, size);
     at += size;
     if (number <= received_) {
-      owes_word_ = true;  // the last one did not arrive
+      needs_ack_ = true;  // the last one did not arrive
       continue;
     }
     if (number != received_ + 1) return false;
     received_ = number;
-    owes_word_ = true;
+    needs_ack_ = true;
     if ((head & kDropped) != 0) {
       item_.clear();
     } else if (!receive_part(bytes, (head & kLast) != 0, handle)) {
@@ -168,7 +168,7 @@ void Pipe::restart() {
   lost_at_ = 0;
   lost_ = 0;
   received_ = 0;
-  owes_word_ = false;
+  needs_ack_ = false;
   item_.clear();
 }
 

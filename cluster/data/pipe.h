@@ -6,7 +6,7 @@
 // process that ended is dropped with it (restart()).
 //
 // While the other side is away or slow changes of data would fill the memory. At the limit all of
-// them are dropped, and LostPlace tells the receiver, who then asks to be brought into line.
+// them are dropped, and ChangesDropped tells the receiver, who then asks to be brought into line.
 // Requests and answers stay: is_full() tells their senders to refuse.
 //
 // Pure. docs/protocol.md, "Fence" 4.
@@ -55,12 +55,12 @@ class Pipe {
   [[nodiscard]] uint64_t last_sent_before_restart() const { return left_before_restart_; }
 
   // Fills `first`, `parts` and `acknowledged`. False: nothing is to be said.
-  [[nodiscard]] bool next(Turn& turn);
+  [[nodiscard]] bool next(Frame& frame);
 
-  [[nodiscard]] bool has_more() const { return sent_ < parts_.size() || owes_word_; }
+  [[nodiscard]] bool has_more() const { return sent_ < parts_.size() || needs_ack_; }
 
   // next() gave it, and it surely did not go out.
-  void take_back(const Turn& turn);
+  void take_back(const Frame& frame);
 
   // All that is not acknowledged goes once more.
   void resend() { sent_ = 0; }
@@ -91,7 +91,8 @@ class Pipe {
 
   // --- in -------------------------------------------------------------------------------------
   // Hands on each item that was not handled yet. False: the frame makes no sense.
-  [[nodiscard]] bool receive(const Turn& turn, const std::function<bool(std::string_view)>& handle);
+  [[nodiscard]] bool receive(const Frame& frame,
+                             const std::function<bool(std::string_view)>& handle);
 
   // Some parts of a large item have come, and the others are on their way.
   [[nodiscard]] bool has_begun_item() const { return !item_.empty(); }
@@ -144,10 +145,10 @@ class Pipe {
   size_t sent_ = 0;            // so many of them are on their way
   size_t waiting_ = 0;         // their bytes
   size_t changes_ = 0;         // ... of those that may be dropped
-  uint64_t lost_at_ = 0;       // number of the last LostPlace
+  uint64_t lost_at_ = 0;       // number of the last ChangesDropped
   size_t lost_ = 0;            // bytes of changes that it stands for
   uint64_t received_ = 0;      // number of the last part that was handled
-  bool owes_word_ = false;     // the other side does not know of it
+  bool needs_ack_ = false;     // the other side does not know of it
   std::string item_;           // the parts so far of an item that comes in several
 };
 

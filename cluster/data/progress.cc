@@ -18,41 +18,42 @@ constexpr uint64_t kAcknowledgementMaxUs = 1'000'000;
 }  // namespace
 
 void Progress::inherit(const Progress& last) {
-  for (const auto& [node, follower] : last.followers_) followers_[node].known = follower.known;
+  for (const auto& [node, replica_progress] : last.replica_progress_)
+    replica_progress_[node].known = replica_progress.known;
 }
 
 void Progress::begin() {
-  first_ = copy_.mark().place.count;
-  began_us_ = around_.now_us();
+  first_ = replica_.state().position.count;
+  began_us_ = context_.now_us();
 }
 
 void Progress::note_out_of_sync(NodeNumber node, std::optional<uint64_t> count) {
-  followers_[node].is_in_line = false;
-  if (count) followers_[node].known = count;
+  replica_progress_[node].is_in_sync = false;
+  if (count) replica_progress_[node].known = count;
 }
 
 void Progress::note_sent(uint64_t count) {
   std::optional<uint64_t> now_us;
   const auto note = [&](NodeNumber node) {
-    Follower& follower = followers_[node];
-    if (follower.acknowledged < count) return;
-    if (!now_us) now_us = around_.now_us();
-    follower.awaited_since_us = *now_us;
+    ReplicaProgress& replica_progress = replica_progress_[node];
+    if (replica_progress.acknowledged < count) return;
+    if (!now_us) now_us = context_.now_us();
+    replica_progress.awaited_since_us = *now_us;
   };
   std::ranges::for_each(entry_.replicas, note);
   std::ranges::for_each(entry_.future, note);
 }
 
 void Progress::on_acknowledged(NodeNumber from, uint64_t count) {
-  QUORIS_PEER_INVARIANT(count <= copy_.mark().place.count);
-  Follower& follower = followers_[from];
+  QUORIS_PEER_INVARIANT(count <= replica_.state().position.count);
+  ReplicaProgress& replica_progress = replica_progress_[from];
   // The time matters only while more is outstanding; note_sent() sets it otherwise.
-  if (count >= follower.acknowledged && count < copy_.mark().place.count) {
-    follower.awaited_since_us = around_.now_us();
+  if (count >= replica_progress.acknowledged && count < replica_.state().position.count) {
+    replica_progress.awaited_since_us = context_.now_us();
   }
-  follower.acknowledged = std::max(follower.acknowledged, count + 1);
-  follower.known = count;
-  follower.is_in_line = true;
+  replica_progress.acknowledged = std::max(replica_progress.acknowledged, count + 1);
+  replica_progress.known = count;
+  replica_progress.is_in_sync = true;
   count_quorum();
 }
 
@@ -64,8 +65,8 @@ void Progress::count_newcomers() {
 // --- changes ------------------------------------------------------------------------------------
 
 uint64_t Progress::acknowledged_by(NodeNumber node) const {
-  const auto found = followers_.find(node);
-  return found == followers_.end() ? 0 : found->second.acknowledged;
+  const auto found = replica_progress_.find(node);
+  return found == replica_progress_.end() ? 0 : found->second.acknowledged;
 }
 
 uint64_t Progress::held_by_majority(const std::vector<NodeNumber>& nodes) const {
@@ -96,8 +97,8 @@ bool Progress::is_on_all(uint64_t count) const {
 bool Progress::is_confirmed(uint64_t round) const {
   if (QUORIS_PLANTED("data: a read asks nobody for a newer epoch")) return true;
   const auto confirms = [&](NodeNumber node) {
-    return node == around_.self() ||
-           around_.rounds().has_confirmed(node, round, around_.map().version);
+    return node == context_.self() ||
+           context_.rounds().has_confirmed(node, round, context_.map().version);
   };
   return is_majority(entry_.replicas, confirms) &&
          (!newcomers_count_ || is_majority(entry_.future, confirms));
@@ -106,35 +107,36 @@ bool Progress::is_confirmed(uint64_t round) const {
 // --- replicas -----------------------------------------------------------------------------------
 
 std::optional<uint64_t> Progress::lag_of(NodeNumber node) const {
-  const auto found = followers_.find(node);
-  if (found == followers_.end() || !found->second.is_in_line) return std::nullopt;
-  const uint64_t all = copy_.mark().place.count + 1;
+  const auto found = replica_progress_.find(node);
+  if (found == replica_progress_.end() || !found->second.is_in_sync) return std::nullopt;
+  const uint64_t all = replica_.state().position.count + 1;
   return all - std::min(all, found->second.acknowledged);
 }
 
 uint64_t Progress::lacking_at(NodeNumber node) const {
-  const auto found = followers_.find(node);
-  const uint64_t known = found == followers_.end() ? first_ : found->second.known.value_or(first_);
-  const uint64_t count = copy_.mark().place.count;
+  const auto found = replica_progress_.find(node);
+  const uint64_t known =
+      found == replica_progress_.end() ? first_ : found->second.known.value_or(first_);
+  const uint64_t count = replica_.state().position.count;
   return count - std::min(count, known);
 }
 
 bool Progress::are_all_in_sync() const {
-  const auto is_in_sync = [this](NodeNumber node) { return has_in_line(node); };
+  const auto is_in_sync = [this](NodeNumber node) { return has_in_sync(node); };
   return std::ranges::all_of(entry_.replicas, is_in_sync) &&
          std::ranges::all_of(entry_.future, is_in_sync);
 }
 
 // Whether an in-sync replica has stopped acknowledging. A full send queue explains the delay.
 bool Progress::is_stuck(NodeNumber node) const {
-  const Follower& follower = followers_.at(node);
-  return follower.acknowledged <= copy_.mark().place.count &&
-         around_.now_us() > follower.awaited_since_us + kAcknowledgementMaxUs &&
-         (node == around_.self() || around_.peers().has_room(node));
+  const ReplicaProgress& replica_progress = replica_progress_.at(node);
+  return replica_progress.acknowledged <= replica_.state().position.count &&
+         context_.now_us() > replica_progress.awaited_since_us + kAcknowledgementMaxUs &&
+         (node == context_.self() || context_.peers().has_room(node));
 }
 
 bool Progress::is_available(NodeNumber node) const {
-  return has_in_line(node) && (node == around_.self() || around_.peers().is_linked(node)) &&
+  return has_in_sync(node) && (node == context_.self() || context_.peers().is_linked(node)) &&
          !is_stuck(node);
 }
 
@@ -142,7 +144,7 @@ bool Progress::are_available(const std::vector<NodeNumber>& nodes) const {
   return std::ranges::all_of(nodes, [this](NodeNumber node) { return is_available(node); });
 }
 
-bool Progress::has_all_copies() const {
+bool Progress::are_all_replicas_in_sync() const {
   return are_available(entry_.replicas) && are_available(entry_.future);
 }
 
@@ -157,29 +159,32 @@ size_t Progress::spare_replicas() const {
   return available - std::min(available, entry_.replicas.size() / 2 + 1);
 }
 
-std::vector<NodeNumber> Progress::followed_by() const {
+std::vector<NodeNumber> Progress::in_sync_replicas() const {
   std::vector<NodeNumber> nodes;
-  for (const auto& [node, follower] : followers_) {
-    const bool is_other = node != around_.self();
-    if (follower.is_in_line && is_other && around_.peers().is_linked(node)) nodes.push_back(node);
+  for (const auto& [node, replica_progress] : replica_progress_) {
+    const bool is_other = node != context_.self();
+    if (replica_progress.is_in_sync && is_other && context_.peers().is_linked(node))
+      nodes.push_back(node);
   }
   return nodes;
 }
 
 size_t Progress::good_replicas(uint64_t lag_max_us,
-                               const std::map<NodeNumber, Standing>& standings) const {
+                               const std::map<NodeNumber, PositionReport>& position_reports) const {
   const auto is_good = [&](NodeNumber node) {
-    if (node == around_.self()) return false;
+    if (node == context_.self()) return false;
     if (QUORIS_PLANTED("data: a lost replica counts for min-replicas-to-write")) return true;
-    if (!around_.peers().is_linked(node)) return false;
+    if (!context_.peers().is_linked(node)) return false;
     if (const std::optional<uint64_t> lag = lag_of(node)) {
-      return *lag == 0 || around_.now_us() <= followers_.at(node).awaited_since_us + lag_max_us;
+      return *lag == 0 ||
+             context_.now_us() <= replica_progress_.at(node).awaited_since_us + lag_max_us;
     }
     const bool has_fallen_out = acknowledged_by(node) > 0;
-    if (has_fallen_out || around_.now_us() > began_us_ + kRejoinUs) return false;
-    const auto standing = standings.find(node);
-    return standing != standings.end() ? standing->second.mark.is_whole()
-                                       : topology::can_be_primary(around_.map(), node);
+    if (has_fallen_out || context_.now_us() > began_us_ + kRejoinUs) return false;
+    const auto position_report = position_reports.find(node);
+    return position_report != position_reports.end()
+               ? position_report->second.state.is_complete()
+               : topology::can_be_primary(context_.map(), node);
   };
   return static_cast<size_t>(std::ranges::count_if(entry_.replicas, is_good));
 }

@@ -1,7 +1,8 @@
-// Progress: what a primary knows in one epoch about each replica, its own included: whether it is in
-// sync and what it has acknowledged. From that follows what a quorum has.
+// Progress: what a primary knows in one epoch about each replica, its own included: whether it is
+// in sync and what it has acknowledged. From that follows what a quorum has.
 //
-// During a move, a quorum is also a majority of the new replicas, once count_newcomers() was called.
+// During a move, a quorum is also a majority of the new replicas, once count_newcomers() was
+// called.
 // docs/protocol.md, "Replies".
 #pragma once
 
@@ -11,7 +12,7 @@
 #include <optional>
 #include <vector>
 
-#include "cluster/data/copy.h"
+#include "cluster/data/replica.h"
 
 namespace quoris::data {
 
@@ -22,8 +23,8 @@ template <class Predicate>
 
 class Progress {
  public:
-  Progress(Surroundings& around, const Copy& copy, const topology::Partition& entry)
-      : around_(around), copy_(copy), entry_(entry) {}
+  Progress(Context& context, const Replica& replica, const topology::Partition& entry)
+      : context_(context), replica_(replica), entry_(entry) {}
 
   // `last`: the epoch before this one, which this process led too.
   void inherit(const Progress& last);
@@ -60,27 +61,28 @@ class Progress {
   // The same by its last report, also from an earlier epoch that this process led.
   [[nodiscard]] uint64_t lacking_at(NodeNumber node) const;
 
-  [[nodiscard]] bool has_in_line(NodeNumber node) const { return lag_of(node).has_value(); }
+  [[nodiscard]] bool has_in_sync(NodeNumber node) const { return lag_of(node).has_value(); }
 
   // All replicas are in sync, the new ones of a move too.
   [[nodiscard]] bool are_all_in_sync() const;
   // They are also reachable, and none has stopped acknowledging.
-  [[nodiscard]] bool has_all_copies() const;
+  [[nodiscard]] bool are_all_replicas_in_sync() const;
   // The same for those that a write at ALL needs.
   [[nodiscard]] bool can_write_all() const;
   // Counts the replicas beyond a majority that are in sync and reachable.
   [[nodiscard]] size_t spare_replicas() const;
   // Returns the other nodes whose replicas are in sync and reachable.
-  [[nodiscard]] std::vector<NodeNumber> followed_by() const;
+  [[nodiscard]] std::vector<NodeNumber> in_sync_replicas() const;
   // Counts the other replicas for min-replicas-to-write: they are reachable, in sync, and no
-  // acknowledgement is overdue by more than `lag_max_us`. `standings`: Takeover::standings().
-  [[nodiscard]] size_t good_replicas(uint64_t lag_max_us,
-                                     const std::map<NodeNumber, Standing>& standings) const;
+  // acknowledgement is overdue by more than `lag_max_us`. `standings`:
+  // Takeover::position_reports().
+  [[nodiscard]] size_t good_replicas(
+      uint64_t lag_max_us, const std::map<NodeNumber, PositionReport>& position_reports) const;
 
  private:
-  struct Follower {
+  struct ReplicaProgress {
     uint64_t acknowledged = 0;  // one more than the count, so that 0 means nothing in this epoch
-    bool is_in_line = false;
+    bool is_in_sync = false;
     std::optional<uint64_t> known;  // the count that it reported last, in any epoch
     uint64_t awaited_since_us = 0;  // since when its next acknowledgement is outstanding
   };
@@ -92,13 +94,13 @@ class Progress {
   [[nodiscard]] bool is_available(NodeNumber node) const;
   [[nodiscard]] bool are_available(const std::vector<NodeNumber>& nodes) const;
 
-  Surroundings& around_;
-  const Copy& copy_;
+  Context& context_;
+  const Replica& replica_;
   const topology::Partition& entry_;
-  std::map<NodeNumber, Follower> followers_;
+  std::map<NodeNumber, ReplicaProgress> replica_progress_;
   uint64_t first_ = 0;
   uint64_t began_us_ = 0;
-  uint64_t on_quorum_ = 0;  // one more than the count, like Follower::acknowledged
+  uint64_t on_quorum_ = 0;  // one more than the count, like ReplicaProgress::acknowledged
   bool newcomers_count_ = false;
 };
 

@@ -30,13 +30,13 @@ class ReadRounds {
   void await(PartitionIndex partition) { waiting_.add(partition); }
 
   // Ends the turn. Returns the question for all peers, if a read has joined.
-  [[nodiscard]] std::optional<Question> close() {
+  [[nodiscard]] std::optional<MapCheckRequest> close() {
     if (!std::exchange(is_open_, false)) return std::nullopt;
-    return Question{.round = round_};
+    return MapCheckRequest{.round = round_};
   }
 
   // Adds the partitions that may now have replies to release to `woken`.
-  void on_confirmation(NodeNumber from, const Confirmation& confirmation, PartitionSet& woken) {
+  void on_confirmation(NodeNumber from, const MapCheckReply& confirmation, PartitionSet& woken) {
     if (confirmation.round == 0) return;  // that question only asked for a sign of life
     confirmed_[from] = confirmation;
     waiting_.take([&woken](PartitionIndex index) { woken.add(index); });
@@ -52,7 +52,7 @@ class ReadRounds {
 
  private:
   PartitionSet waiting_;
-  std::map<NodeNumber, Confirmation> confirmed_;
+  std::map<NodeNumber, MapCheckReply> confirmed_;
   uint64_t round_ = 0;
   bool is_open_ = false;
 };

@@ -8,7 +8,7 @@
 #include "base/fault_point.h"
 #include "base/field_codec.h"
 #include "base/planted.h"
-#include "cluster/data/shown_keys.h"
+#include "cluster/data/format_keys.h"
 #include "persistence/mutation_codec.h"
 
 namespace quoris::data {
@@ -20,7 +20,7 @@ constexpr size_t kEncodedKept = size_t{64} << 10;
 
 constexpr uint64_t kTicksOfSecond = 40;
 
-Owed::PartitionOf by_slot(uint16_t partitions) {
+HintStore::PartitionOf by_slot(uint16_t partitions) {
   return [partitions](std::string_view key) {
     return topology::partition_of(topology::slot_of(key), partitions);
   };
@@ -29,41 +29,44 @@ Owed::PartitionOf by_slot(uint16_t partitions) {
 }  // namespace
 
 Replicator::Replicator(const Parts& parts, uint16_t partitions)
-    : around_(parts, partitions, partitions_, &offers_),
-      offers_({.around = around_,
-               .store = parts.store,
-               .outbox = parts.outbox,
-               .partitions = partitions,
-               .partition_of = parts.partition_of ? parts.partition_of : by_slot(partitions)}),
-      access_sync_(around_, parts.store, partitions_, partitions),
+    : context_(parts, partitions, partitions_, &hint_delivery_),
+      hint_delivery_(
+          {.context = context_,
+           .store = parts.store,
+           .outbox = parts.outbox,
+           .partitions = partitions,
+           .partition_of = parts.partition_of ? parts.partition_of : by_slot(partitions)}),
+      access_sync_(context_, parts.store, partitions_, partitions),
       on_item_([this](NodeNumber from, std::string_view bytes) { return on_item(from, bytes); }),
-      compare_every_us_(parts.compare_every_us) {
+      anti_entropy_interval_us_(parts.anti_entropy_interval_us) {
   for (uint16_t i = 0; i < partitions; ++i) {
     partitions_.push_back(std::make_unique<Partition>(
-        around_, PartitionIndex{i}, Partition::Times{.lease_us = parts.lease_us}));
+        context_, PartitionIndex{i}, Partition::Times{.lease_us = parts.lease_us}));
   }
   parts.outbox.add_listener(*this);
 }
 
-void Replicator::restore(const std::vector<Mark>& marks, bool is_shortened, bool is_forgotten) {
+void Replicator::restore(const std::vector<ReplicaState>& replica_states, bool is_truncated,
+                         bool is_forgotten) {
   for (uint16_t i = 0; i < count(); ++i) {
-    Copy& copy = partitions_[i]->copy();
+    Replica& replica = partitions_[i]->replica();
     if (is_forgotten) {
-      copy.forget();
+      replica.forget();
     } else {
-      copy.restore(i < marks.size() ? marks[i] : Mark(), is_shortened);
+      replica.restore(i < replica_states.size() ? replica_states[i] : ReplicaState(), is_truncated);
     }
   }
 }
 
-void Replicator::log_marks() {
-  Copies& copies = around_.copies();
-  copies.begin();
+void Replicator::log_replica_states() {
+  ReplicaStore& replica_store = context_.replica_store();
+  replica_store.begin();
   for (uint16_t i = 0; i < count(); ++i) {
-    copies.keep(PartitionIndex{i}, partitions_[i]->copy().mark(), around_.now_ms());
+    replica_store.keep(PartitionIndex{i}, partitions_[i]->replica().state(), context_.now_ms());
   }
-  offers_.removals().keep_all(around_.parts().outbox, around_.parts().store.versions().last());
-  copies.end();
+  hint_delivery_.tombstones().keep_all(context_.parts().outbox,
+                                       context_.parts().store.versions().last());
+  replica_store.end();
 }
 
 // --- clients ------------------------------------------------------------------------------------
@@ -74,10 +77,10 @@ std::optional<LocalRun> Replicator::begin_run(PartitionIndex partition, uint64_t
   const Coordinator::Order order =
       coordinator_.order_of(partition, connection, at(partition).entry().epoch);
   if (order == Coordinator::Order::blocked) return std::nullopt;
-  if (around_.is_blocked(partition, is_read ? read : write)) return std::nullopt;
-  around_.scheduler().note_command();
+  if (context_.is_blocked(partition, is_read ? read : write)) return std::nullopt;
+  context_.scheduler().note_command();
   access_sync_.note_used(partition);
-  return LocalRun{.before = at(partition).copy().mark().place.count,
+  return LocalRun{.before = at(partition).replica().state().position.count,
                   .read = read,
                   .write = write,
                   .is_read = is_read,
@@ -86,7 +89,7 @@ std::optional<LocalRun> Replicator::begin_run(PartitionIndex partition, uint64_t
 
 void Replicator::settle_later(Command command, const LocalRun& run, Ended ended) {
   Partition& partition = at(command.partition);
-  const uint64_t after = partition.copy().mark().place.count;
+  const uint64_t after = partition.replica().state().position.count;
   const InPlaceRun in_place{.epoch = partition.entry().epoch,
                             .first = run.before + 1,
                             .last = std::max(after, run.before + 1)};
@@ -97,14 +100,14 @@ void Replicator::settle_later(Command command, const LocalRun& run, Ended ended)
 // --- the cluster --------------------------------------------------------------------------------
 
 void Replicator::forget_process(NodeNumber node) {
-  around_.rounds().on_restart(node);
+  context_.rounds().on_restart(node);
   admission_.drop_requests_of(node);
-  relief_.on_restart(node);
-  kept_values_.on_restart(node);
+  remote_eviction_.on_restart(node);
+  invalidations_.on_restart(node);
 }
 
 void Replicator::note_boot(NodeNumber node, BootNumber boot) {
-  if (!around_.peers().note_boot(node, boot)) return;
+  if (!context_.peers().note_boot(node, boot)) return;
   forget_process(node);
   access_sync_.on_restart(node);
   for (const auto& partition : partitions_) partition->on_restart(node);
@@ -112,20 +115,20 @@ void Replicator::note_boot(NodeNumber node, BootNumber boot) {
 }
 
 void Replicator::on_map(const topology::ClusterMap& map) {
-  if (map.version <= around_.map().version) return;
-  for (const topology::Member& member : around_.map().members) {
+  if (map.version <= context_.map().version) return;
+  for (const topology::Member& member : context_.map().members) {
     if (map.find(member.number) != nullptr) continue;
-    around_.peers().remove(member.number);
-    around_.scheduler().forget(member.number);
+    context_.peers().remove(member.number);
+    context_.scheduler().forget(member.number);
     forget_process(member.number);
   }
-  around_.set_map(map);
-  around_.refresh_lease();
+  context_.set_map(map);
+  context_.refresh_lease();
   if (QUORIS_PLANTED("data: a start waits for no lease")) open();
   // This comes first, because note_boot() sends lost requests again, in the new epoch.
-  if (!QUORIS_PLANTED("data: a repeated read overtakes a hint")) offers_.look_again();
+  if (!QUORIS_PLANTED("data: a repeated read overtakes a hint")) hint_delivery_.look_again();
   for (const topology::Member& member : map.members) {
-    if (member.number != around_.self()) note_boot(member.number, member.boot);
+    if (member.number != context_.self()) note_boot(member.number, member.boot);
   }
   enter_epochs();
   look_again();
@@ -133,7 +136,7 @@ void Replicator::on_map(const topology::ClusterMap& map) {
 }
 
 void Replicator::enter_epochs() {
-  const std::vector<topology::Partition>& entries = around_.map().partitions;
+  const std::vector<topology::Partition>& entries = context_.map().partitions;
   const auto known = static_cast<uint16_t>(std::min(partitions_.size(), entries.size()));
   bool has_same_primaries = true;
   for (uint16_t i = 0; i < known; ++i) {
@@ -142,34 +145,34 @@ void Replicator::enter_epochs() {
     if (entry.epoch == before.epoch) continue;
     has_same_primaries = has_same_primaries && entry.primary == before.primary &&
                          raw(entry.epoch) == raw(before.epoch) + 1;
-    partitions_[i]->enter(entry, around_.parts().boot);
-    around_.touched().add(PartitionIndex{i});
+    partitions_[i]->enter(entry, context_.parts().boot);
+    context_.touched().add(PartitionIndex{i});
   }
   admission_.refuse_outdated();
   // An old primary may have changed keys without sending invalidations.
-  if (!has_same_primaries) kept_values_.lose_track();
+  if (!has_same_primaries) invalidations_.lose_track();
 }
 
 void Replicator::look_again() {
   // Hints go first, because requests may depend on them.
-  offers_.look_again();
+  hint_delivery_.look_again();
   coordinator_.look_again();
 }
 
 void Replicator::open() {
-  around_.refresh_lease();
-  if (around_.is_open()) return;
-  around_.open();
+  context_.refresh_lease();
+  if (context_.is_open()) return;
+  context_.open();
   for (uint16_t i = 0; i < count(); ++i) {
     partitions_[i]->open();
-    around_.touched().add(PartitionIndex{i});
+    context_.touched().add(PartitionIndex{i});
   }
   receive_all();
   look_again();
 }
 
 void Replicator::on_link(NodeNumber member, bool is_up) {
-  Peers::Peer& peer = around_.peers().at(member);
+  Peers::Peer& peer = context_.peers().at(member);
   const bool was_up = std::exchange(peer.is_up, is_up);
   if (is_up) {
     peer.pipe.resend();
@@ -178,8 +181,8 @@ void Replicator::on_link(NodeNumber member, bool is_up) {
   const auto is_led_there = [member](const topology::Partition& entry) {
     return entry.primary.node == member;
   };
-  if (was_up && std::ranges::any_of(around_.map().partitions, is_led_there)) {
-    kept_values_.lose_track();
+  if (was_up && std::ranges::any_of(context_.map().partitions, is_led_there)) {
+    invalidations_.lose_track();
   }
 }
 
@@ -191,32 +194,32 @@ void Replicator::hand_over(PartitionIndex partition, NodeNumber to) {
 
 std::vector<NodeNumber> Replicator::successors(PartitionIndex partition) const {
   if (!at(partition).is_led_here()) return {};
-  return at(partition).leadership().progress().followed_by();
+  return at(partition).leadership().progress().in_sync_replicas();
 }
 
 void Replicator::on_withdrawn(NodeNumber from, const Withdrawal& withdrawal) {
-  if (withdrawal.coordinator != around_.parts().boot) return;
+  if (withdrawal.coordinator != context_.parts().boot) return;
   coordinator_.on_withdrawn({.node = from, .boot = withdrawal.primary}, withdrawal);
 }
 
 // --- messages -----------------------------------------------------------------------------------
 
-bool Replicator::on_turn(NodeNumber from, Turn turn) {
-  const topology::ClusterMap& map = around_.map();
+bool Replicator::on_frame(NodeNumber from, Frame frame) {
+  const topology::ClusterMap& map = context_.map();
   // The pipe to a removed member is gone, and its last frames may still arrive.
   if (from < map.next_number && map.find(from) == nullptr) return true;
-  note_boot(from, turn.from);
-  const bool is_for_this = turn.to == around_.parts().boot ||
+  note_boot(from, frame.from);
+  const bool is_for_this = frame.to == context_.parts().boot ||
                            QUORIS_PLANTED("data: frames to an earlier process are handled");
-  Peers& peers = around_.peers();
-  if (turn.from != peers.at(from).boot || !is_for_this) return true;
-  peers.hold(from, std::move(turn));
-  if (around_.is_open()) peers.receive(from, map.version, on_item_);
+  Peers& peers = context_.peers();
+  if (frame.from != peers.at(from).boot || !is_for_this) return true;
+  peers.hold(from, std::move(frame));
+  if (context_.is_open()) peers.receive(from, map.version, on_item_);
   return !std::exchange(peers.at(from).is_malformed, false);
 }
 
 void Replicator::receive_all() {
-  if (around_.is_open()) around_.peers().receive_all(around_.map().version, on_item_);
+  if (context_.is_open()) context_.peers().receive_all(context_.map().version, on_item_);
 }
 
 template <class Message>
@@ -225,40 +228,41 @@ bool Replicator::on(NodeNumber from, Message& message, Item& item) {
     return on_request(from, std::move(message));
   } else if constexpr (std::is_same_v<Message, Answer>) {
     if (!is_valid(message.outcome)) return false;
-    around_.mailbox().answers.push_back(std::move(message));
-  } else if constexpr (std::is_same_v<Message, CopyAnswer>) {
-    around_.mailbox().copy_answers.emplace_back(from, std::move(message));
+    context_.mailbox().answers.push_back(std::move(message));
+  } else if constexpr (std::is_same_v<Message, ReplicaReadReply>) {
+    context_.mailbox().replica_read_replies.emplace_back(from, std::move(message));
   } else if constexpr (std::is_same_v<Message, Cancellation>) {
     if (raw(message.partition) >= count() || !std::ranges::is_sorted(message.ids)) return false;
     admission_.cancel(from, message);
-  } else if constexpr (std::is_same_v<Message, Question>) {
-    around_.peers().send(from, Confirmation{.round = message.round, .map = around_.map().version});
-  } else if constexpr (std::is_same_v<Message, Confirmation>) {
-    around_.rounds().on_confirmation(from, message, around_.touched());
-  } else if constexpr (std::is_same_v<Message, Newest>) {
+  } else if constexpr (std::is_same_v<Message, MapCheckRequest>) {
+    context_.peers().send(from,
+                          MapCheckReply{.round = message.round, .map = context_.map().version});
+  } else if constexpr (std::is_same_v<Message, MapCheckReply>) {
+    context_.rounds().on_confirmation(from, message, context_.touched());
+  } else if constexpr (std::is_same_v<Message, NewestVersion>) {
     if (message.version > raw(kVersionMax)) return false;
     if (QUORIS_PLANTED("data: a clock doesn't pass what it hears")) return true;
-    around_.parts().store.versions().observe(store::Version{message.version});
+    context_.parts().store.versions().observe(store::Version{message.version});
   } else if constexpr (std::is_same_v<Message, Floor>) {
-    offers_.on_floor(from, message);
-  } else if constexpr (std::is_same_v<Message, Full>) {
-    relief_.on_full(from, message);
-  } else if constexpr (std::is_same_v<Message, Eased>) {
-    relief_.on_eased(from, message);
-  } else if constexpr (std::is_same_v<Message, Following>) {
-    kept_values_.on_following(from, message);
-  } else if constexpr (std::is_same_v<Message, Changed>) {
-    around_.executor().on_changed(message);
+    hint_delivery_.on_floor(from, message);
+  } else if constexpr (std::is_same_v<Message, EvictionRequest>) {
+    remote_eviction_.on_eviction_request(from, message);
+  } else if constexpr (std::is_same_v<Message, EvictionReply>) {
+    remote_eviction_.on_eviction_reply(from, message);
+  } else if constexpr (std::is_same_v<Message, InvalidationSubscription>) {
+    invalidations_.on_subscription(from, message);
+  } else if constexpr (std::is_same_v<Message, ChangedKeys>) {
+    context_.executor().on_changed(message);
   } else if constexpr (std::is_same_v<Message, AccessClocks>) {
     return access_sync_.on_clocks(message);
-  } else if constexpr (std::is_same_v<Message, LostPlace>) {
+  } else if constexpr (std::is_same_v<Message, ChangesDropped>) {
     if (QUORIS_PLANTED("data: a lost place is not noticed")) return true;
-    for (const auto& partition : partitions_) partition->on_lost_place(from);
+    for (const auto& partition : partitions_) partition->on_changes_dropped(from);
   } else {
     const PartitionIndex partition = message.where.partition;
     if (raw(partition) >= count()) return false;
     at(partition).on_item(from, item);
-    around_.touched().add(partition);
+    context_.touched().add(partition);
   }
   return true;
 }
@@ -273,13 +277,13 @@ bool Replicator::on_item(NodeNumber from, std::string_view bytes) {
 bool Replicator::on_request(NodeNumber from, Request&& request) {
   if (raw(request.where.partition) >= count()) return false;
   if (!is_valid(request.read) || !is_valid(request.write)) return false;
-  if (around_.peers().at(from).pipe.is_refusing() &&
+  if (context_.peers().at(from).pipe.is_refusing() &&
       !QUORIS_PLANTED("data: a withdrawn request runs")) {
     QUORIS_REACHED("data: a withdrawn request is refused");
-    around_.refuse(from, request);
+    context_.refuse(from, request);
     return true;
   }
-  around_.scheduler().note_command();
+  context_.scheduler().note_command();
   admit(from, std::move(request));
   return true;
 }
@@ -292,8 +296,8 @@ void Replicator::admit(NodeNumber from, Request&& request) {
 // --- changes that are made here -----------------------------------------------------------------
 
 void Replicator::on_batch(std::span<const store::Mutation> batch) {
-  offers_.on_batch(batch);
-  if (around_.copies().is_writing()) return;
+  hint_delivery_.on_batch(batch);
+  if (context_.replica_store().is_writing()) return;
   const DbIndex first = batch.front().db;
   if (std::ranges::all_of(batch, [first](const auto& one) { return one.db == first; })) {
     return on_own_change(first, batch);
@@ -306,7 +310,7 @@ void Replicator::on_batch(std::span<const store::Mutation> batch) {
 
 void Replicator::on_own_change(DbIndex db, std::span<const store::Mutation> batch) {
   if (raw(db) >= count()) return;  // a hidden database
-  kept_values_.note(batch);
+  invalidations_.note(batch);
   const size_t size_max = persistence::MutationEncoder::size_max(batch);
   if (encoded_.size() < size_max) encoded_.resize(size_max);
   persistence::MutationEncoder encoder;
@@ -314,117 +318,117 @@ void Replicator::on_own_change(DbIndex db, std::span<const store::Mutation> batc
   const std::string_view bytes(encoded_.data(), static_cast<size_t>(end - encoded_.data()));
   const PartitionIndex partition{raw(db)};
   at(partition).on_own_change(std::make_shared<const std::string>(bytes));
-  if (around_.tells(LogTopic::replication)) {
-    around_.tell(LogTopic::replication,
-                 "partition {}: change {} was made, {} bytes in epoch {}: {}", raw(db),
-                 at(partition).copy().mark().place.count, bytes.size(),
-                 raw(at(partition).entry().epoch), shown_keys(batch));
+  if (context_.is_debug_logged(LogTopic::replication)) {
+    context_.debug_log(LogTopic::replication,
+                       "partition {}: change {} was made, {} bytes in epoch {}: {}", raw(db),
+                       at(partition).replica().state().position.count, bytes.size(),
+                       raw(at(partition).entry().epoch), format_keys(batch));
   }
   if (encoded_.size() > kEncodedKept) encoded_ = std::string();
-  around_.touched().add(partition);
+  context_.touched().add(partition);
 }
 
 // --- the turn -----------------------------------------------------------------------------------
 
 void Replicator::tick() {
-  around_.busy().tick();
-  around_.refresh_lease();
-  around_.scheduler().tick();
+  context_.busy().tick();
+  context_.refresh_lease();
+  context_.scheduler().tick();
   const bool is_new_second = ++ticks_ % kTicksOfSecond == 0;
   awaiting_ = 0;
   for (uint16_t i = 0; i < count(); ++i) {
-    if (is_new_second) partitions_[i]->copy().results().age();
+    if (is_new_second) partitions_[i]->replica().results().age();
     if (partitions_[i]->is_at_rest()) continue;
-    awaiting_ += partitions_[i]->copy().awaiting();
+    awaiting_ += partitions_[i]->replica().awaiting();
     partitions_[i]->tick();
-    around_.touched().add(PartitionIndex{i});
+    context_.touched().add(PartitionIndex{i});
   }
-  around_.peers().tick();
-  offers_.tick();
+  context_.peers().tick();
+  hint_delivery_.tick();
   coordinator_.tick();
   access_sync_.tick();
-  compare_next();
-  if (!is_comparing_paused_) review_.go_on(compare_every_us_);
+  run_next_anti_entropy();
+  if (!is_anti_entropy_paused_) scrub_.go_on(anti_entropy_interval_us_);
 }
 
 // Partitions take turns, so that each is compared once per interval.
-void Replicator::compare_next() {
-  const uint64_t now_us = around_.now_us();
-  if (compare_every_us_ == 0 || is_comparing_paused_ || compared_us_ == 0) {
-    compared_us_ = now_us;
+void Replicator::run_next_anti_entropy() {
+  const uint64_t now_us = context_.now_us();
+  if (anti_entropy_interval_us_ == 0 || is_anti_entropy_paused_ || last_anti_entropy_us_ == 0) {
+    last_anti_entropy_us_ = now_us;
     return;
   }
-  const uint64_t step_us = std::max<uint64_t>(compare_every_us_ / count(), 1);
-  const uint64_t due = std::min<uint64_t>((now_us - compared_us_) / step_us, count());
+  const uint64_t step_us = std::max<uint64_t>(anti_entropy_interval_us_ / count(), 1);
+  const uint64_t due = std::min<uint64_t>((now_us - last_anti_entropy_us_) / step_us, count());
   if (due == 0) return;
-  compared_us_ = now_us;
+  last_anti_entropy_us_ = now_us;
   for (uint64_t i = 0; i < due; ++i) {
-    compare_copies(PartitionIndex{next_compared_});
-    next_compared_ = static_cast<uint16_t>((next_compared_ + 1U) % count());
+    start_anti_entropy(PartitionIndex{next_anti_entropy_});
+    next_anti_entropy_ = static_cast<uint16_t>((next_anti_entropy_ + 1U) % count());
   }
 }
 
 bool Replicator::wants_turn() const {
-  return around_.peers().has_work() || around_.scheduler().has_work() ||
-         !around_.mailbox().empty() || admission_.can_serve_deferred();
+  return context_.peers().has_work() || context_.scheduler().has_work() ||
+         !context_.mailbox().empty() || admission_.can_serve_deferred();
 }
 
 void Replicator::run() {
-  around_.refresh_lease();
-  around_.peers().begin_turn();
+  context_.refresh_lease();
+  context_.peers().begin_turn();
   receive_all();
-  Mailbox& mailbox = around_.mailbox();
+  Mailbox& mailbox = context_.mailbox();
   while (!mailbox.requests.empty()) {
     auto own = std::move(mailbox.requests.front());
     mailbox.requests.pop_front();
     const auto handle = [&]<class Message>(Message& message) {
       if constexpr (std::is_same_v<Message, Request>) {
-        admit(around_.self(), std::move(message));
+        admit(context_.self(), std::move(message));
       } else {
-        if (std::is_same_v<Message, Offer>) --mailbox.offers;
+        if (std::is_same_v<Message, Hint>) --mailbox.hint_delivery;
         const PartitionIndex partition = message.where.partition;
         Item item(std::move(message));
-        at(partition).on_item(around_.self(), item);
-        around_.touched().add(partition);
+        at(partition).on_item(context_.self(), item);
+        context_.touched().add(partition);
       }
     };
     std::visit(handle, own);
   }
   admission_.serve_deferred();
-  around_.scheduler().run(around_.touched());
+  context_.scheduler().run(context_.touched());
 }
 
 void Replicator::on_turn_end() {
-  around_.refresh_lease();
-  Journal& journal = around_.parts().journal;
-  if (offers_.take_log(journal.appended(), journal.synced())) journal.request_sync();
-  around_.log_progress().end_turn(around_.touched());
-  around_.touched().take([this](PartitionIndex index) { at(index).end_turn(); });
-  around_.scheduler().begin_queued();
-  Mailbox& mailbox = around_.mailbox();
+  context_.refresh_lease();
+  Journal& journal = context_.parts().journal;
+  if (hint_delivery_.take_log(journal.appended(), journal.synced())) journal.request_sync();
+  context_.log_progress().end_turn(context_.touched());
+  context_.touched().take([this](PartitionIndex index) { at(index).end_turn(); });
+  context_.scheduler().begin_queued();
+  Mailbox& mailbox = context_.mailbox();
   // Answers that these cause wait for the next turn.
   for (size_t left = mailbox.answers.size(); left > 0 && !mailbox.answers.empty(); --left) {
     Answer answer = std::move(mailbox.answers.front());
     mailbox.answers.pop_front();
-    if (answer.id >= Offers::kStampsFrom) {
-      offers_.on_answer(answer);
+    if (answer.id >= HintDelivery::kStampsFrom) {
+      hint_delivery_.on_answer(answer);
     } else {
       coordinator_.on_answer(std::move(answer));
     }
   }
-  while (!mailbox.copy_answers.empty()) {
-    auto [from, answer] = std::move(mailbox.copy_answers.front());
-    mailbox.copy_answers.pop_front();
-    coordinator_.on_copy_answer(from, std::move(answer));
+  while (!mailbox.replica_read_replies.empty()) {
+    auto [from, answer] = std::move(mailbox.replica_read_replies.front());
+    mailbox.replica_read_replies.pop_front();
+    coordinator_.on_replica_read_reply(from, std::move(answer));
   }
-  kept_values_.end_turn();
-  Peers& peers = around_.peers();
-  if (const std::optional<Question> question = around_.rounds().close()) {
-    for (const topology::Member& member : around_.map().members) {
+  invalidations_.end_turn();
+  Peers& peers = context_.peers();
+  if (const std::optional<MapCheckRequest> question = context_.rounds().close()) {
+    for (const topology::Member& member : context_.map().members) {
       if (peers.is_linked(member.number)) peers.send(member.number, *question);
     }
   }
-  if (around_.is_open()) peers.flush(around_.map().version);
+  if (context_.is_open()) peers.flush(context_.map().version);
 }
 
 }  // namespace quoris::data

@@ -18,16 +18,16 @@
 
 #include "cluster/data/access_sync.h"
 #include "cluster/data/forwarder.h"
-#include "cluster/data/offers.h"
+#include "cluster/data/hint_delivery.h"
 #include "cluster/data/partition.h"
-#include "cluster/data/relief.h"
-#include "cluster/data/review.h"
+#include "cluster/data/remote_eviction.h"
+#include "cluster/data/scrub.h"
 #include "store/outbox.h"
 
 namespace quoris::data {
 
-using member::Followers;
-using member::Walks;
+using member::PeerProgress;
+using member::ResyncCounts;
 
 class Replicator final : public store::BatchListener {
  public:
@@ -39,13 +39,14 @@ class Replicator final : public store::BatchListener {
 
   Replicator(const Parts& parts, uint16_t partitions);
 
-  // Restores the replicas that the store holds, from the states that Recount has read. Call it
-  // before the first map. `is_shortened`: the end of the log may be lost. `is_forgotten`: there was
-  // data, and nothing is known about it.
-  void restore(const std::vector<Mark>& marks, bool is_shortened, bool is_forgotten);
+  // Restores the replicas that the store holds, from the states that ReplicaStateScanner has read.
+  // Call it before the first map. `is_truncated`: the end of the log may be lost. `is_forgotten`:
+  // there was data, and nothing is known about it.
+  void restore(const std::vector<ReplicaState>& replica_states, bool is_truncated,
+               bool is_forgotten);
   // Logs the state of every replica again, for a reader who starts at this point of the log.
   // REQUIRES: no batch of the outbox is open.
-  void log_marks();
+  void log_replica_states();
 
   // --- the cluster ------------------------------------------------------------------------------
   void on_map(const topology::ClusterMap& map);
@@ -53,7 +54,7 @@ class Replicator final : public store::BatchListener {
   void open();
   void on_link(NodeNumber member, bool is_up);
   // Returns false if the frame is malformed.
-  [[nodiscard]] bool on_turn(NodeNumber from, Turn turn);
+  [[nodiscard]] bool on_frame(NodeNumber from, Frame frame);
   // Makes another node the primary. Parts::report_drained follows if nothing prevents that.
   void hand_over(PartitionIndex partition, NodeNumber to);
   // Returns the other nodes that could take over at once; none if the partition isn't led here.
@@ -61,7 +62,7 @@ class Replicator final : public store::BatchListener {
 
   // As BusyWatch::grant().
   [[nodiscard]] std::optional<Withdrawal> grant_withdrawal(NodeNumber from, Withdrawal withdrawal) {
-    return around_.busy().grant(from, withdrawal);
+    return context_.busy().grant(from, withdrawal);
   }
 
   void on_withdrawn(NodeNumber from, const Withdrawal& withdrawal);
@@ -83,32 +84,32 @@ class Replicator final : public store::BatchListener {
   [[nodiscard]] Coordinator& coordinator() { return coordinator_; }
 
   [[nodiscard]] bool is_silent(PartitionIndex partition) const {
-    return around_.is_silent(partition, kPrimarySilentUs);
+    return context_.is_silent(partition, kPrimarySilentUs);
   }
 
   // --- the other parts --------------------------------------------------------------------------
   [[nodiscard]] const Partition& partition(PartitionIndex index) const { return at(index); }
 
-  [[nodiscard]] const Peers& peers() const { return around_.peers(); }
+  [[nodiscard]] const Peers& peers() const { return context_.peers(); }
 
-  [[nodiscard]] Offers& offers() { return offers_; }
+  [[nodiscard]] HintDelivery& hint_delivery() { return hint_delivery_; }
 
-  [[nodiscard]] Relief& relief() { return relief_; }
+  [[nodiscard]] RemoteEviction& remote_eviction() { return remote_eviction_; }
 
-  [[nodiscard]] KeptValues& kept_values() { return kept_values_; }
+  [[nodiscard]] Invalidations& invalidations() { return invalidations_; }
 
   // --- anti-entropy -----------------------------------------------------------------------------
-  // As Leadership::compare_copies(). Returns 0 if the partition isn't led here.
-  size_t compare_copies(PartitionIndex partition) {
-    return at(partition).is_led_here() ? at(partition).leadership().compare_copies() : 0;
+  // As Leadership::start_anti_entropy(). Returns 0 if the partition isn't led here.
+  size_t start_anti_entropy(PartitionIndex partition) {
+    return at(partition).is_led_here() ? at(partition).leadership().start_anti_entropy() : 0;
   }
 
-  // Sets Parts::compare_every_us.
-  void compare_every(uint64_t us) { compare_every_us_ = us; }
+  // Sets Parts::anti_entropy_interval_us.
+  void set_anti_entropy_interval(uint64_t us) { anti_entropy_interval_us_ = us; }
 
-  void pause_comparing(bool is_paused) { is_comparing_paused_ = is_paused; }
+  void pause_anti_entropy(bool is_paused) { is_anti_entropy_paused_ = is_paused; }
 
-  [[nodiscard]] bool is_comparing_paused() const { return is_comparing_paused_; }
+  [[nodiscard]] bool is_anti_entropy_paused() const { return is_anti_entropy_paused_; }
 
   // As Leadership::outvoted_by().
   [[nodiscard]] std::optional<NodeNumber> outvoted_by(PartitionIndex partition) const {
@@ -116,10 +117,10 @@ class Replicator final : public store::BatchListener {
   }
 
   // --- limits -----------------------------------------------------------------------------------
-  void set_buffer_limit(size_t bytes) { around_.set_buffer_limit(bytes); }
+  void set_buffer_limit(size_t bytes) { context_.set_buffer_limit(bytes); }
 
   // Sets the size of the replication backlog.
-  void set_recent_max(size_t bytes) { around_.backlog().set_limit(bytes); }
+  void set_backlog_max(size_t bytes) { context_.backlog().set_limit(bytes); }
 
   // --- the turn ---------------------------------------------------------------------------------
   void tick();
@@ -143,10 +144,10 @@ class Replicator final : public store::BatchListener {
   };
 
   [[nodiscard]] Behind behind() const;
-  [[nodiscard]] std::vector<Followers> followers() const;
-  [[nodiscard]] Walks walks() const;
+  [[nodiscard]] std::vector<PeerProgress> peer_progress() const;
+  [[nodiscard]] ResyncCounts resync_counts() const;
 
-  [[nodiscard]] const Figures& total() const { return around_.figures(); }
+  [[nodiscard]] const ReplicationStats& total() const { return context_.stats(); }
 
   // The bytes of all buffers, the backlog, result tables and tombstones.
   [[nodiscard]] size_t memory() const;
@@ -154,9 +155,9 @@ class Replicator final : public store::BatchListener {
   // waits for the member that is furthest behind.
   [[nodiscard]] size_t buffered_bytes() const;
 
-  [[nodiscard]] size_t removals_memory() const { return offers_.removals().memory(); }
+  [[nodiscard]] size_t tombstones_memory() const { return hint_delivery_.tombstones().memory(); }
 
-  [[nodiscard]] size_t backlog_bytes() const { return around_.backlog().bytes(); }
+  [[nodiscard]] size_t backlog_bytes() const { return context_.backlog().bytes(); }
 
  private:
   [[nodiscard]] uint16_t count() const { return static_cast<uint16_t>(partitions_.size()); }
@@ -177,27 +178,27 @@ class Replicator final : public store::BatchListener {
   [[nodiscard]] bool on_request(NodeNumber from, Request&& request);
   void admit(NodeNumber from, Request&& request);
   void on_own_change(DbIndex db, std::span<const store::Mutation> batch);
-  void compare_next();
+  void run_next_anti_entropy();
 
   Partitions partitions_;
-  Surroundings around_;
-  Offers offers_;
-  Relief relief_{around_, partitions_};
-  KeptValues kept_values_{around_};
-  Admission admission_{around_, partitions_};
-  Forwarder forwarder_{around_, admission_, kept_values_};
+  Context context_;
+  HintDelivery hint_delivery_;
+  RemoteEviction remote_eviction_{context_, partitions_};
+  Invalidations invalidations_{context_};
+  Admission admission_{context_, partitions_};
+  Forwarder forwarder_{context_, admission_, invalidations_};
   Coordinator coordinator_{forwarder_};
-  Review review_{around_, partitions_};
+  Scrub scrub_{context_, partitions_};
   AccessSync access_sync_;
   Peers::OnItem on_item_;
 
   std::string encoded_;  // a buffer for the changes that are made here
-  uint64_t compare_every_us_;
-  uint64_t compared_us_ = 0;  // when the last digest was sent
-  uint16_t next_compared_ = 0;
-  bool is_comparing_paused_ = false;
+  uint64_t anti_entropy_interval_us_;
+  uint64_t last_anti_entropy_us_ = 0;  // when the last digest was sent
+  uint16_t next_anti_entropy_ = 0;
+  bool is_anti_entropy_paused_ = false;
   uint64_t ticks_ = 0;
-  size_t awaiting_ = 0;  // the sum of Copy::awaiting() at the last tick
+  size_t awaiting_ = 0;  // the sum of Replica::awaiting() at the last tick
 };
 
 }  // namespace quoris::data

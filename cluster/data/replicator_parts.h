@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "base/log.h"
+#include "cluster/data/hint_store.h"
 #include "cluster/data/messages.h"
-#include "cluster/data/owed.h"
 #include "cluster/data/pipe.h"
 #include "cluster/member/contract/busy.h"
 #include "cluster/member/contract/executor.h"
@@ -23,11 +23,11 @@ class Network {
  public:
   virtual ~Network() = default;
   // Returns false if the frame surely does not arrive.
-  [[nodiscard]] virtual bool send(NodeNumber to, const Turn& turn) = 0;
+  [[nodiscard]] virtual bool send(NodeNumber to, const Frame& frame) = 0;
 };
 
 // How finely a resync divides a partition, and how much it does at a time.
-struct WalkSizes {
+struct ResyncSizes {
   // Smaller leaves list fewer keys where little differs, but need more hashes. 8 is best when one
   // key in a hundred differs.
   uint32_t keys_of_leaf = 8;
@@ -35,7 +35,7 @@ struct WalkSizes {
   size_t bytes_at_once = size_t{128} << 10;
   // Key lookups per turn, about a millisecond. More brings replicas in sync sooner, but delays
   // clients for longer.
-  size_t looks_of_turn = 8'000;
+  size_t lookups_per_turn = 8'000;
 };
 
 struct ReplicatorParts {
@@ -56,13 +56,13 @@ struct ReplicatorParts {
   NodeNumber self{0};
   BootNumber boot{0};
   uint64_t lease_us = 0;  // the longest lease of any member, including the drift of two clocks
-  size_t recent_bytes_max = size_t{64} << 20;    // repl-backlog-size
+  size_t backlog_bytes_max = size_t{64} << 20;   // repl-backlog-size
   size_t waiting_bytes_max = Pipe::kWaitingMax;  // replication-buffer-limit
-  WalkSizes walks = {};
-  uint64_t compare_every_us = 30'000'000;  // the interval of anti-entropy; 0: never
-  Log* topics = nullptr;                   // for Surroundings::tell(); may be null
-  Owed::PartitionOf partition_of = {};     // maps a key to its partition; unset: by its slot
-  member::BusyPeers* busy = nullptr;       // null: no node is ever busy
+  ResyncSizes resyncs = {};
+  uint64_t anti_entropy_interval_us = 30'000'000;  // the interval of anti-entropy; 0: never
+  Log* topics = nullptr;                           // for Context::tell(); may be null
+  HintStore::PartitionOf partition_of = {};  // maps a key to its partition; unset: by its slot
+  member::BusyPeers* busy = nullptr;         // null: no node is ever busy
 };
 
 }  // namespace quoris::data

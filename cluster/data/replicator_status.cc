@@ -7,7 +7,7 @@
 namespace quoris::data {
 
 Replicator::Behind Replicator::behind() const {
-  Behind status{.map = around_.map().version};
+  Behind status{.map = context_.map().version};
   for (const auto& partition : partitions_) {
     if (partition->is_behind()) ++status.partitions;
     const Leadership* primary = partition->primary_role();
@@ -19,18 +19,18 @@ Replicator::Behind Replicator::behind() const {
   return status;
 }
 
-std::vector<Followers> Replicator::followers() const {
-  std::map<NodeNumber, Followers> found;
+std::vector<PeerProgress> Replicator::peer_progress() const {
+  std::map<NodeNumber, PeerProgress> found;
   for (const auto& partition : partitions_) {
     if (!partition->is_led_here()) continue;
     const Progress& progress = partition->leadership().progress();
     const auto add = [&](NodeNumber node) {
-      if (node == around_.self()) return;
-      Followers& one = found[node];
+      if (node == context_.self()) return;
+      PeerProgress& one = found[node];
       one.node = node;
-      ++one.copies;
+      ++one.replicas;
       one.lag += progress.lacking_at(node);
-      if (peers().is_linked(node) && progress.has_in_line(node)) ++one.in_line;
+      if (peers().is_linked(node) && progress.has_in_sync(node)) ++one.in_sync;
     };
     const topology::Partition& entry = partition->entry();
     std::ranges::for_each(entry.replicas, add);
@@ -38,36 +38,36 @@ std::vector<Followers> Replicator::followers() const {
       if (!topology::contains(entry.replicas, node)) add(node);
     }
   }
-  std::vector<Followers> all;
+  std::vector<PeerProgress> all;
   for (auto& [node, one] : found) {
     one.is_linked = peers().is_linked(node);
-    one.is_full = relief_.is_full(node);
+    one.is_full = remote_eviction_.is_full(node);
     const Peers::Peer* peer = peers().find(node);
     if (peer != nullptr && peer->pipe.untaken_bytes() > 0) {
       one.lag_bytes = peer->pipe.untaken_bytes();
-      one.lag_us = peer->pipe.age_us(around_.now_us());
+      one.lag_us = peer->pipe.age_us(context_.now_us());
     }
     all.push_back(one);
   }
   return all;
 }
 
-Walks Replicator::walks() const {
-  Walks walks{.waiting = around_.scheduler().queued()};
+ResyncCounts Replicator::resync_counts() const {
+  ResyncCounts resyncs{.waiting = context_.scheduler().queued()};
   for (const auto& partition : partitions_) {
-    walks.given += partition->copy().giver().walks();
-    walks.taken += partition->copy().is_walking() ? 1 : 0;
+    resyncs.outgoing += partition->replica().resync_sender().resync_count();
+    resyncs.incoming += partition->replica().is_resyncing() ? 1 : 0;
   }
-  return walks;
+  return resyncs;
 }
 
 size_t Replicator::memory() const {
-  return backlog_bytes() + awaiting_ + removals_memory() + *around_.unanswered_bytes() +
-         *around_.result_bytes() + admission_.memory() + peers().memory();
+  return backlog_bytes() + awaiting_ + tombstones_memory() + *context_.unanswered_bytes() +
+         *context_.result_bytes() + admission_.memory() + peers().memory();
 }
 
 size_t Replicator::buffered_bytes() const {
-  return *around_.unanswered_bytes() + peers().longest_queue_bytes();
+  return *context_.unanswered_bytes() + peers().longest_queue_bytes();
 }
 
 }  // namespace quoris::data

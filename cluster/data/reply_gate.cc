@@ -36,7 +36,7 @@ bool ReplyGate::is_met(const Condition& condition, uint64_t round, uint64_t now_
     case Level::any:
     case Level::one:
       // A quorum is at least as safe, and this node's disk may be failing.
-      return progress_.has_acknowledged(around_.self(), condition.count) ||
+      return progress_.has_acknowledged(context_.self(), condition.count) ||
              progress_.is_on_quorum(condition.count);
     case Level::all:
       if (!progress_.is_on_all(condition.count)) return false;
@@ -48,7 +48,7 @@ bool ReplyGate::is_met(const Condition& condition, uint64_t round, uint64_t now_
   }
   if (!condition.is_read) return true;
   if (condition.level == Level::strong &&
-      (around_.has_lease(now_us) || QUORIS_PLANTED("data: a lease never ends"))) {
+      (context_.has_lease(now_us) || QUORIS_PLANTED("data: a lease never ends"))) {
     return true;
   }
   const bool is_alone = entry_.replicas.size() == 1 && !entry_.is_moving();
@@ -72,8 +72,8 @@ bool ReplyGate::passes(const Condition& condition, uint64_t now_us) {
   if (!is_met(condition, 0, now_us)) return false;
   note_passed(condition);
   if (!condition.is_read) {
-    around_.tell(LogTopic::replication, "partition {}: change {} is answered at once", raw(index_),
-                 condition.count);
+    context_.debug_log(LogTopic::replication, "partition {}: change {} is answered at once",
+                       raw(index_), condition.count);
   }
   return true;
 }
@@ -81,22 +81,22 @@ bool ReplyGate::passes(const Condition& condition, uint64_t now_us) {
 void ReplyGate::add(Reply reply) {
   const Condition& condition = reply.condition;
   if (condition.is_read && condition.level >= Level::quorum &&
-      (condition.level != Level::strong || !around_.has_lease(around_.now_us()))) {
-    reply.round = around_.rounds().join(index_);
+      (condition.level != Level::strong || !context_.has_lease(context_.now_us()))) {
+    reply.round = context_.rounds().join(index_);
   }
   // Only the oldest reply times out, so tick() can set the time of the others.
-  if (replies_.empty()) reply.since_us = around_.busy().working_us();
+  if (replies_.empty()) reply.since_us = context_.busy().working_us();
   bytes_ += reply.bytes();
   replies_.push_back(std::move(reply));
 }
 
 void ReplyGate::send(Reply& reply, bool is_met) {
-  around_.tell(LogTopic::replication, "partition {}: a {} that needs change {} is {}", raw(index_),
-               reply.condition.is_read ? "read" : "write", reply.condition.count,
-               is_met ? "answered" : "given up");
+  context_.debug_log(LogTopic::replication, "partition {}: a {} that needs change {} is {}",
+                     raw(index_), reply.condition.is_read ? "read" : "write", reply.condition.count,
+                     is_met ? "answered" : "given up");
   if (reply.traced != 0) [[unlikely]]
-    around_.executor().on_answered(reply.traced);
-  around_.answer(reply.to, std::move(reply.answer));
+    context_.executor().on_answered(reply.traced);
+  context_.answer(reply.to, std::move(reply.answer));
 }
 
 void ReplyGate::give_up(Reply& reply, Outcome outcome) {
@@ -108,15 +108,15 @@ void ReplyGate::give_up(Reply& reply, Outcome outcome) {
 
 void ReplyGate::release() {
   if (replies_.empty()) return;
-  const uint64_t now_us = around_.now_us();
+  const uint64_t now_us = context_.now_us();
   const Reply* const oldest = &replies_.front();
   bool awaits_round = false;
   std::erase_if(replies_, [&](Reply& reply) {
     const Condition& condition = reply.condition;
     if (!is_met(condition, reply.round, now_us)) {
       const bool needs_lease = condition.is_read && condition.level == Level::strong;
-      if (needs_lease && reply.round == 0 && !around_.has_lease(now_us)) {
-        reply.round = around_.rounds().join(index_);
+      if (needs_lease && reply.round == 0 && !context_.has_lease(now_us)) {
+        reply.round = context_.rounds().join(index_);
       }
       awaits_round = awaits_round || reply.round != 0;
       return false;
@@ -127,27 +127,28 @@ void ReplyGate::release() {
     send(reply, true);
     return true;
   });
-  if (awaits_round) around_.rounds().await(index_);
+  if (awaits_round) context_.rounds().await(index_);
 }
 
 // Replicas that work through a backlog, or that are busy, are waited for.
 void ReplyGate::tick() {
   const bool has_progressed = std::exchange(has_progressed_, false);
   if (replies_.empty()) return;
-  const uint64_t now_us = around_.busy().working_us();
+  const uint64_t now_us = context_.busy().working_us();
   bool has_round = false;
   for (Reply& reply : replies_) {
     if (reply.since_us == 0) reply.since_us = now_us;
     has_round = has_round || reply.round != 0;
   }
   const auto since_us = [this] { return std::max(replies_.front().since_us, progress_us_); };
-  progress_us_ = has_progressed ? now_us : std::min(now_us, since_us() + around_.paused_us(index_));
+  progress_us_ =
+      has_progressed ? now_us : std::min(now_us, since_us() + context_.paused_us(index_));
   while (!replies_.empty() && now_us > since_us() + member::kRequestUs) {
     give_up(replies_.front(), outcome_of_unconfirmed(replies_.front()));
     replies_.pop_front();
   }
   // A question is lost if the process that was asked ends, so a new one is asked.
-  if (has_round) static_cast<void>(around_.rounds().join(index_));
+  if (has_round) static_cast<void>(context_.rounds().join(index_));
 }
 
 void ReplyGate::give_up_all() {

@@ -48,10 +48,10 @@ class ReplyGate {
     std::optional<uint64_t> by_all;
   };
 
-  ReplyGate(Surroundings& around, PartitionIndex index, const topology::Partition& entry,
+  ReplyGate(Context& context, PartitionIndex index, const topology::Partition& entry,
             const Progress& progress)
-      : around_(around), index_(index), entry_(entry), progress_(progress) {
-    bytes_.attach(around.unanswered_bytes());
+      : context_(context), index_(index), entry_(entry), progress_(progress) {
+    bytes_.attach(context.unanswered_bytes());
   }
 
   // Takes over the replies of the epoch before this one, which this process led too.
@@ -86,7 +86,7 @@ class ReplyGate {
   void send(Reply& reply, bool is_met);
   void give_up(Reply& reply, Outcome outcome);
 
-  Surroundings& around_;
+  Context& context_;
   PartitionIndex index_;
   const topology::Partition& entry_;
   const Progress& progress_;

@@ -33,18 +33,18 @@ void RequestQueue::admit(NodeNumber from, const Request& request, bool is_hint) 
   if (is_open_ && is_urgent) return runner_.run_hint(from, request);
   if (is_open_ && !held_up_.contains(from)) {
     if (!gate_.has_room() || QUORIS_FAULT_POINT("data: the primary is overloaded")) {
-      return around_.refuse(from, request);
+      return context_.refuse(from, request);
     }
     if (is_hint) return runner_.run_hint(from, request);
     if (can_run(request.is_read ? Level::one : request.write)) return runner_.run(from, request);
-    if (lacks_since_us_ == 0) lacks_since_us_ = around_.now_us();
+    if (lacks_since_us_ == 0) lacks_since_us_ = context_.now_us();
     // The write could not succeed, and refusing it before it runs leaves nothing uncertain.
-    if (is_replica_given_up()) return around_.refuse(from, request, Outcome::hopeless);
+    if (is_replica_given_up()) return context_.refuse(from, request, Outcome::unavailable);
     held_up_.insert(from);
   }
   const size_t shares = is_hint ? 2 : 1;
   if (waiting_.size() >= shares * kQueuedMax || waiting_bytes_ >= shares * kQueuedBytesMax) {
-    return around_.refuse(from, request);
+    return context_.refuse(from, request);
   }
   waiting_.push_back({.from = from, .request = request, .is_hint = is_hint});
   waiting_bytes_ += request.content.size();
@@ -58,7 +58,7 @@ void RequestQueue::serve_waiting() {
   for (const Waiting& one : waiting) {
     // Admission has checked the room for the reply, but that may have been long ago.
     const bool is_next = is_open_ && !one.is_hint && !held_up_.contains(one.from);
-    if (is_next && !has_room_for_reply(around_, gate_, one.from)) {
+    if (is_next && !has_room_for_reply(context_, gate_, one.from)) {
       held_up_.insert(one.from);
       waits_for_room_ = true;
     }
@@ -72,7 +72,7 @@ void RequestQueue::tick() {
 }
 
 bool RequestQueue::is_replica_given_up() const {
-  return around_.now_us() > lacks_since_us_ + kLackingUs;
+  return context_.now_us() > lacks_since_us_ + kLackingUs;
 }
 
 void RequestQueue::serve_held_up() {
@@ -104,7 +104,7 @@ void RequestQueue::drop_requests_of(NodeNumber node) {
 }
 
 void RequestQueue::refuse_all() {
-  for (const Waiting& one : std::exchange(waiting_, {})) around_.refuse(one.from, one.request);
+  for (const Waiting& one : std::exchange(waiting_, {})) context_.refuse(one.from, one.request);
 }
 
 void RequestQueue::inherit(RequestQueue& last) { waiting_ = std::exchange(last.waiting_, {}); }

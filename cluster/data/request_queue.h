@@ -18,9 +18,9 @@ namespace quoris::data {
 
 class RequestQueue {
  public:
-  RequestQueue(Surroundings& around, const Progress& progress, const ReplyGate& gate,
+  RequestQueue(Context& context, const Progress& progress, const ReplyGate& gate,
                RequestRunner& runner)
-      : around_(around), progress_(progress), gate_(gate), runner_(runner) {}
+      : context_(context), progress_(progress), gate_(gate), runner_(runner) {}
 
   // Requests may run; otherwise they wait. A new queue is closed.
   [[nodiscard]] bool is_open() const { return is_open_; }
@@ -59,7 +59,7 @@ class RequestQueue {
   template <class Predicate>
   size_t drop_if(const Predicate& matches);
 
-  Surroundings& around_;
+  Context& context_;
   const Progress& progress_;
   const ReplyGate& gate_;
   RequestRunner& runner_;

@@ -8,7 +8,7 @@
 #include "base/fault_point.h"
 #include "base/invariant.h"
 #include "base/planted.h"
-#include "cluster/data/offers.h"
+#include "cluster/data/hint_delivery.h"
 #include "cluster/data/watcher.h"
 
 namespace quoris::data {
@@ -20,13 +20,14 @@ using Verdict = ResultTable::Verdict;
 // A larger change counts as this many bytes, so that one huge value doesn't stop other requests.
 constexpr size_t kChangeWeightMax = size_t{8} << 20;
 
-Verdict verdict_of(const Mark& mark, const InPlaceRun& run) {
-  const bool has_survived = mark.passed({.synced = run.epoch, .count = run.last});
+Verdict verdict_of(const ReplicaState& state, const InPlaceRun& run) {
+  const bool has_survived = state.passed({.synced = run.epoch, .count = run.last});
   if (has_survived || QUORIS_PLANTED("data: a command that ran in place always survives")) {
     return Verdict::answered;
   }
-  const bool is_partly_there = mark.passed({.synced = run.epoch, .count = run.first});
-  const bool is_forgotten = mark.past.size() == Mark::kPastMax && mark.past[0].epoch > run.epoch;
+  const bool is_partly_there = state.passed({.synced = run.epoch, .count = run.first});
+  const bool is_forgotten =
+      state.past.size() == ReplicaState::kPastMax && state.past[0].epoch > run.epoch;
   return is_partly_there || is_forgotten ? Verdict::unknown : Verdict::absent;
 }
 
@@ -38,7 +39,7 @@ void RequestRunner::run(NodeNumber from, const Request& request) {
   QUORIS_INVARIANT(request.where.epoch == entry_.epoch);
   Origin origin;
   if (request.retry) {
-    origin = {.node = from, .boot = around_.boot_of(from)};
+    origin = {.node = from, .boot = context_.boot_of(from)};
     if (request.retry->lookup) [[unlikely]] {
       const ResultTable::Found found = look_up(origin, request, *request.retry->lookup);
       if (found.verdict != Verdict::absent) return answer_retry(from, request, found);
@@ -48,13 +49,13 @@ void RequestRunner::run(NodeNumber from, const Request& request) {
   const LocalRun run{
       .before = count(), .read = request.read, .write = request.write, .is_read = request.is_read};
   Answer answer{.id = request.id, .attempt = request.attempt, .reply = {}};
-  around_.executor().note_origin(from);
+  context_.executor().note_origin(from);
   holds_changes_ = request.retry.has_value();
-  around_.executor().execute(index_, request.content, answer.reply);
+  context_.executor().execute(index_, request.content, answer.reply);
   if (std::exchange(holds_changes_, false)) record(origin, request, answer.reply);
   ReplyGate::Reply reply = reply_to(from, run, std::move(answer));
   reply.is_retryable = request.retry.has_value();
-  reply.traced = around_.executor().take_traced();
+  reply.traced = context_.executor().take_traced();
   if (!request.is_read && QUORIS_PLANTED("data: a write without effect is answered as a write")) {
     reply.condition.is_read = false;
   }
@@ -64,8 +65,8 @@ void RequestRunner::run(NodeNumber from, const Request& request) {
 void RequestRunner::run_hint(NodeNumber from, const Request& hint) {
   QUORIS_INVARIANT(hint.where.epoch == entry_.epoch);
   // Tombstones no longer wait for a removed node, so its hint could revive a deleted key.
-  if (around_.map().find(from) == nullptr) return;
-  const bool had_key = around_.offers().take(index_, hint.content);
+  if (context_.map().find(from) == nullptr) return;
+  const bool had_key = context_.hint_delivery().take(index_, hint.content);
   // The answer waits for the hint's change, or for the one that it lost against.
   const uint64_t needed = QUORIS_PLANTED("data: an offer is answered at once") ? 0 : count();
   gate_.add({.to = from,
@@ -79,7 +80,7 @@ bool RequestRunner::is_settled(const LocalRun& run, uint64_t now_us) {
 }
 
 void RequestRunner::await(const LocalRun& run, uint64_t id) {
-  ReplyGate::Reply reply = reply_to(around_.self(), run, {.id = id, .attempt = 1, .reply = {}});
+  ReplyGate::Reply reply = reply_to(context_.self(), run, {.id = id, .attempt = 1, .reply = {}});
   reply.is_retryable = true;
   gate_.add(std::move(reply));
 }
@@ -94,13 +95,13 @@ ReplyGate::Reply RequestRunner::reply_to(NodeNumber to, const LocalRun& run, Ans
 ReplyGate::Condition RequestRunner::condition_of(const LocalRun& run) const {
   ReplyGate::Condition condition{.count = count(), .is_read = count() == run.before};
   if (Watcher::installed != nullptr && condition.is_read) [[unlikely]] {
-    condition.watched = Watcher::installed->on_read(around_.self());
+    condition.watched = Watcher::installed->on_read(context_.self());
   }
   if (QUORIS_PLANTED("data: a write without effect is answered at the read level")) {
     condition.level = condition.is_read ? run.read : run.write;
   } else if (run.is_read) {
     condition.level = run.read;
-  } else if (condition.is_read || around_.executor().has_only_read()) {
+  } else if (condition.is_read || context_.executor().has_only_read()) {
     // The reply reports what the command saw, and the client takes it for an acknowledged write.
     condition.level = stricter(run.read, run.write);
   } else {
@@ -114,9 +115,9 @@ ReplyGate::Condition RequestRunner::condition_of(const LocalRun& run) const {
 ResultTable::Found RequestRunner::look_up(const Origin& origin, const Request& request,
                                           const Lookup& lookup) {
   ResultTable::Found found;
-  if (lookup.in_place) found.verdict = verdict_of(copy_.mark(), *lookup.in_place);
+  if (lookup.in_place) found.verdict = verdict_of(replica_.state(), *lookup.in_place);
   if (found.verdict == Verdict::absent && lookup.first_epoch != Epoch{0}) {
-    found = copy_.results().find(origin, request, lookup.first_epoch);
+    found = replica_.results().find(origin, request, lookup.first_epoch);
   }
   if (found.verdict == Verdict::absent && !lookup.may_run) found.verdict = Verdict::overtaken;
   return found;
@@ -144,7 +145,7 @@ void RequestRunner::answer_retry(NodeNumber from, const Request& request,
       found.verdict == Verdict::overtaken ? Outcome::overtaken : Outcome::unknown;
   reply.condition.is_read = true;
   if (Watcher::installed != nullptr) {
-    reply.condition.watched = Watcher::installed->on_read(around_.self());
+    reply.condition.watched = Watcher::installed->on_read(context_.self());
   }
   gate_.add(std::move(reply));
 }
@@ -152,15 +153,15 @@ void RequestRunner::answer_retry(NodeNumber from, const Request& request,
 // --- changes ------------------------------------------------------------------------------------
 
 void RequestRunner::on_change(const Bytes& batch) {
-  const uint64_t number = copy_.add_own(batch);
+  const uint64_t number = replica_.add_own(batch);
   last_change_bytes_ = std::min(batch->size(), kChangeWeightMax);
   if (holds_changes_) return held_.push_back(batch);
   send_change(number, *batch, nullptr);
 }
 
 void RequestRunner::record(const Origin& origin, const Request& request, std::string_view reply) {
-  ResultTable& table = copy_.results();
-  const ResultTable::Limits& limits = around_.result_limits();
+  ResultTable& table = replica_.results();
+  const ResultTable::Limits& limits = context_.result_limits();
   if (held_.empty()) return table.keep_unreplicated(origin, request, reply, limits);
   Results results = table.results_of(origin, request, reply, limits);
   // A request makes several changes if it evicts keys first. A replica that has only some of them
@@ -177,19 +178,19 @@ void RequestRunner::record(const Origin& origin, const Request& request, std::st
 
 void RequestRunner::send_change(uint64_t count, std::string_view batch, const Results* results) {
   progress_.note_sent(count);
-  const Where where{.partition = index_, .epoch = entry_.epoch};
+  const PartitionEpoch where{.partition = index_, .epoch = entry_.epoch};
   Bytes plain;
   Bytes with_results;
   const auto send = [&](NodeNumber node) {
-    if (node == around_.self()) return;
-    const bool gets_results = results != nullptr && around_.peers().is_after_first_release(node) &&
+    if (node == context_.self()) return;
+    const bool gets_results = results != nullptr && context_.peers().is_after_first_release(node) &&
                               !QUORIS_PLANTED("data: a change carries no result");
     Bytes& item = gets_results ? with_results : plain;
     if (item == nullptr) {
       item = std::make_shared<const std::string>(
           encode_change(where, count, batch, gets_results ? results : nullptr));
     }
-    around_.peers().send_change(node, item);
+    context_.peers().send_change(node, item);
   };
   std::ranges::for_each(entry_.replicas, send);
   for (const NodeNumber node : entry_.future) {

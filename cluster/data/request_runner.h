@@ -1,8 +1,8 @@
 // RequestRunner: runs requests at the primary, exactly once, and replicates what they change.
 //
 // A retry is first looked up, and is answered without running if an earlier attempt has survived.
-// The changes of a retryable request are sent when it has ended, because they carry its reply. Every
-// reply goes to the ReplyGate.
+// The changes of a retryable request are sent when it has ended, because they carry its reply.
+// Every reply goes to the ReplyGate.
 // docs/protocol.md, "Changes" and "Exactly once".
 #pragma once
 
@@ -17,11 +17,11 @@ using member::LocalRun;
 
 class RequestRunner {
  public:
-  RequestRunner(Surroundings& around, PartitionIndex index, Copy& copy,
+  RequestRunner(Context& context, PartitionIndex index, Replica& replica,
                 const topology::Partition& entry, Progress& progress, ReplyGate& gate)
-      : around_(around),
+      : context_(context),
         index_(index),
-        copy_(copy),
+        replica_(replica),
         entry_(entry),
         progress_(progress),
         gate_(gate) {}
@@ -39,7 +39,7 @@ class RequestRunner {
   void on_change(const Bytes& batch);
 
  private:
-  [[nodiscard]] uint64_t count() const { return copy_.mark().place.count; }
+  [[nodiscard]] uint64_t count() const { return replica_.state().position.count; }
 
   // Describes the reply of the command that has just run.
   [[nodiscard]] ReplyGate::Reply reply_to(NodeNumber to, const LocalRun& run, Answer answer) const;
@@ -50,9 +50,9 @@ class RequestRunner {
   void record(const Origin& origin, const Request& request, std::string_view reply);
   void send_change(uint64_t count, std::string_view batch, const Results* results);
 
-  Surroundings& around_;
+  Context& context_;
   PartitionIndex index_;
-  Copy& copy_;
+  Replica& replica_;
   const topology::Partition& entry_;
   Progress& progress_;
   ReplyGate& gate_;

@@ -21,25 +21,25 @@ constexpr uint64_t kPauseMaxUs = 10'000;
 
 }  // namespace
 
-bool ResyncScheduler::may_begin_walk(NodeNumber to) {
+bool ResyncScheduler::may_begin_resync(NodeNumber to) {
   std::set<PartitionIndex>& begun = targets_[to].begun;
   std::erase_if(begun, [&](PartitionIndex index) {
-    return !partitions_[raw(index)]->copy().giver().walks_with(to);
+    return !partitions_[raw(index)]->replica().resync_sender().resyncs_with(to);
   });
   return peers_.has_room(to) && begun.size() < kResyncsPerNodeMax;
 }
 
-void ResyncScheduler::queue_walk(PartitionIndex partition, NodeNumber to) {
+void ResyncScheduler::queue_resync(PartitionIndex partition, NodeNumber to) {
   std::deque<PartitionIndex>& queued = targets_[to].queued;
   if (std::ranges::find(queued, partition) == queued.end()) queued.push_back(partition);
 }
 
 void ResyncScheduler::begin_queued() {
   for (auto& [node, target] : targets_) {
-    while (!target.queued.empty() && may_begin_walk(node)) {
+    while (!target.queued.empty() && may_begin_resync(node)) {
       const PartitionIndex next = target.queued.front();
       target.queued.pop_front();
-      partitions_[raw(next)]->copy().giver().begin_asked_walk(node);
+      partitions_[raw(next)]->replica().resync_sender().begin_requested_resync(node);
     }
   }
 }
@@ -58,16 +58,16 @@ void ResyncScheduler::note_work(PartitionIndex partition) {
 }
 
 size_t ResyncScheduler::slice_bytes() const {
-  const size_t bytes = parts_.walks.bytes_at_once;
+  const size_t bytes = parts_.resyncs.bytes_at_once;
   return pause_us_ == 0 ? bytes : std::max<size_t>(bytes / kSlicesOfTurn, 1);
 }
 
 size_t ResyncScheduler::slice_lookups() const {
-  return std::max<size_t>(parts_.walks.looks_of_turn / kSlicesOfTurn, 1);
+  return std::max<size_t>(parts_.resyncs.lookups_per_turn / kSlicesOfTurn, 1);
 }
 
 // A long slice earns a longer pause, up to four times the usual one.
-void ResyncScheduler::note_walked(size_t lookups) {
+void ResyncScheduler::note_resync_work(size_t lookups) {
   if (pause_us_ == 0) return;
   const size_t slice = slice_lookups();
   lookups_left_ -= std::min(lookups_left_, lookups);
@@ -86,7 +86,7 @@ void ResyncScheduler::run(PartitionSet& advanced) {
   size_t done = 0;
   size_t idle = 0;
   while (idle < working_.size()) {
-    if (done >= parts_.walks.looks_of_turn) {
+    if (done >= parts_.resyncs.lookups_per_turn) {
       has_work_ = true;
       return;
     }
@@ -96,7 +96,7 @@ void ResyncScheduler::run(PartitionSet& advanced) {
     const size_t step = partition.work();
     done += step;
     if (step > 0) advanced.add(index);
-    if (partition.copy().has_work()) {
+    if (partition.replica().has_work()) {
       working_.push_back(index);
       idle = step > 0 ? 0 : idle + 1;
     } else {

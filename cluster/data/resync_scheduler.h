@@ -23,12 +23,14 @@ class ResyncScheduler {
       : parts_(parts), peers_(peers), partitions_(partitions), is_working_(count) {}
 
   // --- how many run -----------------------------------------------------------------------------
-  [[nodiscard]] bool may_begin_walk(NodeNumber to);
+  [[nodiscard]] bool may_begin_resync(NodeNumber to);
 
-  void note_walk(PartitionIndex partition, NodeNumber to) { targets_[to].begun.insert(partition); }
+  void note_resync(PartitionIndex partition, NodeNumber to) {
+    targets_[to].begun.insert(partition);
+  }
 
-  // Giver::begin_asked_walk() is called when the resync may begin.
-  void queue_walk(PartitionIndex partition, NodeNumber to);
+  // ResyncSender::begin_requested_resync() is called when the resync may begin.
+  void queue_resync(PartitionIndex partition, NodeNumber to);
   void begin_queued();
   [[nodiscard]] size_t queued() const;
 
@@ -42,10 +44,10 @@ class ResyncScheduler {
   void note_command() { ++commands_; }
 
   // False during the pause after a slice.
-  [[nodiscard]] bool may_walk() const { return pause_us_ == 0 || lookups_left_ > 0; }
+  [[nodiscard]] bool may_resync() const { return pause_us_ == 0 || lookups_left_ > 0; }
 
   // A resync has done work that costs this many key lookups.
-  void note_walked(size_t lookups);
+  void note_resync_work(size_t lookups);
   // The bytes of values that one slice sends.
   [[nodiscard]] size_t slice_bytes() const;
 

@@ -28,55 +28,58 @@ bool is_gone(const topology::ClusterMap& map, NodeNumber node) {
          member->state == topology::MemberState::down;
 }
 
-bool is_above(const Place& one, const Place& other) {
+bool is_above(const Position& one, const Position& other) {
   if (QUORIS_PLANTED("data: the highest count wins a takeover")) return one.count > other.count;
   return one > other;
 }
 
 }  // namespace
 
-Takeover::Choice Takeover::choose(bool with_shortened) const {
-  std::vector<std::pair<NodeNumber, const Mark*>> marks;
+Takeover::Choice Takeover::choose(bool with_truncated) const {
+  std::vector<std::pair<NodeNumber, const ReplicaState*>> replica_states;
   Choice choice;
   for (const NodeNumber node : entry_.replicas) {
-    const auto standing = standings_.find(node);
-    if (node == around_.self()) {
-      marks.emplace_back(node, &copy_.mark());
-    } else if (standing != standings_.end()) {
-      marks.emplace_back(node, &standing->second.mark);
-    } else if (is_gone(around_.map(), node) &&
+    const auto position_report = position_reports_.find(node);
+    if (node == context_.self()) {
+      replica_states.emplace_back(node, &replica_.state());
+    } else if (position_report != position_reports_.end()) {
+      replica_states.emplace_back(node, &position_report->second.state);
+    } else if (is_gone(context_.map(), node) &&
                !QUORIS_PLANTED("data: a removed node is waited for")) {
       ++choice.answered;
       ++choice.lacking;
-    } else if (topology::is_removed(around_.map(), *around_.map().find(node))) {
+    } else if (topology::is_removed(context_.map(), *context_.map().find(node))) {
       ++choice.removed;
     }
   }
-  for (const auto& [node, mark] : marks) {
-    if (mark->state == CopyState::partial || (!mark->is_whole() && !with_shortened)) continue;
+  for (const auto& [node, state] : replica_states) {
+    if (state->completeness == Completeness::partial || (!state->is_complete() && !with_truncated))
+      continue;
     // Among equals the primary's own replica wins, because it needs no fetch.
-    const bool is_better = is_above(mark->place, choice.place) || node == around_.self();
-    if (choice.best != NodeNumber{0} && (is_above(choice.place, mark->place) || !is_better)) {
+    const bool is_better = is_above(state->position, choice.position) || node == context_.self();
+    if (choice.best != NodeNumber{0} &&
+        (is_above(choice.position, state->position) || !is_better)) {
       continue;
     }
     choice.best = node;
-    choice.place = mark->place;
+    choice.position = state->position;
   }
-  for (const auto& [node, mark] : marks) {
+  for (const auto& [node, state] : replica_states) {
     ++choice.answered;
     // A damaged replica counts if the best one has all that it may have acknowledged.
-    const bool counts = mark->is_whole() ||
-                        (choice.best != NodeNumber{0} && mark->claim <= choice.place) ||
+    const bool counts = state->is_complete() ||
+                        (choice.best != NodeNumber{0} && state->claim <= choice.position) ||
                         QUORIS_PLANTED("data: a shortened copy counts in a takeover");
     ++(counts ? choice.counted : choice.lacking);
-    const bool is_blank = mark->state == CopyState::partial && mark->claim == Place();
+    const bool is_blank =
+        state->completeness == Completeness::partial && state->claim == Position();
     ++(counts || is_blank ? choice.sure : choice.damaged);
   }
   return choice;
 }
 
 void Takeover::decide() {
-  if (phase_ != Phase::gathering || copy_.is_installing()) return;
+  if (phase_ != Phase::gathering || replica_.is_installing()) return;
   size_t majority = entry_.replicas.size() / 2 + 1;
   if (QUORIS_PLANTED("data: one copy decides a takeover")) majority = 1;
   const Choice choice = choose(false);
@@ -103,18 +106,20 @@ bool Takeover::is_held_by_damage() const {
 
 // Too few replicas are sure to have all acknowledged writes, and no other one will answer.
 void Takeover::choose_the_rest(size_t lacking) {
-  if (copy_.mark().claim != Place()) QUORIS_REACHED("data: a takeover lacks a complete majority");
-  const bool had_data = std::ranges::any_of(
-      standings_, [](const auto& standing) { return standing.second.mark.claim != Place(); });
+  if (replica_.state().claim != Position())
+    QUORIS_REACHED("data: a takeover lacks a complete majority");
+  const bool had_data = std::ranges::any_of(position_reports_, [](const auto& position_report) {
+    return position_report.second.state.claim != Position();
+  });
   const Choice choice = choose(true);
   // A majority of removed nodes may have answered writes that no other node has heard of.
   const auto gone = static_cast<size_t>(std::ranges::count_if(
-      entry_.replicas, [this](NodeNumber node) { return is_gone(around_.map(), node); }));
-  const bool is_lost = choice.best != NodeNumber{0} || had_data || copy_.mark().claim != Place() ||
-                       gone > entry_.replicas.size() / 2;
+      entry_.replicas, [this](NodeNumber node) { return is_gone(context_.map(), node); }));
+  const bool is_lost = choice.best != NodeNumber{0} || had_data ||
+                       replica_.state().claim != Position() || gone > entry_.replicas.size() / 2;
   if (is_lost && lacking > entry_.replicas.size() / 2) {
-    ++around_.figures().losses;
-    around_.log(
+    ++context_.stats().losses;
+    context_.log(
         fmt::format("Partition {}: no copy is sure to have all that was answered; the best "
                     "one that is left was taken",
                     raw(index_)));
@@ -127,24 +132,25 @@ void Takeover::choose_the_rest(size_t lacking) {
 void Takeover::take(const Choice& choice) {
   // All other replicas will discard what the chosen one lacks.
   const auto loses_nothing = [&](NodeNumber node) {
-    const auto standing = standings_.find(node);
-    if (node != around_.self() && standing == standings_.end()) return true;
-    const Mark& mark = node == around_.self() ? copy_.mark() : standing->second.mark;
-    return !mark.is_whole() || mark.place <= choice.place;
+    const auto position_report = position_reports_.find(node);
+    if (node != context_.self() && position_report == position_reports_.end()) return true;
+    const ReplicaState& state =
+        node == context_.self() ? replica_.state() : position_report->second.state;
+    return !state.is_complete() || state.position <= choice.position;
   };
   QUORIS_INVARIANT(std::ranges::all_of(entry_.replicas, loses_nothing));
-  if (choice.best == around_.self()) {
+  if (choice.best == context_.self()) {
     phase_ = Phase::complete;
     return;
   }
   QUORIS_REACHED("data: a new primary fetches from a replica");
   phase_ = Phase::fetching;
   source_ = choice.best;
-  around_.peers().send(source_, Fetch{.where = {.partition = index_, .epoch = entry_.epoch},
-                                      .request = copy_.begin_fetch(),
-                                      .of = choice.place,
-                                      .mark = copy_.mark(),
-                                      .keys = around_.copies().size(index_)});
+  context_.peers().send(source_, Fetch{.where = {.partition = index_, .epoch = entry_.epoch},
+                                       .request = replica_.begin_fetch(),
+                                       .of = choice.position,
+                                       .state = replica_.state(),
+                                       .keys = context_.replica_store().size(index_)});
 }
 
 void Takeover::on_fetched() {
@@ -152,20 +158,20 @@ void Takeover::on_fetched() {
 }
 
 void Takeover::on_restart(NodeNumber node) {
-  standings_.erase(node);
+  position_reports_.erase(node);
   if (phase_ != Phase::fetching || source_ != node) return;
   QUORIS_REACHED("data: the source of a fetch restarts");
   phase_ = Phase::gathering;
 }
 
 void Takeover::tick() {
-  if (phase_ != Phase::fetching || around_.peers().is_receiving(source_)) return;
+  if (phase_ != Phase::fetching || context_.peers().is_receiving(source_)) return;
   const uint64_t patience_us = kFetchSilenceUs << std::min(failed_fetches_, kFetchDoublings);
-  if (around_.now_us() <= copy_.heard_us() + patience_us) return;
+  if (context_.now_us() <= replica_.heard_us() + patience_us) return;
   QUORIS_REACHED("data: a fetch times out");
   ++failed_fetches_;
   // The silent node has to report its position again.
-  standings_.erase(source_);
+  position_reports_.erase(source_);
   phase_ = Phase::gathering;
 }
 

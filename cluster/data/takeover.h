@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <map>
 
-#include "cluster/data/copy.h"
+#include "cluster/data/replica.h"
 
 namespace quoris::data {
 
@@ -21,18 +21,23 @@ class Takeover {
     complete,   // this node's replica is the one to lead with
   };
 
-  Takeover(Surroundings& around, PartitionIndex index, Copy& copy, const topology::Partition& entry)
-      : around_(around), index_(index), copy_(copy), entry_(entry) {}
+  Takeover(Context& context, PartitionIndex index, Replica& replica,
+           const topology::Partition& entry)
+      : context_(context), index_(index), replica_(replica), entry_(entry) {}
 
   [[nodiscard]] Phase phase() const { return phase_; }
 
   // What each replica last said about itself in this epoch.
-  [[nodiscard]] const std::map<NodeNumber, Standing>& standings() const { return standings_; }
+  [[nodiscard]] const std::map<NodeNumber, PositionReport>& position_reports() const {
+    return position_reports_;
+  }
 
   // The takeover waits, and a replica that has answered may have lost acknowledged writes.
   [[nodiscard]] bool is_held_by_damage() const;
 
-  void on_standing(NodeNumber from, const Standing& message) { standings_[from] = message; }
+  void on_position_report(NodeNumber from, const PositionReport& message) {
+    position_reports_[from] = message;
+  }
 
   void on_fetched();
   void on_restart(NodeNumber node);
@@ -45,7 +50,7 @@ class Takeover {
   // The best replica among those that answered, and whether they are enough.
   struct Choice {
     NodeNumber best{0};
-    Place place;
+    Position position;
     size_t counted = 0;  // towards a majority
     size_t answered = 0;
     size_t lacking = 0;
@@ -54,17 +59,17 @@ class Takeover {
     size_t damaged = 0;  // answered, and may have lost what they acknowledged
   };
 
-  [[nodiscard]] Choice choose(bool with_shortened) const;
+  [[nodiscard]] Choice choose(bool with_truncated) const;
   [[nodiscard]] bool can_skip_removed(const Choice& choice) const;
   void choose_the_rest(size_t lacking);
   void take(const Choice& choice);
 
-  Surroundings& around_;
+  Context& context_;
   PartitionIndex index_;
-  Copy& copy_;
+  Replica& replica_;
   const topology::Partition& entry_;
   Phase phase_ = Phase::gathering;
-  std::map<NodeNumber, Standing> standings_;
+  std::map<NodeNumber, PositionReport> position_reports_;
   NodeNumber source_{0};  // of the fetch
   unsigned failed_fetches_ = 0;
 };

@@ -25,12 +25,12 @@ constexpr uint64_t kBetweenPausesUs = 3'000'000;
 }  // namespace
 
 void Transfer::pause() {
-  pause_until_us_ = around_.now_us() + kRequestPauseUs;
+  pause_until_us_ = context_.now_us() + kRequestPauseUs;
   is_pausing_ = true;
 }
 
 bool Transfer::end_expired_pause() {
-  if (!is_pausing_ || around_.now_us() <= pause_until_us_) return false;
+  if (!is_pausing_ || context_.now_us() <= pause_until_us_) return false;
   QUORIS_REACHED("data: a handover times out");
   is_pausing_ = false;
   return true;
@@ -38,9 +38,9 @@ bool Transfer::end_expired_pause() {
 
 void Transfer::hand_over(NodeNumber to) {
   if (is_pausing_) return;
-  if (pause_until_us_ != 0 && around_.now_us() < pause_until_us_ + kBetweenPausesUs) return;
+  if (pause_until_us_ != 0 && context_.now_us() < pause_until_us_ + kBetweenPausesUs) return;
   // The partition would stand still until that replica is in sync.
-  if (!progress_.has_in_line(to)) return;
+  if (!progress_.has_in_sync(to)) return;
   pause();
   hands_over_ = true;
   advance_handover();
@@ -55,32 +55,32 @@ void Transfer::advance_handover() {
   // A write at ONE may have been answered although no other replica has it yet.
   if (!hands_over_ || !gate_.empty() || !progress_.is_on_quorum(gate_.answered())) return;
   hands_over_ = false;
-  const auto& report_drained = around_.parts().report_drained;
+  const auto& report_drained = context_.parts().report_drained;
   if (is_pausing_ && report_drained) report_drained(index_, entry_.epoch);
 }
 
 void Transfer::advance_move() {
   if (!entry_.is_moving() || is_move_reported_) return;
   const bool is_slowed = progress_.first() > 0 && is_slow_move(entry_);
-  if (is_slowed && around_.now_us() < progress_.began_us() + kSlowMoveUs) return;
+  if (is_slowed && context_.now_us() < progress_.began_us() + kSlowMoveUs) return;
   const auto has = [this](uint64_t count) {
     return [this, count](NodeNumber node) { return progress_.has_acknowledged(node, count); };
   };
-  const std::vector<NodeNumber> awaited = topology::awaited_replicas(around_.map(), entry_);
+  const std::vector<NodeNumber> awaited = topology::awaited_replicas(context_.map(), entry_);
   if (!std::ranges::all_of(awaited, has(progress_.first()))) return;
   progress_.count_newcomers();
   const bool have_all = is_majority(awaited, has(gate_.answered())) ||
                         QUORIS_PLANTED("data: a move ends before newcomers have what was answered");
   if (!have_all) return;
   // If this node stays the primary, open replies carry over into the next epoch.
-  if (!topology::contains(entry_.future, around_.self())) {
+  if (!topology::contains(entry_.future, context_.self())) {
     if (pause_until_us_ == 0) pause();
     if (is_pausing_ && !gate_.empty()) return;
   }
   QUORIS_INVARIANT(progress_.do_newcomers_count());
   is_move_reported_ = true;
   if (Watcher::installed != nullptr) Watcher::installed->on_move_complete(index_, entry_);
-  around_.parts().report_move(index_, entry_.epoch);
+  context_.parts().report_move(index_, entry_.epoch);
 }
 
 }  // namespace quoris::data

@@ -14,9 +14,9 @@ namespace quoris::data {
 
 class Transfer {
  public:
-  Transfer(Surroundings& around, PartitionIndex index, const topology::Partition& entry,
+  Transfer(Context& context, PartitionIndex index, const topology::Partition& entry,
            Progress& progress, const ReplyGate& gate)
-      : around_(around), index_(index), entry_(entry), progress_(progress), gate_(gate) {}
+      : context_(context), index_(index), entry_(entry), progress_(progress), gate_(gate) {}
 
   // New requests wait for the next epoch.
   [[nodiscard]] bool pauses_requests() const { return is_pausing_; }
@@ -33,7 +33,7 @@ class Transfer {
   void advance_move();
   void advance_handover();
 
-  Surroundings& around_;
+  Context& context_;
   PartitionIndex index_;
   const topology::Partition& entry_;
   Progress& progress_;

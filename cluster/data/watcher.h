@@ -32,11 +32,11 @@ class Watcher {
                         const Reply& reply) = 0;
 
   // A replica that is in sync has logged all changes up to `position`.
-  virtual void on_logged(PartitionIndex index, NodeNumber node, const Place& position) = 0;
+  virtual void on_logged(PartitionIndex index, NodeNumber node, const Position& position) = 0;
 
   // A coordinator answers an agreement read with the state at `position`.
   virtual void on_agreement(PartitionIndex index, const topology::Partition& entry,
-                            const Place& position) = 0;
+                            const Position& position) = 0;
 
   // The primary of `entry` asks the leader to switch to the new replicas.
   virtual void on_move_complete(PartitionIndex index, const topology::Partition& entry) = 0;

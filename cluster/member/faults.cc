@@ -17,9 +17,9 @@ std::string name_of(const bus::PeerStatus& peer) {
 }
 
 // What waits is counted in open connections and in those that begin.
-ShownTraffic traffic_of(const bus::PeerStatus& peer, bus::LinkKind kind,
+TrafficStats traffic_of(const bus::PeerStatus& peer, bus::LinkKind kind,
                         const std::vector<bus::LinkStatus>& links) {
-  ShownTraffic traffic{.node = name_of(peer),
+  TrafficStats traffic{.node = name_of(peer),
                        .number = peer.number,
                        .link = bus::name_of(kind),
                        .counters = peer.counters[index_of(kind)]};
@@ -42,10 +42,10 @@ fault::NodeNamer namer_of(const topology::ClusterMap& map) {
 
 }  // namespace
 
-ShownFaults shown_faults(const fault::FaultRules& rules, const fault::NodeNamer& namer,
-                         const std::vector<bus::PeerStatus>& peers,
-                         const std::vector<bus::LinkStatus>& links) {
-  ShownFaults shown{.is_enabled = rules.is_enabled(), .is_failed = rules.is_failed()};
+FaultStatus fault_status_of(const fault::FaultRules& rules, const fault::NodeNamer& namer,
+                            const std::vector<bus::PeerStatus>& peers,
+                            const std::vector<bus::LinkStatus>& links) {
+  FaultStatus shown{.is_enabled = rules.is_enabled(), .is_failed = rules.is_failed()};
   for (const fault::FaultCommand& command : rules.commands()) {
     shown.rules.push_back(fault::format_fault(command, namer));
   }
@@ -57,9 +57,9 @@ ShownFaults shown_faults(const fault::FaultRules& rules, const fault::NodeNamer&
   return shown;
 }
 
-ShownFaults Member::faults() const {
+FaultStatus Member::faults() const {
   bus::Bus& bus = switchboard_->bus();
-  return shown_faults(bus.faults(), namer_of(map()), bus.peers(), bus.links());
+  return fault_status_of(bus.faults(), namer_of(map()), bus.peers(), bus.links());
 }
 
 Result<Member::FaultAnswer> Member::fault(std::span<const std::string_view> words) {

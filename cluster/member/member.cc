@@ -135,13 +135,13 @@ Status Member::hand_over(NodeNumber to) { return control_->hand_over(to); }
 
 void Member::decline_partitions(bool declines) { control_->decline_partitions(declines); }
 
-void Member::set_owes_writes(bool owes) { control_->set_owes_writes(owes); }
+void Member::set_has_hints(bool owes) { control_->set_has_hints(owes); }
 
 void Member::set_tls_port(uint16_t port) { control_->set_tls_port(port); }
 
 void Member::set_keys(uint64_t keys) { control_->set_keys(keys); }
 
-void Member::set_load(const ShownLoad& load) {
+void Member::set_load(const NodeLoad& load) {
   control_->set_load(
       {.memory = load.memory, .maxmemory = load.maxmemory, .ops_per_s = load.ops_per_s});
 }

@@ -8,7 +8,7 @@
 // begin_breath() and end_breath(): then only the control link is served, and nobody outside is
 // called.
 //
-// What commands show of the cluster comes as plain data (shown.h), so that src/server knows no
+// What commands show of the cluster comes as plain data (status.h), so that src/server knows no
 // other room of the cluster but the map's. Start reading at Switchboard::run_turn().
 #pragma once
 
@@ -29,7 +29,7 @@
 #include "cluster/control/proposal_result.h"
 #include "cluster/control/start_config.h"
 #include "cluster/member/move_reports.h"
-#include "cluster/member/shown.h"
+#include "cluster/member/status.h"
 #include "cluster/topology/cluster_map.h"
 
 namespace quoris::bus {
@@ -136,13 +136,13 @@ class Member final : public TurnHandler {
   // --- what is shown --------------------------------------------------------------------------
   [[nodiscard]] ClusterView view() const;
   [[nodiscard]] MemberDetails details(NodeNumber member) const;
-  [[nodiscard]] ShownChannel channel() const;
-  [[nodiscard]] std::vector<ShownLink> open_links() const;
+  [[nodiscard]] BusStats channel() const;
+  [[nodiscard]] std::vector<OpenLinkStatus> open_links() const;
   // Nothing: this node is no member yet.
-  [[nodiscard]] std::optional<ShownRaft> raft() const;
-  [[nodiscard]] std::optional<ShownGossip> gossip() const;
+  [[nodiscard]] std::optional<RaftStatus> raft() const;
+  [[nodiscard]] std::optional<GossipStats> gossip() const;
   // What FAULT STATUS answers: rules that disturb links, and what became of messages.
-  [[nodiscard]] ShownFaults faults() const;
+  [[nodiscard]] FaultStatus faults() const;
 
   // --- what is wanted -------------------------------------------------------------------------
   // Asks the leader, whoever it is, for a change; `done` is called when it is applied here, or when
@@ -165,12 +165,12 @@ class Member final : public TurnHandler {
   // This node gives away what it leads, and is to lead nothing for a while. The others hear of it.
   void decline_partitions(bool declines);
   // It has writes that others' partitions lack, and is not removed with them.
-  void set_owes_writes(bool owes);
+  void set_has_hints(bool owes);
 
   // How many keys this node holds, for the others to show. Called by the node's own timer.
   void set_keys(uint64_t keys);
   // The same for memory and operations.
-  void set_load(const ShownLoad& load);
+  void set_load(const NodeLoad& load);
 
   // Of so many partitions that this node leads by that map not all copies are in line.
   void set_behind(LogIndex map_version, uint32_t partitions);
@@ -188,7 +188,7 @@ class Member final : public TurnHandler {
 
   struct FaultAnswer {
     std::string rule;                   // as it was taken; empty: STATUS was asked for
-    std::optional<ShownFaults> status;  // that
+    std::optional<FaultStatus> status;  // that
   };
 
   // FAULT with these words (fault_command.h). Errors: texts that fit behind "-ERR ".

@@ -7,12 +7,12 @@
 #include "cluster/control/messages.h"
 #include "cluster/data/messages.h"
 #include "cluster/member/busy_messages.h"
-#include "cluster/member/word.h"
+#include "cluster/member/notification.h"
 
 namespace quoris::member {
 
-using DataMessages = bus::MessageTable<bus::Row<"TURN", 60, bus::LinkKind::data, data::Turn>,
-                                       bus::Row<"WORD", 61, bus::LinkKind::data, Word>>;
+using DataMessages = bus::MessageTable<bus::Row<"TURN", 60, bus::LinkKind::data, data::Frame>,
+                                       bus::Row<"WORD", 61, bus::LinkKind::data, Notification>>;
 
 using AllMessages =
     bus::JoinedTable<bus::ChannelMessages, control::ControlMessages, DataMessages, BusyMessages>;

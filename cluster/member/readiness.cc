@@ -21,8 +21,9 @@ bool has_majority_alive(const topology::ClusterMap& map, const topology::Partiti
 // A partition that has lost its majority has no primary to be in sync with. That must not take its
 // surviving nodes out of service: they serve the other partitions.
 bool is_in_place(const topology::ClusterMap& map, const topology::Partition& partition,
-                 const data::Copy& replica) {
-  return replica.is_in_line() || (replica.mark().is_whole() && !has_majority_alive(map, partition));
+                 const data::Replica& replica) {
+  return replica.is_in_sync() ||
+         (replica.state().is_complete() && !has_majority_alive(map, partition));
 }
 
 }  // namespace
@@ -37,7 +38,7 @@ void Readiness::update(const topology::ClusterMap& map, NodeNumber self,
   good_until_us_.resize(map.partitions.size());
   for (size_t i = 0; i < map.partitions.size(); ++i) {
     const topology::Partition& partition = map.partitions[i];
-    const data::Copy& replica = replicator.partition(static_cast<PartitionIndex>(i)).copy();
+    const data::Replica& replica = replicator.partition(static_cast<PartitionIndex>(i)).replica();
     if (!topology::contains(partition.replicas, self) || is_in_place(map, partition, replica)) {
       good_until_us_[i] = now_us + kGraceUs;
     }

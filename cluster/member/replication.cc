@@ -10,14 +10,14 @@
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/bus/channel.h"
-#include "cluster/data/copies.h"
+#include "cluster/data/replica_store.h"
 #include "cluster/data/replicator.h"
 #include "cluster/member/busy_nodes.h"
 #include "cluster/member/data_time.h"
-#include "cluster/member/found_copies.h"
-#include "cluster/member/handovers.h"
 #include "cluster/member/member.h"
 #include "cluster/member/messages.h"
+#include "cluster/member/primary_transfers.h"
+#include "cluster/member/replica_recovery.h"
 #include "cluster/member/routes.h"
 
 namespace quoris::member {
@@ -53,12 +53,12 @@ constexpr uint64_t kLeaderBackUs = 1'000'000;
 constexpr size_t kEarlyBytesMax = size_t{16} << 20;
 
 // For the simulator: every resync takes many messages and turns.
-constexpr data::WalkSizes kTinySlices = {
-    .keys_of_leaf = 2, .leaves_at_once = 4, .bytes_at_once = 256, .looks_of_turn = 100};
+constexpr data::ResyncSizes kTinySlices = {
+    .keys_of_leaf = 2, .leaves_at_once = 4, .bytes_at_once = 256, .lookups_per_turn = 100};
 
 // `speaks`: the newest protocol version that the sender and this node know.
-void note_program(data::Turn& turn, uint16_t speaks) {
-  turn.is_after_first_release = speaks >= bus::kVersionAfterFirstRelease;
+void note_program(data::Frame& frame, uint16_t speaks) {
+  frame.is_after_first_release = speaks >= bus::kVersionAfterFirstRelease;
 }
 
 }  // namespace
@@ -68,8 +68,8 @@ class Replication::Frames final : public data::Network {
  public:
   explicit Frames(Replication& replication) : replication_(replication) {}
 
-  [[nodiscard]] bool send(NodeNumber to, const data::Turn& turn) override {
-    return replication_.send(to, turn);
+  [[nodiscard]] bool send(NodeNumber to, const data::Frame& frame) override {
+    return replication_.send(to, frame);
   }
 
  private:
@@ -78,13 +78,13 @@ class Replication::Frames final : public data::Network {
 
 struct Replication::Arrived {
   NodeNumber from{0};
-  data::Turn turn;
+  data::Frame frame;
 };
 
 Replication::Replication(const Parts& parts)
     : parts_(parts),
-      own_keys_(parts.member, parts.store, parts.outbox),
-      handovers_(std::make_unique<Handovers>(parts.member)) {
+      standalone_keys_(parts.member, parts.store, parts.outbox),
+      primary_transfers_(std::make_unique<PrimaryTransfers>(parts.member)) {
   parts_.member.connect(*this);
 }
 
@@ -95,40 +95,42 @@ Replication::~Replication() = default;
 size_t Replication::databases_of(size_t partitions) { return data::databases_of(partitions); }
 
 void Replication::watch(persistence::Recovery::Options& recovery) {
-  found_ =
-      std::make_unique<FoundCopies>(static_cast<uint16_t>(parts_.member.map().partitions.size()),
-                                    parts_.store.db(DbIndex{0}).secret());
-  found_->watch(recovery);
+  recovery_ = std::make_unique<ReplicaRecovery>(
+      static_cast<uint16_t>(parts_.member.map().partitions.size()),
+      parts_.store.db(DbIndex{0}).secret());
+  recovery_->watch(recovery);
 }
 
-bool Replication::has_found_copies() const { return found_ != nullptr && found_->has_any(); }
+bool Replication::has_recovered_replicas() const {
+  return recovery_ != nullptr && recovery_->has_any();
+}
 
 void Replication::begin(const Loaded& loaded) {
-  const bool is_first = parts_.member.map().is_merging() && !has_found_copies();
-  Found found;
+  const bool is_first = parts_.member.map().is_merging() && !has_recovered_replicas();
+  RecoveredReplicas found;
   if (is_first) {
     // Before a word of copies stands in the log.
-    own_keys_.set_aside(loaded.now_ms);
+    standalone_keys_.move_to_standalone_db(loaded.now_ms);
     // Without all of its log nobody can tell whether it has had copies before.
     const bool is_sure =
         loaded.is_logged && loaded.recovered != nullptr && !loaded.recovered->log.follows_repair;
     found.is_forgotten = !is_sure && parts_.member.boot() > BootNumber{1};
-  } else if (found_ != nullptr) {
-    found = found_->take(*loaded.directory, *loaded.recovered, parts_.member.boot());
+  } else if (recovery_ != nullptr) {
+    found = recovery_->take(*loaded.directory, *loaded.recovered, parts_.member.boot());
   }
-  found_.reset();
-  const bool skips_marks =
-      found.is_shortened && QUORIS_PLANTED("data: a lost end is not written down");
+  recovery_.reset();
+  const bool skips_states =
+      found.is_truncated && QUORIS_PLANTED("data: a lost end is not written down");
   start(std::move(found));
   // The next start is to find them in any case, as they are taken now.
-  if (!skips_marks) log_marks();
+  if (!skips_states) log_replica_states();
 }
 
-void Replication::start(Found found) {
+void Replication::start(RecoveredReplicas found) {
   QUORIS_ASSERT(replicator_ == nullptr);
   const topology::ClusterMap& map = parts_.member.map();
   QUORIS_ASSERT(map.shares_data());
-  parts_.member.set_owes_writes(true);  // until keeps_something() has looked
+  parts_.member.set_has_hints(true);  // until keeps_something() has looked
   frames_ = std::make_unique<Frames>(*this);
   replicator_ = std::make_unique<data::Replicator>(
       data::Replicator::Parts{
@@ -141,8 +143,8 @@ void Replication::start(Found found) {
               },
           .report_drained =
               [this](PartitionIndex partition, Epoch epoch) {
-                handovers_->note_drained(partition, epoch);
-                has_news_ = true;
+                primary_transfers_->note_drained(partition, epoch);
+                has_events_ = true;
               },
           .log = [this](std::string_view line) { parts_.log.write(LogLevel::warning, "{}", line); },
           .store = parts_.store,
@@ -153,10 +155,11 @@ void Replication::start(Found found) {
           .self = parts_.member.number(),
           .boot = parts_.member.boot(),
           .lease_us = parts_.member.lease_max_us(),
-          .recent_bytes_max = recent_bytes_max_,
+          .backlog_bytes_max = backlog_bytes_max_,
           .waiting_bytes_max = buffer_limit_,
-          .walks = QUORIS_LIMIT("data: resyncs go in tiny slices", data::WalkSizes(), kTinySlices),
-          .compare_every_us = compare_every_us_,
+          .resyncs =
+              QUORIS_LIMIT("data: resyncs go in tiny slices", data::ResyncSizes(), kTinySlices),
+          .anti_entropy_interval_us = anti_entropy_interval_us_,
           .topics = &parts_.log,
           .busy = &parts_.member.busy()},
       static_cast<uint16_t>(map.partitions.size()));
@@ -165,21 +168,23 @@ void Replication::start(Found found) {
     return replicator_->grant_withdrawal(from, withdrawal);
   });
   requests_.emplace(*replicator_);
-  relief_.emplace(replicator_->relief());
+  remote_eviction_.emplace(replicator_->remote_eviction());
   routes_ = std::make_unique<Routes>(
       Routes::Self{.number = parts_.member.number(), .boot = parts_.member.boot()},
-      parts_.member.map(), [this](NodeNumber to, const Word& word) { return send_word(to, word); });
+      parts_.member.map(), [this](NodeNumber to, const Notification& notification) {
+        return send_notification(to, notification);
+      });
   parts_.outbox.add_listener(*this);
-  replicator_->restore(found.marks, found.is_shortened, found.is_forgotten);
-  if (found.removals) {
+  replicator_->restore(found.replica_states, found.is_truncated, found.is_forgotten);
+  if (found.tombstones) {
     const bool is_doubtful = found.was_unlogged || found.is_forgotten;
-    replicator_->offers().restore(std::move(*found.removals), is_doubtful);
+    replicator_->hint_delivery().restore(std::move(*found.tombstones), is_doubtful);
   }
-  has_news_ = true;
+  has_events_ = true;
   tick();
 }
 
-void Replication::log_marks() { replicator_->log_marks(); }
+void Replication::log_replica_states() { replicator_->log_replica_states(); }
 
 // --- what is asked often ------------------------------------------------------------------------
 
@@ -188,14 +193,15 @@ bool Replication::is_led_here(PartitionIndex partition) const {
 }
 
 bool Replication::has_work() const {
-  return replicator_ != nullptr && (has_news_ || !words_.empty() || replicator_->wants_turn());
+  return replicator_ != nullptr &&
+         (has_events_ || !notifications_.empty() || replicator_->wants_turn());
 }
 
 size_t Replication::memory() const { return replicator_ == nullptr ? 0 : replicator_->memory(); }
 
-void Replication::set_recent_max(size_t bytes) {
-  recent_bytes_max_ = bytes;
-  if (replicator_ != nullptr) replicator_->set_recent_max(bytes);
+void Replication::set_backlog_max(size_t bytes) {
+  backlog_bytes_max_ = bytes;
+  if (replicator_ != nullptr) replicator_->set_backlog_max(bytes);
 }
 
 // Whoever hears a leader again gets a lease from it within two of its heartbeats.
@@ -223,7 +229,7 @@ void Replication::tick() {
   if (is_heard || leased_us_ == 0) leased_us_ = now_us;
   is_silent_ = now_us > leased_us_ + kSilentMaxUs;
   is_tick_due_ = true;
-  has_news_ = true;
+  has_events_ = true;
   routes_->tick(now_us);
   static_cast<void>(parts_.env.timers.schedule(kTickUs, [this] { tick(); }));
 }
@@ -231,7 +237,7 @@ void Replication::tick() {
 void Replication::receive() {
   if (replicator_ == nullptr) return;
   parts_.member.busy().note_turn();
-  if (!std::exchange(has_news_, false)) return;
+  if (!std::exchange(has_events_, false)) return;
   // The next tick tries again.
   if (QUORIS_FAULT_POINT("member: maps and frames are handled late")) return;
   entered_map_ = parts_.member.map().version;
@@ -239,13 +245,14 @@ void Replication::receive() {
   if (is_leased_) replicator_->open();
   follow_links();
   // Requests that come now had better wait for another node than be refused here.
-  if (std::exchange(has_fallen_ill_, false)) hand_over();
-  for (auto& [from, turn] : std::exchange(turns_, {})) {
-    if (!replicator_->on_turn(from, std::move(turn))) senseless_.insert(from);
+  if (std::exchange(has_disk_failed_, false)) hand_over();
+  for (auto& [from, frame] : std::exchange(arrived_, {})) {
+    if (!replicator_->on_frame(from, std::move(frame))) malformed_from_.insert(from);
   }
-  for (Routes::Arrived& arrived : routes_->take_turns()) {
-    note_program(arrived.turn, arrived.speaks);
-    if (!replicator_->on_turn(arrived.from, std::move(arrived.turn))) routes_->reject(arrived.from);
+  for (Routes::Arrived& arrived : routes_->take_frames()) {
+    note_program(arrived.frame, arrived.speaks);
+    if (!replicator_->on_frame(arrived.from, std::move(arrived.frame)))
+      routes_->reject(arrived.from);
   }
   for (const auto& [from, withdrawal] : parts_.member.busy().take_granted()) {
     replicator_->on_withdrawn(from, withdrawal);
@@ -256,7 +263,7 @@ void Replication::receive() {
       const data::Replicator::Behind behind = replicator_->behind();
       parts_.member.set_behind(behind.map, behind.partitions);
       parts_.member.set_redundancy(behind.spare_replicas, behind.has_damaged_replicas);
-      parts_.member.set_owes_writes(keeps_something());
+      parts_.member.set_has_hints(keeps_something());
       if (parts_.member.has_lease()) {
         readiness_.update(parts_.member.map(), parts_.member.number(), *replicator_,
                           parts_.env.clock.monotonic_ns() / kNsPerUs);
@@ -268,11 +275,11 @@ void Replication::receive() {
 
 // A way by a third node counts as a link.
 void Replication::follow_links() {
-  for (const News& link : std::exchange(links_, {})) {
+  for (const LinkChange& link : std::exchange(links_, {})) {
     routes_->on_link(link.member, link.is_up);
     replicator_->on_link(link.member, link.is_up);
   }
-  for (const auto& [member, is_up] : routes_->take_news()) {
+  for (const auto& [member, is_up] : routes_->take_route_changes()) {
     parts_.log.write(LogLevel::verbose, "cluster: node {} {}", raw(member),
                      is_up ? "is reached by way of another node" : "is not reached any more");
     replicator_->on_link(member, is_up);
@@ -293,20 +300,20 @@ bool Replication::keeps_something() const {
            topology::contains(partition.future, number);
   };
   if (std::ranges::any_of(map.partitions, is_here)) return true;
-  if (replicator_->offers().owed().size() > 0) return true;
+  if (replicator_->hint_delivery().hints().size() > 0) return true;
   return parts_.let_go_of_clients && parts_.let_go_of_clients();
 }
 
 void Replication::hand_over() {
   const uint64_t now_us = parts_.env.clock.monotonic_ns() / kNsPerUs;
-  if (is_ill_ && now_us >= well_from_us_) {
-    is_ill_ = false;
+  if (is_disk_failing_ && now_us >= well_from_us_) {
+    is_disk_failing_ = false;
     parts_.log.write(LogLevel::notice, "the disk is well again: this node leads partitions again");
   }
-  handovers_->give_all(is_leaving_ || is_ill_);
-  handovers_->look(*replicator_, now_us);
-  handovers_->propose();
-  if (left_ == nullptr || (now_us < leave_by_us_ && !handovers_->is_through())) return;
+  primary_transfers_->give_all(is_leaving_ || is_disk_failing_);
+  primary_transfers_->look(*replicator_, now_us);
+  primary_transfers_->propose();
+  if (left_ == nullptr || (now_us < leave_by_us_ && !primary_transfers_->is_through())) return;
   std::exchange(left_, nullptr)();
 }
 
@@ -315,21 +322,21 @@ void Replication::leave(std::function<void()> done) {
   is_leaving_ = true;
   left_ = std::move(done);
   leave_by_us_ = parts_.env.clock.monotonic_ns() / kNsPerUs + kLeaveUs;
-  has_news_ = true;
+  has_events_ = true;
 }
 
 void Replication::stay() {
   is_leaving_ = false;
   left_ = nullptr;
-  has_news_ = true;
+  has_events_ = true;
 }
 
 void Replication::note_disk(bool is_well) {
   if (is_well) return;
   well_from_us_ = parts_.env.clock.monotonic_ns() / kNsPerUs + kWellUs;
-  if (std::exchange(is_ill_, true)) return;
-  has_fallen_ill_ = true;
-  has_news_ = true;
+  if (std::exchange(is_disk_failing_, true)) return;
+  has_disk_failed_ = true;
+  has_events_ = true;
   parts_.log.write(LogLevel::warning,
                    "the disk takes no writes: other nodes take over what this one leads, if theirs "
                    "are well");
@@ -341,28 +348,28 @@ void Replication::run() {
 
 // --- words --------------------------------------------------------------------------------------
 
-void Replication::tell(NodeNumber node, const Word& word) {
+void Replication::notify(NodeNumber node, const Notification& notification) {
   if (node == parts_.member.number()) {
-    words_.push_back(word);
+    notifications_.push_back(notification);
   } else if (routes_ && routes_->has(node)) {
-    routes_->tell(node, word);
+    routes_->notify(node, notification);
   } else {
-    static_cast<void>(send_word(node, word));
+    static_cast<void>(send_notification(node, notification));
   }
 }
 
-bool Replication::send_word(NodeNumber to, const Word& word) {
+bool Replication::send_notification(NodeNumber to, const Notification& notification) {
   bus::Channel<DataMessages> channel(parts_.member.links());
-  if (channel.send(to, word) != bus::SendResult::sent) return false;
+  if (channel.send(to, notification) != bus::SendResult::sent) return false;
   has_sent_ = true;
   return true;
 }
 
-void Replication::tell_all(const Word& word) {
+void Replication::notify_all(const Notification& notification) {
   for (const topology::Member& member : parts_.member.map().members) {
-    if (member.number != parts_.member.number()) tell(member.number, word);
+    if (member.number != parts_.member.number()) notify(member.number, notification);
   }
-  has_congested_word_ = has_congested_link();
+  has_congested_notification_ = has_congested_link();
 }
 
 // --- the node's turn ----------------------------------------------------------------------------
@@ -371,10 +378,10 @@ void Replication::on_turn_end() {
   if (std::exchange(has_sent_, false)) parts_.member.links().flush();
 }
 
-bool Replication::send(NodeNumber to, const data::Turn& turn) {
-  if (routes_->has(to)) return routes_->send(to, turn);
+bool Replication::send(NodeNumber to, const data::Frame& frame) {
+  if (routes_->has(to)) return routes_->send(to, frame);
   bus::Channel<DataMessages> channel(parts_.member.links());
-  if (channel.send(to, turn) != bus::SendResult::sent) return false;
+  if (channel.send(to, frame) != bus::SendResult::sent) return false;
   has_sent_ = true;
   return true;
 }
@@ -386,33 +393,33 @@ std::span<const bus::RowInfo> Replication::messages() const { return DataMessage
 Status Replication::on_message(const bus::Sender& from, bus::Words words) {
   auto message = bus::Channel<DataMessages>::decode(from, words);
   if (!message) return message.error();
-  if (senseless_.erase(from.number) > 0) {
+  if (malformed_from_.erase(from.number) > 0) {
     return Error{Errc::corrupt, "a TURN before this one made no sense"};
   }
   if (has_begun() && missed_.erase(from.number) > 0) {
     return Error{Errc::limit_exceeded, "there was no room for a TURN before this one"};
   }
-  if (auto* word = std::get_if<Word>(&*message)) {
+  if (auto* notification = std::get_if<Notification>(&*message)) {
     if (!has_begun()) return ok();
-    if (routes_->take(from.number, *word)) {
-      std::ranges::move(routes_->take_words(), std::back_inserter(words_));
-      has_news_ = true;
+    if (routes_->take(from.number, *notification)) {
+      std::ranges::move(routes_->take_notifications(), std::back_inserter(notifications_));
+      has_events_ = true;
     } else {
-      words_.push_back(std::move(*word));
+      notifications_.push_back(std::move(*notification));
     }
     return ok();
   }
-  data::Turn& turn = std::get<data::Turn>(*message);
-  if (!has_begun() && !keeps_early(from.number, turn)) return ok();
-  note_program(turn, from.speaks);
-  turns_.push_back({.from = from.number, .turn = std::move(turn)});
-  has_news_ = true;
+  data::Frame& frame = std::get<data::Frame>(*message);
+  if (!has_begun() && !keeps_early(from.number, frame)) return ok();
+  note_program(frame, from.speaks);
+  arrived_.push_back({.from = from.number, .frame = std::move(frame)});
+  has_events_ = true;
   return ok();
 }
 
 // Behind one that was dropped all are. They come again with the next link.
-bool Replication::keeps_early(NodeNumber from, const data::Turn& turn) {
-  const size_t bytes = sizeof(turn) + turn.parts.size();
+bool Replication::keeps_early(NodeNumber from, const data::Frame& frame) {
+  const size_t bytes = sizeof(frame) + frame.parts.size();
   if (early_bytes_ + bytes > kEarlyBytesMax) missed_.insert(from);
   if (missed_.contains(from)) return false;
   early_bytes_ += bytes;
@@ -425,22 +432,22 @@ void Replication::on_link_up(NodeNumber member, bus::LinkKind link) {
   leased_us_ = parts_.env.clock.monotonic_ns() / kNsPerUs + kLeaderBackUs;
   is_silent_ = false;
   links_.push_back({.member = member, .is_up = true});
-  has_news_ = true;
+  has_events_ = true;
 }
 
 void Replication::on_link_down(NodeNumber member, bus::LinkKind link) {
   if (link != bus::LinkKind::data) return;
   links_.push_back({.member = member, .is_up = false});
-  has_news_ = true;
+  has_events_ = true;
 }
 
-void Replication::on_room(NodeNumber /*member*/, bus::LinkKind /*link*/) { has_news_ = true; }
+void Replication::on_room(NodeNumber /*member*/, bus::LinkKind /*link*/) { has_events_ = true; }
 
-void Replication::on_map(const topology::ClusterMap& /*map*/) { has_news_ = true; }
+void Replication::on_map(const topology::ClusterMap& /*map*/) { has_events_ = true; }
 
 void Replication::on_lease(LogIndex /*map_version*/) {
   is_leased_ = true;
-  has_news_ = true;
+  has_events_ = true;
 }
 
 }  // namespace quoris::member

@@ -31,12 +31,12 @@
 #include "cluster/member/contract/executor.h"
 #include "cluster/member/contract/journal.h"
 #include "cluster/member/data_path.h"
-#include "cluster/member/own_keys.h"
+#include "cluster/member/notification.h"
 #include "cluster/member/readiness.h"
-#include "cluster/member/relief.h"
+#include "cluster/member/remote_eviction.h"
 #include "cluster/member/requests.h"
-#include "cluster/member/shown.h"
-#include "cluster/member/word.h"
+#include "cluster/member/standalone_keys.h"
+#include "cluster/member/status.h"
 #include "persistence/data_directory.h"
 #include "persistence/recovery.h"
 #include "store/outbox.h"
@@ -44,16 +44,16 @@
 namespace quoris::data {
 class Network;
 class Replicator;
-struct Turn;
+struct Frame;
 }  // namespace quoris::data
 
 namespace quoris::member {
 
-class FoundCopies;
-class Handovers;
+class ReplicaRecovery;
+class PrimaryTransfers;
 class Member;
 class Routes;
-struct Found;
+struct RecoveredReplicas;
 
 class Replication final : public DataPath, public store::BatchListener {
  public:
@@ -85,7 +85,7 @@ class Replication final : public DataPath, public store::BatchListener {
 
   // Recovery has found copies, so the cluster keeps its data together, whatever the map here says:
   // after a crash it may lack the last changes. False again from begin() on.
-  [[nodiscard]] bool has_found_copies() const;
+  [[nodiscard]] bool has_recovered_replicas() const;
 
   struct Loaded {
     const persistence::DataDirectory* directory = nullptr;     // null: nothing is kept
@@ -102,10 +102,10 @@ class Replication final : public DataPath, public store::BatchListener {
 
   // Writes down again where the copies stand: a log that is read from here on has to say so.
   // REQUIRES: has_begun(), no batch of the outbox is open.
-  void log_marks();
+  void log_replica_states();
 
   // What the node had before there were copies, while members bring that together.
-  [[nodiscard]] OwnKeys& own_keys() { return own_keys_; }
+  [[nodiscard]] StandaloneKeys& standalone_keys() { return standalone_keys_; }
 
   // --- clients ----------------------------------------------------------------------------------
   // REQUIRES: has_begun().
@@ -128,20 +128,20 @@ class Replication final : public DataPath, public store::BatchListener {
   // for copies here and is not in them yet.
   [[nodiscard]] size_t memory() const;
   // Of recent changes, for copies that come back.
-  void set_recent_max(size_t bytes);
+  void set_backlog_max(size_t bytes);
   // `replication-buffer-limit`.
   void set_buffer_limit(size_t bytes);
 
   // REQUIRES: has_begun().
-  [[nodiscard]] Relief& relief() { return *relief_; }
+  [[nodiscard]] RemoteEviction& remote_eviction() { return *remote_eviction_; }
 
-  // --- what is known (shown_copies.cc). All REQUIRE: has_begun() --------------------------------
-  [[nodiscard]] CopyHere copy(PartitionIndex partition) const;
+  // --- what is known (replication_status.cc). All REQUIRE: has_begun() ---------------------------
+  [[nodiscard]] LocalReplica replica(PartitionIndex partition) const;
   // Changes that another copy has not acknowledged. Nothing: it isn't in line. REQUIRES: the
   // partition is led here.
   [[nodiscard]] std::optional<uint64_t> lag_of(PartitionIndex partition, NodeNumber node) const;
   // All copies are in line and can be reached. REQUIRES: the partition is led here.
-  [[nodiscard]] bool has_all_copies(PartitionIndex partition) const;
+  [[nodiscard]] bool are_all_replicas_in_sync(PartitionIndex partition) const;
   // Other replicas that count for min-replicas-to-write. REQUIRES: the partition is led here.
   [[nodiscard]] size_t good_replicas(PartitionIndex partition, uint64_t lag_max_us) const;
   // This node has a lease and its replicas are in sync, short gaps aside (readiness.h).
@@ -149,8 +149,8 @@ class Replication final : public DataPath, public store::BatchListener {
   // A frame from the node's current process has arrived here.
   [[nodiscard]] bool has_heard(NodeNumber node) const;
 
-  [[nodiscard]] ShownCopies shown() const;
-  [[nodiscard]] std::vector<Followers> followers() const;
+  [[nodiscard]] ReplicationStatus status() const;
+  [[nodiscard]] std::vector<PeerProgress> peer_progress() const;
   // Members without a link, each with the one by way of which it is reached.
   [[nodiscard]] std::vector<std::pair<NodeNumber, NodeNumber>> routes() const;
 
@@ -158,12 +158,12 @@ class Replication final : public DataPath, public store::BatchListener {
 
   // --- the comparison of copies with their primaries' -------------------------------------------
   // 0: never.
-  void compare_every(uint64_t us);
+  void set_anti_entropy_interval(uint64_t us);
   // REQUIRES: has_begun().
-  void pause_comparing(bool is_paused);
+  void pause_anti_entropy(bool is_paused);
   // Has the copies of a partition that this node leads compared with its own. Returns how many
   // there are in line. REQUIRES: has_begun().
-  size_t compare_copies(PartitionIndex partition);
+  size_t start_anti_entropy(PartitionIndex partition);
 
   // --- the end, and a disk that fails -----------------------------------------------------------
   // Other nodes take over what this one leads, which goes on serving all the while. `done` is
@@ -179,18 +179,22 @@ class Replication final : public DataPath, public store::BatchListener {
 
   // --- words ------------------------------------------------------------------------------------
   // Sent once if `node` can be reached. It may be this one.
-  void tell(NodeNumber node, const Word& word);
+  void notify(NodeNumber node, const Notification& notification);
   // The same to every other member.
-  void tell_all(const Word& word);
+  void notify_all(const Notification& notification);
 
   // True if a data link has a long send queue, and its node may yet take it.
   [[nodiscard]] bool has_congested_link();
 
-  // True if tell_all() has added to such a queue since the last call.
-  [[nodiscard]] bool take_congested_word() { return std::exchange(has_congested_word_, false); }
+  // True if notify_all() has added to such a queue since the last call.
+  [[nodiscard]] bool take_congested_notification() {
+    return std::exchange(has_congested_notification_, false);
+  }
 
   // Those that have come.
-  [[nodiscard]] std::vector<Word> take_words() { return std::exchange(words_, {}); }
+  [[nodiscard]] std::vector<Notification> take_notifications() {
+    return std::exchange(notifications_, {});
+  }
 
   // --- the node's turn --------------------------------------------------------------------------
   // Takes what has come since the last turn. REQUIRES: commands can be executed.
@@ -206,7 +210,7 @@ class Replication final : public DataPath, public store::BatchListener {
   [[nodiscard]] bool is_cut_off() const;
 
   // The log has acknowledged more: what waits for it is looked at in the next turn.
-  void log_advanced() { has_news_ = true; }
+  void log_advanced() { has_events_ = true; }
 
   [[nodiscard]] bool has_work() const;
 
@@ -239,13 +243,13 @@ class Replication final : public DataPath, public store::BatchListener {
   // A frame of another member.
   struct Arrived;
 
-  void start(Found found);
-  [[nodiscard]] bool send(NodeNumber to, const data::Turn& turn);
+  void start(RecoveredReplicas found);
+  [[nodiscard]] bool send(NodeNumber to, const data::Frame& frame);
   // Over this node's own link.
-  [[nodiscard]] bool send_word(NodeNumber to, const Word& word);
+  [[nodiscard]] bool send_notification(NodeNumber to, const Notification& notification);
   void follow_links();
   // Of a frame that comes before begin().
-  [[nodiscard]] bool keeps_early(NodeNumber from, const data::Turn& turn);
+  [[nodiscard]] bool keeps_early(NodeNumber from, const data::Frame& frame);
   void tick();
   [[nodiscard]] bool keeps_something() const;
   [[nodiscard]] uint64_t lease_until_us() const;
@@ -254,57 +258,57 @@ class Replication final : public DataPath, public store::BatchListener {
   void hand_over();
 
   // Of a link.
-  struct News {
+  struct LinkChange {
     NodeNumber member{0};
     bool is_up = false;
   };
 
   Parts parts_;
-  OwnKeys own_keys_;
-  std::unique_ptr<FoundCopies> found_;  // from watch() until begin()
+  StandaloneKeys standalone_keys_;
+  std::unique_ptr<ReplicaRecovery> recovery_;  // from watch() until begin()
 
   // From begin() on.
   std::unique_ptr<data::Network> frames_;
   std::unique_ptr<data::Replicator> replicator_;
   std::unique_ptr<Routes> routes_;
   std::optional<Requests> requests_;
-  std::optional<Relief> relief_;
+  std::optional<RemoteEviction> remote_eviction_;
   uint16_t partitions_ = 0;
 
-  size_t recent_bytes_max_ = size_t{64} << 20;
+  size_t backlog_bytes_max_ = size_t{64} << 20;
   size_t buffer_limit_ = size_t{64} << 20;
-  uint64_t compare_every_us_ = 0;
+  uint64_t anti_entropy_interval_us_ = 0;
 
   std::map<NodeNumber, uint64_t> congested_since_us_;
-  bool has_congested_word_ = false;
+  bool has_congested_notification_ = false;
 
   // Since the last receive().
-  bool has_news_ = false;
+  bool has_events_ = false;
   LogIndex entered_map_{0};  // the version that the replicator goes by
   bool is_tick_due_ = false;
   uint32_t ticks_ = 0;
   bool is_leased_ = false;
-  std::vector<News> links_;
-  std::vector<Arrived> turns_;
-  std::vector<Word> words_;
+  std::vector<LinkChange> links_;
+  std::vector<Arrived> arrived_;
+  std::vector<Notification> notifications_;
   size_t early_bytes_ = 0;       // of the frames before begin()
   std::set<NodeNumber> missed_;  // members of which some were dropped
 
   Readiness readiness_;
-  std::unique_ptr<Handovers> handovers_;
+  std::unique_ptr<PrimaryTransfers> primary_transfers_;
   bool is_leaving_ = false;
   std::function<void()> left_;  // leave(), until it is called
   uint64_t leave_by_us_ = 0;
-  bool is_ill_ = false;  // its disk fails, or has not been well for long
-  bool has_fallen_ill_ = false;
+  bool is_disk_failing_ = false;  // its disk fails, or has not been well for long
+  bool has_disk_failed_ = false;
   uint64_t well_from_us_ = 0;  // so long it has to be
 
   // When it last had a lease, or was held back, or began; later than now if a link came up since.
   uint64_t leased_us_ = 0;
   bool is_silent_ = false;  // at the last tick that was so long ago
 
-  std::set<NodeNumber> senseless_;  // whose last frame made no sense
-  bool has_sent_ = false;           // in this turn of the outbox
+  std::set<NodeNumber> malformed_from_;  // whose last frame made no sense
+  bool has_sent_ = false;                // in this turn of the outbox
 };
 
 }  // namespace quoris::member

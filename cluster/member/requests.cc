@@ -23,7 +23,7 @@ bool Requests::has_open_write(PartitionIndex partition, uint64_t connection) con
   return replicator_.coordinator().has_open_write(partition, connection);
 }
 
-void Requests::note_owed(PartitionIndex partition, uint64_t connection) {
+void Requests::note_hint(PartitionIndex partition, uint64_t connection) {
   replicator_.coordinator().give_up_reads(partition, connection);
 }
 
@@ -49,24 +49,30 @@ void Requests::settle_later(Command command, const LocalRun& run, Ended ended) {
 
 // --- owed writes --------------------------------------------------------------------------------
 
-bool Requests::may_owe() const { return replicator_.offers().may_take(); }
+bool Requests::may_store_hints() const { return replicator_.hint_delivery().may_take(); }
 
-DbIndex Requests::owed_database() const { return replicator_.offers().database(); }
+DbIndex Requests::hint_database() const { return replicator_.hint_delivery().database(); }
 
-bool Requests::is_owed(std::string_view key) const { return replicator_.offers().owed().has(key); }
+bool Requests::has_hint(std::string_view key) const {
+  return replicator_.hint_delivery().hints().has(key);
+}
 
-void Requests::owe_removal(std::string_view key, Removed ended) {
-  replicator_.offers().remove(key, std::move(ended));
+void Requests::add_delete_hint(std::string_view key, Removed ended) {
+  replicator_.hint_delivery().remove(key, std::move(ended));
 }
 
 // --- values that clients keep -------------------------------------------------------------------
 
-void Requests::follow_changes(bool is_on) { replicator_.kept_values().follow(is_on); }
-
-bool Requests::is_told_by(NodeNumber node) const {
-  return replicator_.kept_values().is_told_by(node);
+void Requests::subscribe_to_invalidations(bool is_on) {
+  replicator_.invalidations().subscribe(is_on);
 }
 
-bool Requests::is_told_by_all() const { return replicator_.kept_values().is_told_by_all(); }
+bool Requests::is_notified_by(NodeNumber node) const {
+  return replicator_.invalidations().is_notified_by(node);
+}
+
+bool Requests::is_notified_by_all() const {
+  return replicator_.invalidations().is_notified_by_all();
+}
 
 }  // namespace quoris::member

@@ -21,7 +21,7 @@ constexpr std::string_view kMark{"\x80\x00", 2};
 constexpr size_t kAskedAtOnce = 3;
 
 // A passage of a later life of the node is a later one.
-constexpr unsigned kPassagesOfLife = 32;
+constexpr unsigned kGenerationsPerBoot = 32;
 
 }  // namespace
 
@@ -31,7 +31,7 @@ void Routes::on_link(NodeNumber member, bool is_up) {
   if (is_up) {
     linked_.insert(member);
     routes_.erase(member);
-    std::erase_if(news_, [member](const auto& news) { return news.first == member; });
+    std::erase_if(route_changes_, [member](const auto& news) { return news.first == member; });
     return;
   }
   linked_.erase(member);
@@ -41,18 +41,18 @@ void Routes::on_link(NodeNumber member, bool is_up) {
 }
 
 void Routes::close(NodeNumber to, Route& route) {
-  if (std::exchange(route.is_up, false)) news_.emplace_back(to, false);
+  if (std::exchange(route.is_up, false)) route_changes_.emplace_back(to, false);
 }
 
-void Routes::begin_passage(NodeNumber to, Route& route) {
+void Routes::begin_generation(NodeNumber to, Route& route) {
   route = {.is_up = true,
            .relay = route.relay,
            .asked = route.asked,
-           .passage = uint64_t{raw(self_.boot)} << kPassagesOfLife | ++last_passage_,
+           .generation = uint64_t{raw(self_.boot)} << kGenerationsPerBoot | ++last_generation_,
            .bytes_on_way = {},
            .probed_us = now_us_,
            .heard_us = now_us_};
-  news_.emplace_back(to, true);
+  route_changes_.emplace_back(to, true);
 }
 
 void Routes::tick(uint64_t now_us) {
@@ -60,7 +60,7 @@ void Routes::tick(uint64_t now_us) {
   std::erase_if(routes_, [this](const auto& each) {
     const topology::Member* const member = map_.find(each.first);
     const bool is_gone = member == nullptr || member->state == topology::MemberState::down;
-    if (is_gone && each.second.is_up) news_.emplace_back(each.first, false);
+    if (is_gone && each.second.is_up) route_changes_.emplace_back(each.first, false);
     return is_gone;
   });
   for (const topology::Member& member : map_.members) {
@@ -92,17 +92,18 @@ void Routes::search(NodeNumber to, Route& route) {
 void Routes::probe(NodeNumber to, Route& route) {
   route.probed_us = now_us_;
   route.probed_bytes = route.on_way;
-  static_cast<void>(post(route.relay, to, Probe{.passage = route.passage, .sent = route.sent}));
+  static_cast<void>(
+      post(route.relay, to, Probe{.generation = route.generation, .sent = route.sent}));
 }
 
 // --- sending ------------------------------------------------------------------------------------
 
-bool Routes::post(NodeNumber by, NodeNumber to, const Parcel& parcel) {
-  Word word{.kind = Word::Kind::report,
-            .subject = encode_fields(Address{.from = self_.number, .to = to}),
-            .text = std::string(kMark)};
-  append_fields(word.text, parcel);
-  return send_(by, word);
+bool Routes::post(NodeNumber by, NodeNumber to, const Payload& payload) {
+  Notification notification{.kind = Notification::Kind::report,
+                            .subject = encode_fields(Address{.from = self_.number, .to = to}),
+                            .text = std::string(kMark)};
+  append_fields(notification.text, payload);
+  return send_(by, notification);
 }
 
 bool Routes::has(NodeNumber to) const {
@@ -118,57 +119,58 @@ std::vector<std::pair<NodeNumber, NodeNumber>> Routes::all() const {
   return found;
 }
 
-bool Routes::send(NodeNumber to, const data::Turn& turn) {
+bool Routes::send(NodeNumber to, const data::Frame& frame) {
   QUORIS_ASSERT(has(to));
   Route& route = routes_.at(to);
   if (route.on_way > kWindowBytes) return false;
-  const Frame frame{.passage = route.passage,
-                    .number = route.sent + 1,
-                    .speaks = bus::kProtocolVersions.max,
-                    .turn = turn};
-  if (!post(route.relay, to, frame)) return false;
+  const RelayedFrame relayed{.generation = route.generation,
+                             .number = route.sent + 1,
+                             .speaks = bus::kProtocolVersions.max,
+                             .frame = frame};
+  if (!post(route.relay, to, relayed)) return false;
   ++route.sent;
-  route.bytes_on_way.push_back(turn.parts.size());
-  route.on_way += turn.parts.size();
+  route.bytes_on_way.push_back(frame.parts.size());
+  route.on_way += frame.parts.size();
   if (route.on_way > route.probed_bytes + kWindowBytes / 4) probe(to, route);
   return true;
 }
 
-void Routes::tell(NodeNumber to, const Word& word) {
-  if (has(to)) static_cast<void>(post(routes_.at(to).relay, to, word));
+void Routes::notify(NodeNumber to, const Notification& notification) {
+  if (has(to)) static_cast<void>(post(routes_.at(to).relay, to, notification));
 }
 
 // --- what comes ---------------------------------------------------------------------------------
 
-bool Routes::take(NodeNumber from, const Word& word) {
-  if (word.kind != Word::Kind::report || !word.text.starts_with(kMark)) return false;
-  const auto address = decode_fields<Address>(word.subject);
+bool Routes::take(NodeNumber from, const Notification& notification) {
+  if (notification.kind != Notification::Kind::report || !notification.text.starts_with(kMark))
+    return false;
+  const auto address = decode_fields<Address>(notification.subject);
   if (!address || map_.find(address->from) == nullptr || address->from == self_.number) return true;
   if (address->to != self_.number) {
     // Of who has sent it itself, to whom this node reaches itself.
     const bool is_on_way = address->from == from && linked_.contains(address->to);
-    if (is_on_way) static_cast<void>(send_(address->to, word));
+    if (is_on_way) static_cast<void>(send_(address->to, notification));
     return true;
   }
-  auto parcel = decode_fields<Parcel>(std::string_view(word.text).substr(kMark.size()));
-  if (!parcel) return true;
-  if (const auto* probe = std::get_if<Probe>(&*parcel)) {
+  auto payload = decode_fields<Payload>(std::string_view(notification.text).substr(kMark.size()));
+  if (!payload) return true;
+  if (const auto* probe = std::get_if<Probe>(&*payload)) {
     on_probe(address->from, *probe, from);
-  } else if (const auto* echo = std::get_if<Echo>(&*parcel)) {
+  } else if (const auto* echo = std::get_if<Echo>(&*payload)) {
     on_echo(address->from, *echo, from);
-  } else if (auto* frame = std::get_if<Frame>(&*parcel)) {
-    on_frame(address->from, std::move(*frame));
+  } else if (auto* relayed = std::get_if<RelayedFrame>(&*payload)) {
+    on_relayed_frame(address->from, std::move(*relayed));
   } else {
-    words_.push_back(std::get<Word>(std::move(*parcel)));
+    notifications_.push_back(std::get<Notification>(std::move(*payload)));
   }
   return true;
 }
 
 void Routes::on_probe(NodeNumber from, const Probe& probe, NodeNumber by) {
   const Incoming& known = incoming_[from];
-  const uint64_t received = known.passage == probe.passage ? known.received : 0;
-  static_cast<void>(
-      post(by, from, Echo{.passage = probe.passage, .sent = probe.sent, .received = received}));
+  const uint64_t received = known.generation == probe.generation ? known.received : 0;
+  static_cast<void>(post(
+      by, from, Echo{.generation = probe.generation, .sent = probe.sent, .received = received}));
 }
 
 void Routes::on_echo(NodeNumber from, const Echo& echo, NodeNumber by) {
@@ -177,13 +179,13 @@ void Routes::on_echo(NodeNumber from, const Echo& echo, NodeNumber by) {
   Route& route = known->second;
   if (!route.is_up) {
     // Whoever was the first to find a way.
-    if (echo.passage != 0 || !linked_.contains(by)) return;
+    if (echo.generation != 0 || !linked_.contains(by)) return;
     route.relay = by;
-    return begin_passage(from, route);
+    return begin_generation(from, route);
   }
-  if (echo.passage != route.passage || echo.sent > route.sent) return;
+  if (echo.generation != route.generation || echo.sent > route.sent) return;
   route.heard_us = now_us_;
-  if (echo.received < echo.sent) return begin_passage(from, route);
+  if (echo.received < echo.sent) return begin_generation(from, route);
   while (route.arrived < echo.sent) {
     route.on_way -= route.bytes_on_way.front();
     route.bytes_on_way.pop_front();
@@ -193,12 +195,12 @@ void Routes::on_echo(NodeNumber from, const Echo& echo, NodeNumber by) {
 }
 
 // Of an earlier passage nothing counts, and nothing behind what was lost.
-void Routes::on_frame(NodeNumber from, Frame frame) {
+void Routes::on_relayed_frame(NodeNumber from, RelayedFrame relayed) {
   Incoming& known = incoming_[from];
-  if (frame.passage > known.passage) known = {.passage = frame.passage};
-  if (frame.passage != known.passage || frame.number != known.received + 1) return;
+  if (relayed.generation > known.generation) known = {.generation = relayed.generation};
+  if (relayed.generation != known.generation || relayed.number != known.received + 1) return;
   ++known.received;
-  turns_.push_back({.from = from, .speaks = frame.speaks, .turn = std::move(frame.turn)});
+  arrived_.push_back({.from = from, .speaks = relayed.speaks, .frame = std::move(relayed.frame)});
 }
 
 }  // namespace quoris::member

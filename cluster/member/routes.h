@@ -26,7 +26,7 @@
 #include <vector>
 
 #include "cluster/data/messages.h"
-#include "cluster/member/word.h"
+#include "cluster/member/notification.h"
 #include "cluster/topology/cluster_map.h"
 
 namespace quoris::member {
@@ -48,7 +48,7 @@ class Routes {
   };
 
   // Over this node's own link. False: it is not taken.
-  using Send = std::function<bool(NodeNumber to, const Word& word)>;
+  using Send = std::function<bool(NodeNumber to, const Notification& notification)>;
 
   // `map` outlives this.
   Routes(const Self& self, const topology::ClusterMap& map, Send send)
@@ -59,31 +59,33 @@ class Routes {
   void tick(uint64_t now_us);
 
   // A word that has come over a link. False: it is none of these.
-  [[nodiscard]] bool take(NodeNumber from, const Word& word);
+  [[nodiscard]] bool take(NodeNumber from, const Notification& notification);
 
   // The member is reached by way of another one.
   [[nodiscard]] bool has(NodeNumber to) const;
   // All members that are reached so, each with the one by way of which.
   [[nodiscard]] std::vector<std::pair<NodeNumber, NodeNumber>> all() const;
   // REQUIRES: has(to). False: it surely does not arrive.
-  [[nodiscard]] bool send(NodeNumber to, const data::Turn& turn);
-  void tell(NodeNumber to, const Word& word);
+  [[nodiscard]] bool send(NodeNumber to, const data::Frame& frame);
+  void notify(NodeNumber to, const Notification& notification);
 
   // --- what has come of it since the last call --------------------------------------------------
   // A route is there, or begins anew: `second` is true; or it is gone.
-  [[nodiscard]] std::vector<std::pair<NodeNumber, bool>> take_news() {
-    return std::exchange(news_, {});
+  [[nodiscard]] std::vector<std::pair<NodeNumber, bool>> take_route_changes() {
+    return std::exchange(route_changes_, {});
   }
 
   struct Arrived {
     NodeNumber from{0};
     uint16_t speaks = 0;  // the newest protocol version that the sender knows
-    data::Turn turn;
+    data::Frame frame;
   };
 
-  [[nodiscard]] std::vector<Arrived> take_turns() { return std::exchange(turns_, {}); }
+  [[nodiscard]] std::vector<Arrived> take_frames() { return std::exchange(arrived_, {}); }
 
-  [[nodiscard]] std::vector<Word> take_words() { return std::exchange(words_, {}); }
+  [[nodiscard]] std::vector<Notification> take_notifications() {
+    return std::exchange(notifications_, {});
+  }
 
   // The last turn of that member made no sense: it is to send again.
   void reject(NodeNumber from) { incoming_[from].received = 0; }
@@ -99,38 +101,39 @@ class Routes {
 
   // Does this way lead there? So many frames were sent on it before.
   struct Probe {
-    uint64_t passage = 0;
+    uint64_t generation = 0;
     uint64_t sent = 0;
 
-    static constexpr FieldList<&Probe::passage, &Probe::sent> kFields{};
+    static constexpr FieldList<&Probe::generation, &Probe::sent> kFields{};
   };
 
   struct Echo {
-    uint64_t passage = 0;
+    uint64_t generation = 0;
     uint64_t sent = 0;  // as the probe said
     uint64_t received = 0;
 
-    static constexpr FieldList<&Echo::passage, &Echo::sent, &Echo::received> kFields{};
+    static constexpr FieldList<&Echo::generation, &Echo::sent, &Echo::received> kFields{};
   };
 
-  struct Frame {
-    uint64_t passage = 0;
+  struct RelayedFrame {
+    uint64_t generation = 0;
     uint64_t number = 0;  // from 1 on
     uint16_t speaks = 0;
-    data::Turn turn;
+    data::Frame frame;
 
-    static constexpr FieldList<&Frame::passage, &Frame::number, &Frame::speaks, &Frame::turn>
+    static constexpr FieldList<&RelayedFrame::generation, &RelayedFrame::number,
+                               &RelayedFrame::speaks, &RelayedFrame::frame>
         kFields{};
   };
 
   // Ordinals are on the wire: append only.
-  using Parcel = std::variant<Probe, Echo, Frame, Word>;
+  using Payload = std::variant<Probe, Echo, RelayedFrame, Notification>;
 
   struct Route {
     bool is_up = false;
     NodeNumber relay{0};
     NodeNumber asked{0};  // the last one, while a relay is looked for
-    uint64_t passage = 0;
+    uint64_t generation = 0;
     uint64_t sent = 0;
     uint64_t arrived = 0;             // of these, as far as is known
     std::deque<size_t> bytes_on_way;  // of each frame behind them
@@ -141,15 +144,15 @@ class Routes {
   };
 
   struct Incoming {
-    uint64_t passage = 0;
+    uint64_t generation = 0;
     uint64_t received = 0;
   };
 
-  [[nodiscard]] bool post(NodeNumber by, NodeNumber to, const Parcel& parcel);
+  [[nodiscard]] bool post(NodeNumber by, NodeNumber to, const Payload& payload);
   void on_probe(NodeNumber from, const Probe& probe, NodeNumber by);
   void on_echo(NodeNumber from, const Echo& echo, NodeNumber by);
-  void on_frame(NodeNumber from, Frame frame);
-  void begin_passage(NodeNumber to, Route& route);
+  void on_relayed_frame(NodeNumber from, RelayedFrame relayed);
+  void begin_generation(NodeNumber to, Route& route);
   void close(NodeNumber to, Route& route);
   void search(NodeNumber to, Route& route);
   void probe(NodeNumber to, Route& route);
@@ -158,13 +161,13 @@ class Routes {
   const topology::ClusterMap& map_;
   Send send_;
   uint64_t now_us_ = 0;
-  uint64_t last_passage_ = 0;
+  uint64_t last_generation_ = 0;
   std::set<NodeNumber> linked_;
   std::map<NodeNumber, Route> routes_;  // to members without a link
   std::map<NodeNumber, Incoming> incoming_;
-  std::vector<std::pair<NodeNumber, bool>> news_;
-  std::vector<Arrived> turns_;
-  std::vector<Word> words_;
+  std::vector<std::pair<NodeNumber, bool>> route_changes_;
+  std::vector<Arrived> arrived_;
+  std::vector<Notification> notifications_;
 };
 
 }  // namespace quoris::member

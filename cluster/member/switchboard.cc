@@ -10,18 +10,18 @@ namespace quoris::member {
 
 void Switchboard::run_turn() {
   control_->begin_turn();
-  if (!is_breathing_) tell_news();
+  if (!is_breathing_) dispatch_events();
   bus_.receive(is_breathing_ ? bus::Bus::Serve::control_only : bus::Bus::Serve::all);
   control_->end_turn();
   if (data_ == nullptr || is_breathing_) return;
-  tell_news();
+  dispatch_events();
   data_->run_turn();
   bus_.flush();
 }
 
 bool Switchboard::wants_turn() const {
   if (bus_.wants_turn() || control_->wants_turn()) return true;
-  return data_ != nullptr && !is_breathing_ && (has_news() || data_->wants_turn());
+  return data_ != nullptr && !is_breathing_ && (has_events() || data_->wants_turn());
 }
 
 void Switchboard::begin_breath() {
@@ -48,21 +48,21 @@ void Switchboard::on_link_up(bus::PeerId peer, bus::LinkKind link) {
   const NodeNumber member = bus_.number_of(peer);
   if (data_ == nullptr || member == topology::kNoNode) return;
   up_[{peer, link}] = member;
-  link_news_.push_back({.kind = LinkNews::Kind::up, .member = member, .link = link});
+  link_events_.push_back({.kind = LinkEvent::Kind::up, .member = member, .link = link});
 }
 
 void Switchboard::on_link_down(bus::PeerId peer, bus::LinkKind link, bus::EndReason reason) {
   if (link == bus::LinkKind::control) return control_->on_link_down(peer, link, reason);
   const auto known = up_.find({peer, link});
   if (known == up_.end()) return;
-  link_news_.push_back({.kind = LinkNews::Kind::down, .member = known->second, .link = link});
+  link_events_.push_back({.kind = LinkEvent::Kind::down, .member = known->second, .link = link});
   up_.erase(known);
 }
 
 void Switchboard::on_room(bus::PeerId peer, bus::LinkKind link) {
   const auto known = up_.find({peer, link});
   if (known == up_.end()) return;
-  link_news_.push_back({.kind = LinkNews::Kind::room, .member = known->second, .link = link});
+  link_events_.push_back({.kind = LinkEvent::Kind::room, .member = known->second, .link = link});
 }
 
 Status Switchboard::on_message(const bus::Sender& from, bus::Words words) {
@@ -87,11 +87,11 @@ bool Switchboard::may_tell_lease() const {
   return !is_lease_told_ && named && *named <= control_->map().version;
 }
 
-bool Switchboard::has_news() const {
-  return !link_news_.empty() || control_->map().version != told_map_ || may_tell_lease();
+bool Switchboard::has_events() const {
+  return !link_events_.empty() || control_->map().version != told_map_ || may_tell_lease();
 }
 
-void Switchboard::tell_news() {
+void Switchboard::dispatch_events() {
   if (data_ == nullptr) return;
   const topology::ClusterMap& map = control_->map();
   if (map.version != told_map_) {
@@ -102,15 +102,15 @@ void Switchboard::tell_news() {
     is_lease_told_ = true;
     data_->on_lease(*control_->first_lease_map());
   }
-  for (const LinkNews& news : std::exchange(link_news_, {})) {
+  for (const LinkEvent& news : std::exchange(link_events_, {})) {
     switch (news.kind) {
-      case LinkNews::Kind::up:
+      case LinkEvent::Kind::up:
         data_->on_link_up(news.member, news.link);
         break;
-      case LinkNews::Kind::down:
+      case LinkEvent::Kind::down:
         data_->on_link_down(news.member, news.link);
         break;
-      case LinkNews::Kind::room:
+      case LinkEvent::Kind::room:
         data_->on_room(news.member, news.link);
         break;
     }

@@ -45,7 +45,7 @@ class Switchboard final : private bus::BusOwner {
 
  private:
   // What the data path has to hear of a link.
-  struct LinkNews {
+  struct LinkEvent {
     enum class Kind : uint8_t { up, down, room };
 
     Kind kind = Kind::up;
@@ -61,9 +61,9 @@ class Switchboard final : private bus::BusOwner {
   void on_refused(const bus::RefusalReport& report) override;
   void on_room(bus::PeerId peer, bus::LinkKind link) override;
 
-  [[nodiscard]] bool has_news() const;
+  [[nodiscard]] bool has_events() const;
   [[nodiscard]] bool may_tell_lease() const;
-  void tell_news();
+  void dispatch_events();
 
   bus::Bus bus_;
   control::Control* control_ = nullptr;
@@ -74,7 +74,7 @@ class Switchboard final : private bus::BusOwner {
   // Links that the data path can send on, by the peer's id: when one goes down its number may be
   // gone already.
   std::map<std::pair<bus::PeerId, bus::LinkKind>, NodeNumber> up_;
-  std::vector<LinkNews> link_news_;
+  std::vector<LinkEvent> link_events_;
   LogIndex told_map_{0};
   bool is_lease_told_ = false;
 };

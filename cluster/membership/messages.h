@@ -75,7 +75,7 @@ struct Notes {
   static constexpr uint32_t kDeclinesPartitions = 1U << 5;
   // The member must not be removed yet: it departs and has writes that others' partitions lack, or
   // clients; or it doesn't know that it departs.
-  static constexpr uint32_t kOwesWrites = 1U << 6;
+  static constexpr uint32_t kHasHints = 1U << 6;
   // A script has blocked the member for too long: others are to take over its partitions.
   static constexpr uint32_t kStuck = 1U << 10;
   // Redundancy: `spare` plus one (0: not known), and `is_damaged`. Set only while no member runs

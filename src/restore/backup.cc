@@ -10,8 +10,8 @@
 #include "base/hash.h"
 #include "cluster/control/kept_map.h"
 #include "cluster/control/node_file.h"
-#include "cluster/data/copies.h"
-#include "cluster/data/recount.h"
+#include "cluster/data/replica_state_scanner.h"
+#include "cluster/data/replica_store.h"
 #include "cluster/raft/raft_files.h"
 #include "cluster/topology/function_texts.h"
 #include "cluster/topology/slot.h"
@@ -128,39 +128,40 @@ Recovery::Options Backup::recovery_options() const {
                             .now_ms = now_ms_,
                             .same_boot = persistence::is_same_boot(identity_, disk_),
                             .is_read_only = true};
-  if (partitions_ > 0) options.imposing = data::marks_of(partitions_);
+  if (partitions_ > 0) options.imposing = data::state_db_of(partitions_);
   return options;
 }
 
 // All but the keys of clients.
 Status Backup::find_copies() {
   beside_ = make_store();
-  data::Recount recount(partitions_);
+  data::ReplicaStateScanner state_scanner(partitions_);
   Recovery::Options options = recovery_options();
-  options.on_batch = [&](std::span<const store::Mutation> batch) { recount.on_batch(batch); };
+  options.on_batch = [&](std::span<const store::Mutation> batch) { state_scanner.on_batch(batch); };
   options.is_wanted = [this](const store::Mutation& mutation) {
     return partitions_ > 0 && raw(mutation.db) >= partitions_;
   };
   const Result<Recovery::Report> report = read_all(disk_, *beside_, std::move(options));
   if (!report) return report.error();
   bytes_ = report->snapshot_bytes + report->log_bytes;
-  copies_ = recount.marks();
+  replicas_ = state_scanner.replica_states();
   if (partitions_ > 0) {
-    owed_ = std::make_unique<data::Owed>(
-        *beside_, data::owed_of(partitions_), [this](std::string_view key) {
+    hints_ = std::make_unique<data::HintStore>(
+        *beside_, data::hint_db_of(partitions_), [this](std::string_view key) {
           return topology::partition_of(topology::slot_of(key), partitions_);
         });
-    owed_->restore();
+    hints_->restore();
   }
   // What a repair left out may lie anywhere.
   if (report->log.follows_repair) {
-    for (data::Mark& copy : copies_) copy.state = data::CopyState::partial;
+    for (data::ReplicaState& replica : replicas_)
+      replica.completeness = data::Completeness::partial;
   }
   return ok();
 }
 
 Result<Backup::Loaded> Backup::load(const Share& share) const {
-  Loaded loaded{.store = make_store(), .removals = std::nullopt};
+  Loaded loaded{.store = make_store(), .tombstones = std::nullopt};
   Recovery::Options options = recovery_options();
   options.is_wanted = [&share, secret = identity_.secret](const store::Mutation& mutation) {
     const size_t db = raw(mutation.db);
@@ -170,9 +171,9 @@ Result<Backup::Loaded> Backup::load(const Share& share) const {
     return share.parts == 1 || share.has(hash_bytes(mutation.key, secret));
   };
   if (partitions_ > 0) {
-    loaded.removals.emplace(partitions_, identity_.secret);
+    loaded.tombstones.emplace(partitions_, identity_.secret);
     options.on_batch = [&](std::span<const store::Mutation> batch) {
-      loaded.removals->on_batch(batch);
+      loaded.tombstones->on_batch(batch);
     };
   }
   const Result<Recovery::Report> report = read_all(disk_, *loaded.store, std::move(options));

@@ -1,8 +1,9 @@
 // Backup: the data directory of a node that is not running, or a copy of one. Nothing of it is
 // changed.
 //
-// A directory of a cluster's member holds copies of partitions, and copies() says where each of
-// them stands (cluster/data/place.h), so that of several directories the newest copy can be taken.
+// A directory of a cluster's member holds copies of partitions, and replicas() says where each of
+// them stands (cluster/data/replica_state.h), so that of several directories the newest copy can be
+// taken.
 // Beside them stands what the node owed: writes at ANY that their primaries may not have had yet.
 // Blocks. Errors name the directory.
 #pragma once
@@ -14,9 +15,9 @@
 #include <vector>
 
 #include "base/disk.h"
-#include "cluster/data/owed.h"
-#include "cluster/data/place.h"
-#include "cluster/data/removals.h"
+#include "cluster/data/hint_store.h"
+#include "cluster/data/replica_state.h"
+#include "cluster/data/tombstones.h"
 #include "persistence/identity.h"
 #include "persistence/manifest.h"
 #include "persistence/recovery.h"
@@ -52,13 +53,13 @@ class Backup {
   [[nodiscard]] uint16_t partitions() const { return partitions_; }
 
   // Of each partition.
-  [[nodiscard]] const std::vector<data::Mark>& copies() const { return copies_; }
+  [[nodiscard]] const std::vector<data::ReplicaState>& replicas() const { return replicas_; }
 
   // Of snapshot and log, as far as they are read.
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
 
   // What the node owed. REQUIRES: partitions() > 0.
-  [[nodiscard]] data::Owed& owed() const { return *owed_; }
+  [[nodiscard]] data::HintStore& hints() const { return *hints_; }
 
   // The texts of the libraries of functions.
   [[nodiscard]] const std::vector<std::string>& libraries() const { return libraries_; }
@@ -67,8 +68,8 @@ class Backup {
   [[nodiscard]] LogIndex map_version() const { return map_version_; }
 
   struct Loaded {
-    std::unique_ptr<store::Store> store;     // a database for each partition
-    std::optional<data::Removals> removals;  // of a cluster
+    std::unique_ptr<store::Store> store;         // a database for each partition
+    std::optional<data::Tombstones> tombstones;  // of a cluster
   };
 
   [[nodiscard]] Result<Loaded> load(const Share& share) const;
@@ -96,10 +97,10 @@ class Backup {
   LogIndex map_version_{0};
   std::vector<std::string> libraries_;
   uint16_t partitions_ = 0;
-  std::vector<data::Mark> copies_;
+  std::vector<data::ReplicaState> replicas_;
   uint64_t bytes_ = 0;
-  std::unique_ptr<store::Store> beside_;  // the databases behind those of the partitions
-  std::unique_ptr<data::Owed> owed_;      // in one of them
+  std::unique_ptr<store::Store> beside_;    // the databases behind those of the partitions
+  std::unique_ptr<data::HintStore> hints_;  // in one of them
 };
 
 }  // namespace quoris::restore

@@ -6,25 +6,28 @@ namespace quoris::restore {
 
 namespace {
 
-bool is_prefix(const data::Mark& copy) { return copy.state != data::CopyState::partial; }
+bool is_prefix(const data::ReplicaState& replica) {
+  return replica.completeness != data::Completeness::partial;
+}
 
-bool is_better(const data::Mark& copy, const data::Mark& than) {
-  return std::tuple(is_prefix(copy), copy.place) > std::tuple(is_prefix(than), than.place);
+bool is_better(const data::ReplicaState& replica, const data::ReplicaState& than) {
+  return std::tuple(is_prefix(replica), replica.position) >
+         std::tuple(is_prefix(than), than.position);
 }
 
 }  // namespace
 
-Choice choose_copies(std::span<const std::vector<data::Mark>> directories) {
+Choice choose_replicas(std::span<const std::vector<data::ReplicaState>> directories) {
   Choice choice;
   if (directories.empty()) return choice;
   for (size_t partition = 0; partition < directories[0].size(); ++partition) {
     // A node without a copy has this mark.
-    data::Mark best;
+    data::ReplicaState best;
     std::optional<size_t>& source = choice.sources.emplace_back();
     for (size_t i = 0; i < directories.size(); ++i) {
-      const data::Mark& copy = directories[i][partition];
-      if (!is_better(copy, best)) continue;
-      best = copy;
+      const data::ReplicaState& replica = directories[i][partition];
+      if (!is_better(replica, best)) continue;
+      best = replica;
       source = i;
     }
     if (!source) {

@@ -1,8 +1,8 @@
 // Which directory a partition is restored from: the one whose copy is the newest.
 //
 // Copies are prefixes of what primaries did, so the one at the highest place has all that the
-// others have (cluster/data/place.h). One that was being made when the directory was copied is no
-// prefix, and counts only if there is no other. Pure.
+// others have (cluster/data/replica_state.h). One that was being made when the directory was copied
+// is no prefix, and counts only if there is no other. Pure.
 #pragma once
 
 #include <cstddef>
@@ -10,7 +10,7 @@
 #include <span>
 #include <vector>
 
-#include "cluster/data/place.h"
+#include "cluster/data/replica_state.h"
 
 namespace quoris::restore {
 
@@ -21,6 +21,6 @@ struct Choice {
 };
 
 // `directories`: the copies of each, equally many.
-[[nodiscard]] Choice choose_copies(std::span<const std::vector<data::Mark>> directories);
+[[nodiscard]] Choice choose_replicas(std::span<const std::vector<data::ReplicaState>> directories);
 
 }  // namespace quoris::restore

@@ -9,7 +9,7 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "base/units.h"
-#include "cluster/data/owed.h"
+#include "cluster/data/hint_store.h"
 #include "cluster/data/whole_writes.h"
 #include "resp/refusals.h"
 #include "restore/backup.h"
@@ -77,9 +77,9 @@ class Restorer {
       add_jobs(*backups_[0], {}, backups_[0]->bytes());
       return ok();
     }
-    std::vector<std::vector<data::Mark>> copies;
-    for (const auto& backup : backups_) copies.push_back(backup->copies());
-    const Choice choice = choose_copies(copies);
+    std::vector<std::vector<data::ReplicaState>> replicas;
+    for (const auto& backup : backups_) replicas.push_back(backup->replicas());
+    const Choice choice = choose_replicas(replicas);
     if (Status whole = check_whole(choice); !whole) return whole;
     for (size_t i = 0; i < backups_.size(); ++i) {
       std::vector<bool> partitions;
@@ -124,7 +124,7 @@ class Restorer {
     store::Store& store = *loaded->store;
     const uint16_t partitions = job.from->partitions();
     if (partitions > 0) {
-      for (const auto& backup : backups_) take_owed(backup->owed(), job.share, *loaded);
+      for (const auto& backup : backups_) take_hints(backup->hints(), job.share, *loaded);
     }
     // Behind the partitions stands what is no client's.
     const auto databases = partitions > 0 ? partitions : static_cast<uint16_t>(store.databases());
@@ -146,19 +146,19 @@ class Restorer {
 
   // Writes that the primary of their keys may not have had when its directory was copied. One that
   // it has had, or that came too late, is older than the key or its removal.
-  static void take_owed(data::Owed& owed, const Share& share, Backup::Loaded& loaded) {
-    data::Owed::Waiting last{PartitionIndex{0}, 0};
-    for (auto next = owed.next_waiting(last); next > last; next = owed.next_waiting(last)) {
+  static void take_hints(data::HintStore& hints, const Share& share, Backup::Loaded& loaded) {
+    data::HintStore::Waiting last{PartitionIndex{0}, 0};
+    for (auto next = hints.next_waiting(last); next > last; next = hints.next_waiting(last)) {
       last = next;
       const uint64_t stamp = next.second;
-      const data::Owed::Write& write = *owed.find(stamp);
+      const data::HintStore::Write& write = *hints.find(stamp);
       const DbIndex db{raw(write.partition)};
       const uint64_t hash = loaded.store->db(db).hashed(write.key).hash;
       if (!share.partitions[raw(db)] || !share.has(hash)) continue;
-      const store::Version removed =
-          std::max(loaded.removals->of(write.partition, hash), loaded.removals->forgotten_until());
+      const store::Version removed = std::max(loaded.tombstones->of(write.partition, hash),
+                                              loaded.tombstones->forgotten_until());
       if (store::Version{stamp} <= removed) continue;
-      const bool is_good = data::take_writes(*loaded.store, nullptr, db, owed.batch_of(write));
+      const bool is_good = data::take_writes(*loaded.store, nullptr, db, hints.batch_of(write));
       QUORIS_ASSERT(is_good);
     }
   }

@@ -139,8 +139,8 @@ std::string disorder_of(World& world, const topology::ClusterMap& map, Partition
     text += " ->";
     for (const NodeNumber node : entry.future) {
       const data::Partition* copy = copy_of(node);
-      const bool is_in_line = copy != nullptr && copy->copy().is_in_line();
-      text += fmt::format(" {}{}", raw(node), is_in_line ? "" : " (not in line)");
+      const bool is_in_sync = copy != nullptr && copy->replica().is_in_sync();
+      text += fmt::format(" {}{}", raw(node), is_in_sync ? "" : " (not in line)");
     }
     return text;
   }
@@ -150,7 +150,7 @@ std::string disorder_of(World& world, const topology::ClusterMap& map, Partition
   }
   for (const NodeNumber node : entry.replicas) {
     const data::Partition* copy = copy_of(node);
-    if (copy != nullptr && copy->copy().is_in_line()) continue;
+    if (copy != nullptr && copy->replica().is_in_sync()) continue;
     return fmt::format("the copy of partition {} on node number {} is not in line", raw(partition),
                        raw(node));
   }
@@ -175,35 +175,36 @@ std::string copies_apart(World& world) {
   if (map == nullptr) return {};
   for (size_t i = 0; i < map->partitions.size(); ++i) {
     const PartitionIndex partition{static_cast<uint16_t>(i)};
-    std::map<data::Place, size_t> places;
+    std::map<data::Position, size_t> positions;
     for (const NodeNumber node : map->partitions[i].replicas) {
       Machine* const machine = machine_of(world, node);
       const data::Replicator* const found = machine == nullptr ? nullptr : replicator_of(*machine);
       if (found == nullptr) return fmt::format("node number {} has no copies", raw(node));
-      places[found->partition(partition).copy().mark().place] = machine->index();
+      positions[found->partition(partition).replica().state().position] = machine->index();
     }
-    if (places.size() < 2) continue;
-    return fmt::format("node {} is behind node {} in partition {}", places.begin()->second + 1,
-                       places.rbegin()->second + 1, i);
+    if (positions.size() < 2) continue;
+    return fmt::format("node {} is behind node {} in partition {}", positions.begin()->second + 1,
+                       positions.rbegin()->second + 1, i);
   }
   return {};
 }
 
-data::Offers* offers_of(Machine& machine) {
+data::HintDelivery* hint_delivery_of(Machine& machine) {
   if (replicator_of(machine) == nullptr) return nullptr;
-  return &machine.node()->shared_data()->replication().replicator().offers();
+  return &machine.node()->shared_data()->replication().replicator().hint_delivery();
 }
 
 std::string debts_left(World& world) {
   for (size_t i = 0; i < world.nodes(); ++i) {
     Machine& machine = world.machine(i);
-    const data::Offers* const offers = offers_of(machine);
-    if (offers == nullptr) continue;
-    if (offers->owed().size() > 0) {
-      return fmt::format("{} owes {} writes", machine.name(), offers->owed().size());
+    const data::HintDelivery* const hint_delivery = hint_delivery_of(machine);
+    if (hint_delivery == nullptr) continue;
+    if (hint_delivery->hints().size() > 0) {
+      return fmt::format("{} owes {} writes", machine.name(), hint_delivery->hints().size());
     }
-    if (!offers->removals().is_empty()) {
-      return fmt::format("{} remembers {} removals", machine.name(), offers->removals().size());
+    if (!hint_delivery->tombstones().is_empty()) {
+      return fmt::format("{} remembers {} removals", machine.name(),
+                         hint_delivery->tombstones().size());
     }
   }
   return {};

@@ -57,7 +57,7 @@ namespace quoris::sim {
 [[nodiscard]] std::string copies_apart(World& world);
 
 // What a node owes to others, or remembers of removals for their sake. Null: as above.
-[[nodiscard]] data::Offers* offers_of(Machine& machine);
+[[nodiscard]] data::HintDelivery* hint_delivery_of(Machine& machine);
 
 // A node that owes a write, or remembers a removal; empty: there is none.
 [[nodiscard]] std::string debts_left(World& world);

@@ -142,7 +142,7 @@ void Command::print_counts(uint64_t took_ns) {
   line("faults      {}", faults.empty() ? "none" : faults);
   line("nodes       {} starts", sum_.starts);
   if (options_.is_cluster()) {
-    const ClusterFigures& cluster = sum_.cluster;
+    const ClusterStats& cluster = sum_.cluster;
     line("cluster     {} elections, {} entries of the log, {} proposals applied, {} without answer",
          cluster.elections, cluster.entries, cluster.proposals, cluster.proposals_lost);
     line("members     {} versions of the map, {} joins, {} leaves, {} times down, {} leases",

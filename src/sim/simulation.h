@@ -81,7 +81,7 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
 [[nodiscard]] std::string_view name_of(server::AppendFsync policy);
 
 // Of the cluster as the checkers saw it.
-struct ClusterFigures {
+struct ClusterStats {
   uint64_t elections = 0;
   uint64_t entries = 0;  // of Raft's log
   uint64_t map_versions = 0;
@@ -113,7 +113,7 @@ struct SimReport {
   std::array<uint64_t, kFaultKinds> faults{};
   std::array<uint64_t, 4> outcomes{};  // by Outcome
   uint64_t starts = 0;
-  ClusterFigures cluster;
+  ClusterStats cluster;
   SharedFigures shared;
   uint64_t promised = 0;
   uint64_t kept = 0;

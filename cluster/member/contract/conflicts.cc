@@ -17,7 +17,7 @@ ConflictSide side_of(const store::Entry* entry, store::Version removed) {
   ConflictSide side{.type = entry->type(), .version = entry->version(), .begin = {}};
   if (entry->type() == store::Type::string) {
     char digits[kInt64TextMax + 1];
-    side.begin = entry->string().text(digits).substr(0, Conflicts::kShownBytes);
+    side.begin = entry->string().text(digits).substr(0, Conflicts::kPreviewBytes);
   }
   return side;
 }
@@ -30,7 +30,7 @@ ConflictSide side_of(const store::Mutation& write) {
   if (write.kind == store::MutationKind::put_string) {
     side.begin = write.encoding == store::Encoding::integer
                      ? std::to_string(write.integer)
-                     : std::string(write.value.substr(0, Conflicts::kShownBytes));
+                     : std::string(write.value.substr(0, Conflicts::kPreviewBytes));
   }
   return side;
 }

@@ -4,7 +4,7 @@
 // change of primaries a write may stand here that was there for a while and was overwritten in
 // order. What only a copy had that ran on alone, until a walk took it out, stands at that copy's
 // node: a former primary had answered it at ONE.
-// Limit: the last kMax of them; of a value the first kShownBytes.
+// Limit: the last kMax of them; of a value the first kPreviewBytes.
 #pragma once
 
 #include <cstdint>
@@ -41,7 +41,7 @@ struct Conflict {
 class Conflicts {
  public:
   static constexpr size_t kMax = 128;
-  static constexpr size_t kShownBytes = 64;
+  static constexpr size_t kPreviewBytes = 64;
 
   void add(Conflict conflict);
 

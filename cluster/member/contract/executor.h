@@ -15,28 +15,28 @@ namespace quoris::member {
 // --- values that clients keep (CLIENT TRACKING). All of these are sent between nodes. ------------
 
 // A client that wants to hear nothing of its own changes. Node 0: nobody.
-struct Asker {
+struct Requester {
   NodeNumber node{0};
   uint64_t client = 0;  // the node's number for it
 
-  bool operator==(const Asker&) const = default;
-  static constexpr FieldList<&Asker::node, &Asker::client> kFields{};
+  bool operator==(const Requester&) const = default;
+  static constexpr FieldList<&Requester::node, &Requester::client> kFields{};
 };
 
 struct ChangedKey {
   std::string key;
-  Asker by;
+  Requester by;
 
   static constexpr FieldList<&ChangedKey::key, &ChangedKey::by> kFields{};
 };
 
 // Keys that a node has changed as their primary since it last said so. `is_all`: any may have
 // changed.
-struct Changed {
+struct ChangedKeys {
   bool is_all = false;
   std::vector<ChangedKey> keys;
 
-  static constexpr FieldList<&Changed::is_all, &Changed::keys> kFields{};
+  static constexpr FieldList<&ChangedKeys::is_all, &ChangedKeys::keys> kFields{};
 };
 
 // What commands change goes through the outbox.
@@ -66,10 +66,10 @@ class Executor {
   virtual void note_origin(NodeNumber /*node*/) {}
 
   // Returns the client whose command runs, if it wants to hear nothing of its own changes.
-  [[nodiscard]] virtual Asker asker() const { return {}; }
+  [[nodiscard]] virtual Requester requester() const { return {}; }
 
   // Called when keys have changed elsewhere.
-  virtual void on_changed(const Changed& /*changed*/) {}
+  virtual void on_changed(const ChangedKeys& /*changed*/) {}
 
   // --- requests that are traced
   // Returns the executor's number for the request that execute() has just run. 0: nobody traces it.

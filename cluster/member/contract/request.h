@@ -13,11 +13,11 @@ namespace quoris::member {
 
 // Ordinals are on the wire: append only.
 enum class Outcome : uint8_t {
-  done = 1,       // the answer is there
-  refused = 2,    // it surely did not happen: it may be asked again
-  uncertain = 3,  // it may have happened, and may yet take effect
-  hopeless = 4,   // as refused, and asked again it would be so for a while
-  busy = 5,       // as hopeless, because a script blocks a node. Never sent to another node
+  done = 1,         // the answer is there
+  refused = 2,      // it surely did not happen: it may be asked again
+  uncertain = 3,    // it may have happened, and may yet take effect
+  unavailable = 4,  // as refused, and asked again it would be so for a while
+  busy = 5,         // as hopeless, because a script blocks a node. Never sent to another node
   // The last two answer a retry, and only the coordinator sees them.
   overtaken = 6,  // it has not happened, and a later request of its connection has
   unknown = 7,    // the primary can't tell whether an earlier attempt has run

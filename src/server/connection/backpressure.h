@@ -25,7 +25,7 @@ class Backpressure {
     for (const std::string_view argument : arguments) bytes += argument.size();
     if (bytes >= ReplyQueue::kChargedMin) [[unlikely]]
       replies_.charge(session, bytes);
-    if (replication_.take_congested_word()) [[unlikely]]
+    if (replication_.take_congested_notification()) [[unlikely]]
       stop_publisher(session);
   }
 

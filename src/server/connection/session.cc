@@ -174,8 +174,9 @@ ClientTracking& Session::make_tracking() {
 uint64_t Session::number_for_others() const {
   member::Replication* const replication = runtime().replication();
   const bool is_wanted = tracking_ && tracking_->is_on && tracking_->is_no_loop;
-  return is_wanted && replication != nullptr && replication->requests().is_told_by_all() ? raw(id_)
-                                                                                         : 0;
+  return is_wanted && replication != nullptr && replication->requests().is_notified_by_all()
+             ? raw(id_)
+             : 0;
 }
 
 size_t Session::output_memory() const {

@@ -423,7 +423,7 @@ std::string Dispatcher::permission_error(Session& session, const command::Comman
 std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t flags, DbIndex db) {
   std::string error = data_error(spec, flags);
   const bool may_grow =
-      (flags & command::denyoom) == 0 || storage_.memory_limit().copies_have_room(db);
+      (flags & command::denyoom) == 0 || storage_.memory_limit().replicas_have_room(db);
   if (error.empty() && !may_grow) error = errors::kOutOfMemory;
   if (requires_replicas(runtime_.values()) && (flags & command::write) != 0) [[unlikely]] {
     if (error.empty() && lacks_good_replicas(runtime_, db)) error = errors::kTooFewReplicas;

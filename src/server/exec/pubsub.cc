@@ -14,10 +14,10 @@ namespace quoris::server {
 namespace {
 
 // Sends a message to the subscribers of all other nodes, if there are any.
-void tell_other_nodes(Runtime& runtime, member::Word::Kind kind, std::string_view channel,
+void tell_other_nodes(Runtime& runtime, member::Notification::Kind kind, std::string_view channel,
                       std::string_view message) {
   if (runtime.replication() == nullptr) return;
-  runtime.replication()->tell_all(
+  runtime.replication()->notify_all(
       {.kind = kind, .subject = std::string(channel), .text = std::string(message)});
 }
 
@@ -83,12 +83,12 @@ bool PubSub::has_subscribers() const {
 }
 
 size_t PubSub::publish(std::string_view channel, std::string_view message) {
-  tell_other_nodes(runtime_, member::Word::Kind::message, channel, message);
+  tell_other_nodes(runtime_, member::Notification::Kind::message, channel, message);
   return deliver(channel, message);
 }
 
 size_t PubSub::publish_to_shard(std::string_view channel, std::string_view message) {
-  tell_other_nodes(runtime_, member::Word::Kind::shard_message, channel, message);
+  tell_other_nodes(runtime_, member::Notification::Kind::shard_message, channel, message);
   return deliver_to_shard(channel, message);
 }
 

@@ -1,8 +1,8 @@
 // WaitAgain: what a command that waits is run again as, where the filled key in place of each of
 // its keys is not enough: XREAD has an id for each.
 //
-// Kept by who waits: Waiting on a node alone, FarWaits in a cluster, to which the primary's answer
-// brings it.
+// Kept by who waits: Waiting on a node alone, RemoteWaits in a cluster, to which the primary's
+// answer brings it.
 #pragma once
 
 #include <algorithm>

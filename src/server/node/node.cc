@@ -153,7 +153,7 @@ void Node::run_turn() {
   if (shared != nullptr && !runtime_.is_sealed()) shared->receive(*cluster_admin_);
   const bool hands_over = runtime_.is_merging() && shared != nullptr && !runtime_.is_sealed();
   if (hands_over) [[unlikely]]
-    shared->handover().go_on();
+    shared->key_merge().go_on();
   if (!runtime_.is_sealed()) exec_.command_batches().run();
   if (clients.is_dismissing() && clients.finish_dismissal()) [[unlikely]]
     say_good_bye();
@@ -164,7 +164,7 @@ void Node::run_turn() {
   if (exec_.tracking().is_on()) [[unlikely]]
     exec_.tracking().end_turn();
   if (hands_over) [[unlikely]]
-    shared->handover().end_turn();
+    shared->key_merge().end_turn();
   // CLIENT KILL is answered only when the connections that it closes are closed.
   clients.reap();
   connections_.replies().flush();
@@ -198,10 +198,10 @@ void Node::settings_changed() {
   storage_.durability().settings_changed();
   exec_.rights().settings_changed();
   if (shared_data_ != nullptr) {
-    shared_data_->replication().set_recent_max(now.repl_backlog_size);
+    shared_data_->replication().set_backlog_max(now.repl_backlog_size);
     shared_data_->replication().set_buffer_limit(now.replication_buffer_limit);
-    shared_data_->replication().compare_every(static_cast<uint64_t>(now.repair_interval_s) *
-                                              kUsPerSecond);
+    shared_data_->replication().set_anti_entropy_interval(
+        static_cast<uint64_t>(now.repair_interval_s) * kUsPerSecond);
   }
   exec_.notifications().set_events(now.notify_keyspace_events);
   if (!now.latency_tracking) {

@@ -17,7 +17,7 @@ void Node::data_is_ready() {
   if (shared_data_) {
     if (shared_data_->is_wanted()) {
       share_data();
-    } else if (shared_data_->has_found_copies()) {
+    } else if (shared_data_->has_recovered_replicas()) {
       runtime_.enter(DataPhase::merging);
     }
     runtime_.cluster()->set_keys(held_keys(modules_));
@@ -52,7 +52,7 @@ void Node::look_for_merge() {
     if (!runtime_.is_merging()) tell_ready();
   } else if (runtime_.is_merging() && !runtime_.cluster()->map().is_merging()) {
     runtime_.enter(DataPhase::ready);
-    shared_data_->handover().end();
+    shared_data_->key_merge().end();
     tell_ready();
   }
 }

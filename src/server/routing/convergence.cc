@@ -6,8 +6,8 @@
 
 #include "base/units.h"
 #include "server/connection/connections.h"
-#include "server/routing/far_request.h"
 #include "server/routing/gathering.h"
+#include "server/routing/remote_request.h"
 #include "server/routing/router.h"
 #include "server/routing/shared_data.h"
 #include "server/runtime/runtime.h"
@@ -17,7 +17,7 @@ namespace quoris::server {
 namespace {
 
 // Until a partition is asked again. Shorter: the answer comes sooner, and costs more.
-constexpr uint64_t kAskCopiesAgainUs = 20'000;
+constexpr uint64_t kAskReplicasAgainUs = 20'000;
 
 constexpr std::string_view kCannotTell =
     "-ERR a primary runs an earlier version of Quoris and can't tell whether its copies have "
@@ -53,17 +53,17 @@ void Convergence::ask(const Shared& waiter, size_t count) {
         if (std::ranges::any_of(parts, cannot_tell)) return answer(*waiter, kCannotTell);
         std::vector<PartitionIndex> left;
         for (size_t i = 0; i < waiter->left.size(); ++i) {
-          const bool has_converged = i < parts.size() && parts[i].reply == kInLine;
+          const bool has_converged = i < parts.size() && parts[i].reply == kInSyncReply;
           if (!has_converged) left.push_back(waiter->left[i]);
         }
         const bool were_well = left.size() + parts.size() == waiter->left.size();
         waiter->left = std::move(left);
         if (waiter->left.empty()) return answer(*waiter, ":1\r\n");
         if (were_well) return ask(waiter, waiter->left.size());
-        static_cast<void>(
-            runtime_.env().timers.schedule(kAskCopiesAgainUs, [this, waiter] { ask(waiter, 1); }));
+        static_cast<void>(runtime_.env().timers.schedule(kAskReplicasAgainUs,
+                                                         [this, waiter] { ask(waiter, 1); }));
       });
-  const std::string content = FarRequestWriter(FarKind::in_line, *session).take();
+  const std::string content = RemoteRequestWriter(RemoteRequestKind::in_sync, *session).take();
   for (size_t i = 0; i < count; ++i) {
     router_.probe(*session, waiter->left[i], Level::all, content, gathering->part(i));
   }

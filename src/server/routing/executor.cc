@@ -28,8 +28,8 @@ namespace {
 class NotingBlocker final : public command::Blocker {
  public:
   // `words`: of the command, once it runs.
-  NotingBlocker(FarWaits& waits, NodeNumber node, DbIndex db,
-                const std::vector<std::string_view>& words, TakerAnswer& answer, bool has_waited)
+  NotingBlocker(RemoteWaits& waits, NodeNumber node, DbIndex db,
+                const std::vector<std::string_view>& words, BlockingAnswer& answer, bool has_waited)
       : waits_(waits),
         node_(node),
         db_(db),
@@ -62,29 +62,29 @@ class NotingBlocker final : public command::Blocker {
   }
 
  private:
-  FarWaits& waits_;
+  RemoteWaits& waits_;
   NodeNumber node_;
   DbIndex db_;
   const std::vector<std::string_view>& words_;
-  TakerAnswer& answer_;
+  BlockingAnswer& answer_;
   bool has_waited_;
   WaitAgain again_;
 };
 
 // Changes are those of this client meanwhile, if it has a number.
-class FarClientRuns {
+class RemoteClientRuns {
  public:
-  FarClientRuns(Tracking& tracking, const member::Asker& client)
+  RemoteClientRuns(Tracking& tracking, const member::Requester& client)
       : tracking_(tracking), is_told_(client.client != 0) {
-    if (is_told_) tracking_.set_far_client(client);
+    if (is_told_) tracking_.set_remote_client(client);
   }
 
-  ~FarClientRuns() {
-    if (is_told_) tracking_.set_far_client({});
+  ~RemoteClientRuns() {
+    if (is_told_) tracking_.set_remote_client({});
   }
 
-  FarClientRuns(const FarClientRuns&) = delete;
-  FarClientRuns& operator=(const FarClientRuns&) = delete;
+  RemoteClientRuns(const RemoteClientRuns&) = delete;
+  RemoteClientRuns& operator=(const RemoteClientRuns&) = delete;
 
  private:
   Tracking& tracking_;
@@ -93,7 +93,8 @@ class FarClientRuns {
 
 }  // namespace
 
-void Executor::begin(FarRequestReader& request, PartitionIndex partition, ForwardedCaller& caller) {
+void Executor::begin(RemoteRequestReader& request, PartitionIndex partition,
+                     ForwardedCaller& caller) {
   QUORIS_ASSERT(runtime_.knows_time());  // the first lease has waited for it
   caller.db = DbIndex{raw(partition)};
   caller.protocol = request.protocol();
@@ -109,20 +110,21 @@ void Executor::execute(PartitionIndex partition, std::string_view content, std::
     breathed_ns_ = exec_.dispatcher().clock_ns();
     runtime_.breather().breathe();
   }
-  FarRequestReader request(content);
-  const FarClientRuns client(exec_.tracking(), {.node = origin_, .client = request.client()});
+  RemoteRequestReader request(content);
+  const RemoteClientRuns client(exec_.tracking(), {.node = origin_, .client = request.client()});
   if (request.trace() != 0) [[unlikely]]
     return run_traced(request, partition, reply);
   run(request, partition, reply);
 }
 
-void Executor::run_traced(FarRequestReader& request, PartitionIndex partition, std::string& reply) {
+void Executor::run_traced(RemoteRequestReader& request, PartitionIndex partition,
+                          std::string& reply) {
   const member::Replication& replication = *runtime_.replication();
-  const uint64_t before = replication.copy(partition).place.count;
+  const uint64_t before = replication.replica(partition).position.count;
   TracedRuns& runs = shared_.tracer().runs();
   const uint64_t number = runs.begin(origin_, request.trace(), partition);
   run(request, partition, reply);
-  runs.end(number, replication.copy(partition).place.count != before);
+  runs.end(number, replication.replica(partition).position.count != before);
 }
 
 bool Executor::has_only_read() const { return exec_.dispatcher().has_only_read(); }
@@ -131,18 +133,20 @@ uint64_t Executor::take_traced() { return shared_.tracer().runs().take_last(); }
 
 void Executor::on_answered(uint64_t run) { shared_.tracer().runs().note_answered(run); }
 
-member::Asker Executor::asker() const { return exec_.tracking().asker(); }
+member::Requester Executor::requester() const { return exec_.tracking().requester(); }
 
-void Executor::on_changed(const member::Changed& changed) { exec_.tracking().on_changed(changed); }
+void Executor::on_changed(const member::ChangedKeys& changed) {
+  exec_.tracking().on_changed(changed);
+}
 
-void Executor::run_from_link(FarRequestReader& request, PartitionIndex partition,
+void Executor::run_from_link(RemoteRequestReader& request, PartitionIndex partition,
                              std::string& reply) {
   const auto stamp = decode_fields<LinkStamp>(request.word());
-  FarRequestReader inner(request.word());
-  if (!stamp || stamp->generation == 0 || inner.kind() == FarKind::from_link) return;
+  RemoteRequestReader inner(request.word());
+  if (!stamp || stamp->generation == 0 || inner.kind() == RemoteRequestKind::from_link) return;
   const auto run_inner = [&](std::string& inner_reply) {
     run(inner, partition, inner_reply, true);
-    if (inner.kind() != FarKind::transaction) return !is_passing_refusal(inner_reply);
+    if (inner.kind() != RemoteRequestKind::transaction) return !is_passing_refusal(inner_reply);
     const auto answer = decode_fields<TransactionAnswer>(inner_reply);
     return answer && (answer->ran || !is_passing_refusal(answer->replies.front()));
   };
@@ -150,23 +154,26 @@ void Executor::run_from_link(FarRequestReader& request, PartitionIndex partition
       admit_link_request(runtime_, storage_, DbIndex{raw(partition)}, *stamp, run_inner));
 }
 
-void Executor::run(FarRequestReader& request, PartitionIndex partition, std::string& reply,
+void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::string& reply,
                    bool is_from_link) {
-  if (request.kind() == FarKind::from_link) return run_from_link(request, partition, reply);
+  if (request.kind() == RemoteRequestKind::from_link)
+    return run_from_link(request, partition, reply);
   ForwardedCaller caller(std::string(request.address()), std::string(request.name()));
   caller.is_source = is_from_link;
   begin(request, partition, caller);
-  if (request.kind() == FarKind::versions) return tell_versions(request, caller.db, reply);
-  if (request.kind() == FarKind::writes) return take_writes(request, partition, reply);
-  if (request.kind() == FarKind::transaction) return run_transaction(request, caller, reply);
-  if (request.kind() == FarKind::taker) return run_taker(request, caller, reply);
-  if (request.kind() == FarKind::in_line) {
-    if (runtime_.replication()->has_all_copies(partition)) reply = kInLine;
+  if (request.kind() == RemoteRequestKind::versions)
+    return tell_versions(request, caller.db, reply);
+  if (request.kind() == RemoteRequestKind::writes) return take_writes(request, partition, reply);
+  if (request.kind() == RemoteRequestKind::transaction)
+    return run_transaction(request, caller, reply);
+  if (request.kind() == RemoteRequestKind::blocking) return run_blocking(request, caller, reply);
+  if (request.kind() == RemoteRequestKind::in_sync) {
+    if (runtime_.replication()->are_all_replicas_in_sync(partition)) reply = kInSyncReply;
     return;
   }
   ByteChain bytes;
   resp::ReplyWriter writer(bytes, caller.protocol);
-  if (request.kind() == FarKind::debug_object) {
+  if (request.kind() == RemoteRequestKind::debug_object) {
     write_debug_object(runtime_, storage_, caller.db, request.word(), writer);
   } else {
     run_command(request, caller, writer);
@@ -175,7 +182,7 @@ void Executor::run(FarRequestReader& request, PartitionIndex partition, std::str
 }
 
 bool Executor::read(PartitionIndex partition, std::string_view content, std::string& reply) {
-  FarRequestReader request(content);
+  RemoteRequestReader request(content);
   ForwardedCaller caller(std::string(request.address()), std::string(request.name()));
   begin(request, partition, caller);
   caller.keeps_expired = true;
@@ -194,7 +201,7 @@ bool Executor::read(PartitionIndex partition, std::string_view content, std::str
   return QUORIS_PLANTED("server: a replica answers a read by its own view of expiry");
 }
 
-void Executor::run_command(FarRequestReader& request, ForwardedCaller& caller,
+void Executor::run_command(RemoteRequestReader& request, ForwardedCaller& caller,
                            resp::ReplyWriter& reply, uint32_t needs) {
   request.words(arguments_);
   const command::Command* command =
@@ -207,11 +214,12 @@ void Executor::run_command(FarRequestReader& request, ForwardedCaller& caller,
   exec_.dispatcher().run_for(caller, *command, arguments_, reply);
 }
 
-void Executor::run_taker(FarRequestReader& request, ForwardedCaller& caller, std::string& reply) {
-  TakerAnswer answer;
-  const NodeNumber asker{static_cast<uint16_t>(request.number())};
+void Executor::run_blocking(RemoteRequestReader& request, ForwardedCaller& caller,
+                            std::string& reply) {
+  BlockingAnswer answer;
+  const NodeNumber requester{static_cast<uint16_t>(request.number())};
   const uint64_t awaited = request.number();
-  NotingBlocker blocker(shared_.router().waits(), asker, caller.db, arguments_, answer,
+  NotingBlocker blocker(shared_.router().waits(), requester, caller.db, arguments_, answer,
                         awaited != 0);
   caller.blocker = &blocker;
   ByteChain bytes;
@@ -236,7 +244,7 @@ void Executor::run_taker(FarRequestReader& request, ForwardedCaller& caller, std
   reply = blocker.encoded();
 }
 
-void Executor::run_transaction(FarRequestReader& request, ForwardedCaller& caller,
+void Executor::run_transaction(RemoteRequestReader& request, ForwardedCaller& caller,
                                std::string& reply) {
   WatchedKeys watched;
   const store::Keyspace& keyspace = storage_.store().db(caller.db);
@@ -280,16 +288,16 @@ void Executor::run_transaction(FarRequestReader& request, ForwardedCaller& calle
   reply = encode_fields(answer);
 }
 
-void Executor::take_writes(FarRequestReader& request, PartitionIndex partition,
+void Executor::take_writes(RemoteRequestReader& request, PartitionIndex partition,
                            std::string& reply) {
-  if (runtime_.replication()->own_keys().take(partition, request.word())) return;
+  if (runtime_.replication()->standalone_keys().take(partition, request.word())) return;
   reply = "no writes";
   runtime_.log().write(LogLevel::warning,
                        "cluster: writes that another node gave to partition {} make no sense",
                        raw(partition));
 }
 
-void Executor::tell_versions(FarRequestReader& request, DbIndex db, std::string& reply) {
+void Executor::tell_versions(RemoteRequestReader& request, DbIndex db, std::string& reply) {
   const store::Keyspace& keyspace = storage_.store().db(db);
   request.words(arguments_);
   std::vector<uint64_t> versions;

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "cluster/member/contract/executor.h"
-#include "server/routing/far_request.h"
+#include "server/routing/remote_request.h"
 
 namespace quoris::server {
 
@@ -30,33 +30,33 @@ class Executor final : public member::Executor {
   [[nodiscard]] bool has_only_read() const override;
 
   [[nodiscard]] std::string_view client_of(std::string_view content) const override {
-    return FarRequestReader(content).address();
+    return RemoteRequestReader(content).address();
   }
 
   void note_origin(NodeNumber node) override { origin_ = node; }
 
-  [[nodiscard]] member::Asker asker() const override;
-  void on_changed(const member::Changed& changed) override;
+  [[nodiscard]] member::Requester requester() const override;
+  void on_changed(const member::ChangedKeys& changed) override;
   [[nodiscard]] uint64_t take_traced() override;
   void on_answered(uint64_t run) override;
 
  private:
-  void begin(FarRequestReader& request, PartitionIndex partition, ForwardedCaller& caller);
+  void begin(RemoteRequestReader& request, PartitionIndex partition, ForwardedCaller& caller);
   // `needs`: flags that the command has to have.
-  void run_command(FarRequestReader& request, ForwardedCaller& caller, resp::ReplyWriter& reply,
+  void run_command(RemoteRequestReader& request, ForwardedCaller& caller, resp::ReplyWriter& reply,
                    uint32_t needs = 0);
-  void run_taker(FarRequestReader& request, ForwardedCaller& caller, std::string& reply);
+  void run_blocking(RemoteRequestReader& request, ForwardedCaller& caller, std::string& reply);
   // The replies as words behind their number; nothing if a watched key has changed.
-  void run_transaction(FarRequestReader& request, ForwardedCaller& caller, std::string& reply);
-  void tell_versions(FarRequestReader& request, DbIndex db, std::string& reply);
-  void take_writes(FarRequestReader& request, PartitionIndex partition, std::string& reply);
+  void run_transaction(RemoteRequestReader& request, ForwardedCaller& caller, std::string& reply);
+  void tell_versions(RemoteRequestReader& request, DbIndex db, std::string& reply);
+  void take_writes(RemoteRequestReader& request, PartitionIndex partition, std::string& reply);
 
-  void run_from_link(FarRequestReader& request, PartitionIndex partition, std::string& reply);
+  void run_from_link(RemoteRequestReader& request, PartitionIndex partition, std::string& reply);
 
-  void run(FarRequestReader& request, PartitionIndex partition, std::string& reply,
+  void run(RemoteRequestReader& request, PartitionIndex partition, std::string& reply,
            bool is_from_link = false);
   // The same for a request that is traced.
-  void run_traced(FarRequestReader& request, PartitionIndex partition, std::string& reply);
+  void run_traced(RemoteRequestReader& request, PartitionIndex partition, std::string& reply);
 
   Runtime& runtime_;
   Storage& storage_;

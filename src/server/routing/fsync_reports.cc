@@ -18,7 +18,7 @@ struct ReplicaPosition {
   PartitionIndex partition{0};
   Epoch epoch{0};
   bool is_primary = false;
-  member::Place position;
+  member::Position position;
 
   static constexpr FieldList<&ReplicaPosition::partition, &ReplicaPosition::epoch,
                              &ReplicaPosition::is_primary, &ReplicaPosition::position>
@@ -40,14 +40,14 @@ std::vector<ReplicaPosition> replica_positions(Runtime& runtime) {
   if (!replication.has_begun()) return positions;
   for (size_t i = 0; i < runtime.partitions(); ++i) {
     const PartitionIndex partition{static_cast<uint16_t>(i)};
-    const member::CopyHere copy = replication.copy(partition);
+    const member::LocalReplica replica = replication.replica(partition);
     const bool is_replica =
-        std::ranges::count(copy.entry.replicas, runtime.cluster()->number()) > 0;
-    if (!copy.is_whole || !(is_replica || copy.is_led)) continue;
+        std::ranges::count(replica.entry.replicas, runtime.cluster()->number()) > 0;
+    if (!replica.is_complete || !(is_replica || replica.is_led)) continue;
     positions.push_back({.partition = partition,
-                         .epoch = copy.entry.epoch,
-                         .is_primary = copy.is_led,
-                         .position = copy.place});
+                         .epoch = replica.entry.epoch,
+                         .is_primary = replica.is_led,
+                         .position = replica.position});
   }
   return positions;
 }
@@ -61,7 +61,7 @@ FsyncTally::FsyncTally(const topology::ClusterMap& map,
   }
 }
 
-CopyCount FsyncTally::count(const std::vector<std::string>& answers) {
+AckCount FsyncTally::count(const std::vector<std::string>& answers) {
   std::vector<FsyncReport> reports;
   for (const std::string& answer : answers) {
     if (auto report = decode_fields<FsyncReport>(answer)) reports.push_back(std::move(*report));
@@ -88,21 +88,21 @@ CopyCount FsyncTally::count(const std::vector<std::string>& answers) {
     }
     ++(replica.is_primary ? target.synced.primaries : target.synced.replicas);
   });
-  CopyCount fewest{.primaries = 1, .replicas = std::numeric_limits<int64_t>::max()};
+  AckCount fewest{.primaries = 1, .replicas = std::numeric_limits<int64_t>::max()};
   for (const auto& [partition, target] : targets_) {
     fewest.primaries = std::min(fewest.primaries, target.synced.primaries);
     fewest.replicas = std::min(fewest.replicas, target.synced.replicas);
   }
-  return targets_.empty() ? CopyCount{} : fewest;
+  return targets_.empty() ? AckCount{} : fewest;
 }
 
 void answer_fsync(Runtime& runtime, Storage& storage, SharedData& shared,
-                  const member::Word& question) {
+                  const member::Notification& question) {
   FsyncReport report{.node = runtime.cluster()->number(), .replicas = replica_positions(runtime)};
-  storage.durability().sync([&inquiries = shared.inquiries(), question,
+  storage.durability().sync([&node_queries = shared.node_queries(), question,
                              report = std::move(report)](bool is_durable) mutable {
     report.is_durable = is_durable;
-    inquiries.answer(question, encode_fields(report));
+    node_queries.answer(question, encode_fields(report));
   });
 }
 

@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "cluster/member/contract/figures.h"
-#include "cluster/member/word.h"
+#include "cluster/member/contract/stats.h"
+#include "cluster/member/notification.h"
 #include "cluster/topology/cluster_map.h"
 
 namespace quoris::server {
@@ -22,7 +22,7 @@ class SharedData;
 class Storage;
 
 // How many copies have a client's writes, in the partition that has the fewest.
-struct CopyCount {
+struct AckCount {
   int64_t primaries = 0;  // 0 or 1; WAIT does not use it
   int64_t replicas = 0;
 };
@@ -35,13 +35,13 @@ class FsyncTally {
   FsyncTally(const topology::ClusterMap& map, const std::vector<PartitionIndex>& partitions);
 
   // `answers`: the reports of one round, one per node.
-  [[nodiscard]] CopyCount count(const std::vector<std::string>& answers);
+  [[nodiscard]] AckCount count(const std::vector<std::string>& answers);
 
  private:
   struct Target {
     Epoch epoch_min{0};  // the primary of an earlier epoch may lack the writes
-    std::optional<member::Place> position;
-    CopyCount synced;
+    std::optional<member::Position> position;
+    AckCount synced;
   };
 
   std::map<PartitionIndex, Target> targets_;
@@ -49,6 +49,6 @@ class FsyncTally {
 
 // Answers Word::Kind::fsync.
 void answer_fsync(Runtime& runtime, Storage& storage, SharedData& shared,
-                  const member::Word& question);
+                  const member::Notification& question);
 
 }  // namespace quoris::server

@@ -14,7 +14,7 @@
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/routing/client_address.h"
-#include "server/routing/far_request.h"
+#include "server/routing/remote_request.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/sort_patterns.h"
 #include "server/routing/tracing/tracer.h"
@@ -27,7 +27,7 @@ namespace errors = command::errors;
 
 namespace {
 
-constexpr std::string_view kCopyMissing =
+constexpr std::string_view kReplicaMissing =
     "-UNAVAILABLE nothing was done: ALL needs every copy of these keys, and one is missing\r\n";
 
 // The error names the command that kills what blocks the other node.
@@ -128,7 +128,8 @@ Routed Router::route(Session& session, const command::Command& command,
   if (spec.handler == nullptr) return Routed::here;
   if (spec.routing == Routing::node_local || spec.routing == Routing::refused) return Routed::here;
   const bool is_debugged = Scripts::is_debugged(session, command);
-  if (!serves_slots(session) && !is_debugged && owing_.run(session, command, arguments, reply)) {
+  if (!serves_slots(session) && !is_debugged &&
+      hinted_handoff_.run(session, command, arguments, reply)) {
     count(asked_at(session.consistency, command.may_change_data()), member::Outcome::done,
           since(exec_.dispatcher().clock_ns()));
     if (exec_.tracking().is_on()) [[unlikely]]
@@ -210,7 +211,7 @@ bool Router::lies_apart(const command::Command& command,
 }
 
 void Router::debug_object(Session& session, std::string_view key) {
-  FarRequestWriter request(FarKind::debug_object, session);
+  RemoteRequestWriter request(RemoteRequestKind::debug_object, session);
   request.word(key);
   const SlotId slot = connections_.replies().open_slot(session);
   ask(session, topology::partition_of(topology::slot_of(key), partitions()), true, request.take(),
@@ -248,15 +249,15 @@ void Router::name_keys(const Session& session, member::Command& request,
   const member::Requests& requests = replication_.requests();
   if (has_one_key(command)) {
     const std::string_view key = arguments[static_cast<size_t>(command.first_key)];
-    if (!requests.is_owed(key)) request.key = std::string(key);
+    if (!requests.has_hint(key)) request.key = std::string(key);
     return;
   }
   const auto keys = command::find_keys(command, arguments);
   if (!keys || keys->empty()) return;
-  const auto is_owed = [&](const command::FoundKey& key) {
-    return requests.is_owed(arguments[key.position]);
+  const auto has_hint = [&](const command::FoundKey& key) {
+    return requests.has_hint(arguments[key.position]);
   };
-  if (std::ranges::any_of(*keys, is_owed)) return;
+  if (std::ranges::any_of(*keys, has_hint)) return;
   if (keys->size() == 1) {
     request.key = std::string(arguments[keys->front().position]);
   } else {
@@ -323,7 +324,7 @@ void Router::run_here(Session& session, PartitionIndex partition, const member::
 
 std::string Router::content_of(const Session& session, const command::Command& command,
                                std::span<const std::string_view> arguments) const {
-  FarRequestWriter content(FarKind::command, session, user_of(session, command));
+  RemoteRequestWriter content(RemoteRequestKind::command, session, user_of(session, command));
   std::vector<std::string_view> scratch;
   content.words(exec_.scripts().for_others(command, arguments, scratch));
   return content.take();
@@ -333,7 +334,7 @@ std::string_view Router::error_of(member::Outcome outcome) const {
   if (outcome == member::Outcome::uncertain) return errors::kUncertain;
   if (outcome == member::Outcome::busy) return busy_reply(cluster_.busy());
   if (serves_slots()) return errors::kClusterDown;
-  if (outcome == member::Outcome::hopeless) return kCopyMissing;
+  if (outcome == member::Outcome::unavailable) return kReplicaMissing;
   return replication_.is_cut_off() ? errors::kCutOffReply : errors::kNoPrimary;
 }
 
@@ -412,7 +413,7 @@ void Router::count(const AskedAt& asked, member::Outcome outcome, uint64_t took_
       ++ends.uncertain;
       break;
     case member::Outcome::refused:
-    case member::Outcome::hopeless:
+    case member::Outcome::unavailable:
     case member::Outcome::busy:
     case member::Outcome::overtaken:
       ++ends.refused;

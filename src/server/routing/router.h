@@ -22,10 +22,10 @@
 #include "server/exec/command_router.h"
 #include "server/exec/planned_key.h"
 #include "server/routing/convergence.h"
-#include "server/routing/copy_counts.h"
-#include "server/routing/far_transactions.h"
-#include "server/routing/far_waits.h"
-#include "server/routing/owing.h"
+#include "server/routing/hinted_handoff.h"
+#include "server/routing/remote_transactions.h"
+#include "server/routing/remote_waits.h"
+#include "server/routing/replica_waits.h"
 #include "server/routing/scatter.h"
 #include "server/stats/level_counts.h"
 
@@ -57,8 +57,8 @@ class Router final : public CommandRouter {
         scatter_(runtime, connections, *this),
         transactions_(runtime, storage, connections, exec, *this),
         waits_(runtime, connections, exec, shared, *this),
-        copy_counts_(runtime, connections, shared, *this),
-        owing_(runtime, storage, connections, exec, replication),
+        replica_waits_(runtime, connections, shared, *this),
+        hinted_handoff_(runtime, storage, connections, exec, replication),
         convergence_(runtime, connections, shared, *this) {}
 
   [[nodiscard]] Routed route(Session& session, const command::Command& command,
@@ -111,15 +111,15 @@ class Router final : public CommandRouter {
   // node by themselves (cluster-client-mode slots) the ones that this node leads.
   [[nodiscard]] std::vector<PartitionIndex> asked_partitions(const Session& session) const;
 
-  [[nodiscard]] FarTransactions& transactions() { return transactions_; }
+  [[nodiscard]] RemoteTransactions& transactions() { return transactions_; }
 
-  [[nodiscard]] FarWaits& waits() { return waits_; }
+  [[nodiscard]] RemoteWaits& waits() { return waits_; }
 
-  [[nodiscard]] CopyCounts& copy_counts() { return copy_counts_; }
+  [[nodiscard]] ReplicaWaits& replica_waits() { return replica_waits_; }
 
   [[nodiscard]] Convergence& convergence() { return convergence_; }
 
-  [[nodiscard]] const FarTransactions& transactions() const { return transactions_; }
+  [[nodiscard]] const RemoteTransactions& transactions() const { return transactions_; }
 
  private:
   // Clients route by themselves (cluster-client-mode slots).
@@ -164,10 +164,10 @@ class Router final : public CommandRouter {
   member::Member& cluster_;
   member::Replication& replication_;
   Scatter scatter_;
-  FarTransactions transactions_;
-  FarWaits waits_;
-  CopyCounts copy_counts_;
-  Owing owing_;
+  RemoteTransactions transactions_;
+  RemoteWaits waits_;
+  ReplicaWaits replica_waits_;
+  HintedHandoff hinted_handoff_;
   Convergence convergence_;
 };
 

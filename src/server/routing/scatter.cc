@@ -8,8 +8,8 @@
 #include "command/errors.h"
 #include "command/scan_options.h"
 #include "server/connection/connections.h"
-#include "server/routing/far_request.h"
 #include "server/routing/merging.h"
+#include "server/routing/remote_request.h"
 #include "server/routing/router.h"
 #include "server/runtime/runtime.h"
 
@@ -81,7 +81,7 @@ void Scatter::run(Session& session, const command::Command& command, Arguments a
 }
 
 std::string Scatter::request(const Session& session, Arguments arguments) const {
-  FarRequestWriter request(FarKind::command, session);
+  RemoteRequestWriter request(RemoteRequestKind::command, session);
   request.words(arguments);
   return request.take();
 }
@@ -196,8 +196,8 @@ void Scatter::walk_on(const Session& session, const std::shared_ptr<Walk>& walk)
           walk->place = reply.next;
           if (reply.next != 0 || walk->found >= walk->wanted) return end_walk(*walk);
         }
-        const Session* const asker = connections_.clients().find(id);
-        if (asker != nullptr) walk_on(*asker, walk);
+        const Session* const requester = connections_.clients().find(id);
+        if (requester != nullptr) walk_on(*requester, walk);
       });
   std::vector<std::string_view> words(walk->words.begin(), walk->words.end());
   for (size_t i = 0; i < asked.size(); ++i) {
@@ -244,10 +244,10 @@ void Scatter::pick_in(const Pick& pick, std::span<const PartitionIndex> partitio
   constexpr std::string_view kPick = "RANDOMKEY";
   router_.read(*session, partitions[index], pick.level, request(*session, {&kPick, 1}),
                [this, pick, null](member::Outcome /*outcome*/, std::string&& reply) {
-                 const Session* const asker = connections_.clients().find(pick.slot.session);
-                 if (reply != null || asker == nullptr) return answer(pick.slot, reply);
+                 const Session* const requester = connections_.clients().find(pick.slot.session);
+                 if (reply != null || requester == nullptr) return answer(pick.slot, reply);
                  pick_random(
-                     *asker,
+                     *requester,
                      {.slot = pick.slot, .level = pick.level, .tries_left = pick.tries_left - 1});
                });
 }

@@ -26,11 +26,11 @@ SharedData::SharedData(Runtime& runtime, Storage& storage, Connections& connecti
                     .executor = executor_,
                     .let_go_of_clients = [this] { return connections_.clients().let_go(); }}),
       router_(runtime, storage, connections, exec, *this, cluster, replication_),
-      news_(runtime, storage, exec, *this, replication_),
+      notifier_(runtime, storage, exec, *this, replication_),
       backpressure_(connections.replies(), replication_),
-      inquiries_(runtime, replication_),
+      node_queries_(runtime, replication_),
 
-      handover_(runtime, storage, cluster, replication_) {}
+      key_merge_(runtime, storage, cluster, replication_) {}
 
 bool SharedData::is_wanted() const { return cluster_.is_member() && cluster_.map().shares_data(); }
 
@@ -45,8 +45,8 @@ void SharedData::begin() {
 void SharedData::receive(ClusterObserver& observer) {
   replication_.note_disk(!storage_.durability().refuses());
   replication_.receive();
-  storage_.memory_limit().serve_copies();
-  news_.receive(observer);
+  storage_.memory_limit().evict_for_replicas();
+  notifier_.receive(observer);
   observer.look();
   isolation_.check();
   router_.transactions().run_waiting();

@@ -13,10 +13,10 @@
 #include "persistence/recovery.h"
 #include "server/connection/backpressure.h"
 #include "server/routing/executor.h"
-#include "server/routing/handover.h"
-#include "server/routing/inquiries.h"
 #include "server/routing/isolation.h"
-#include "server/routing/news.h"
+#include "server/routing/key_merge.h"
+#include "server/routing/node_queries.h"
+#include "server/routing/notifier.h"
 #include "server/routing/router.h"
 #include "server/runtime/runtime.h"
 
@@ -40,8 +40,10 @@ class SharedData final : private member::Journal {
   // Recovery is to tell where the copies stand. REQUIRES: the node is a member.
   void watch(persistence::Recovery::Options& recovery) { replication_.watch(recovery); }
 
-  // Replication::has_found_copies().
-  [[nodiscard]] bool has_found_copies() const { return replication_.has_found_copies(); }
+  // Replication::has_recovered_replicas().
+  [[nodiscard]] bool has_recovered_replicas() const {
+    return replication_.has_recovered_replicas();
+  }
 
   // REQUIRES: is_wanted(), and all that Replication::begin() asks for.
   void begin();
@@ -63,22 +65,23 @@ class SharedData final : private member::Journal {
 
   // The node's next turn has something to do.
   [[nodiscard]] bool has_work() const {
-    return replication_.has_work() || router_.transactions().has_waiting() || handover_.has_news();
+    return replication_.has_work() || router_.transactions().has_waiting() ||
+           key_merge_.has_events();
   }
 
   [[nodiscard]] Tracer& tracer() { return tracer_; }
 
-  [[nodiscard]] Handover& handover() { return handover_; }
+  [[nodiscard]] KeyMerge& key_merge() { return key_merge_; }
 
   [[nodiscard]] member::Replication& replication() { return replication_; }
 
   [[nodiscard]] Router& router() { return router_; }
 
-  [[nodiscard]] News& news() { return news_; }
+  [[nodiscard]] Notifier& notifier() { return notifier_; }
 
   [[nodiscard]] Backpressure& backpressure() { return backpressure_; }
 
-  [[nodiscard]] Inquiries& inquiries() { return inquiries_; }
+  [[nodiscard]] NodeQueries& node_queries() { return node_queries_; }
 
   [[nodiscard]] Isolation& isolation() { return isolation_; }
 
@@ -101,10 +104,10 @@ class SharedData final : private member::Journal {
   Executor executor_;
   member::Replication replication_;
   Router router_;
-  News news_;
+  Notifier notifier_;
   Backpressure backpressure_;
-  Inquiries inquiries_;
-  Handover handover_;
+  NodeQueries node_queries_;
+  KeyMerge key_merge_;
   Isolation isolation_{runtime_, connections_, replication_, router_};
 };
 

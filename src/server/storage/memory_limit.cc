@@ -65,10 +65,10 @@ std::optional<store::EvictionRule> rule_of(Runtime& runtime) {
 
 }  // namespace
 
-member::Relief* MemoryLimit::relief() const {
+member::RemoteEviction* MemoryLimit::remote_eviction() const {
   member::Replication* const replication = runtime_.replication();
   const bool has_begun = replication != nullptr && replication->has_begun();
-  return has_begun ? &replication->relief() : nullptr;
+  return has_begun ? &replication->remote_eviction() : nullptr;
 }
 
 bool MemoryLimit::may_evict_now() const {
@@ -83,7 +83,7 @@ bool MemoryLimit::make_room() {
   if (!may_evict_now()) return true;
   const Outcome outcome = evict();
   if (outcome == Outcome::running) go_on_later();
-  if (outcome == Outcome::stuck && relief() != nullptr) relief()->tell_stuck();
+  if (outcome == Outcome::stuck && remote_eviction() != nullptr) remote_eviction()->tell_stuck();
   return outcome != Outcome::stuck;
 }
 
@@ -105,7 +105,7 @@ MemoryLimit::Outcome MemoryLimit::evict() {
 MemoryLimit::Outcome MemoryLimit::free_some() {
   // What is gone already comes first: it frees memory and costs nobody a key.
   if (storage_.store().free_some(kFreeStep) > 0) return Outcome::running;
-  member::Relief* const others = relief();
+  member::RemoteEviction* const others = remote_eviction();
   if (others != nullptr) others->note_excess(storage_.memory_excess());
   auto rule = rule_of(runtime_);
   if (!rule) return Outcome::stuck;
@@ -124,7 +124,7 @@ void MemoryLimit::evict(const store::Victim& victim) {
   const store::Keyspace& keyspace = storage_.store().db(victim.db);
   const size_t before = keyspace.memory();
   storage_.writer(victim.db, storage_.owner().listeners()).evict(*victim.entry);
-  member::Relief* const others = relief();
+  member::RemoteEviction* const others = remote_eviction();
   if (others == nullptr) return;
   others->note_evicted(PartitionIndex{raw(victim.db)},
                        before - std::min(before, keyspace.memory()));
@@ -132,17 +132,17 @@ void MemoryLimit::evict(const store::Victim& victim) {
 
 // --- for other nodes -----------------------------------------------------------------------------
 
-void MemoryLimit::serve_copies() {
+void MemoryLimit::evict_for_replicas() {
   if (storage_.over_memory_limit()) {
     static_cast<void>(make_room());
   } else {
-    relief()->note_excess(0);
+    remote_eviction()->note_excess(0);
   }
   evict_for_copies();
 }
 
 void MemoryLimit::evict_for_copies() {
-  member::Relief& others = *relief();
+  member::RemoteEviction& others = *remote_eviction();
   if (others.next_full() && may_evict_now()) {
     const uint64_t limit_us = time_limit_us(runtime_.values().maxmemory_eviction_tenacity);
     const uint64_t started = runtime_.env().clock.monotonic_ns();
@@ -163,7 +163,7 @@ bool MemoryLimit::evict_for(NodeNumber node) {
   auto rule = rule_of(runtime_);
   if (!rule) return false;
   rule->may_evict = [this, node](DbIndex db) {
-    return storage_.owns(db) && relief()->is_copied_at(node, PartitionIndex{raw(db)});
+    return storage_.owns(db) && remote_eviction()->is_replicated_at(node, PartitionIndex{raw(db)});
   };
   const auto victim =
       copies_evictor_.pick(storage_.store(), *rule, runtime_.env().rng, runtime_.now_ms());
@@ -171,8 +171,8 @@ bool MemoryLimit::evict_for(NodeNumber node) {
   return victim.has_value();
 }
 
-bool MemoryLimit::copies_have_room(DbIndex db) const {
-  const member::Relief* const others = relief();
+bool MemoryLimit::replicas_have_room(DbIndex db) const {
+  const member::RemoteEviction* const others = remote_eviction();
   return others == nullptr || others->may_grow(PartitionIndex{raw(db)});
 }
 
@@ -184,7 +184,7 @@ void MemoryLimit::go_on_later() {
   static_cast<void>(runtime_.env().timers.schedule(0, [this] {
     timer_runs_ = false;
     static_cast<void>(make_room());
-    if (relief() != nullptr) evict_for_copies();
+    if (remote_eviction() != nullptr) evict_for_copies();
     storage_.outbox().end_turn();
   }));
 }
@@ -195,8 +195,8 @@ void MemoryLimit::settings_changed() {
   // A limit below what is used is met without waiting for somebody's next command.
   if (storage_.over_memory_limit()) {
     go_on_later();
-  } else if (relief() != nullptr) {
-    relief()->note_excess(0);
+  } else if (remote_eviction() != nullptr) {
+    remote_eviction()->note_excess(0);
   }
 }
 

@@ -7,7 +7,7 @@
 //
 // In a cluster a key goes where it is led, and from all copies. So a node above its limit evicts
 // its share of what it leads and asks others for theirs, and evicts for others that are above
-// theirs (cluster/member/relief.h). Source: redis.io, "Key eviction".
+// theirs (cluster/member/remote_eviction.h). Source: redis.io, "Key eviction".
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@
 #include "store/eviction.h"
 
 namespace quoris::member {
-class Relief;
+class RemoteEviction;
 }
 
 namespace quoris::server {
@@ -34,11 +34,11 @@ class MemoryLimit {
 
   // Tells other nodes whether this one is above its limit, and does what those that are ask for.
   // Each turn. REQUIRES: the cluster shares data, no batch of the outbox is open.
-  void serve_copies();
+  void evict_for_replicas();
 
   // False: a copy of this partition lies where memory is above its limit, and nothing may be
   // evicted, so it may not grow.
-  [[nodiscard]] bool copies_have_room(DbIndex db) const;
+  [[nodiscard]] bool replicas_have_room(DbIndex db) const;
 
   // The policy or the limit has changed.
   void settings_changed();
@@ -48,7 +48,7 @@ class MemoryLimit {
   enum class Outcome : uint8_t { below, running, shared, stuck };
 
   // Null: this node shares no data.
-  [[nodiscard]] member::Relief* relief() const;
+  [[nodiscard]] member::RemoteEviction* remote_eviction() const;
   [[nodiscard]] Outcome evict();
   // Evicts one key, or frees some of what waits for that: `running`. Else there is nothing to free.
   [[nodiscard]] Outcome free_some();

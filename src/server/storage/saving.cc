@@ -145,15 +145,15 @@ void Saving::schedule_another(Kind kind, Waiter done) {
 }
 
 // A start that reads the log from here has to find where the copies of shared data stand.
-void Saving::log_marks() {
+void Saving::log_replica_states() {
   if (runtime_.replication() == nullptr) return;
-  runtime_.replication()->log_marks();
+  runtime_.replication()->log_replica_states();
   storage_.outbox().end_turn();
 }
 
 void Saving::slice() {
   if (!writer_) return;
-  if (!std::exchange(has_begun_, true)) log_marks();
+  if (!std::exchange(has_begun_, true)) log_replica_states();
   const uint64_t began = runtime_.env().clock.monotonic_ns();
   SnapshotWriter::Phase phase = SnapshotWriter::Phase::walking;
   do {

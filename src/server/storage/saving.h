@@ -118,7 +118,7 @@ class Saving {
  private:
   void begin_walk();
   void schedule_slice(uint64_t delay_us);
-  void log_marks();
+  void log_replica_states();
   void slice();
   void end_walk();
   void finished(const Result<persistence::SnapshotInfo>& info);

@@ -57,30 +57,32 @@ void CopiesChecker::look_at(Machine& machine, bool all) {
   const data::Replicator* replicator = replicator_of(machine);
   if (replicator == nullptr) return;
   for (uint16_t i = 0; i < machine.node()->shared_data()->partitions(); ++i) {
-    const data::Copy& copy = replicator->partition(PartitionIndex{i}).copy();
-    if (!all && copy.is_in_line()) continue;
-    if (copy.mark().is_whole()) look_at(machine, PartitionIndex{i}, copy.mark());
+    const data::Replica& copy = replicator->partition(PartitionIndex{i}).replica();
+    if (!all && copy.is_in_sync()) continue;
+    if (copy.state().is_complete()) look_at(machine, PartitionIndex{i}, copy.state());
   }
 }
 
-void CopiesChecker::look_at(Machine& machine, PartitionIndex partition, const data::Mark& mark) {
+void CopiesChecker::look_at(Machine& machine, PartitionIndex partition,
+                            const data::ReplicaState& replica_state) {
   store::Keyspace& keyspace = machine.node()->storage().store().db(DbIndex{raw(partition)});
-  const Looked looked{.place = mark.place, .digest = keyspace.digest()};
+  const Looked looked{.position = replica_state.position, .digest = keyspace.digest()};
   if (std::exchange(looked_[{machine.index(), partition}], looked) == looked) return;
-  std::map<data::Place, Seen>& places = seen_[partition];
+  std::map<data::Position, Seen>& positions = seen_[partition];
   Seen now{.digest = looked.digest, .node = machine.index(), .at_us = world().now_us()};
   // Every node samples the same positions. At rest all are compared.
-  if (is_at_rest_ || mark.place.count % kEntriesEvery == 0) now.entries = hash_of_entries(keyspace);
-  Seen& before = places.emplace(mark.place, now).first->second;
+  if (is_at_rest_ || replica_state.position.count % kEntriesEvery == 0)
+    now.entries = hash_of_entries(keyspace);
+  Seen& before = positions.emplace(replica_state.position, now).first->second;
   const bool have_entries = before.entries && now.entries;
   if (before.digest != now.digest || (have_entries && before.entries != now.entries)) {
     complain(fmt::format(
         "{} us: {} has other entries of partition {} at place ({}, {}) than node {} had at {} us",
-        now.at_us, machine.name(), raw(partition), raw(mark.place.synced), mark.place.count,
-        before.node + 1, before.at_us));
+        now.at_us, machine.name(), raw(partition), raw(replica_state.position.synced),
+        replica_state.position.count, before.node + 1, before.at_us));
   }
   if (now.entries || before.digest != now.digest) before = now;
-  if (places.size() > kPlacesMax) places.erase(places.begin());
+  if (positions.size() > kPlacesMax) positions.erase(positions.begin());
 }
 
 void CopiesChecker::on_quiet() { quiet_at_us_ = world().now_us(); }

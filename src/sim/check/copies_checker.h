@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/data/place.h"
+#include "cluster/data/replica_state.h"
 #include "cluster/data/replicator.h"
 #include "sim/observer.h"
 
@@ -51,7 +51,7 @@ class CopiesChecker final : public Checker {
 
   // A copy as it was looked at last: it needs no look while it is the same.
   struct Looked {
-    data::Place place;
+    data::Position position;
     uint64_t digest = 0;
 
     bool operator==(const Looked&) const = default;
@@ -63,13 +63,13 @@ class CopiesChecker final : public Checker {
 
   // `all`: also copies that are in line, as nearly all are all the time.
   void look_at(Machine& machine, bool all);
-  void look_at(Machine& machine, PartitionIndex partition, const data::Mark& mark);
+  void look_at(Machine& machine, PartitionIndex partition, const data::ReplicaState& replica_state);
 
-  std::map<size_t, uint64_t> next_look_us_;                     // by machine
-  std::map<std::pair<size_t, PartitionIndex>, Looked> looked_;  // by machine
-  std::map<PartitionIndex, std::map<data::Place, Seen>> seen_;  // by partition and place
-  uint64_t quiet_at_us_ = 0;                                    // 0: faults go on
-  uint64_t settled_after_us_ = 0;                               // 0: not yet
+  std::map<size_t, uint64_t> next_look_us_;                        // by machine
+  std::map<std::pair<size_t, PartitionIndex>, Looked> looked_;     // by machine
+  std::map<PartitionIndex, std::map<data::Position, Seen>> seen_;  // by partition and place
+  uint64_t quiet_at_us_ = 0;                                       // 0: faults go on
+  uint64_t settled_after_us_ = 0;                                  // 0: not yet
   bool has_complained_ = false;
   bool is_at_rest_ = false;
 };

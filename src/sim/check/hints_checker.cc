@@ -14,7 +14,7 @@ void HintsChecker::on_batch(Machine& machine, std::span<const store::Mutation> b
   const uint16_t partitions = machine.node()->shared_data()->partitions();
   for (const store::Mutation& mutation : batch) {
     if (raw(mutation.db) < partitions) note_applied(machine, mutation);
-    if (mutation.db != data::owed_of(partitions)) continue;
+    if (mutation.db != data::hint_db_of(partitions)) continue;
     const bool is_last = std::ranges::none_of(batch, [&](const store::Mutation& other) {
       return &other > &mutation && other.db == mutation.db && other.key == mutation.key;
     });
@@ -28,14 +28,14 @@ void HintsChecker::note_applied(Machine& machine, const store::Mutation& mutatio
   const PartitionIndex index{raw(mutation.db)};
   const data::Partition& partition = replicator_of(machine)->partition(index);
   if (!partition.is_led_here()) return;
-  hint->second = {.partition = index, .position = partition.copy().mark().place};
+  hint->second = {.partition = index, .position = partition.replica().state().position};
   ++hint->second.position.count;
 }
 
 void HintsChecker::note_hint(Machine& machine, const store::Mutation& mutation) {
   const bool is_dropped = mutation.kind == store::MutationKind::remove;
   if (mutation.kind == store::MutationKind::put_string) hints_.try_emplace(raw(mutation.version));
-  const uint64_t stamp = offers_of(machine)->owed().stamp_of(mutation.key);
+  const uint64_t stamp = hint_delivery_of(machine)->hints().stamp_of(mutation.key);
   if (stamp == 0 || stamp == raw(mutation.version)) return;
   unsynced_[machine.index()].push_back(
       {.stamp = stamp, .position = raw(machine.node()->storage().durability().end_of_turn())});
@@ -50,9 +50,9 @@ void HintsChecker::check_majority(Machine& holder, uint64_t stamp, const Applied
   const auto may_have = std::ranges::count_if(entry.replicas, [&](NodeNumber node) {
     Machine* const machine = machine_of(world(), node);
     if (machine == nullptr || replicator_of(*machine) == nullptr) return true;
-    const data::Copy& copy = replicator_of(*machine)->partition(applied.partition).copy();
-    const data::Place& position = copy.mark().place;
-    return !copy.is_in_line() || position.synced != entry.epoch || position >= applied.position;
+    const data::Replica& copy = replicator_of(*machine)->partition(applied.partition).replica();
+    const data::Position& position = copy.state().position;
+    return !copy.is_in_sync() || position.synced != entry.epoch || position >= applied.position;
   });
   if (static_cast<size_t>(may_have) > entry.replicas.size() / 2) return;
   complain(fmt::format("{} us: partition {}: {} drops hint {}, which no majority has",
@@ -60,19 +60,20 @@ void HintsChecker::check_majority(Machine& holder, uint64_t stamp, const Applied
 }
 
 void HintsChecker::on_turn(Machine& machine) {
-  const data::Offers* const offers = offers_of(machine);
-  if (offers == nullptr) return;
-  uint64_t oldest = offers->owed().size() > 0 ? offers->owed().oldest() : ~uint64_t{0};
+  const data::HintDelivery* const hint_delivery = hint_delivery_of(machine);
+  if (hint_delivery == nullptr) return;
+  uint64_t oldest =
+      hint_delivery->hints().size() > 0 ? hint_delivery->hints().oldest() : ~uint64_t{0};
   std::deque<Ended>& unsynced = unsynced_[machine.index()];
   const persistence::AppendLog* const log = machine.node()->storage().durability().log();
   while (!unsynced.empty() && (log == nullptr || unsynced.front().position <= raw(log->synced()))) {
     unsynced.pop_front();
   }
   for (const Ended& ended : unsynced) oldest = std::min(oldest, ended.stamp);
-  if (offers->floor() < oldest) return;
+  if (hint_delivery->floor() < oldest) return;
   unsynced.clear();
   complain(fmt::format("{} us: {} has the floor {}, but may still send hint {}", world().now_us(),
-                       machine.name(), offers->floor(), oldest));
+                       machine.name(), hint_delivery->floor(), oldest));
 }
 
 void HintsChecker::on_process(Machine& machine, ProcessEvent event) {

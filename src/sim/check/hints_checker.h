@@ -13,7 +13,7 @@
 #include <span>
 #include <string_view>
 
-#include "cluster/data/place.h"
+#include "cluster/data/replica_state.h"
 #include "sim/observer.h"
 
 namespace quoris::sim {
@@ -28,7 +28,7 @@ class HintsChecker final : public Checker {
   // The latest change that a primary has made of a hint.
   struct Applied {
     PartitionIndex partition{0};
-    data::Place position = {};  // epoch 0: there is none yet
+    data::Position position = {};  // epoch 0: there is none yet
   };
 
   // A hint that was dropped or replaced. That is not durable before the log is, up to `position`.

@@ -13,11 +13,14 @@ namespace quoris::sim {
 namespace {
 
 // The replica's history includes that position, as far as its mark can tell.
-bool includes(const data::Mark& mark, const data::Place& position) {
-  if (position.synced == mark.place.synced) return position.count <= mark.place.count;
-  const auto ended = std::ranges::find(mark.past, position.synced, &data::PastEpoch::epoch);
-  if (ended != mark.past.end()) return position.count <= ended->end;
-  return mark.past.size() == data::Mark::kPastMax && position.synced < mark.past.front().epoch;
+bool includes(const data::ReplicaState& replica_state, const data::Position& position) {
+  if (position.synced == replica_state.position.synced)
+    return position.count <= replica_state.position.count;
+  const auto ended =
+      std::ranges::find(replica_state.past, position.synced, &data::PastEpoch::epoch);
+  if (ended != replica_state.past.end()) return position.count <= ended->end;
+  return replica_state.past.size() == data::ReplicaState::kPastMax &&
+         position.synced < replica_state.past.front().epoch;
 }
 
 }  // namespace
@@ -51,28 +54,33 @@ void ReplicationChecker::on_process(Machine& machine, ProcessEvent event) {
   if (event == ProcessEvent::started) processes_[machine.index()].lease_until_us = 0;
   if (event == ProcessEvent::started || replicator_of(machine) == nullptr) return;
   for (size_t i = 0; i < states_.size(); ++i) {
-    const data::Mark& mark =
-        replicator_of(machine)->partition(PartitionIndex{static_cast<uint16_t>(i)}).copy().mark();
-    data::Place& reached = states_[i].replicas[machine.control()->number()].reached;
-    reached = std::max(reached, mark.place);
+    const data::ReplicaState& replica_state =
+        replicator_of(machine)
+            ->partition(PartitionIndex{static_cast<uint16_t>(i)})
+            .replica()
+            .state();
+    data::Position& reached = states_[i].replicas[machine.control()->number()].reached;
+    reached = std::max(reached, replica_state.position);
   }
 }
 
 void ReplicationChecker::on_batch(Machine& machine, std::span<const store::Mutation> batch) {
-  std::optional<data::Recount>& written = processes_[machine.index()].written;
+  std::optional<data::ReplicaStateScanner>& written = processes_[machine.index()].written;
   if (!written) written.emplace(static_cast<uint16_t>(machine.control()->map().partitions.size()));
   written->on_batch(batch);
 }
 
 void ReplicationChecker::check_written(Machine& machine, PartitionIndex index) {
-  const std::optional<data::Recount>& written = processes_[machine.index()].written;
+  const std::optional<data::ReplicaStateScanner>& written = processes_[machine.index()].written;
   if (!written) return;
-  const data::Mark& logged = written->marks()[raw(index)];
-  const data::Mark& mark = replicator_of(machine)->partition(index).copy().mark();
-  if (logged == mark) return;
-  complain_of(index, fmt::format("{} is at {} in state {}, but its log says {} in state {}",
-                                 machine.name(), position_text(mark.place), raw(mark.state),
-                                 position_text(logged.place), raw(logged.state)));
+  const data::ReplicaState& logged = written->replica_states()[raw(index)];
+  const data::ReplicaState& replica_state =
+      replicator_of(machine)->partition(index).replica().state();
+  if (logged == replica_state) return;
+  complain_of(
+      index, fmt::format("{} is at {} in state {}, but its log says {} in state {}", machine.name(),
+                         position_text(replica_state.position), raw(replica_state.completeness),
+                         position_text(logged.position), raw(logged.completeness)));
 }
 
 void ReplicationChecker::check_streams(Machine& primary) {
@@ -80,7 +88,7 @@ void ReplicationChecker::check_streams(Machine& primary) {
   if (world().now_us() < next_us) return;
   next_us = world().now_us() + kStreamsLookUs;
   const data::Replicator& replicator = *replicator_of(primary);
-  for (const member::Followers& follower : replicator.followers()) {
+  for (const member::PeerProgress& follower : replicator.peer_progress()) {
     if (follower.lag == 0 || follower.lag_bytes > 0) continue;
     // The frames for a removed member are discarded.
     if (primary.control()->map().find(follower.node) == nullptr) continue;
@@ -97,10 +105,10 @@ void ReplicationChecker::check_streams(Machine& primary) {
 // REQUIRES: no change is on its way from the primary to the replica.
 void ReplicationChecker::check_stream(const data::Partition& led, PartitionIndex index,
                                       Machine& replica) {
-  const data::Copy& copy = replicator_of(replica)->partition(index).copy();
-  const data::Place& newest = led.copy().mark().place;
-  const data::Place& position = copy.mark().place;
-  if (!copy.is_in_line() || copy.has_work() || position.synced != newest.synced) return;
+  const data::Replica& copy = replicator_of(replica)->partition(index).replica();
+  const data::Position& newest = led.replica().state().position;
+  const data::Position& position = copy.state().position;
+  if (!copy.is_in_sync() || copy.has_work() || position.synced != newest.synced) return;
   if (position == newest) return;
   complain_of(index, fmt::format("{} takes itself for in sync at {}, and nothing will bring it {}",
                                  replica.name(), position_text(position), position_text(newest)));
@@ -108,7 +116,7 @@ void ReplicationChecker::check_stream(const data::Partition& led, PartitionIndex
 
 void ReplicationChecker::look_at_replica(Machine& machine, PartitionIndex index) {
   const data::Partition& partition = replicator_of(machine)->partition(index);
-  const data::Copy& copy = partition.copy();
+  const data::Replica& copy = partition.replica();
   const NodeNumber number = machine.control()->number();
   Replica& replica = states_[raw(index)].replicas[number];
   const topology::Partition& entry = partition.entry();
@@ -122,11 +130,13 @@ void ReplicationChecker::look_at_replica(Machine& machine, PartitionIndex index)
     replica.reached = std::max(replica.reached, replica.acknowledged);
     return;
   }
-  const data::Mark& mark = copy.mark();
-  replica.reached = std::max(replica.reached, mark.place);
-  const data::Place known = mark.is_whole() ? mark.place : std::max(mark.place, mark.claim);
+  const data::ReplicaState& replica_state = copy.state();
+  replica.reached = std::max(replica.reached, replica_state.position);
+  const data::Position known = replica_state.is_complete()
+                                   ? replica_state.position
+                                   : std::max(replica_state.position, replica_state.claim);
   if (known >= replica.acknowledged || copy.is_installing()) return;
-  const data::Place forgotten = std::exchange(replica.acknowledged, {});
+  const data::Position forgotten = std::exchange(replica.acknowledged, {});
   // It may drop its data once it has left the replica set, even if it has joined again since.
   const topology::Partition& newest = newest_map(world())->partitions[raw(index)];
   const auto since = std::ranges::find(newest.since, number, &topology::Since::node);
@@ -148,7 +158,7 @@ void ReplicationChecker::look_at_primary(Machine& machine, PartitionIndex index)
   }
   const data::ReplyGate::Promised& promised = partition.leadership().gate().promised();
   if (promised.by_quorum) {
-    const data::Place position{.synced = entry.epoch, .count = *promised.by_quorum};
+    const data::Position position{.synced = entry.epoch, .count = *promised.by_quorum};
     const bool is_lost = entry.epoch < state.epoch && !losses_.of(index).empty();
     if (!is_lost && (!state.promised || position > *state.promised)) {
       state.promised = position;
@@ -157,7 +167,7 @@ void ReplicationChecker::look_at_primary(Machine& machine, PartitionIndex index)
     }
   }
   if (!promised.by_all) return;
-  const data::Place position{.synced = entry.epoch, .count = *promised.by_all};
+  const data::Position position{.synced = entry.epoch, .count = *promised.by_all};
   if (position <= state.promised_by_all) return;
   state.promised_by_all = position;
   if (count_holders(index, entry.replicas, position) == entry.replicas.size()) return;
@@ -169,7 +179,7 @@ void ReplicationChecker::note_epoch(Machine& machine, PartitionIndex index) {
   State& state = states_[raw(index)];
   state.epoch = partition.entry().epoch;
   state.primary = partition.entry().primary;
-  state.lineage = partition.copy().mark();
+  state.lineage = partition.replica().state();
   check_lineage(index);
   state.losses_seen = losses_.of(index).size();
   for (size_t i = 0; i < world().nodes(); ++i) {
@@ -196,7 +206,7 @@ void ReplicationChecker::check_lineage(PartitionIndex index) {
   State& state = states_[raw(index)];
   if (!state.promised || state.promised->synced >= state.epoch) return;
   if (includes(state.lineage, *state.promised)) return;
-  const data::Place lost = *std::exchange(state.promised, std::nullopt);
+  const data::Position lost = *std::exchange(state.promised, std::nullopt);
   if (losses_.of(index).size() > state.losses_seen) return losses_.count_excuse();
   complain_of(index, fmt::format("{} was acknowledged, but epoch {} goes on without it",
                                  position_text(lost), raw(state.epoch)));
@@ -212,7 +222,7 @@ void ReplicationChecker::check_majority(PartitionIndex index, const topology::Pa
 }
 
 size_t ReplicationChecker::count_holders(PartitionIndex index, const std::vector<NodeNumber>& nodes,
-                                         const data::Place& position) {
+                                         const data::Position& position) {
   return static_cast<size_t>(std::ranges::count_if(nodes, [&](NodeNumber node) {
     const Replica& replica = states_[raw(index)].replicas[node];
     if (replica.reached >= position) return true;
@@ -223,11 +233,11 @@ size_t ReplicationChecker::count_holders(PartitionIndex index, const std::vector
 }
 
 bool ReplicationChecker::is_on_majority(PartitionIndex index, const std::vector<NodeNumber>& nodes,
-                                        const data::Place& position) {
+                                        const data::Position& position) {
   return count_holders(index, nodes, position) > nodes.size() / 2;
 }
 
-std::string ReplicationChecker::position_text(const data::Place& position) {
+std::string ReplicationChecker::position_text(const data::Position& position) {
   return fmt::format("({}, {})", raw(position.synced), position.count);
 }
 

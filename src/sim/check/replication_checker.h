@@ -24,7 +24,7 @@
 #include <vector>
 
 #include "cluster/data/partition.h"
-#include "cluster/data/recount.h"
+#include "cluster/data/replica_state_scanner.h"
 #include "cluster/data/watcher.h"
 #include "sim/check/losses.h"
 #include "sim/observer.h"
@@ -43,22 +43,22 @@ class ReplicationChecker final : public Checker, private data::Watcher {
   static constexpr uint64_t kStreamsLookUs = 50'000;
 
   struct Replica {
-    data::Place acknowledged;  // the highest position that it has to remember
-    Epoch fence{0};            // the newest epoch in which it has taken part
-    uint64_t fenced_at = 0;    // the step at which that was seen
-    data::Place reached;       // the highest that it may ever have acknowledged
+    data::Position acknowledged;  // the highest position that it has to remember
+    Epoch fence{0};               // the newest epoch in which it has taken part
+    uint64_t fenced_at = 0;       // the step at which that was seen
+    data::Position reached;       // the highest that it may ever have acknowledged
   };
 
   struct State {
     std::map<NodeNumber, Replica> replicas;
     // The highest position that a reply at QUORUM or above has relied on.
-    std::optional<data::Place> promised;
-    data::Place promised_by_all;
-    data::Place answered;  // the same at any level
+    std::optional<data::Position> promised;
+    data::Position promised_by_all;
+    data::Position answered;  // the same at any level
     // The newest epoch that has served requests, and its primary's mark at that time.
     Epoch epoch{0};
     topology::Primary primary;
-    data::Mark lineage;
+    data::ReplicaState lineage;
     Epoch majority_checked{0};
     size_t losses_seen = 0;
   };
@@ -66,8 +66,9 @@ class ReplicationChecker final : public Checker, private data::Watcher {
   struct Process {
     size_t next = 0;  // the partition to look at next
     uint64_t next_streams_look_us = 0;
-    uint64_t lease_until_us = 0;           // the latest that it has had, by its own clock
-    std::optional<data::Recount> written;  // of all batches, those of earlier processes too
+    uint64_t lease_until_us = 0;  // the latest that it has had, by its own clock
+    std::optional<data::ReplicaStateScanner>
+        written;  // of all batches, those of earlier processes too
   };
 
   void on_turn(Machine& machine) override;
@@ -85,23 +86,23 @@ class ReplicationChecker final : public Checker, private data::Watcher {
   void check_lineage(PartitionIndex index);
   void check_majority(PartitionIndex index, const topology::Partition& entry);
   [[nodiscard]] size_t count_holders(PartitionIndex index, const std::vector<NodeNumber>& nodes,
-                                     const data::Place& position);
+                                     const data::Position& position);
   [[nodiscard]] bool is_on_majority(PartitionIndex index, const std::vector<NodeNumber>& nodes,
-                                    const data::Place& position);
+                                    const data::Position& position);
   void check_written(Machine& machine, PartitionIndex index);
   void check_streams(Machine& primary);
   void check_stream(const data::Partition& led, PartitionIndex index, Machine& replica);
   void complain_of(PartitionIndex index, const std::string& text);
-  [[nodiscard]] static std::string position_text(const data::Place& position);
+  [[nodiscard]] static std::string position_text(const data::Position& position);
 
   // --- replication_checker_replies.cc
   void on_delivered(HostId from, HostId to, std::string_view bytes) override;
   [[nodiscard]] uint64_t on_read(NodeNumber primary) override;
   void on_reply(PartitionIndex index, const topology::Partition& entry,
                 const Reply& reply) override;
-  void on_logged(PartitionIndex index, NodeNumber node, const data::Place& position) override;
+  void on_logged(PartitionIndex index, NodeNumber node, const data::Position& position) override;
   void on_agreement(PartitionIndex index, const topology::Partition& entry,
-                    const data::Place& position) override;
+                    const data::Position& position) override;
   void on_move_complete(PartitionIndex index, const topology::Partition& entry) override;
   [[nodiscard]] bool has_second_founder();
   void note_lease(Machine& machine);

@@ -77,14 +77,14 @@ void ReplicationChecker::on_reply(PartitionIndex index, const topology::Partitio
 }
 
 void ReplicationChecker::on_logged(PartitionIndex index, NodeNumber node,
-                                   const data::Place& position) {
+                                   const data::Position& position) {
   if (raw(index) >= states_.size()) return;
-  data::Place& reached = states_[raw(index)].replicas[node].reached;
+  data::Position& reached = states_[raw(index)].replicas[node].reached;
   reached = std::max(reached, position);
 }
 
 void ReplicationChecker::on_agreement(PartitionIndex index, const topology::Partition& entry,
-                                      const data::Place& position) {
+                                      const data::Position& position) {
   if (raw(index) >= states_.size() || has_second_founder()) return;
   const bool has_old = is_on_majority(index, entry.replicas, position);
   if (has_old && (!entry.is_moving() || is_on_majority(index, entry.future, position))) return;
@@ -94,7 +94,7 @@ void ReplicationChecker::on_agreement(PartitionIndex index, const topology::Part
 
 void ReplicationChecker::on_move_complete(PartitionIndex index, const topology::Partition& entry) {
   if (raw(index) >= states_.size() || has_second_founder()) return;
-  const data::Place answered = states_[raw(index)].answered;
+  const data::Position answered = states_[raw(index)].answered;
   if (answered.synced != entry.epoch || is_on_majority(index, entry.future, answered)) return;
   // A stranded move ends without the removed members.
   if (Machine* const primary = machine_of(world(), entry.primary.node)) {

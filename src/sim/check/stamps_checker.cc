@@ -37,7 +37,7 @@ void StampsChecker::on_turn(Machine& machine) {
 }
 
 void StampsChecker::note_conflicts(Machine& machine, Heard& heard) {
-  const data::Conflicts& conflicts = offers_of(machine)->conflicts();
+  const data::Conflicts& conflicts = hint_delivery_of(machine)->conflicts();
   const uint64_t added = conflicts.total() - heard.conflicts;
   if (added == 0) return;
   heard.conflicts = conflicts.total();
@@ -58,10 +58,10 @@ void StampsChecker::note_conflicts(Machine& machine, Heard& heard) {
 void StampsChecker::on_batch(Machine& machine, std::span<const store::Mutation> batch) {
   const uint16_t partitions = machine.node()->shared_data()->partitions();
   // With a mark comes what others have stamped, and what a walk takes out.
-  const auto is_mark = [partitions](const store::Mutation& mutation) {
-    return mutation.db == data::marks_of(partitions);
+  const auto is_state_record = [partitions](const store::Mutation& mutation) {
+    return mutation.db == data::state_db_of(partitions);
   };
-  if (std::ranges::any_of(batch, is_mark)) return;
+  if (std::ranges::any_of(batch, is_state_record)) return;
   for (const store::Mutation& mutation : batch) {
     if (!is_stamped(mutation.key)) continue;
     const bool is_removal = mutation.kind == store::MutationKind::remove;
@@ -72,12 +72,12 @@ void StampsChecker::on_batch(Machine& machine, std::span<const store::Mutation> 
       writes_[std::string(mutation.key)]
           .try_emplace(raw(mutation.version), write)
           .first->second.has_come = true;
-    } else if (mutation.db == data::owed_of(partitions)) {
+    } else if (mutation.db == data::hint_db_of(partitions)) {
       const bool is_last = std::ranges::none_of(batch, [&](const store::Mutation& other) {
         return &other > &mutation && other.db == mutation.db && other.key == mutation.key;
       });
       if (!is_removal) {
-        note_owed(machine, mutation);
+        note_hint(machine, mutation);
       } else if (is_last) {
         note_forgotten(machine, mutation.key);
       }
@@ -85,14 +85,14 @@ void StampsChecker::on_batch(Machine& machine, std::span<const store::Mutation> 
   }
 }
 
-void StampsChecker::note_owed(Machine& machine, const store::Mutation& mutation) {
+void StampsChecker::note_hint(Machine& machine, const store::Mutation& mutation) {
   ++owed_;
   Writes& writes = writes_[std::string(mutation.key)];
   for (auto& [stamp, write] : writes) {
     if (write.taker == machine.keyspace()) write.is_replaced = true;
   }
   writes[raw(mutation.version)] = {
-      .is_removal = mutation.expire_at_ms == data::Owed::kRemovedAtMs,
+      .is_removal = mutation.expire_at_ms == data::HintStore::kRemovedAtMs,
       .value = std::string(mutation.value),
       .at_us = world().now_us(),
       .taker = machine.keyspace(),
@@ -155,8 +155,8 @@ StampsChecker::Writes::value_type* StampsChecker::find(const Operation& operatio
 void StampsChecker::excuse_owed(const Machine& machine, uint64_t since_us) {
   for (auto& [key, writes] : writes_) {
     for (auto& [stamp, write] : writes) {
-      const bool is_owed = write.taker == machine.keyspace() && !write.is_forgotten;
-      if (is_owed && write.at_us >= since_us) write.is_excused = true;
+      const bool has_hint = write.taker == machine.keyspace() && !write.is_forgotten;
+      if (has_hint && write.at_us >= since_us) write.is_excused = true;
     }
   }
 }

@@ -70,7 +70,7 @@ class StampsChecker final : public Checker {
   void on_rest() override;
 
   void on_batch(Machine& machine, std::span<const store::Mutation> batch) override;
-  void note_owed(Machine& machine, const store::Mutation& mutation);
+  void note_hint(Machine& machine, const store::Mutation& mutation);
   void note_forgotten(Machine& machine, std::string_view key);
   void note_conflicts(Machine& machine, Heard& heard);
   // The write that the action has made. Null: it can't be told from others.

@@ -13,7 +13,8 @@ namespace quoris::sim {
 
 void TombstonesChecker::on_batch(Machine& machine, std::span<const store::Mutation> batch) {
   const uint16_t partitions = machine.node()->shared_data()->partitions();
-  if (std::ranges::find(batch, data::marks_of(partitions), &store::Mutation::db) != batch.end()) {
+  if (std::ranges::find(batch, data::state_db_of(partitions), &store::Mutation::db) !=
+      batch.end()) {
     changed_.insert(machine.index());
     return;
   }
@@ -22,7 +23,7 @@ void TombstonesChecker::on_batch(Machine& machine, std::span<const store::Mutati
     const PartitionIndex index{raw(mutation.db)};
     const data::Partition& partition = replicator_of(machine)->partition(index);
     if (!partition.is_led_here() || mutation.version <= dropped_until_) continue;
-    const data::Place& before = partition.copy().mark().place;
+    const data::Position& before = partition.replica().state().position;
     removals_[index].push_back(
         {.key = std::string(mutation.key),
          .hash = machine.node()->storage().store().db(mutation.db).hashed(mutation.key).hash,
@@ -50,18 +51,18 @@ void TombstonesChecker::on_node_log(Machine& /*machine*/, LogLevel /*level*/,
 }
 
 void TombstonesChecker::note_bounds(Machine& machine) {
-  const data::Offers& offers = *offers_of(machine);
+  const data::HintDelivery& hint_delivery = *hint_delivery_of(machine);
   uint64_t& floor = floors_[machine.control()->number()];
-  floor = std::max(floor, offers.floor());
-  if (offers.removals().forgotten_until() <= dropped_until_) return;
-  dropped_until_ = offers.removals().forgotten_until();
+  floor = std::max(floor, hint_delivery.floor());
+  if (hint_delivery.tombstones().forgotten_until() <= dropped_until_) return;
+  dropped_until_ = hint_delivery.tombstones().forgotten_until();
   for (auto& [index, removals] : removals_) {
     std::erase_if(removals, [this](const Removal& one) { return one.version <= dropped_until_; });
   }
 }
 
 void TombstonesChecker::check_floors(Machine& machine) {
-  const data::Removals& tombstones = offers_of(machine)->removals();
+  const data::Tombstones& tombstones = hint_delivery_of(machine)->tombstones();
   for (const NodeNumber member : tombstones.speakers()) {
     if (floors_[member] >= raw(tombstones.forgotten_until())) continue;
     return complain(fmt::format("{} us: {} drops tombstones up to {}, but member {} is at floor {}",
@@ -72,11 +73,11 @@ void TombstonesChecker::check_floors(Machine& machine) {
 
 void TombstonesChecker::check_replica(Machine& machine, PartitionIndex index,
                                       const std::vector<Removal>& removals) {
-  const data::Copy& copy = replicator_of(machine)->partition(index).copy();
-  if (!copy.is_in_line() || in_doubt_.contains(index)) return;
-  const data::Removals& tombstones = offers_of(machine)->removals();
+  const data::Replica& copy = replicator_of(machine)->partition(index).replica();
+  if (!copy.is_in_sync() || in_doubt_.contains(index)) return;
+  const data::Tombstones& tombstones = hint_delivery_of(machine)->tombstones();
   const auto missing = std::ranges::find_if(removals, [&](const Removal& one) {
-    return tombstones.of(index, one.hash) < one.version && copy.mark().passed(one.position);
+    return tombstones.of(index, one.hash) < one.version && copy.state().passed(one.position);
   });
   if (missing == removals.end()) return;
   complain(fmt::format("{} us: partition {}: {} is in sync, but lacks the tombstone {} of {}",

@@ -17,7 +17,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/data/place.h"
+#include "cluster/data/replica_state.h"
 #include "sim/observer.h"
 
 namespace quoris::sim {
@@ -33,7 +33,7 @@ class TombstonesChecker final : public Checker {
     std::string key;
     uint64_t hash = 0;
     store::Version version = store::kNoVersion;
-    data::Place position;
+    data::Position position;
   };
 
   void on_batch(Machine& machine, std::span<const store::Mutation> batch) override;

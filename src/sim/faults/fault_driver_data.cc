@@ -30,7 +30,8 @@ bool is_taking_over(const data::Partition& partition, NodeNumber self) {
 
 // On either side.
 bool is_in_walk(const data::Partition& partition) {
-  return partition.copy().giver().walks() > 0 || partition.copy().is_walking();
+  return partition.replica().resync_sender().resync_count() > 0 ||
+         partition.replica().is_resyncing();
 }
 
 // The moment that an ambush is laid at.
@@ -47,7 +48,7 @@ bool is_at_moment(FaultKind kind, const data::Partition& partition, NodeNumber s
 
 // Changes are on their way that no other node has acknowledged.
 bool has_unanswered(const data::Replicator& replicator) {
-  return std::ranges::any_of(replicator.followers(),
+  return std::ranges::any_of(replicator.peer_progress(),
                              [](const auto& follower) { return follower.lag > 0; });
 }
 

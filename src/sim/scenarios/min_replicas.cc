@@ -110,7 +110,7 @@ class MinReplicas final : public Scenario {
       const data::Partition& partition = replicator->partition(static_cast<PartitionIndex>(i));
       if (!partition.is_led_here()) continue;
       Term& term = terms_[{machine.index(), i}];
-      const uint64_t count = partition.copy().mark().place.count;
+      const uint64_t count = partition.replica().state().position.count;
       if (term.life != machine.lives() || term.epoch != partition.entry().epoch) {
         term = {.life = machine.lives(), .epoch = partition.entry().epoch, .count = count};
       }

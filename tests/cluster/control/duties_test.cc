@@ -304,7 +304,7 @@ TEST_CASE("duties: a member that departs gives away the writes that it owes firs
     }
     return scene.cluster.map.find(node(3)) == nullptr;
   };
-  scene.seen[node(3)].flags = Notes::kOwesWrites;
+  scene.seen[node(3)].flags = Notes::kHasHints;
   CHECK_FALSE(carry_out());
   scene.seen[node(3)].flags = 0;
   CHECK(carry_out());

@@ -15,7 +15,8 @@ constexpr size_t kMembers = 3;
 
 }  // namespace
 
-Bench::Bench(uint16_t partitions, size_t recent_bytes, size_t waiting_bytes, const WalkSizes& walks)
+Bench::Bench(uint16_t partitions, size_t backlog_bytes, size_t waiting_bytes,
+             const ResyncSizes& resyncs)
     : store(databases_of(partitions), HashSecret{.seed = 7}, kSelf),
       partitions_(partitions),
       rng_(1) {
@@ -37,9 +38,9 @@ Bench::Bench(uint16_t partitions, size_t recent_bytes, size_t waiting_bytes, con
           .self = kSelf,
           .boot = BootNumber{1},
           .lease_us = 1'000,
-          .recent_bytes_max = recent_bytes,
+          .backlog_bytes_max = backlog_bytes,
           .waiting_bytes_max = waiting_bytes,
-          .walks = walks},
+          .resyncs = resyncs},
       partitions);
   for (uint16_t i = 1; i <= kMembers; ++i) {
     topology::Member member;
@@ -122,15 +123,15 @@ void Bench::give_up(NodeNumber member) {
 bool Bench::say(NodeNumber from, const Item& item) {
   Member& member = members_.at(from);
   member.pipe.add(std::make_shared<const std::string>(encode_fields(item)));
-  Turn frame{.from = member.boot, .to = addressed, .map = map_.version, .parts = {}};
+  Frame frame{.from = member.boot, .to = addressed, .map = map_.version, .parts = {}};
   bool is_good = true;
-  while (member.pipe.next(frame)) is_good = replicator->on_turn(from, frame) && is_good;
+  while (member.pipe.next(frame)) is_good = replicator->on_frame(from, frame) && is_good;
   turn();
   return is_good;
 }
 
-void Bench::stand(NodeNumber from, const Mark& mark, uint64_t request) {
-  say(from, Standing{.where = where(), .request = request, .mark = mark});
+void Bench::report_position(NodeNumber from, const ReplicaState& state, uint64_t request) {
+  say(from, PositionReport{.where = where(), .request = request, .state = state});
 }
 
 void Bench::acknowledge(NodeNumber from, uint64_t count) {
@@ -146,7 +147,7 @@ void Bench::ask(NodeNumber from, uint64_t id, const std::string& content, Level 
                     .content = content});
 }
 
-bool Bench::send(NodeNumber to, const Turn& frame) {
+bool Bench::send(NodeNumber to, const Frame& frame) {
   Member& member = members_.at(to);
   if (frame.to != member.boot) return true;
   return member.pipe.receive(frame, [&member](std::string_view bytes) {
@@ -184,14 +185,14 @@ void Bench::on_batch(std::span<const store::Mutation> batch) {
   log_.push_back(std::move(bytes));
 }
 
-Mark Bench::logged_mark(uint16_t partition, size_t from) const {
-  Recount recount(partitions_);
+ReplicaState Bench::logged_state(uint16_t partition, size_t from) const {
+  ReplicaStateScanner state_scanner(partitions_);
   for (size_t i = from; i < log_.size(); ++i) {
     std::vector<store::Mutation> batch;
     REQUIRE(persistence::decode_batches(log_[i], batch));
-    recount.on_batch(batch);
+    state_scanner.on_batch(batch);
   }
-  return recount.marks()[partition];
+  return state_scanner.replica_states()[partition];
 }
 
 std::string Bench::value_of(const std::string& key, uint16_t partition) {
@@ -237,18 +238,18 @@ void Bench::execute(PartitionIndex partition, std::string_view content, std::str
 
 // --- where tests begin ---------------------------------------------------------------------------
 
-Mark mark_at(Epoch epoch, uint64_t count) {
-  Mark mark;
-  mark.place = {.synced = epoch, .count = count};
-  mark.mend();
-  return mark;
+ReplicaState state_at(Epoch epoch, uint64_t count) {
+  ReplicaState state;
+  state.position = {.synced = epoch, .count = count};
+  state.repair();
+  return state;
 }
 
 void lead(Bench& bench) {
   bench.begin_epoch(kSelf, kAll);
   bench.open();
-  bench.stand(kSecond, {});
-  bench.stand(kThird, {});
+  bench.report_position(kSecond, {});
+  bench.report_position(kThird, {});
   REQUIRE(bench.replicator->partition(PartitionIndex{0}).is_led_here());
   bench.acknowledge(kSecond, 0);
   bench.acknowledge(kThird, 0);
@@ -257,11 +258,11 @@ void lead(Bench& bench) {
 void follow(Bench& bench) {
   bench.begin_epoch(kSecond, kAll);
   bench.open();
-  const uint64_t request = bench.heard<Standing>(kSecond).at(0).request;
-  const Where where = bench.where();
-  bench.say(kSecond, Leaves{.where = where, .request = request, .hashes = {0}});
-  bench.say(kSecond, InLine{.where = where, .request = request, .mark = mark_at(where.epoch, 0)});
-  REQUIRE(bench.copy().is_in_line());
+  const uint64_t request = bench.heard<PositionReport>(kSecond).at(0).request;
+  const PartitionEpoch where = bench.where();
+  bench.say(kSecond, LeafHashes{.where = where, .request = request, .hashes = {0}});
+  bench.say(kSecond, InSync{.where = where, .request = request, .state = state_at(where.epoch, 0)});
+  REQUIRE(bench.replica().is_in_sync());
 }
 
 }  // namespace quoris::data::testing

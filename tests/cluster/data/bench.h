@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/field_codec.h"
-#include "cluster/data/recount.h"
+#include "cluster/data/replica_state_scanner.h"
 #include "cluster/data/replicator.h"
 #include "store/writer.h"
 #include "tests/store/test_rng.h"
@@ -26,8 +26,8 @@ inline const std::vector<NodeNumber> kAll = {kSelf, kSecond, kThird};
 
 class Bench final : public store::BatchListener, Journal, Network, Executor {
  public:
-  explicit Bench(uint16_t partitions = 1, size_t recent_bytes = size_t{1} << 20,
-                 size_t waiting_bytes = Pipe::kWaitingMax, const WalkSizes& walks = {});
+  explicit Bench(uint16_t partitions = 1, size_t backlog_bytes = size_t{1} << 20,
+                 size_t waiting_bytes = Pipe::kWaitingMax, const ResyncSizes& resyncs = {});
 
   // --- the cluster -------------------------------------------------------------------------------
   // The next epoch of all partitions. The map is applied here.
@@ -58,7 +58,7 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
   std::vector<Item> heard_all(NodeNumber to) { return std::exchange(members_.at(to).heard, {}); }
 
   // Where a member's copy stands. The answer to it is in heard().
-  void stand(NodeNumber from, const Mark& mark, uint64_t request = 1);
+  void report_position(NodeNumber from, const ReplicaState& state, uint64_t request = 1);
   void acknowledge(NodeNumber from, uint64_t count);
   void ask(NodeNumber from, uint64_t id, const std::string& content, Level level = Level::quorum);
 
@@ -67,17 +67,17 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
   void pass(uint64_t ms);  // with ticks, 25 ms apart
 
   // --- what is there -----------------------------------------------------------------------------
-  [[nodiscard]] Where where(uint16_t partition = 0) const {
+  [[nodiscard]] PartitionEpoch where(uint16_t partition = 0) const {
     return {.partition = PartitionIndex{partition}, .epoch = epoch_};
   }
 
-  [[nodiscard]] const Copy& copy(uint16_t partition = 0) const {
-    return replicator->partition(PartitionIndex{partition}).copy();
+  [[nodiscard]] const Replica& replica(uint16_t partition = 0) const {
+    return replicator->partition(PartitionIndex{partition}).replica();
   }
 
   [[nodiscard]] std::string value_of(const std::string& key, uint16_t partition = 0);
   // As a start finds it in the log, or in what is left of it from a batch on.
-  [[nodiscard]] Mark logged_mark(uint16_t partition = 0, size_t from = 0) const;
+  [[nodiscard]] ReplicaState logged_state(uint16_t partition = 0, size_t from = 0) const;
 
   [[nodiscard]] size_t logged() const { return log_.size(); }
 
@@ -90,8 +90,8 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
   uint64_t now_us = 1'000'000;
   uint64_t us_of_look = 0;                 // each look at the clock takes so long
   int64_t clock_off_ms = 0;                // the wall clock is so much ahead
-  std::vector<Changed> changed;            // what this node's clients heard of
-  Asker running;                           // whose commands run here
+  std::vector<ChangedKeys> changed;        // what this node's clients heard of
+  Requester running;                       // whose commands run here
   bool syncs = true;                       // the log does, at once
   bool writes = true;                      // it does at all
   uint64_t room_left = uint64_t{1} << 30;  // of the log
@@ -125,7 +125,7 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
 
   [[nodiscard]] uint64_t room() const override { return room_left; }
 
-  [[nodiscard]] bool send(NodeNumber to, const Turn& turn) override;
+  [[nodiscard]] bool send(NodeNumber to, const Frame& turn) override;
   void execute(PartitionIndex partition, std::string_view content, std::string& reply) override;
 
   bool read(PartitionIndex partition, std::string_view content, std::string& reply) override {
@@ -133,9 +133,9 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
     return true;
   }
 
-  [[nodiscard]] Asker asker() const override { return running; }
+  [[nodiscard]] Requester requester() const override { return running; }
 
-  void on_changed(const Changed& news) override { changed.push_back(news); }
+  void on_changed(const ChangedKeys& news) override { changed.push_back(news); }
 
   uint16_t partitions_;
   Epoch epoch_{0};
@@ -148,7 +148,7 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
 };
 
 // A whole copy there.
-[[nodiscard]] Mark mark_at(Epoch epoch, uint64_t count);
+[[nodiscard]] ReplicaState state_at(Epoch epoch, uint64_t count);
 
 // This node leads an empty partition, and the others are in line.
 void lead(Bench& bench);

@@ -11,7 +11,7 @@ namespace quoris::data {
 namespace {
 
 // A partition whose primary is node 1, and whatever is sent there.
-struct Desk : Coordinator::Way {
+struct Desk : Coordinator::Delegate {
   Desk() {
     entry_.epoch = Epoch{1};
     entry_.primary = {.node = NodeNumber{1}, .boot = BootNumber{1}};
@@ -55,7 +55,9 @@ struct Desk : Coordinator::Way {
     cancelled.insert(cancelled.end(), cancellation.ids.begin(), cancellation.ids.end());
   }
 
-  void ask_copies(CopyQuestion question) override { questions.push_back(std::move(question)); }
+  void ask_replicas(ReplicaReadRequest question) override {
+    questions.push_back(std::move(question));
+  }
 
   void ask(const std::string& content, bool is_read = false) {
     coordinator.submit({.connection = 1,
@@ -87,7 +89,7 @@ struct Desk : Coordinator::Way {
   topology::Partition entry_;
   topology::Primary reachable{.node = NodeNumber{1}, .boot = BootNumber{1}};
   std::vector<Request> sent;
-  std::vector<CopyQuestion> questions;
+  std::vector<ReplicaReadRequest> questions;
   std::vector<std::string> ends;
   Coordinator coordinator{*this};
 };
@@ -154,7 +156,7 @@ TEST_CASE("coordinator: what was refused is not asked again behind what was done
 TEST_CASE("coordinator: a request that is hopeless ends at once", "[data]") {
   Desk desk;
   desk.ask("SET a 1");
-  desk.answer(0, Outcome::hopeless);
+  desk.answer(0, Outcome::unavailable);
   CHECK(desk.ends == Ends{"SET a 1: hopeless"});
 }
 
@@ -298,12 +300,13 @@ struct Silent : Desk {
   }
 
   void say(uint16_t node, uint64_t version, uint64_t count = 5) {
-    const CopyQuestion& question = questions.back();
-    coordinator.on_copy_answer(NodeNumber{node}, {.where = question.where,
-                                                  .id = question.id,
-                                                  .place = {.synced = Epoch{1}, .count = count},
-                                                  .version = version,
-                                                  .reply = "=" + std::to_string(version)});
+    const ReplicaReadRequest& question = questions.back();
+    coordinator.on_replica_read_reply(NodeNumber{node},
+                                      {.where = question.where,
+                                       .id = question.id,
+                                       .position = {.synced = Epoch{1}, .count = count},
+                                       .version = version,
+                                       .reply = "=" + std::to_string(version)});
   }
 };
 

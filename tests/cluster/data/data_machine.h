@@ -27,7 +27,7 @@ inline std::string key_name(uint16_t partition, size_t key) {
 }
 
 // Others, that are written at ANY as well.
-inline std::string owed_key_name(uint16_t partition, size_t key) {
+inline std::string hinted_key_name(uint16_t partition, size_t key) {
   return fmt::format("p{}a{}", partition, key);
 }
 
@@ -98,7 +98,7 @@ struct DataWorld::Machine : store::BatchListener, Journal, Network, Executor {
   }
 
   // Network.
-  [[nodiscard]] bool send(NodeNumber to, const Turn& frame) override {
+  [[nodiscard]] bool send(NodeNumber to, const Frame& frame) override {
     const size_t target = raw(to) - 1UL;
     if (world.cut_[index][target] || world.machines_[target]->life == nullptr) return false;
     uint64_t& last = last_arrival[target];
@@ -119,9 +119,9 @@ struct DataWorld::Machine : store::BatchListener, Journal, Network, Executor {
     return true;
   }
 
-  void receive(NodeNumber from, const Turn& frame) {
+  void receive(NodeNumber from, const Frame& frame) {
     if (life == nullptr) return;
-    if (!life->replicator->on_turn(from, frame)) {
+    if (!life->replicator->on_frame(from, frame)) {
       world.complain(fmt::format("node {} takes a frame of {} for nonsense", index, raw(from)));
     }
     world.turn(index);
@@ -185,7 +185,7 @@ struct DataWorld::Machine : store::BatchListener, Journal, Network, Executor {
   uint64_t appended_ = 0;
   uint64_t synced_ = 0;
   bool is_syncing = false;
-  bool is_shortened = false;
+  bool is_truncated = false;
   bool has_forgotten = false;
   int64_t skew_us = 0;
   uint64_t paused_until = 0;

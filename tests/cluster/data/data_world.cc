@@ -226,13 +226,13 @@ void DataWorld::start(size_t node) {
   machine.life = std::make_unique<Machine::Life>(machine.number);
   Machine::Life& life = *machine.life;
   // As recovery does: what a walk brought counts as it stands, the rest is replayed.
-  Recount recount(kPartitions);
-  Removals removals(kPartitions, kSecret);
+  ReplicaStateScanner state_scanner(kPartitions);
+  Tombstones tombstones(kPartitions, kSecret);
   for (const std::string& bytes : machine.log) {
     std::vector<store::Mutation> batch;
     if (!persistence::decode_batches(bytes, batch)) complain("the log is damaged");
-    recount.on_batch(batch);
-    removals.on_batch(batch);
+    state_scanner.on_batch(batch);
+    tombstones.on_batch(batch);
     for (const store::Mutation& mutation : batch) {
       if (!store::apply(life.store, mutation)) complain("the log can't be applied");
     }
@@ -269,19 +269,20 @@ void DataWorld::start(size_t node) {
           .self = machine.number,
           .boot = machine.boot,
           .lease_us = kLeaseUs + 10'000,
-          .recent_bytes_max = options_.recent_bytes,
+          .backlog_bytes_max = options_.backlog_bytes,
           .waiting_bytes_max = options_.waiting_bytes,
           // Every other world has walks of many steps, and a turn between them.
-          .walks = options_.seed % 2 == 0 ? WalkSizes()
-                                          : WalkSizes{.keys_of_leaf = 1,
-                                                      .leaves_at_once = 1,
-                                                      .bytes_at_once = 1,
-                                                      .looks_of_turn = 1},
-          .compare_every_us = 40'000,
+          .resyncs = options_.seed % 2 == 0 ? ResyncSizes()
+                                            : ResyncSizes{.keys_of_leaf = 1,
+                                                          .leaves_at_once = 1,
+                                                          .bytes_at_once = 1,
+                                                          .lookups_per_turn = 1},
+          .anti_entropy_interval_us = 40'000,
           .partition_of = partition_of_name},
       kPartitions);
-  life.replicator->offers().restore(std::move(removals), false);
-  life.replicator->restore(recount.marks(), std::exchange(machine.is_shortened, false),
+  life.replicator->hint_delivery().restore(std::move(tombstones), false);
+  life.replicator->restore(state_scanner.replica_states(),
+                           std::exchange(machine.is_truncated, false),
                            std::exchange(machine.has_forgotten, false));
   life.outbox.end_turn();
   say(fmt::format("START {}.{}", node, raw(machine.boot)));
@@ -311,14 +312,14 @@ void DataWorld::crash(size_t node, bool is_power_cut) {
   machine.log.resize(machine.appended_);
   if (is_power_cut) {
     machine.log.resize(draw(machine.synced_, machine.appended_));
-    machine.is_shortened = !options_.is_always;
+    machine.is_truncated = !options_.is_always;
   }
   if (options_.has_amnesia && chance(300)) {
     say(fmt::format("  {} forgets everything", node));
     machine.log.clear();
     machine.has_forgotten = true;
   }
-  lose_owed(node, false);
+  lose_hints(node, false);
   for (size_t i = 0; i < machines_.size(); ++i) {
     ++machine.links[i];
     ++machines_[i]->links[node];
@@ -340,7 +341,7 @@ void DataWorld::turn(size_t node) {
     machine.life->replicator->run();
     machine.life->outbox.end_turn();
   }
-  compare_copies(node);
+  start_anti_entropy(node);
   if (!machine.life->replicator->wants_turn() || std::exchange(machine.is_turn_due, true)) return;
   at(draw(10, 300), [this, node] {
     machines_[node]->is_turn_due = false;
@@ -401,7 +402,7 @@ void DataWorld::strike() {
       break;
     default:
       machines_[node]->skew_us += static_cast<int64_t>(draw(0, 400'000)) - 200'000;
-      if (options_.has_owed) {
+      if (options_.has_hints) {
         machines_[node]->skew_us += static_cast<int64_t>(draw(0, 10'000'000)) - 5'000'000;
       }
   }
@@ -414,7 +415,7 @@ void DataWorld::heal() {
     dead_ =
         chance(500) ? raw(map_.partitions[0].primary.node) - 1UL : rng_.next() % machines_.size();
     crash(*dead_, false);
-    lose_owed(*dead_, true);
+    lose_hints(*dead_, true);
     at(1'000'000, [this] {
       commit(
           [this](topology::ClusterMap& map) {
@@ -454,7 +455,7 @@ void DataWorld::ask(size_t index) {
     client.window = chance(500) ? 1 : 3;
   }
   if (client.open >= client.window || machine->paused_until > now_us_) return;
-  if (options_.has_owed && chance(400)) return write_owed(index);
+  if (options_.has_hints && chance(400)) return write_hint(index);
   const auto partition = static_cast<uint16_t>(rng_.next() % kPartitions);
   const std::string key = key_name(partition, rng_.next() % kKeys);
   sim::Operation operation{.id = history_.size(),
@@ -564,26 +565,26 @@ void DataWorld::note_end(size_t position, uint64_t /*life*/, Outcome outcome,
 
 // --- judgement ----------------------------------------------------------------------------------
 
-void DataWorld::compare_copies(size_t node) {
+void DataWorld::start_anti_entropy(size_t node) {
   Machine::Life& life = *machines_[node]->life;
-  if (life.replicator->total().copies_differed > 0) {
+  if (life.replicator->total().replicas_differed > 0) {
     complain(fmt::format("node {} has a copy whose digest isn't its primary's", node));
   }
   for (uint16_t i = 0; i < kPartitions; ++i) {
-    const Mark& mark = life.replicator->partition(PartitionIndex{i}).copy().mark();
-    if (!mark.is_whole()) continue;
+    const ReplicaState& state = life.replicator->partition(PartitionIndex{i}).replica().state();
+    if (!state.is_complete()) continue;
     std::string values;
     for (size_t k = 0; k < 2 * kKeys; ++k) {
-      const std::string key = k < kKeys ? key_name(i, k) : owed_key_name(i, k - kKeys);
+      const std::string key = k < kKeys ? key_name(i, k) : hinted_key_name(i, k - kKeys);
       store::Keyspace& keyspace = life.store.db(DbIndex{i});
       const store::Entry* entry = keyspace.find(keyspace.hashed(key));
       values += entry == nullptr ? "-," : Machine::text_of(*entry) + ",";
     }
-    const auto place = std::tuple(i, raw(mark.place.synced), mark.place.count);
-    const auto [known, is_new] = values_at_.emplace(place, values);
+    const auto position = std::tuple(i, raw(state.position.synced), state.position.count);
+    const auto [known, is_new] = values_at_.emplace(position, values);
     if (!is_new && known->second != values) {
       complain(fmt::format("copies differ: partition {} at ({}, {}) on node {}: {} instead of {}",
-                           i, raw(mark.place.synced), mark.place.count, node, values,
+                           i, raw(state.position.synced), state.position.count, node, values,
                            known->second));
     }
   }
@@ -604,8 +605,9 @@ bool DataWorld::is_settled() {
       const Machine& machine = *machines_[raw(node) - 1UL];
       if (dead_ == machine.index) continue;
       if (machine.life == nullptr) return false;
-      const Copy& copy = machine.life->replicator->partition(PartitionIndex{i}).copy();
-      if (!copy.is_in_line() || copy.mark().place != led.copy().mark().place) return false;
+      const Replica& replica = machine.life->replicator->partition(PartitionIndex{i}).replica();
+      if (!replica.is_in_sync() || replica.state().position != led.replica().state().position)
+        return false;
     }
   }
   return true;
@@ -618,11 +620,11 @@ void DataWorld::tell_state(uint16_t partition) {
   for (const auto& machine : machines_) {
     if (machine->life == nullptr) continue;
     const Partition& part = machine->life->replicator->partition(PartitionIndex{partition});
-    const Mark& mark = part.copy().mark();
+    const ReplicaState& state = part.replica().state();
     say(fmt::format("  node {}: replica {}, epoch {}, ({}, {}) state {}, in line {}, leads {}",
                     machine->index, topology::contains(entry.replicas, machine->number),
-                    raw(part.entry().epoch), raw(mark.place.synced), mark.place.count,
-                    raw(mark.state), part.copy().is_in_line(), part.is_led_here()));
+                    raw(part.entry().epoch), raw(state.position.synced), state.position.count,
+                    raw(state.completeness), part.replica().is_in_sync(), part.is_led_here()));
   }
 }
 
@@ -643,10 +645,10 @@ void DataWorld::run() {
   }
   say(fmt::format("settled after {} ms", (now_us_ - healed_us) / 1000));
   // By then nothing is owed, and all members have said so.
-  if (options_.has_owed && complaint_.empty()) run_until(now_us_ + 4'000'000);
+  if (options_.has_hints && complaint_.empty()) run_until(now_us_ + 4'000'000);
   is_over_ = true;
   if (complaint_.empty() && losses_ == 0) judge();
-  if (complaint_.empty() && losses_ == 0) judge_owed();
+  if (complaint_.empty() && losses_ == 0) judge_hints();
 }
 
 void DataWorld::judge() {

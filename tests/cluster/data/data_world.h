@@ -17,7 +17,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/data/recount.h"
+#include "cluster/data/replica_state_scanner.h"
 #include "cluster/data/replicator.h"
 #include "sim/history.h"
 #include "store/writer.h"
@@ -33,12 +33,12 @@ struct WorldOptions {
   bool has_moves = false;
   unsigned faults = 8;
   uint64_t time_us = 4'000'000;
-  size_t recent_bytes = 8'000;               // little, so that some copies need a walk
+  size_t backlog_bytes = 8'000;              // little, so that some copies need a walk
   size_t waiting_bytes = Pipe::kWaitingMax;  // little: changes to slow members are dropped
   bool has_amnesia = false;                  // some starts find that the log is gone
   bool has_dead = false;                     // one node never comes back, and is removed
   bool runs_here = false;                    // commands run by themselves where they may
-  bool has_owed = false;                     // some keys are written at ANY as well
+  bool has_hints = false;                    // some keys are written at ANY as well
   bool trace = false;
 };
 
@@ -92,21 +92,21 @@ class DataWorld {
   // False: it has to be submitted.
   [[nodiscard]] bool run_here(size_t operation, size_t client, const Command& command);
   void note_end(size_t operation, uint64_t life, Outcome outcome, const std::string& reply);
-  void compare_copies(size_t node);
+  void start_anti_entropy(size_t node);
   [[nodiscard]] bool is_settled();
   void tell_state(uint16_t partition);
   void judge();
 
-  // --- keys that are written at ANY as well (data_owed.cc)
+  // --- keys that are written at ANY as well (data_hints.cc)
   // A client at the node writes to one of them, at ANY or at QUORUM.
-  void write_owed(size_t client);
+  void write_hint(size_t client);
   void take_at_any(size_t node, const std::string& key, uint64_t id, bool is_removal);
   // What a command on them was stamped with.
   void note_stamp(const std::vector<std::string>& words, store::Version version);
   // The log of the node is shorter now, or it never comes back.
-  void lose_owed(size_t node, bool is_for_good);
+  void lose_hints(size_t node, bool is_for_good);
   [[nodiscard]] bool are_debts_settled();
-  void judge_owed();
+  void judge_hints();
 
   // A write to one of these keys.
   struct KnownWrite {

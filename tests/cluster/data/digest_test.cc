@@ -10,33 +10,33 @@ TEST_CASE("digest: a copy that differs from its primary's is brought into line",
   Bench bench;
   bench.begin_epoch(kSecond, kAll);
   bench.open();
-  const Where where = bench.where();
-  bench.say(kSecond, InLine{.where = where,
-                            .request = bench.heard<Standing>(kSecond).at(0).request,
-                            .mark = mark_at(where.epoch, 1),
+  const PartitionEpoch where = bench.where();
+  bench.say(kSecond, InSync{.where = where,
+                            .request = bench.heard<PositionReport>(kSecond).at(0).request,
+                            .state = state_at(where.epoch, 1),
                             .is_empty = true});
   bench.say(kSecond, Change{.where = where, .count = 2, .batch = bench.put("a", "x")});
   const uint64_t own = bench.store.db(DbIndex{0}).digest();
   bench.say(kSecond, Digest{.where = where, .count = 2, .digest = own});
   // Changes that are still to come may make the difference.
   bench.say(kSecond, Digest{.where = where, .count = 3, .digest = own + 1});
-  CHECK(bench.copy().is_in_line());
-  CHECK(bench.replicator->total().copies_compared == 1);
-  static_cast<void>(bench.heard<Standing>(kSecond));
+  CHECK(bench.replica().is_in_sync());
+  CHECK(bench.replicator->total().replicas_compared == 1);
+  static_cast<void>(bench.heard<PositionReport>(kSecond));
 
   bench.say(kSecond, Digest{.where = where, .count = 2, .digest = own + 1});
-  CHECK_FALSE(bench.copy().is_in_line());
-  CHECK(bench.replicator->total().copies_differed == 1);
-  const std::vector<Standing> standings = bench.heard<Standing>(kSecond);
-  REQUIRE(standings.size() == 1);
-  CHECK(standings[0].mark.state == CopyState::partial);
+  CHECK_FALSE(bench.replica().is_in_sync());
+  CHECK(bench.replicator->total().replicas_differed == 1);
+  const std::vector<PositionReport> position_reports = bench.heard<PositionReport>(kSecond);
+  REQUIRE(position_reports.size() == 1);
+  CHECK(position_reports[0].state.completeness == Completeness::partial);
 
   CHECK(bench.replicator->total().repairs == 0);
-  bench.say(kSecond, InLine{.where = where,
-                            .request = standings[0].request,
-                            .mark = mark_at(where.epoch, 2),
+  bench.say(kSecond, InSync{.where = where,
+                            .request = position_reports[0].request,
+                            .state = state_at(where.epoch, 2),
                             .is_empty = true});
-  CHECK(bench.copy().is_in_line());
+  CHECK(bench.replica().is_in_sync());
   CHECK(bench.replicator->total().repairs == 1);
   CHECK(bench.replicator->total().read_repairs == 0);
 }
@@ -46,7 +46,7 @@ TEST_CASE("digest: a primary has its copies compared now and then", "[data]") {
   lead(bench);
   bench.ask(kSecond, 1, "SET a x");
   static_cast<void>(bench.heard<Digest>(kSecond));
-  bench.replicator->compare_every(1'000'000);
+  bench.replicator->set_anti_entropy_interval(1'000'000);
   bench.pass(3'000);
   const std::vector<Digest> heard = bench.heard<Digest>(kSecond);
   CHECK(heard.size() >= 2);
@@ -54,7 +54,7 @@ TEST_CASE("digest: a primary has its copies compared now and then", "[data]") {
   const uint64_t own = bench.store.db(DbIndex{0}).digest();
   CHECK(own != 0);
   for (const Digest& digest : heard) CHECK(digest.digest == own);
-  bench.replicator->pause_comparing(true);
+  bench.replicator->pause_anti_entropy(true);
   bench.pass(3'000);
   CHECK(bench.heard<Digest>(kSecond).empty());
 }

@@ -18,7 +18,7 @@ namespace {
 constexpr int64_t kNowMs = 1'800'000'000'000;
 constexpr size_t kPart = size_t{16} << 10;
 constexpr size_t kElements = 20'000;
-constexpr WalkSizes kSizes{.bytes_at_once = kPart};
+constexpr ResyncSizes kSizes{.bytes_at_once = kPart};
 
 enum class Kind : uint8_t { string, list, set, hash, zset, stream };
 constexpr Kind kKinds[] = {Kind::string, Kind::list, Kind::set,
@@ -107,35 +107,36 @@ std::string described(Bench& bench, const std::string& name) {
 
 // A primary with some keys, and a copy at another node that comes into line.
 struct Ends {
-  Bench giver{1, 1, size_t{64} << 20, kSizes};
-  Bench taker{1, 1, size_t{64} << 20, kSizes};
+  Bench sender{1, 1, size_t{64} << 20, kSizes};
+  Bench receiver{1, 1, size_t{64} << 20, kSizes};
   std::deque<Item> on_way;
   size_t messages = 0;  // with values
   size_t longest = 0;   // of their batches
 
   // The one hears what the other has said, a few messages at a time.
   void exchange() {
-    std::ranges::move(giver.heard_all(kThird), std::back_inserter(on_way));
+    std::ranges::move(sender.heard_all(kThird), std::back_inserter(on_way));
     for (size_t i = 0; i < 4 && !on_way.empty(); ++i) {
       const Item item = std::move(on_way.front());
       on_way.pop_front();
-      if (const auto* values = std::get_if<Values>(&item)) {
+      if (const auto* values = std::get_if<LeafValues>(&item)) {
         ++messages;
         longest = std::max(longest, values->batch.size());
       }
-      CHECK(taker.say(kSecond, item));
+      CHECK(receiver.say(kSecond, item));
     }
-    for (const Item& item : taker.heard_all(kSecond)) CHECK(giver.say(kThird, item));
-    giver.say(kThird, Confirmation{});  // and that it has heard all
-    taker.pass(25);
-    giver.pass(25);
+    for (const Item& item : receiver.heard_all(kSecond)) CHECK(sender.say(kThird, item));
+    sender.say(kThird, MapCheckReply{});  // and that it has heard all
+    receiver.pass(25);
+    sender.pass(25);
   }
 
   // Until the copy is in line and has all. `meanwhile` is called with the number of the step.
   template <class Meanwhile>
   void bring(const Meanwhile& meanwhile) {
     const auto is_through = [this] {
-      return taker.copy().is_in_line() && taker.copy().mark().place == giver.copy().mark().place;
+      return receiver.replica().is_in_sync() &&
+             receiver.replica().state().position == sender.replica().state().position;
     };
     for (size_t step = 0; !is_through(); ++step) {
       REQUIRE(step < 2'000);
@@ -149,80 +150,80 @@ struct Ends {
   }
 
   void check_equal() {
-    CHECK(taker.copy().is_in_line());
-    CHECK(taker.copy().mark().is_whole());
+    CHECK(receiver.replica().is_in_sync());
+    CHECK(receiver.replica().state().is_complete());
     // Too long to be shown.
-    const bool is_equal = described(taker, "large") == described(giver, "large");
+    const bool is_equal = described(receiver, "large") == described(sender, "large");
     CHECK(is_equal);
-    CHECK(described(taker, "small") == described(giver, "small"));
-    CHECK(taker.store.db(DbIndex{0}).digest() == giver.store.db(DbIndex{0}).digest());
+    CHECK(described(receiver, "small") == described(sender, "small"));
+    CHECK(receiver.store.db(DbIndex{0}).digest() == sender.store.db(DbIndex{0}).digest());
   }
 };
 
 // The taker has nothing, or an old copy with a place, which is kept until the end.
-void begin(Ends& ends, Kind kind, bool has_place) {
-  lead(ends.giver);
-  if (has_place) {
-    follow(ends.taker);
+void begin(Ends& ends, Kind kind, bool has_position) {
+  lead(ends.sender);
+  if (has_position) {
+    follow(ends.receiver);
     for (const char* key : {"large", "gone"}) {
-      ends.taker.say(kSecond, Change{.where = ends.taker.where(),
-                                     .count = ends.taker.copy().mark().place.count + 1,
-                                     .batch = ends.taker.put(key, "old")});
+      ends.receiver.say(kSecond, Change{.where = ends.receiver.where(),
+                                        .count = ends.receiver.replica().state().position.count + 1,
+                                        .batch = ends.receiver.put(key, "old")});
     }
-    REQUIRE(ends.taker.copy().mark().place.count == 2);
-    ends.taker.begin_epoch(kSecond, kAll);
-    ends.giver.begin_epoch(kSelf, kAll);
-    ends.giver.stand(kSecond, ends.giver.copy().mark());
-    ends.giver.acknowledge(kSecond, 0);
+    REQUIRE(ends.receiver.replica().state().position.count == 2);
+    ends.receiver.begin_epoch(kSecond, kAll);
+    ends.sender.begin_epoch(kSelf, kAll);
+    ends.sender.report_position(kSecond, ends.sender.replica().state());
+    ends.sender.acknowledge(kSecond, 0);
   } else {
-    ends.taker.begin_epoch(kSecond, kAll);
-    ends.taker.open();
+    ends.receiver.begin_epoch(kSecond, kAll);
+    ends.receiver.open();
   }
-  REQUIRE(ends.giver.replicator->partition(PartitionIndex{0}).is_led_here());
-  ends.giver.ask(kSecond, 1, "SET small text");
-  add(ends.giver, kind, 0, kElements);
-  ends.giver.turn();
-  static_cast<void>(ends.giver.heard_all(kThird));
+  REQUIRE(ends.sender.replicator->partition(PartitionIndex{0}).is_led_here());
+  ends.sender.ask(kSecond, 1, "SET small text");
+  add(ends.sender, kind, 0, kElements);
+  ends.sender.turn();
+  static_cast<void>(ends.sender.heard_all(kThird));
 }
 
 TEST_CASE("large values: they come in parts while they are changed", "[data]") {
   const Kind kind = GENERATE(from_range(std::begin(kKinds), std::end(kKinds)));
-  const bool has_place = GENERATE(false, true);
-  INFO("kind " << static_cast<int>(kind) << (has_place ? ", to an old copy" : ""));
+  const bool has_position = GENERATE(false, true);
+  INFO("kind " << static_cast<int>(kind) << (has_position ? ", to an old copy" : ""));
   Ends ends;
-  begin(ends, kind, has_place);
+  begin(ends, kind, has_position);
   size_t changes = 0;  // while parts were on their way
   ends.bring([&](size_t step) {
     REQUIRE(step < 500);
-    if (ends.messages == 0 || ends.taker.copy().is_in_line() || step > 50) return;
-    add(ends.giver, kind, kElements + 10 * changes, kElements + 10 * changes + 10);
-    if (++changes == 1) ends.giver.ask(kSecond, 2, "SET small other");
+    if (ends.messages == 0 || ends.receiver.replica().is_in_sync() || step > 50) return;
+    add(ends.sender, kind, kElements + 10 * changes, kElements + 10 * changes + 10);
+    if (++changes == 1) ends.sender.ask(kSecond, 2, "SET small other");
   });
   ends.check_equal();
   CHECK(changes > 0);
   CHECK(ends.messages > 20);
   CHECK(ends.longest < 3 * kPart);
-  CHECK(described(ends.taker, "gone") == "-");
+  CHECK(described(ends.receiver, "gone") == "-");
 }
 
 TEST_CASE("large values: when the giver dies, another one begins anew", "[data]") {
   const Kind kind = GENERATE(from_range(std::begin(kKinds), std::end(kKinds)));
-  const bool has_place = GENERATE(false, true);
+  const bool has_position = GENERATE(false, true);
   Ends ends;
-  begin(ends, kind, has_place);
+  begin(ends, kind, has_position);
   while (ends.messages < 5) ends.exchange();
-  const std::string before = described(ends.taker, "large");
-  const bool is_through = before == described(ends.giver, "large");
+  const std::string before = described(ends.receiver, "large");
+  const bool is_through = before == described(ends.sender, "large");
   CHECK_FALSE(is_through);
-  if (has_place) CHECK(before.ends_with(": old"));
+  if (has_position) CHECK(before.ends_with(": old"));
   // What is on its way is lost with the epoch.
-  static_cast<void>(ends.giver.heard_all(kThird));
-  static_cast<void>(ends.taker.heard_all(kSecond));
+  static_cast<void>(ends.sender.heard_all(kThird));
+  static_cast<void>(ends.receiver.heard_all(kSecond));
   ends.on_way.clear();
-  ends.taker.restart(kSecond);
-  ends.taker.begin_epoch(kSecond, kAll);
-  ends.giver.begin_epoch(kSelf, kAll);
-  ends.giver.stand(kSecond, ends.giver.copy().mark());
+  ends.receiver.restart(kSecond);
+  ends.receiver.begin_epoch(kSecond, kAll);
+  ends.sender.begin_epoch(kSelf, kAll);
+  ends.sender.report_position(kSecond, ends.sender.replica().state());
   ends.bring();
   ends.check_equal();
 }
@@ -233,16 +234,16 @@ TEST_CASE("large values: one that leads what has come shows no half of a value",
   Ends ends;
   begin(ends, kind, false);
   while (ends.messages < 5) ends.exchange();
-  Bench& taker = ends.taker;
-  const bool has_begun = described(taker, "large") != "-";
+  Bench& receiver = ends.receiver;
+  const bool has_begun = described(receiver, "large") != "-";
   REQUIRE(has_begun);
-  taker.begin_epoch(kSelf, {kSelf});
-  taker.pass(100);
-  REQUIRE(taker.replicator->partition(PartitionIndex{0}).is_led_here());
-  CHECK(described(taker, "large") == "-");
+  receiver.begin_epoch(kSelf, {kSelf});
+  receiver.pass(100);
+  REQUIRE(receiver.replicator->partition(PartitionIndex{0}).is_led_here());
+  CHECK(described(receiver, "large") == "-");
   // Nor does a start find one.
   store::Store found(databases_of(1), HashSecret{.seed = 7}, kSelf);
-  for (const std::string& bytes : taker.log()) {
+  for (const std::string& bytes : receiver.log()) {
     std::vector<store::Mutation> batch;
     REQUIRE(persistence::decode_batches(bytes, batch));
     for (const store::Mutation& mutation : batch) REQUIRE(store::apply(found, mutation));

@@ -16,8 +16,8 @@ TEST_CASE("members: the next process gets no answer to what the last one asked",
   bench.begin_epoch(kSelf, kAll);
   bench.ask(kSecond, 2, "SET a y");
   bench.restart(kSecond);
-  bench.stand(kThird, bench.copy().mark());
-  bench.acknowledge(kThird, bench.copy().mark().place.count);
+  bench.report_position(kThird, bench.replica().state());
+  bench.acknowledge(kThird, bench.replica().state().position.count);
   CHECK(bench.heard<Answer>(kSecond).empty());
 }
 
@@ -27,7 +27,7 @@ bool answers_without_newcomers(Bench& bench) {
   bench.begin_epoch(kSelf, {kSelf}, {kSecond, kThird});
   bench.open();
   for (const NodeNumber newcomer : {kSecond, kThird}) {
-    bench.stand(newcomer, {});
+    bench.report_position(newcomer, {});
     bench.acknowledge(newcomer, 0);
   }
   bench.pass(1'100);  // requests don't wait for the move's end any more
@@ -76,8 +76,8 @@ TEST_CASE("members: a write that needs all copies is refused while one is away",
   bench.ask(kSecond, 1, "SET a x", Level::all);
   CHECK(bench.heard<Answer>(kSecond).empty());
   bench.pass(300);
-  CHECK(bench.heard<Answer>(kSecond).at(0).outcome == Outcome::hopeless);
-  CHECK(fate(2) == Outcome::hopeless);
+  CHECK(bench.heard<Answer>(kSecond).at(0).outcome == Outcome::unavailable);
+  CHECK(fate(2) == Outcome::unavailable);
   CHECK(bench.value_of("a") == "-");
   bench.link(kThird, true);
   bench.ask(kSecond, 3, "SET a x", Level::all);
@@ -89,7 +89,7 @@ TEST_CASE("members: a write that needs all copies waits shortly for one, and its
   Bench bench;
   lead(bench);
   // As after the beginning of an epoch, or of a move.
-  bench.stand(kThird, bench.copy().mark(), 2);
+  bench.report_position(kThird, bench.replica().state(), 2);
   bench.ask(kSecond, 1, "SET a 1", Level::all);
   bench.ask(kSecond, 2, "SET a 2");
   bench.ask(kThird, 1, "SET b 1");
@@ -114,14 +114,14 @@ TEST_CASE("members: a write that needs all copies waits shortly for one, and its
   answers = bench.heard<Answer>(kSecond);
   REQUIRE(!answers.empty());
   CHECK(answers[0].id == 3);
-  CHECK(answers[0].outcome == Outcome::hopeless);
+  CHECK(answers[0].outcome == Outcome::unavailable);
 }
 
 TEST_CASE("members: a write that needs all copies doesn't wait for newcomers of a move", "[data]") {
   Bench bench;
   bench.begin_epoch(kSelf, {kSelf, kSecond}, kAll);
   bench.open();
-  bench.stand(kSecond, {});
+  bench.report_position(kSecond, {});
   bench.acknowledge(kSecond, 0);
   bench.ask(kSecond, 1, "SET a x", Level::all);
   CHECK(bench.value_of("a") == "x");
@@ -147,7 +147,7 @@ TEST_CASE("members: a write that needs all copies is refused while one acknowled
   CHECK(fate(3) == Outcome::done);
   CHECK(bench.value_of("a") == "2");
   bench.pass(300);
-  CHECK(fate(4) == Outcome::hopeless);
+  CHECK(fate(4) == Outcome::unavailable);
   CHECK(bench.value_of("a") == "2");
   // Other levels don't mind.
   bench.ask(kSecond, 5, "SET a 5");
@@ -188,7 +188,7 @@ TEST_CASE("members: a write that needs all copies ends if one lacks again as it 
 TEST_CASE("members: a partition is given away only to a copy that is in line", "[data]") {
   Bench bench;
   lead(bench);
-  bench.stand(kThird, {}, 2);
+  bench.report_position(kThird, {}, 2);
   bench.replicator->hand_over(PartitionIndex{0}, kThird);
   bench.ask(kSecond, 1, "SET a x");
   CHECK(bench.value_of("a") == "x");
@@ -229,7 +229,7 @@ TEST_CASE("members: one that is away is not asked at each read", "[data]") {
   for (uint64_t id = 1; id <= 100; ++id) bench.ask(kSecond, id, "GET a");
   bench.link(kThird, true);
   bench.turn();
-  CHECK(bench.heard<Question>(kThird).size() <= 1);
+  CHECK(bench.heard<MapCheckRequest>(kThird).size() <= 1);
 }
 
 TEST_CASE("members: a read asks again when its question was lost with a process", "[data]") {
@@ -238,9 +238,9 @@ TEST_CASE("members: a read asks again when its question was lost with a process"
   bench.ask(kSecond, 1, "GET a");
   bench.restart(kThird);
   bench.pass(100);
-  const auto questions = bench.heard<Question>(kThird);
+  const auto questions = bench.heard<MapCheckRequest>(kThird);
   REQUIRE(!questions.empty());
-  bench.say(kThird, Confirmation{.round = questions.back().round, .map = LogIndex{1}});
+  bench.say(kThird, MapCheckReply{.round = questions.back().round, .map = LogIndex{1}});
   CHECK(bench.heard<Answer>(kSecond).size() == 1);
 }
 
@@ -252,17 +252,17 @@ TEST_CASE("members: a primary that is away is not told again and again", "[data]
   bench.pass(60'000);
   bench.link(kSecond, true);
   bench.turn();
-  CHECK(bench.heard<Standing>(kSecond).size() <= 2);
+  CHECK(bench.heard<PositionReport>(kSecond).size() <= 2);
 }
 
 TEST_CASE("members: a walk has time for a large value", "[data]") {
   Bench bench;
   bench.begin_epoch(kSecond, kAll);
   bench.open();
-  const uint64_t request = bench.heard<Standing>(kSecond).at(0).request;
-  bench.say(kSecond, Leaves{.where = bench.where(), .request = request, .hashes = {1}});
+  const uint64_t request = bench.heard<PositionReport>(kSecond).at(0).request;
+  bench.say(kSecond, LeafHashes{.where = bench.where(), .request = request, .hashes = {1}});
   bench.pass(3'000);
-  CHECK(bench.heard<Standing>(kSecond).empty());
+  CHECK(bench.heard<PositionReport>(kSecond).empty());
 }
 
 TEST_CASE("members: a takeover has time for a large value", "[data]") {
@@ -271,8 +271,8 @@ TEST_CASE("members: a takeover has time for a large value", "[data]") {
   bench.open();
   size_t fetches = 0;
   for (int i = 0; i < 100; ++i) {
-    bench.stand(kSecond, mark_at(Epoch{1}, 5));
-    bench.stand(kThird, mark_at(Epoch{1}, 4));
+    bench.report_position(kSecond, state_at(Epoch{1}, 5));
+    bench.report_position(kThird, state_at(Epoch{1}, 4));
     bench.pass(100);
     fetches += bench.heard<Fetch>(kSecond).size() + bench.heard<Fetch>(kThird).size();
   }
@@ -285,38 +285,39 @@ TEST_CASE("members: a copy that says it has forgotten everything says so until i
   bench.replicator->restore({}, false, true);
   bench.turn();
   // At the next, harmless start.
-  CHECK(bench.logged_mark().claim == kAnyPlace);
+  CHECK(bench.logged_state().claim == kMaxPosition);
   // An entry of before it became a replica.
   bench.begin_epoch(kSecond, {kSecond, kThird});
   bench.begin_epoch(kSecond, kAll);
   bench.open();
-  const auto standings = bench.heard<Standing>(kSecond);
-  REQUIRE(!standings.empty());
-  CHECK(standings.back().mark.claim == kAnyPlace);
+  const auto position_reports = bench.heard<PositionReport>(kSecond);
+  REQUIRE(!position_reports.empty());
+  CHECK(position_reports.back().state.claim == kMaxPosition);
 }
 
 TEST_CASE("members: a change above the limit of memory is not remembered", "[data]") {
   Bench bench(1, 1'000);
   lead(bench);
-  const Mark before = bench.copy().mark();
+  const ReplicaState before = bench.replica().state();
   bench.ask(kSecond, 1, "SET a " + std::string(5'000, 'x'));
-  bench.stand(kThird, before, 2);
+  bench.report_position(kThird, before, 2);
   CHECK(bench.heard<TailChange>(kThird).empty());
-  CHECK(bench.heard<Leaves>(kThird).back().request == 2);
+  CHECK(bench.heard<LeafHashes>(kThird).back().request == 2);
 }
 
 TEST_CASE("members: a tail that would be dropped on its way is not sent", "[data]") {
   Bench bench(1, size_t{1} << 20, 30'000);
   lead(bench);
-  const Mark before = bench.copy().mark();
+  const ReplicaState before = bench.replica().state();
   for (uint64_t id = 1; id <= 50; ++id) {
     bench.ask(kSecond, id, "SET a " + std::string(1'000, 'x'));
-    bench.acknowledge(kSecond, bench.copy().mark().place.count);  // or further writes would wait
+    bench.acknowledge(kSecond,
+                      bench.replica().state().position.count);  // or further writes would wait
   }
-  REQUIRE(bench.heard<LostPlace>(kThird).size() == 1);
-  bench.stand(kThird, before, 2);
-  CHECK(bench.heard<LostPlace>(kThird).empty());
-  CHECK(bench.heard<Leaves>(kThird).back().request == 2);
+  REQUIRE(bench.heard<ChangesDropped>(kThird).size() == 1);
+  bench.report_position(kThird, before, 2);
+  CHECK(bench.heard<ChangesDropped>(kThird).empty());
+  CHECK(bench.heard<LeafHashes>(kThird).back().request == 2);
 }
 
 TEST_CASE("members: a database may be flushed during a walk", "[data]") {
@@ -326,23 +327,23 @@ TEST_CASE("members: a database may be flushed during a walk", "[data]") {
   REQUIRE(bench.value_of("a") == "1");
 
   bench.begin_epoch(kThird, kAll);
-  const Where where = bench.where();
-  const uint64_t request = bench.heard<Standing>(kThird).at(0).request;
-  bench.say(kThird, Leaves{.where = where, .request = request, .count = 1, .hashes = {1}});
+  const PartitionEpoch where = bench.where();
+  const uint64_t request = bench.heard<PositionReport>(kThird).at(0).request;
+  bench.say(kThird, LeafHashes{.where = where, .request = request, .count = 1, .hashes = {1}});
   const std::string flush = bench.batch_of({.kind = store::MutationKind::flush,
                                             .version = store::Version{uint64_t{1} << 50},
                                             .key = {},
                                             .value = {}});
   bench.say(kThird, Change{.where = where, .count = 2, .batch = flush});
   // What is left is soon compared, so the copy begins anew.
-  const auto again = bench.heard<Standing>(kThird);
+  const auto again = bench.heard<PositionReport>(kThird);
   REQUIRE(again.size() == 1);
-  CHECK(bench.copy().mark().place.count == 1);
-  bench.say(kThird, InLine{.where = where,
+  CHECK(bench.replica().state().position.count == 1);
+  bench.say(kThird, InSync{.where = where,
                            .request = again[0].request,
-                           .mark = mark_at(where.epoch, 2),
+                           .state = state_at(where.epoch, 2),
                            .is_empty = true});
-  CHECK(bench.copy().is_in_line());
+  CHECK(bench.replica().is_in_sync());
   CHECK(bench.value_of("a") == "-");
 }
 
@@ -352,10 +353,10 @@ TEST_CASE("members: frames that wait for a map are held once, however often they
   bench.open();
   Pipe pipe;
   for (int i = 0; i < 10; ++i) {
-    pipe.add(std::make_shared<const std::string>(encode_fields(Item(Question{.round = 1}))));
+    pipe.add(std::make_shared<const std::string>(encode_fields(Item(MapCheckRequest{.round = 1}))));
     pipe.resend();
-    Turn frame{.from = BootNumber{1}, .to = BootNumber{1}, .map = LogIndex{9}, .parts = {}};
-    while (pipe.next(frame)) REQUIRE(bench.replicator->on_turn(kThird, frame));
+    Frame frame{.from = BootNumber{1}, .to = BootNumber{1}, .map = LogIndex{9}, .parts = {}};
+    while (pipe.next(frame)) REQUIRE(bench.replicator->on_frame(kThird, frame));
   }
   CHECK(bench.replicator->peers().held_frames() == 1);
 }
@@ -368,7 +369,7 @@ TEST_CASE("members: a version behind which there is none is refused", "[data]") 
                                            .key = "a",
                                            .value = "x"});
   bench.say(kSecond, Change{.where = bench.where(), .count = 1, .batch = last});
-  CHECK(!bench.copy().is_in_line());
+  CHECK(!bench.replica().is_in_sync());
   CHECK(bench.value_of("a") == "-");
 }
 
@@ -376,7 +377,7 @@ TEST_CASE("members: a change of nothing is none", "[data]") {
   Bench bench;
   follow(bench);
   bench.say(kSecond, Change{.where = bench.where(), .count = 1, .batch = {}});
-  CHECK(bench.logged_mark().place == bench.copy().mark().place);
+  CHECK(bench.logged_state().position == bench.replica().state().position);
 }
 
 TEST_CASE("members: a copy whose disk stands still takes no changes without end", "[data]") {
@@ -393,29 +394,29 @@ TEST_CASE("members: a copy whose disk stands still takes no changes without end"
   change(2);
   bench.pass(5'000);
   CHECK(bench.logged() == logged);
-  CHECK(bench.heard<Standing>(kSecond).empty());
+  CHECK(bench.heard<PositionReport>(kSecond).empty());
   // A little room would soon be taken again.
   bench.room_left = size_t{1} << 20;
   change(3);
   bench.pass(5'000);
   CHECK(bench.value_of("a") == "1");
-  CHECK(bench.heard<Standing>(kSecond).empty());
+  CHECK(bench.heard<PositionReport>(kSecond).empty());
   bench.room_left = size_t{1} << 30;
   bench.pass(25);
-  const auto standings = bench.heard<Standing>(kSecond);
-  REQUIRE(standings.size() == 1);
-  CHECK(standings[0].mark == mark_at(bench.where().epoch, 1));
+  const auto position_reports = bench.heard<PositionReport>(kSecond);
+  REQUIRE(position_reports.size() == 1);
+  CHECK(position_reports[0].state == state_at(bench.where().epoch, 1));
   for (const uint64_t count : {2, 3}) {
     bench.say(kSecond, TailChange{.where = bench.where(),
-                                  .request = standings[0].request,
+                                  .request = position_reports[0].request,
                                   .of = bench.where().epoch,
                                   .count = count,
                                   .batch = bench.put("a", std::to_string(count))});
   }
-  bench.say(kSecond, InLine{.where = bench.where(),
-                            .request = standings[0].request,
-                            .mark = mark_at(bench.where().epoch, 3)});
-  CHECK(bench.copy().is_in_line());
+  bench.say(kSecond, InSync{.where = bench.where(),
+                            .request = position_reports[0].request,
+                            .state = state_at(bench.where().epoch, 3)});
+  CHECK(bench.replica().is_in_sync());
   CHECK(bench.value_of("a") == "3");
 }
 
@@ -433,15 +434,15 @@ TEST_CASE("members: a list of leaves that there are not ends a walk like an empt
   Bench bench;
   lead(bench);
   bench.ask(kSecond, 1, "SET a " + std::string(600'000, 'x'));
-  bench.stand(kThird, {}, 2);
-  bench.say(kThird, Differing{.where = bench.where(),
-                              .request = 2,
-                              .until = 1,
-                              .leaves = {{.leaf = 0, .keys = {}},
-                                         {.leaf = 0, .keys = {}},
-                                         {.leaf = 5'000, .keys = {}}}});
-  CHECK(bench.heard<Values>(kThird).size() == 5);  // parts of the one value
-  const auto lines = bench.heard<InLine>(kThird);
+  bench.report_position(kThird, {}, 2);
+  bench.say(kThird, DifferingLeaves{.where = bench.where(),
+                                    .request = 2,
+                                    .until = 1,
+                                    .leaves = {{.leaf = 0, .keys = {}},
+                                               {.leaf = 0, .keys = {}},
+                                               {.leaf = 5'000, .keys = {}}}});
+  CHECK(bench.heard<LeafValues>(kThird).size() == 5);  // parts of the one value
+  const auto lines = bench.heard<InSync>(kThird);
   REQUIRE(!lines.empty());
   CHECK(lines.back().request == 2);
 }

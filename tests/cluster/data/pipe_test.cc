@@ -17,7 +17,7 @@ struct Line {
 
   // Every frame that there is arrives, or is lost on its way.
   void carry(Pipe& from, Pipe& to, bool arrives = true) {
-    Turn turn;
+    Frame turn;
     while (from.next(turn)) {
       if (!arrives) continue;
       REQUIRE(to.receive(turn, [this](std::string_view item) {
@@ -54,7 +54,7 @@ TEST_CASE("pipe: an item can be withdrawn until it has left", "[data]") {
   const uint64_t large = line.near.last_added();
   line.near.add(item_of("kept"));
   // The first half of the large item leaves, and the link refuses the second.
-  Turn turn;
+  Frame turn;
   REQUIRE((line.near.next(turn) && line.near.next(turn)));
   line.near.take_back(turn);
   line.near.resend();
@@ -111,7 +111,7 @@ TEST_CASE("pipe: a large item travels in parts, and whole when a part is lost", 
   line.near.add(item_of("before"));
   line.near.add(item_of(large));
   line.near.add(item_of("behind"));
-  Turn turn;
+  Frame turn;
   REQUIRE(line.near.next(turn));
   CHECK(turn.parts.size() <= Pipe::kFrameBytes + 16);
   line.carry(line.near, line.far, false);
@@ -131,7 +131,7 @@ TEST_CASE("pipe: past its limit it drops changes, says so, and keeps the rest", 
   CHECK(line.received[0] == "request");
   const auto last = decode_fields<Item>(line.received[1]);
   REQUIRE(last);
-  CHECK(std::holds_alternative<LostPlace>(*last));
+  CHECK(std::holds_alternative<ChangesDropped>(*last));
   // Once the other side knows, changes go there again.
   line.carry(line.far, line.near);
   line.near.add_change(item_of("news"));
@@ -151,11 +151,11 @@ TEST_CASE("pipe: a large value on its way costs no changes", "[data]") {
 TEST_CASE("pipe: frames that can't be are refused", "[data]") {
   Line line;
   const auto take = [](std::string_view) { return true; };
-  Turn ahead{.first = 3, .parts = std::string("\x05", 1) + "a"};
+  Frame ahead{.first = 3, .parts = std::string("\x05", 1) + "a"};
   CHECK_FALSE(line.far.receive(ahead, take));
-  Turn cut{.first = 1, .parts = std::string("\x29", 1) + "short"};
+  Frame cut{.first = 1, .parts = std::string("\x29", 1) + "short"};
   CHECK_FALSE(line.far.receive(cut, take));
-  Turn unheard{.acknowledged = 7, .first = 1, .parts = {}};
+  Frame unheard{.acknowledged = 7, .first = 1, .parts = {}};
   CHECK_FALSE(line.far.receive(unheard, take));
 }
 

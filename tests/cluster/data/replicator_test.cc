@@ -33,7 +33,7 @@ void run_seeds(WorldOptions options) {
     stamped += world.stamped();
   }
   CHECK(answered > asked / 2);
-  if (options.has_owed) CHECK(stamped > 20 * (last - first + 1));
+  if (options.has_hints) CHECK(stamped > 20 * (last - first + 1));
 }
 
 TEST_CASE("data: three copies under faults with everysec", "[data]") { run_seeds({}); }
@@ -69,19 +69,19 @@ TEST_CASE("data: nodes forget their data under faults", "[data]") {
 }
 
 TEST_CASE("data: writes are owed under faults, and deleted keys stay gone", "[data][owed]") {
-  run_seeds({.is_always = GENERATE(false, true), .has_owed = true});
+  run_seeds({.is_always = GENERATE(false, true), .has_hints = true});
 }
 
 TEST_CASE("data: writes are owed while partitions move", "[data][owed]") {
-  run_seeds({.nodes = 5, .replicas = 3, .has_moves = true, .has_owed = true});
+  run_seeds({.nodes = 5, .replicas = 3, .has_moves = true, .has_hints = true});
 }
 
 TEST_CASE("data: writes are owed while disks are wiped", "[data][owed]") {
-  run_seeds({.nodes = 5, .replicas = 5, .has_amnesia = true, .has_owed = true});
+  run_seeds({.nodes = 5, .replicas = 5, .has_amnesia = true, .has_hints = true});
 }
 
 TEST_CASE("data: writes are owed, and a node dies for good", "[data][owed]") {
-  run_seeds({.has_dead = true, .has_owed = true});
+  run_seeds({.has_dead = true, .has_hints = true});
 }
 
 TEST_CASE("data: without faults everything is answered", "[data]") {

@@ -1,7 +1,7 @@
 // Stories of a handful of messages, one for each rule of the protocol.
 //
-// Those of the coordinator stand in coordinator_test.cc, those of owed writes in offers_test.cc,
-// those of takeovers and moves in takeover_stories_test.cc.
+// Those of the coordinator stand in coordinator_test.cc, those of owed writes in
+// hint_delivery_test.cc, those of takeovers and moves in takeover_stories_test.cc.
 #include <catch2/catch.hpp>
 
 #include "tests/cluster/data/bench.h"
@@ -14,10 +14,10 @@ TEST_CASE("stories: a copy takes no change behind a gap", "[data]") {
   tell("data: a gap is passed over", [] {
     Bench bench;
     follow(bench);
-    static_cast<void>(bench.heard<Standing>(kSecond));
+    static_cast<void>(bench.heard<PositionReport>(kSecond));
     bench.say(kSecond, Change{.where = bench.where(), .count = 1, .batch = bench.put("a", "1")});
     bench.say(kSecond, Change{.where = bench.where(), .count = 3, .batch = bench.put("b", "3")});
-    return bench.value_of("b") == "-" && bench.heard<Standing>(kSecond).size() == 1;
+    return bench.value_of("b") == "-" && bench.heard<PositionReport>(kSecond).size() == 1;
   });
 }
 
@@ -25,9 +25,9 @@ TEST_CASE("stories: an acknowledgement of an older epoch counts nothing", "[data
   tell("data: a message of an older epoch counts", [] {
     Bench bench;
     lead(bench);
-    const Where old = bench.where();
+    const PartitionEpoch old = bench.where();
     bench.begin_epoch(kSelf, kAll);
-    bench.stand(kSecond, bench.copy().mark());
+    bench.report_position(kSecond, bench.replica().state());
     REQUIRE(bench.replicator->partition(PartitionIndex{0}).is_led_here());
     bench.ask(kSecond, 1, "SET a x");
     // Of changes that only the last epoch had.
@@ -52,7 +52,7 @@ TEST_CASE("stories: a primary waits until earlier ones can't answer any more", "
     follow(bench);
     bench.begin_epoch(kSelf, kAll);
     // A majority, but not the one that led.
-    bench.stand(kThird, mark_at(Epoch{1}, 0));
+    bench.report_position(kThird, state_at(Epoch{1}, 0));
     const Partition& partition = bench.replicator->partition(PartitionIndex{0});
     const bool has_waited = !partition.is_led_here();
     bench.pass(50);
@@ -77,9 +77,9 @@ TEST_CASE("stories: a copy acknowledges nothing before its epoch is kept", "[dat
 TEST_CASE("stories: entries from before a copy was made don't cost it", "[data]") {
   tell("data: an old entry costs a copy", [] {
     Bench bench;
-    bench.replicator->restore({mark_at(Epoch{5}, 3)}, false, false);
+    bench.replicator->restore({state_at(Epoch{5}, 3)}, false, false);
     bench.begin_epoch(kSecond, {kSecond, kThird});
-    return bench.copy().mark() == mark_at(Epoch{5}, 3);
+    return bench.replica().state() == state_at(Epoch{5}, 3);
   });
 }
 
@@ -89,15 +89,15 @@ TEST_CASE("stories: a walk leaves the old copy alone until it is through", "[dat
     follow(bench);
     bench.say(kSecond, Change{.where = bench.where(), .count = 1, .batch = bench.put("a", "old")});
     bench.begin_epoch(kThird, kAll);
-    const Where where = bench.where();
-    const uint64_t request = bench.heard<Standing>(kThird).at(0).request;
-    bench.say(kThird, Leaves{.where = where, .request = request, .count = 9, .hashes = {1}});
-    bench.say(kThird, Values{.where = where,
-                             .request = request,
-                             .count = 9,
-                             .until = 1,
-                             .removed = {},
-                             .batch = bench.put("a", "new")});
+    const PartitionEpoch where = bench.where();
+    const uint64_t request = bench.heard<PositionReport>(kThird).at(0).request;
+    bench.say(kThird, LeafHashes{.where = where, .request = request, .count = 9, .hashes = {1}});
+    bench.say(kThird, LeafValues{.where = where,
+                                 .request = request,
+                                 .count = 9,
+                                 .until = 1,
+                                 .removed = {},
+                                 .batch = bench.put("a", "new")});
     return bench.value_of("a") == "old";
   });
 }
@@ -105,8 +105,8 @@ TEST_CASE("stories: a walk leaves the old copy alone until it is through", "[dat
 TEST_CASE("stories: a copy that may have lost its end is not whole", "[data]") {
   tell("data: a lost end is not noticed", [] {
     Bench bench;
-    bench.replicator->restore({mark_at(Epoch{1}, 3)}, true, false);
-    return !bench.copy().mark().is_whole();
+    bench.replicator->restore({state_at(Epoch{1}, 3)}, true, false);
+    return !bench.replica().state().is_complete();
   });
 }
 
@@ -125,8 +125,8 @@ TEST_CASE("stories: a copy that counted in an unknown epoch is compared", "[data
     Bench bench;
     lead(bench);
     bench.ask(kSecond, 1, "SET a x");
-    bench.stand(kThird, mark_at(Epoch{9}, 1), 2);
-    return bench.heard<Leaves>(kThird).size() == 1;
+    bench.report_position(kThird, state_at(Epoch{9}, 1), 2);
+    return bench.heard<LeafHashes>(kThird).size() == 1;
   });
 }
 
@@ -135,7 +135,7 @@ TEST_CASE("stories: a takeover waits for a majority", "[data]") {
     Bench bench;
     follow(bench);
     bench.begin_epoch(kSelf, kAll);
-    return bench.copy().mark().place.synced == Epoch{1};
+    return bench.replica().state().position.synced == Epoch{1};
   });
 }
 
@@ -167,24 +167,24 @@ TEST_CASE("stories: a copy that was given up and comes back begins anew", "[data
   REQUIRE(bench.value_of("a") == "old");
   bench.begin_epoch(kSecond, {kSecond, kThird});
   CHECK(bench.value_of("a") == "-");
-  static_cast<void>(bench.heard<Standing>(kSecond));
+  static_cast<void>(bench.heard<PositionReport>(kSecond));
   bench.begin_epoch(kSecond, kAll);
-  const std::vector<Standing> standings = bench.heard<Standing>(kSecond);
-  REQUIRE(standings.size() == 1);
-  CHECK(standings[0].mark == Mark());
-  CHECK(standings[0].keys == 0);
+  const std::vector<PositionReport> position_reports = bench.heard<PositionReport>(kSecond);
+  REQUIRE(position_reports.size() == 1);
+  CHECK(position_reports[0].state == ReplicaState());
+  CHECK(position_reports[0].keys == 0);
 }
 
 TEST_CASE("stories: a later epoch wins a takeover, whatever an earlier one has counted", "[data]") {
   tell("data: the highest count wins a takeover", [] {
     Bench bench;
     // As the primary that was deposed it has counted on alone.
-    bench.replicator->restore({mark_at(Epoch{1}, 9)}, false, false);
+    bench.replicator->restore({state_at(Epoch{1}, 9)}, false, false);
     bench.begin_epoch(kSecond, kAll);
     bench.begin_epoch(kThird, kAll);
     bench.begin_epoch(kSelf, kAll);
     bench.open();
-    bench.stand(kSecond, mark_at(Epoch{2}, 5));
+    bench.report_position(kSecond, state_at(Epoch{2}, 5));
     return bench.heard<Fetch>(kSecond).size() == 1;
   });
 }
@@ -213,8 +213,8 @@ TEST_CASE("stories: a read waits for the write that it shows", "[data]") {
     bench.ask(kThird, 1, "GET a");
     // Nobody knows a newer epoch, but the write may yet be lost.
     for (const NodeNumber node : {kSecond, kThird}) {
-      const uint64_t round = bench.heard<Question>(node).back().round;
-      bench.say(node, Confirmation{.round = round, .map = LogIndex{1}});
+      const uint64_t round = bench.heard<MapCheckRequest>(node).back().round;
+      bench.say(node, MapCheckReply{.round = round, .map = LogIndex{1}});
     }
     return bench.heard<Answer>(kThird).empty();
   });
@@ -229,9 +229,9 @@ TEST_CASE("stories: a node says nothing before it has a lease", "[data]") {
     bench.begin_epoch(kSecond, kAll);
     bench.link(kSecond, true);
     bench.turn();
-    const bool has_waited = bench.heard<Standing>(kSecond).empty();
+    const bool has_waited = bench.heard<PositionReport>(kSecond).empty();
     bench.open();
-    REQUIRE(bench.heard<Standing>(kSecond).size() <= 1);
+    REQUIRE(bench.heard<PositionReport>(kSecond).size() <= 1);
     return has_waited;
   });
 }
@@ -260,11 +260,11 @@ TEST_CASE("stories: what a process has asked is not answered to the next one", "
 TEST_CASE("stories: the next start knows of a lost end as well", "[data]") {
   tell("data: a lost end is not written down", [] {
     Bench bench;
-    bench.replicator->restore({mark_at(Epoch{1}, 3)}, false, false);
-    bench.replicator->log_marks();
-    REQUIRE(bench.logged_mark().is_whole());
-    bench.replicator->restore({mark_at(Epoch{1}, 3)}, true, false);
-    return !bench.logged_mark().is_whole();
+    bench.replicator->restore({state_at(Epoch{1}, 3)}, false, false);
+    bench.replicator->log_replica_states();
+    REQUIRE(bench.logged_state().is_complete());
+    bench.replicator->restore({state_at(Epoch{1}, 3)}, true, false);
+    return !bench.logged_state().is_complete();
   });
 }
 
@@ -293,9 +293,9 @@ TEST_CASE("stories: a copy that has lost its place says where it stands", "[data
   tell("data: a lost place is not noticed", [] {
     Bench bench;
     follow(bench);
-    static_cast<void>(bench.heard<Standing>(kSecond));
-    bench.say(kSecond, LostPlace{});
-    return bench.heard<Standing>(kSecond).size() == 1;
+    static_cast<void>(bench.heard<PositionReport>(kSecond));
+    bench.say(kSecond, ChangesDropped{});
+    return bench.heard<PositionReport>(kSecond).size() == 1;
   });
 }
 
@@ -304,37 +304,38 @@ TEST_CASE("stories: a copy that is no prefix is compared", "[data]") {
     Bench bench;
     lead(bench);
     bench.ask(kSecond, 1, "SET a x");
-    Mark partial = mark_at(bench.where().epoch, 1);
-    partial.lose(CopyState::partial, partial.place);
-    bench.stand(kThird, partial, 2);
-    return bench.heard<Leaves>(kThird).size() == 1;
+    ReplicaState partial = state_at(bench.where().epoch, 1);
+    partial.lose(Completeness::partial, partial.position);
+    bench.report_position(kThird, partial, 2);
+    return bench.heard<LeafHashes>(kThird).size() == 1;
   });
 }
 
 // --- reads of copies ----------------------------------------------------------------------------
 
 // Whether this node's copy answers a read of the third member.
-bool is_read_from_copy(Bench& bench) {
-  bench.say(kThird, CopyQuestion{.where = bench.where(), .id = 1, .key = "a", .content = "GET a"});
-  return !bench.heard<CopyAnswer>(kThird).empty();
+bool is_read_from_replica(Bench& bench) {
+  bench.say(kThird,
+            ReplicaReadRequest{.where = bench.where(), .id = 1, .key = "a", .content = "GET a"});
+  return !bench.heard<ReplicaReadReply>(kThird).empty();
 }
 
 TEST_CASE("stories: a copy answers reads while it is in line and its log has all", "[data]") {
   Bench well;
   follow(well);
-  CHECK(is_read_from_copy(well));
+  CHECK(is_read_from_replica(well));
   tell("data: a copy out of line answers reads", [] {
     Bench bench;
     follow(bench);
     bench.begin_epoch(kSecond, kAll);
-    return !is_read_from_copy(bench);
+    return !is_read_from_replica(bench);
   });
   tell("data: a copy answers what its log lacks", [] {
     Bench bench;
     follow(bench);
     bench.writes = false;
     bench.say(kSecond, Change{.where = bench.where(), .count = 1, .batch = bench.put("a", "1")});
-    return !is_read_from_copy(bench);
+    return !is_read_from_replica(bench);
   });
 }
 

@@ -10,11 +10,11 @@ namespace {
 // This node takes over, and may have lost the end of what it had acknowledged. One of the others
 // has said where it stands.
 void take_over_shortened(Bench& bench) {
-  bench.replicator->restore({mark_at(Epoch{1}, 3)}, true, false);
+  bench.replicator->restore({state_at(Epoch{1}, 3)}, true, false);
   bench.begin_epoch(kSecond, kAll);
   bench.begin_epoch(kSelf, kAll);
   bench.open();
-  bench.stand(kThird, mark_at(Epoch{1}, 5));
+  bench.report_position(kThird, state_at(Epoch{1}, 5));
 }
 
 TEST_CASE("takeovers: a copy that may lack its end counts for nothing", "[data]") {
@@ -32,19 +32,19 @@ TEST_CASE("takeovers: a fetched copy stays shortened until its epoch begins", "[
   const bool has_timed_out = GENERATE(false, true);
   Bench bench;
   take_over_shortened(bench);
-  bench.stand(kSecond, mark_at(Epoch{1}, 3));
-  const Mark before = bench.copy().mark();
+  bench.report_position(kSecond, state_at(Epoch{1}, 3));
+  const ReplicaState before = bench.replica().state();
   const uint64_t request = bench.heard<Fetch>(kThird).at(0).request;
   if (has_timed_out) bench.pass(300);
-  bench.say(kThird, InLine{.where = bench.where(),
+  bench.say(kThird, InSync{.where = bench.where(),
                            .request = request,
-                           .mark = mark_at(Epoch{1}, 5),
+                           .state = state_at(Epoch{1}, 5),
                            .is_empty = true});
-  const Mark after = bench.logged_mark();
-  CHECK(after.place.count == 5);
-  CHECK(after.place.synced == (has_timed_out ? Epoch{1} : bench.where().epoch));
-  CHECK(after.state == (has_timed_out ? CopyState::shortened : CopyState::whole));
-  CHECK(after.claim == (has_timed_out ? before.claim : Place()));
+  const ReplicaState after = bench.logged_state();
+  CHECK(after.position.count == 5);
+  CHECK(after.position.synced == (has_timed_out ? Epoch{1} : bench.where().epoch));
+  CHECK(after.completeness == (has_timed_out ? Completeness::truncated : Completeness::complete));
+  CHECK(after.claim == (has_timed_out ? before.claim : Position()));
 }
 
 TEST_CASE("takeovers: nobody waits for a node that was removed for good", "[data]") {
@@ -87,7 +87,7 @@ TEST_CASE("moves: newcomers take over when they have what was answered without t
     Bench bench;
     bench.begin_epoch(kSelf, {kSelf}, {kSecond, kThird});
     bench.open();
-    for (const NodeNumber newcomer : {kSecond, kThird}) bench.stand(newcomer, {});
+    for (const NodeNumber newcomer : {kSecond, kThird}) bench.report_position(newcomer, {});
     bench.acknowledge(kSecond, 0);
     bench.ask(kSecond, 1, "SET a x");
     REQUIRE(bench.heard<Answer>(kSecond).size() == 1);
@@ -107,7 +107,7 @@ TEST_CASE("moves: a removed node is not awaited once all replicas were given up"
   bench.open();
   bench.give_up(kSecond);
   bench.pass(50);
-  bench.stand(kThird, {});
+  bench.report_position(kThird, {});
   CHECK(bench.moved == 0);
   bench.acknowledge(kThird, 0);
   CHECK(bench.moved == 1);

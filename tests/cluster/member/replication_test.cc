@@ -75,11 +75,11 @@ TEST_CASE("replication: frames that come before the data have a limit, and come 
   const auto send = [&] {
     bus::Links& links = world.node(0).member().links();
     // It waits for a map that never comes, so that it can be counted.
-    const data::Turn turn{.from = world.control(0).boot(),
-                          .to = world.control(1).boot(),
-                          .map = LogIndex{1'000'000},
-                          .first = ++sent,
-                          .parts = std::string(size_t{512} << 10, 'x')};
+    const data::Frame turn{.from = world.control(0).boot(),
+                           .to = world.control(1).boot(),
+                           .map = LogIndex{1'000'000},
+                           .first = ++sent,
+                           .parts = std::string(size_t{512} << 10, 'x')};
     const auto result = bus::Channel<DataMessages>(links).send(world.control(1).number(), turn);
     REQUIRE(result == bus::SendResult::sent);
     links.flush();

@@ -23,11 +23,11 @@ struct Country {
     for (const topology::Member& member : map.members) {
       const NodeNumber from = member.number;
       routes.emplace(from, Routes({.number = from, .boot = BootNumber{1}}, map,
-                                  [this, from](NodeNumber to, const Word& word) {
+                                  [this, from](NodeNumber to, const Notification& notification) {
                                     if (!links.contains({from, to})) return false;
                                     ++words;
                                     if (loses.contains({from, to})) return true;
-                                    static_cast<void>(routes.at(to).take(from, word));
+                                    static_cast<void>(routes.at(to).take(from, notification));
                                     return true;
                                   }));
     }
@@ -53,7 +53,7 @@ struct Country {
 
   [[nodiscard]] std::vector<std::string> arrived(NodeNumber at) {
     std::vector<std::string> parts;
-    for (Routes::Arrived& one : routes.at(at).take_turns()) parts.push_back(one.turn.parts);
+    for (Routes::Arrived& one : routes.at(at).take_frames()) parts.push_back(one.frame.parts);
     return parts;
   }
 
@@ -68,8 +68,8 @@ struct Country {
 using Texts = std::vector<std::string>;
 using News = std::vector<std::pair<NodeNumber, bool>>;
 
-data::Turn turn_of(const std::string& parts) {
-  data::Turn turn;
+data::Frame turn_of(const std::string& parts) {
+  data::Frame turn;
   turn.parts = parts;
   return turn;
 }
@@ -93,17 +93,17 @@ TEST_CASE("routes: two members without a link talk by way of a third", "[member]
   CHECK(cut.routes.at(kSecond).has(kFirst));
   CHECK_FALSE(cut.first.has(kThird));
   CHECK(cut.first.all() == std::vector{std::pair(kSecond, kThird)});
-  CHECK(cut.first.take_news() == News{{kSecond, true}});
+  CHECK(cut.first.take_route_changes() == News{{kSecond, true}});
   CHECK(cut.first.send(kSecond, turn_of("a")));
   CHECK(cut.first.send(kSecond, turn_of("b")));
-  cut.first.tell(kSecond, {.subject = "c", .text = {}});
+  cut.first.notify(kSecond, {.subject = "c", .text = {}});
   CHECK(cut.arrived(kSecond) == Texts{"a", "b"});
-  CHECK(cut.routes.at(kSecond).take_words().at(0).subject == "c");
+  CHECK(cut.routes.at(kSecond).take_notifications().at(0).subject == "c");
   // Their own link takes the route's place.
   cut.link(kFirst, kSecond);
   CHECK_FALSE(cut.first.has(kSecond));
   cut.pass(200);
-  CHECK(cut.first.take_news().empty());
+  CHECK(cut.first.take_route_changes().empty());
   const size_t words = cut.words;
   cut.pass(1'000);
   CHECK(cut.words == words);
@@ -112,20 +112,20 @@ TEST_CASE("routes: two members without a link talk by way of a third", "[member]
 TEST_CASE("routes: behind a lost frame nothing counts until all is sent again", "[member]") {
   Cut cut;
   CHECK(cut.first.send(kSecond, turn_of("a")));
-  static_cast<void>(cut.first.take_news());
+  static_cast<void>(cut.first.take_route_changes());
   cut.loses.emplace(kThird, kSecond);
   CHECK(cut.first.send(kSecond, turn_of("b")));
   cut.loses.clear();
   CHECK(cut.first.send(kSecond, turn_of("c")));
   CHECK(cut.arrived(kSecond) == Texts{"a"});
   cut.pass(200);
-  CHECK(cut.first.take_news() == News{{kSecond, true}});
+  CHECK(cut.first.take_route_changes() == News{{kSecond, true}});
   CHECK(cut.first.send(kSecond, turn_of("b, c")));
   CHECK(cut.arrived(kSecond) == Texts{"b, c"});
   // One that made no sense is sent again as well.
   cut.routes.at(kSecond).reject(kFirst);
   cut.pass(200);
-  CHECK(cut.first.take_news() == News{{kSecond, true}});
+  CHECK(cut.first.take_route_changes() == News{{kSecond, true}});
 }
 
 TEST_CASE("routes: a way that is lost is told, and another one found", "[member]") {
@@ -137,7 +137,7 @@ TEST_CASE("routes: a way that is lost is told, and another one found", "[member]
   REQUIRE(first.has(kSecond));
   country.link(kFirst, kThird, false);
   CHECK_FALSE(first.has(kSecond));
-  CHECK(first.take_news() == News{{kSecond, true}, {kSecond, false}});
+  CHECK(first.take_route_changes() == News{{kSecond, true}, {kSecond, false}});
   country.link(kFirst, kFourth);
   country.link(kSecond, kFourth);
   country.pass(200);
@@ -170,7 +170,7 @@ TEST_CASE("routes: so much is on its way, and no more", "[member]") {
   Cut cut;
   // Answers to probes are lost.
   cut.loses.emplace(kThird, kFirst);
-  const data::Turn large = turn_of(std::string(Routes::kWindowBytes / 4, 'x'));
+  const data::Frame large = turn_of(std::string(Routes::kWindowBytes / 4, 'x'));
   size_t sent = 0;
   while (sent < 100 && cut.first.send(kSecond, large)) ++sent;
   CHECK(sent == 5);
@@ -181,9 +181,11 @@ TEST_CASE("routes: so much is on its way, and no more", "[member]") {
 
 TEST_CASE("routes: words of others are left alone, and nonsense is passed over", "[member]") {
   Cut cut;
-  CHECK_FALSE(cut.first.take(kThird, {.kind = Word::Kind::report, .subject = {}, .text = "x"}));
-  const std::string mark("\x80\x00", 2);
-  CHECK(cut.first.take(kThird, {.kind = Word::Kind::report, .subject = "?", .text = mark + "?"}));
+  CHECK_FALSE(
+      cut.first.take(kThird, {.kind = Notification::Kind::report, .subject = {}, .text = "x"}));
+  const std::string state("\x80\x00", 2);
+  CHECK(cut.first.take(kThird,
+                       {.kind = Notification::Kind::report, .subject = "?", .text = state + "?"}));
   CHECK(cut.arrived(kFirst).empty());
 }
 

@@ -39,7 +39,7 @@ TEST_CASE("removal cost: the second removal counts the first, but not a leaving 
 TEST_CASE("plan warnings: the nodes whose share would exceed their maxmemory", "[server]") {
   CostedCluster cluster(4, 3);
   for (member::MemberDetails& details : cluster.details) {
-    details.load = member::ShownLoad{.memory = 48'000, .maxmemory = 65'000};
+    details.load = member::NodeLoad{.memory = 48'000, .maxmemory = 65'000};
   }
   const auto warnings = [&] {
     return plan_warnings(cluster.map, topology::make_plan(cluster.map), cluster.details);
@@ -58,7 +58,7 @@ TEST_CASE("failures tolerated: a replica that is up but out of sync does not cou
   for (member::MemberDetails& details : cluster.details) details.raft = "voter";
   member::ClusterView view;
   view.shared = &cluster.map;
-  view.shown.resize(5);
+  view.statuses.resize(5);
   CHECK(failures_tolerated(view, cluster.details) == 2);
   cluster.details[3].spare_replicas = 1;
   CHECK(failures_tolerated(view, cluster.details) == 1);

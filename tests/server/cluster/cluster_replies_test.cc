@@ -77,8 +77,8 @@ TEST_CASE("CLUSTER NODES: suspect is fail?, down is fail, without a link disconn
   ThreeNodes cluster;
   cluster.put(2, topology::MemberState::down);
   ClusterView view = view_of(cluster.map);
-  view.shown[1].is_linked = false;
-  view.shown[2].state = member::ShownState::suspect;
+  view.statuses[1].is_linked = false;
+  view.statuses[2].state = member::DisplayState::suspect;
   CHECK(nodes_line(view, 1) == id(2) + " 10.0.0.2:7001@8001 master,fail - 0 0 0 disconnected");
   CHECK(nodes_line(view, 2) ==
         id(3) + " 10.0.0.3:7001@8001 master,fail? - 0 0 7 connected 8192-16383");
@@ -222,21 +222,21 @@ TEST_CASE("CLUSTER: of a node that is in no cluster yet it shows that node, with
        .addresses = {.host = "", .client_port = 7005, .cluster_port = 8005, .announce_host = ""},
        .rack = "",
        .program = ""});
-  view.shown.push_back({.state = member::ShownState::joining});
+  view.statuses.push_back({.state = member::DisplayState::joining});
   CHECK(cluster_nodes_text(view) == id(5) + " :7005@8005 myself,master - 0 0 0 connected\n");
   CHECK(slots(view, true) == "*0\r\n");
   CHECK(slots(view, false) == "*0\r\n");
   CHECK(shards(view, Protocol::resp2).find("$5\r\nslots\r\n*0\r\n") != std::string::npos);
-  const ClusterFigures figures = cluster_figures(view);
-  CHECK_FALSE(figures.is_ok);
-  CHECK(figures.slots_assigned == 0);
-  CHECK(figures.known_nodes == 1);
+  const ClusterStats stats = cluster_stats(view);
+  CHECK_FALSE(stats.is_ok);
+  CHECK(stats.slots_assigned == 0);
+  CHECK(stats.known_nodes == 1);
 }
 
 TEST_CASE("CLUSTER INFO: slots by how their primary fares, epochs of partitions", "[server]") {
   ThreeNodes cluster;
   const ClusterView well = view_of(cluster.map, 3);
-  CHECK(cluster_info_text(cluster_figures(well),
+  CHECK(cluster_info_text(cluster_stats(well),
                           {.sent = 11, .received = 22, .queue_full = 3, .troubles = {}}) ==
         "cluster_state:ok\r\ncluster_slots_assigned:16384\r\ncluster_slots_ok:16384\r\n"
         "cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:3\r\n"
@@ -245,21 +245,21 @@ TEST_CASE("CLUSTER INFO: slots by how their primary fares, epochs of partitions"
         "total_cluster_links_buffer_limit_exceeded:3\r\n");
 
   ClusterView suspicious = view_of(cluster.map);
-  suspicious.shown[2].state = member::ShownState::suspect;
-  CHECK(cluster_figures(suspicious).is_ok);
-  CHECK(cluster_figures(suspicious).slots_suspect == 8192);
-  CHECK(cluster_figures(suspicious).slots_ok == 8192);
-  CHECK(cluster_figures(suspicious).own_epoch == Epoch{4});
+  suspicious.statuses[2].state = member::DisplayState::suspect;
+  CHECK(cluster_stats(suspicious).is_ok);
+  CHECK(cluster_stats(suspicious).slots_suspect == 8192);
+  CHECK(cluster_stats(suspicious).slots_ok == 8192);
+  CHECK(cluster_stats(suspicious).own_epoch == Epoch{4});
 
   cluster.put(3, topology::MemberState::down);
-  const ClusterFigures failed = cluster_figures(view_of(cluster.map));
+  const ClusterStats failed = cluster_stats(view_of(cluster.map));
   CHECK_FALSE(failed.is_ok);
   CHECK(failed.slots_down == 8192);
 }
 
 TEST_CASE("CLUSTER INFO: without a leader the cluster is not ok", "[server]") {
   const ThreeNodes cluster;
-  CHECK_FALSE(cluster_figures(view_of(cluster.map, 1, 0)).is_ok);
+  CHECK_FALSE(cluster_stats(view_of(cluster.map, 1, 0)).is_ok);
 }
 
 TEST_CASE("CLUSTER: replies are kept until something that they show has changed", "[server]") {
@@ -286,9 +286,9 @@ TEST_CASE("CLUSTER: replies are kept until something that they show has changed"
   CHECK(replies.made() == 6);
 
   // A suspicion, a lost link, a new map.
-  view.shown[1].state = member::ShownState::suspect;
+  view.statuses[1].state = member::DisplayState::suspect;
   CHECK(ask(Kind::nodes, view).find("master,fail? ") != std::string::npos);
-  view.shown[1].is_linked = false;
+  view.statuses[1].is_linked = false;
   CHECK(ask(Kind::nodes, view).find(" disconnected") != std::string::npos);
   CHECK(replies.made() == 8);
   cluster.map.partitions[1].epoch = Epoch{8};

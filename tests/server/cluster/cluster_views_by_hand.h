@@ -20,7 +20,7 @@ inline ClusterView view_of(const topology::ClusterMap& map, uint16_t self = 1,
   view.self = NodeNumber{self};
   view.leader = NodeNumber{leader};
   for (const topology::Member& member : map.members) {
-    view.shown.push_back({.state = member::shown_state(member.state)});
+    view.statuses.push_back({.state = member::display_state(member.state)});
   }
   return view;
 }

@@ -24,11 +24,11 @@ TEST_CASE("EXPLAIN alone: slot and version, and the one copy", "[server]") {
   const Value reply = parsed(client.ask({"EXPLAIN", "foo"}));
   CHECK(field(reply, "slot").integer == 12182);
   REQUIRE(field(reply, "copies").items.size() == 1);
-  const Value& copy = field(reply, "copies").items[0];
-  CHECK(field(copy, "part").text == "primary");
-  CHECK(field(copy, "in-line").integer == 1);
-  CHECK(field(copy, "version").integer > 0);
-  CHECK(field(copy, "age-ms").integer == 1'500);
+  const Value& replica = field(reply, "copies").items[0];
+  CHECK(field(replica, "part").text == "primary");
+  CHECK(field(replica, "in-line").integer == 1);
+  CHECK(field(replica, "version").integer > 0);
+  CHECK(field(replica, "age-ms").integer == 1'500);
   const Value none = parsed(client.ask({"EXPLAIN", "absent"}));
   CHECK(field(field(none, "copies").items[0], "version").kind == Value::Kind::null);
   client.ask({"MULTI"});
@@ -42,15 +42,15 @@ TEST_CASE("EXPLAIN: every node tells the same of all copies", "[server]") {
   for (const size_t asked : {0, 1, 2}) {
     const Value reply = parsed(members.ask(asked, {"EXPLAIN", "foo"}));
     CHECK(field(reply, "serving").integer == 1);
-    const std::vector<Value>& copies = field(reply, "copies").items;
-    REQUIRE(copies.size() == 3);
-    for (const Value& copy : copies) {
-      CHECK(field(copy, "answered").integer == 1);
-      CHECK(field(copy, "in-line").integer == 1);
-      CHECK(field(copy, "lag").integer == 0);
-      CHECK(field(copy, "position").integer == field(copies[0], "position").integer);
-      CHECK(field(copy, "version").integer == field(copies[0], "version").integer);
-      CHECK(field(copy, "version").integer > 0);
+    const std::vector<Value>& replicas = field(reply, "copies").items;
+    REQUIRE(replicas.size() == 3);
+    for (const Value& replica : replicas) {
+      CHECK(field(replica, "answered").integer == 1);
+      CHECK(field(replica, "in-line").integer == 1);
+      CHECK(field(replica, "lag").integer == 0);
+      CHECK(field(replica, "position").integer == field(replicas[0], "position").integer);
+      CHECK(field(replica, "version").integer == field(replicas[0], "version").integer);
+      CHECK(field(replica, "version").integer > 0);
     }
   }
 }
@@ -63,10 +63,10 @@ TEST_CASE("EXPLAIN: a node that is gone is shown, and keeps nobody waiting for l
   const Value reply = parsed(members.ask(0, {"EXPLAIN", "foo"}));
   CHECK(members.now_ms() - before < 1'000);
   int64_t answered = 0;
-  for (const Value& copy : field(reply, "copies").items) {
-    const bool is_gone = field(copy, "number").integer == gone;
-    CHECK(field(copy, "answered").integer == (is_gone ? 0 : 1));
-    answered += field(copy, "answered").integer;
+  for (const Value& replica : field(reply, "copies").items) {
+    const bool is_gone = field(replica, "number").integer == gone;
+    CHECK(field(replica, "answered").integer == (is_gone ? 0 : 1));
+    answered += field(replica, "answered").integer;
   }
   CHECK(answered == 2);
 }

@@ -21,7 +21,7 @@ uint64_t version_of(int64_t age_ms) {
          << (64 - store::kVersionMsBits);
 }
 
-member::Place place(uint64_t synced, uint64_t count) {
+member::Position position(uint64_t synced, uint64_t count) {
   return {.synced = Epoch{synced}, .count = count};
 }
 
@@ -38,12 +38,12 @@ struct Explained {
                          .since = {}};
   }
 
-  void report(uint16_t node, const member::Place& at, uint64_t version = 0) {
+  void report(uint16_t node, const member::Position& at, uint64_t version = 0) {
     explanation.reports.push_back({.node = NodeNumber{node},
                                    .epoch = kEpoch,
                                    .is_serving = node == 2,
-                                   .is_in_line = at.synced == kEpoch,
-                                   .place = at,
+                                   .is_in_sync = at.synced == kEpoch,
+                                   .position = at,
                                    .version = version});
   }
 
@@ -61,8 +61,8 @@ struct Explained {
 
 TEST_CASE("EXPLAIN: where the key belongs, and its copies, the primary's first", "[server]") {
   Explained explained;
-  explained.report(3, place(7, 98), version_of(5'000));
-  explained.report(2, place(7, 100), version_of(1'000));
+  explained.report(3, position(7, 98), version_of(5'000));
+  explained.report(2, position(7, 100), version_of(1'000));
   const Value reply = explained.reply();
   CHECK(reply.kind == Value::Kind::map);
   CHECK(field(reply, "slot").integer == 12182);
@@ -71,19 +71,19 @@ TEST_CASE("EXPLAIN: where the key belongs, and its copies, the primary's first",
   CHECK(field(reply, "primary").text == "node2 10.0.0.2:7001");
   CHECK(field(reply, "serving").integer == 1);
   CHECK(field(reply, "owed").integer == 0);
-  const std::vector<Value>& copies = field(reply, "copies").items;
-  REQUIRE(copies.size() == 4);
-  CHECK(field(copies[0], "number").integer == 2);
-  CHECK(field(copies[0], "part").text == "primary");
-  CHECK(field(copies[0], "lag").integer == 0);
-  CHECK(field(copies[0], "age-ms").integer == 1'000);
-  CHECK(field(copies[2], "name").text == "node3");
-  CHECK(field(copies[2], "part").text == "replica");
-  CHECK(field(copies[2], "in-line").integer == 1);
-  CHECK(field(copies[2], "position").integer == 98);
-  CHECK(field(copies[2], "lag").integer == 2);
-  CHECK(field(copies[2], "version").integer == static_cast<int64_t>(version_of(5'000)));
-  CHECK(field(copies[3], "part").text == "coming");
+  const std::vector<Value>& replicas = field(reply, "copies").items;
+  REQUIRE(replicas.size() == 4);
+  CHECK(field(replicas[0], "number").integer == 2);
+  CHECK(field(replicas[0], "part").text == "primary");
+  CHECK(field(replicas[0], "lag").integer == 0);
+  CHECK(field(replicas[0], "age-ms").integer == 1'000);
+  CHECK(field(replicas[2], "name").text == "node3");
+  CHECK(field(replicas[2], "part").text == "replica");
+  CHECK(field(replicas[2], "in-line").integer == 1);
+  CHECK(field(replicas[2], "position").integer == 98);
+  CHECK(field(replicas[2], "lag").integer == 2);
+  CHECK(field(replicas[2], "version").integer == static_cast<int64_t>(version_of(5'000)));
+  CHECK(field(replicas[3], "part").text == "coming");
 
   const Value flat = explained.reply(Protocol::resp2);
   CHECK(flat.kind == Value::Kind::array);
@@ -92,37 +92,37 @@ TEST_CASE("EXPLAIN: where the key belongs, and its copies, the primary's first",
 
 TEST_CASE("EXPLAIN: a node that says nothing is shown without figures", "[server]") {
   Explained explained;
-  explained.report(1, place(7, 98));
+  explained.report(1, position(7, 98));
   const Value reply = explained.reply();
   CHECK(field(reply, "serving").integer == 0);
-  const std::vector<Value>& copies = field(reply, "copies").items;
-  CHECK(field(copies[0], "answered").integer == 0);
+  const std::vector<Value>& replicas = field(reply, "copies").items;
+  CHECK(field(replicas[0], "answered").integer == 0);
   for (const std::string_view name : {"in-line", "epoch", "position", "lag", "version", "age-ms"}) {
-    CHECK(field(copies[0], name).kind == Value::Kind::null);
+    CHECK(field(replicas[0], name).kind == Value::Kind::null);
   }
   // Nobody knows how far it is behind, and it has no such key.
-  CHECK(field(copies[1], "answered").integer == 1);
-  CHECK(field(copies[1], "lag").kind == Value::Kind::null);
-  CHECK(field(copies[1], "version").kind == Value::Kind::null);
+  CHECK(field(replicas[1], "answered").integer == 1);
+  CHECK(field(replicas[1], "lag").kind == Value::Kind::null);
+  CHECK(field(replicas[1], "version").kind == Value::Kind::null);
 }
 
 TEST_CASE("EXPLAIN: lag is counted where both copies are of one row", "[server]") {
   Explained explained;
-  explained.report(2, place(7, 100));
-  explained.report(1, place(7, 103));  // asked a moment later
-  explained.report(3, place(6, 103));  // a deposed primary has counted on alone
-  explained.report(4, place(0, 0));
+  explained.report(2, position(7, 100));
+  explained.report(1, position(7, 103));  // asked a moment later
+  explained.report(3, position(6, 103));  // a deposed primary has counted on alone
+  explained.report(4, position(0, 0));
   const Value reply = explained.reply();
-  const std::vector<Value>& copies = field(reply, "copies").items;
-  CHECK(field(copies[1], "lag").integer == 0);
-  CHECK(field(copies[2], "lag").kind == Value::Kind::null);
-  CHECK(field(copies[2], "in-line").integer == 0);
-  CHECK(field(copies[3], "lag").integer == 100);
+  const std::vector<Value>& replicas = field(reply, "copies").items;
+  CHECK(field(replicas[1], "lag").integer == 0);
+  CHECK(field(replicas[2], "lag").kind == Value::Kind::null);
+  CHECK(field(replicas[2], "in-line").integer == 0);
+  CHECK(field(replicas[3], "lag").integer == 100);
 }
 
 TEST_CASE("EXPLAIN: who follows another epoch is not in line", "[server]") {
   Explained explained;
-  explained.report(2, place(7, 100));
+  explained.report(2, position(7, 100));
   explained.explanation.reports.back().epoch = Epoch{6};
   CHECK(field(field(explained.reply(), "copies").items[0], "in-line").integer == 0);
 }

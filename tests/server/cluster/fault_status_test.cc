@@ -14,7 +14,7 @@ std::string status(const fault::FaultRules& rules, const std::vector<bus::PeerSt
     const auto namer = [](NodeNumber node) -> std::string {
       return node == NodeNumber{2} ? "two" : "";
     };
-    write_fault_status(reply, member::shown_faults(rules, namer, peers, links));
+    write_fault_status(reply, member::fault_status_of(rules, namer, peers, links));
   });
 }
 

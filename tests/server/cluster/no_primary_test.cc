@@ -67,7 +67,7 @@ TEST_CASE("a node with the only copies is removed: the plan warns, the loss coun
   CHECK(members.ask(0, {"EXISTS", key}) == (is_lost ? ":0\r\n" : ":1\r\n"));
   uint64_t losses = 0;
   for (const size_t index : {0, 1}) {
-    losses += members.machine(index).node().shared_data()->replication().shown().total.losses;
+    losses += members.machine(index).node().shared_data()->replication().status().total.losses;
   }
   CHECK((losses > 0) == is_lost);
 }

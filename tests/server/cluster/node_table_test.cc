@@ -33,7 +33,7 @@ TEST_CASE("NODES: a head and a line per node, in columns", "[server]") {
   cluster.join();
   cluster.set_state(NodeNumber{3}, topology::MemberState::down);
   ClusterView view = view_of(cluster.map, 1, 2);
-  view.shown[0].state = member::ShownState::suspect;
+  view.statuses[0].state = member::DisplayState::suspect;
   CHECK(node_table(view) == Lines{"NODE ID  ADDRESS        ROLE      STATE",
                                   "node1    10.0.0.1:7001  FOLLOWER  SUSPECT",
                                   "node2    10.0.0.2:7001  LEADER    ALIVE",

@@ -20,12 +20,12 @@ struct ThirdsClient {
     members.machine(2).turn();
   }
 
-  void await_owing() {
-    REQUIRE(members.run_until([this] { return replication().requests().may_owe(); }));
+  void await_hinting() {
+    REQUIRE(members.run_until([this] { return replication().requests().may_store_hints(); }));
   }
 
   void cut_at_any(uint64_t for_ms) {
-    await_owing();
+    await_hinting();
     REQUIRE(members.machine(2).at_once(client, {"CONSISTENCY", "ANY"}) == "+OK\r\n");
     members.world.isolate(2);
     members.run(for_ms);
@@ -87,7 +87,7 @@ TEST_CASE_METHOD(ThirdsClient, "order in cuts: nothing is asked again behind a l
   }
 
   SECTION("a write at ANY") {
-    await_owing();
+    await_hinting();
     depose({"CONSISTENCY", "ANY", "DEL", own});
     CHECK_THAT(mend(), StartsWith("-NOPRIMARY "));
   }

@@ -16,9 +16,9 @@ size_t intact_replicas(Members& members, size_t index) {
   const member::Replication& data = members.machine(index).node().shared_data()->replication();
   size_t count = 0;
   for (uint16_t i = 0; i < ThreeMembers::kPartitions; ++i) {
-    const member::CopyHere replica = data.copy(PartitionIndex{i});
+    const member::LocalReplica replica = data.replica(PartitionIndex{i});
     const NodeNumber self = members.world.node(index).member().number();
-    if (replica.is_whole && topology::contains(replica.entry.replicas, self)) ++count;
+    if (replica.is_complete && topology::contains(replica.entry.replicas, self)) ++count;
   }
   return count;
 }

@@ -110,7 +110,7 @@ TEST_CASE("SENTINEL: sentinels and replicas are the others, without those under 
   CHECK(replicas.starts_with("*2\r\n*42\r\n"));
   CHECK(has_field(replicas, "name", "10.0.0.1:7001"));
   CHECK(has_field(replicas, "master-host", "10.0.0.2"));
-  view.shown[0].state = member::ShownState::suspect;
+  view.statuses[0].state = member::DisplayState::suspect;
   replicas = replicas_of(view);
   CHECK(replicas.starts_with("*1\r\n"));
   CHECK(has_field(replicas, "name", "10.0.0.3:7001"));

@@ -6,7 +6,7 @@
 #include <span>
 #include <vector>
 
-#include "cluster/data/recount.h"
+#include "cluster/data/replica_state_scanner.h"
 #include "cluster/data/replicator.h"
 #include "server/admin/monitoring/keyspace_figures.h"
 #include "server/routing/shared_data.h"
@@ -80,11 +80,11 @@ std::string log_file(sim::SimDisk& disk) {
 
 // What a start would find.
 struct LogReader final : store::BatchListener {
-  void on_batch(std::span<const store::Mutation> batch) override { recount.on_batch(batch); }
+  void on_batch(std::span<const store::Mutation> batch) override { state_scanner.on_batch(batch); }
 
   void on_turn_end() override {}
 
-  data::Recount recount{kPartitions};
+  data::ReplicaStateScanner state_scanner{kPartitions};
 };
 
 }  // namespace
@@ -198,7 +198,7 @@ TEST_CASE("shared data: no key is evicted for changes that other nodes may ask f
   cluster.machine.set("repl-backlog-size", "1");
   // Of keys that were evicted the removals are remembered for a while.
   const data::Replicator& replicator = node.shared_data()->replication().replicator();
-  CHECK(replicator.memory() == replicator.removals_memory());
+  CHECK(replicator.memory() == replicator.tombstones_memory());
 }
 
 TEST_CASE("shared data: a start counts in the log what the copies have counted", "[server]") {
@@ -207,11 +207,11 @@ TEST_CASE("shared data: a start counts in the log what the copies have counted",
   Node& node = cluster.machine.node();
   LogReader reader;
   node.storage().outbox().add_listener(reader);
-  const auto log_marks = [&] {
-    node.shared_data()->replication().log_marks();
+  const auto log_replica_states = [&] {
+    node.shared_data()->replication().log_replica_states();
     node.storage().outbox().end_turn();
   };
-  log_marks();
+  log_replica_states();
   cluster.write(1);
   for (int i = 0; i < kKeys; ++i) {
     cluster.machine.ask({"SET", fmt::format("short:{}", i), "x", "PX", "500"});
@@ -226,10 +226,10 @@ TEST_CASE("shared data: a start counts in the log what the copies have counted",
     REQUIRE(held_keys(node.modules()) == 0);
   }
   SECTION("flushed") { REQUIRE(cluster.machine.ask({"FLUSHALL"}) == "+OK\r\n"); }
-  const std::vector<data::Mark> counted = reader.recount.marks();
-  log_marks();
-  CHECK(counted.front().place.count > 0);
-  CHECK(reader.recount.marks() == counted);
+  const std::vector<data::ReplicaState> counted = reader.state_scanner.replica_states();
+  log_replica_states();
+  CHECK(counted.front().position.count > 0);
+  CHECK(reader.state_scanner.replica_states() == counted);
   node.storage().outbox().remove_listener(reader);
 }
 

@@ -38,18 +38,18 @@ class ThreeMembers : public Members {
   }
 
   // All copies are compared with their primaries', and none differs. `nodes`: that are members.
-  void check_copies(size_t nodes = 3) {
+  void check_replicas(size_t nodes = 3) {
     const auto figures = [this](size_t index) {
-      return machine(index).node().shared_data()->replication().shown().total;
+      return machine(index).node().shared_data()->replication().status().total;
     };
     uint64_t before = 0;
     uint64_t compared = 0;
-    for (size_t i = 0; i < nodes; ++i) before += figures(i).copies_compared;
+    for (size_t i = 0; i < nodes; ++i) before += figures(i).replicas_compared;
     for (size_t i = 0; i < nodes; ++i) static_cast<void>(ask(i, {"REPAIR", "NOW"}));
     run(200);
     for (size_t i = 0; i < nodes; ++i) {
-      compared += figures(i).copies_compared;
-      CHECK(figures(i).copies_differed == 0);
+      compared += figures(i).replicas_compared;
+      CHECK(figures(i).replicas_differed == 0);
       CHECK(figures(i).leaves_differed == 0);
     }
     CHECK(compared >= before + size_t{2} * kPartitions);

@@ -39,7 +39,7 @@ struct ObservedCluster {
     topology::Member& member = map.members.emplace_back();
     member.number = NodeNumber{static_cast<uint16_t>(map.members.size())};
     member.name = name;
-    view.shown.emplace_back();
+    view.statuses.emplace_back();
   }
 
   // The events that the next view brings.
@@ -119,12 +119,12 @@ TEST_CASE("events: a failover is told from a planned handover", "[history]") {
   ObservedCluster cluster;
   cluster.map.partitions[0].primary.node = NodeNumber{2};
   CHECK(cluster.after_ms(1) == Sentences{"Planned handover of 1 partition from a."});
-  cluster.view.shown[0].state = member::ShownState::down;
+  cluster.view.statuses[0].state = member::DisplayState::down;
   cluster.view.leader = NodeNumber{3};
   for (const size_t i : {1U, 2U}) cluster.map.partitions[i].primary.node = NodeNumber{2};
   CHECK(cluster.after_ms(1) == Sentences{"c became the Raft leader.", "a is down.",
                                          "Failover: 2 partitions of a got a new primary."});
-  cluster.view.shown[0].state = member::ShownState::alive;
+  cluster.view.statuses[0].state = member::DisplayState::alive;
   cluster.map.members[0].boot = BootNumber{1};
   cluster.map.partitions[3].primary.node = NodeNumber{2};
   CHECK(cluster.after_ms(1) ==
@@ -147,7 +147,7 @@ TEST_CASE("events: rebalancing lasts through gaps and pauses", "[history]") {
   CHECK(cluster.after_ms(1) == Sentences{"Rebalancing was resumed."});
   CHECK(cluster.after_ms(3'000) == Sentences{"Rebalancing ended after 2 partition moves."});
   cluster.map.members.pop_back();
-  cluster.view.shown.pop_back();
+  cluster.view.statuses.pop_back();
   CHECK(cluster.after_ms(1) == Sentences{"d left the cluster."});
 }
 

@@ -65,12 +65,12 @@ TEST_CASE("trace: what is sent nowhere was answered where it came", "[server][tr
 TEST_CASE("trace: its number travels behind the request, which stays as it was",
           "[server][trace]") {
   const std::vector<std::string_view> sent = {"SET", "key", "value"};
-  FarRequestWriter writer(FarKind::command, ForwardedCaller("client", "name"));
+  RemoteRequestWriter writer(RemoteRequestKind::command, ForwardedCaller("client", "name"));
   writer.words(sent);
   std::string bytes = writer.take();
-  CHECK(FarRequestReader(bytes).trace() == 0);
+  CHECK(RemoteRequestReader(bytes).trace() == 0);
   add_trace(bytes, 77);
-  FarRequestReader reader(bytes);
+  RemoteRequestReader reader(bytes);
   CHECK(reader.trace() == 77);
   CHECK(reader.name() == "name");
   std::vector<std::string_view> words;
@@ -78,7 +78,7 @@ TEST_CASE("trace: its number travels behind the request, which stays as it was",
   CHECK(words == sent);
   CHECK(reader.is_good());
   CHECK(reader.at_end());
-  CHECK_FALSE(FarRequestReader(std::string_view(bytes).substr(0, 9)).is_good());
+  CHECK_FALSE(RemoteRequestReader(std::string_view(bytes).substr(0, 9)).is_good());
 }
 
 TEST_CASE("TRACE alone: the reply, then the lines", "[server][trace]") {

@@ -86,7 +86,7 @@ void warn_of_memory(const ClusterMap& map, const std::vector<ReplicaCounts>& cou
   }
   if (replicas == 0) return;
   for (size_t i = 0; i < counts.size(); ++i) {
-    const std::optional<member::ShownLoad>& load = details[i].load;
+    const std::optional<member::NodeLoad>& load = details[i].load;
     if (!load || load->maxmemory == 0 || counts[i].planned <= counts[i].now) continue;
     const uint64_t needed = counts[i].planned * (bytes / replicas);
     if (needed <= load->maxmemory) continue;

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/member/shown.h"
+#include "cluster/member/status.h"
 #include "cluster/topology/cluster_map.h"
 #include "cluster/topology/planner.h"
 

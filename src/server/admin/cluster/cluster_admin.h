@@ -13,7 +13,7 @@ class ClusterAdmin final : public ClusterObserver {
  public:
   ClusterAdmin(Modules& node, member::Member& cluster, SharedData& shared)
       : node_(node),
-        explainer_(node, shared.replication(), shared.inquiries()),
+        explainer_(node, shared.replication(), shared.node_queries()),
         master_switches_(node, cluster),
         master_queries_(node) {}
 
@@ -23,9 +23,13 @@ class ClusterAdmin final : public ClusterObserver {
 
   [[nodiscard]] MasterQueries& master_queries() { return master_queries_; }
 
-  void on_explain(const member::Word& question) override { explainer_.on_question(question); }
+  void on_explain(const member::Notification& question) override {
+    explainer_.on_question(question);
+  }
 
-  void on_hot_keys(const member::Word& question) override { answer_hot_keys(node_, question); }
+  void on_hot_keys(const member::Notification& question) override {
+    answer_hot_keys(node_, question);
+  }
 
   void look() override {
     master_switches_.look();

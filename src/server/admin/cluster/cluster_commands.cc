@@ -110,9 +110,9 @@ member::Member* as_member(NodeContext& context) {
 void handle_cluster_info(NodeContext& context) {
   const member::Member* cluster = clustered(context);
   if (cluster == nullptr) return;
-  const ClusterFigures figures =
-      cluster_figures(cluster_view_for(context.node(), context.session().stream()));
-  context.reply().verbatim("txt", cluster_info_text(figures, cluster->channel()));
+  const ClusterStats stats =
+      cluster_stats(cluster_view_for(context.node(), context.session().stream()));
+  context.reply().verbatim("txt", cluster_info_text(stats, cluster->channel()));
 }
 
 void handle_cluster_nodes(NodeContext& context) {
@@ -203,9 +203,9 @@ void handle_cluster_links(NodeContext& context) {
   if (cluster == nullptr) return;
   resp::ReplyWriter& reply = context.reply();
   const int64_t now_ms = context.node().runtime.env().clock.wall_us() / kUsPerMs;
-  const std::vector<member::ShownLink> links = cluster->open_links();
+  const std::vector<member::OpenLinkStatus> links = cluster->open_links();
   reply.array(links.size());
-  for (const member::ShownLink& link : links) {
+  for (const member::OpenLinkStatus& link : links) {
     reply.map(6);
     reply.bulk("direction");
     reply.bulk(link.began_here ? "to" : "from");

@@ -10,7 +10,7 @@
 
 namespace quoris::member {
 class Member;
-struct Word;
+struct Notification;
 }  // namespace quoris::member
 
 namespace quoris::server {
@@ -53,7 +53,7 @@ void handle_ring(NodeContext& context);
 void handle_explain(NodeContext& context);
 void handle_hotkeys(NodeContext& context);
 // Another node asks for this one's, or this one itself.
-void answer_hot_keys(Modules& node, const member::Word& question);
+void answer_hot_keys(Modules& node, const member::Notification& question);
 
 void handle_fault(NodeContext& context);
 

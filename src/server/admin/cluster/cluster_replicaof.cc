@@ -31,7 +31,7 @@ void fence_partitions(Modules& node, SessionId client, const ChangeDone& done) {
       Gathering::of(router.partitions(), [done](std::vector<Gathering::Part>& parts) {
         done(std::string(error_of(parts, false) ? command::errors::kLinkEndUncertain : ""));
       });
-  const std::string request = FarRequestWriter(FarKind::in_line, *session).take();
+  const std::string request = RemoteRequestWriter(RemoteRequestKind::in_sync, *session).take();
   for (uint32_t i = 0; i < router.partitions(); ++i) {
     router.probe(*session, static_cast<PartitionIndex>(i), Level::quorum, request,
                  gathering->part(i));

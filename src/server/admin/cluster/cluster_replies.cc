@@ -39,9 +39,9 @@ const Member* shard_master(const ClusterView& view) {
   return view.master == topology::kNoNode ? nullptr : view.map().find(view.master);
 }
 
-std::string_view failure_flag(const Member& member, const member::ShownMember& shown) {
+std::string_view failure_flag(const Member& member, const member::MemberStatus& shown) {
   if (member.state == MemberState::down) return ",fail";
-  return shown.state == member::ShownState::suspect ? ",fail?" : "";
+  return shown.state == member::DisplayState::suspect ? ",fail?" : "";
 }
 
 // --- SLOTS --------------------------------------------------------------------------------------
@@ -61,7 +61,7 @@ void write_slots_node(resp::ReplyWriter& reply, const ClusterView& view, const M
 }
 
 // As Redis, SLOTS names a replica only while it is not taken for down.
-std::vector<const Member*> shown_replicas(const ClusterMap& map, const OwnedRange& owned) {
+std::vector<const Member*> listed_replicas(const ClusterMap& map, const OwnedRange& owned) {
   std::vector<const Member*> shown;
   for (const NodeNumber number : owned.replicas) {
     const Member* member = map.find(number);
@@ -195,9 +195,9 @@ std::vector<std::string> cluster_nodes_lines(const ClusterView& view) {
                    member.addresses.cluster_port);
     if (is_host_name(host)) fmt::format_to(out, ",{}", host);
     fmt::format_to(out, " {}{}{} {} 0 0 {} {}", member.number == view.self ? "myself," : "",
-                   is_replica ? "slave" : "master", failure_flag(member, view.shown[i]),
+                   is_replica ? "slave" : "master", failure_flag(member, view.statuses[i]),
                    is_replica ? master->identity : "-", raw(epochs[i]),
-                   view.shown[i].is_linked ? "connected" : "disconnected");
+                   view.statuses[i].is_linked ? "connected" : "disconnected");
     if (!slots[i].empty()) fmt::format_to(out, " {}", topology::format_ranges(slots[i]));
   }
   return lines;
@@ -218,7 +218,7 @@ void write_cluster_slots(resp::ReplyWriter& reply, const ClusterView& view, bool
   for (const OwnedRange& owned : topology::owned_ranges(map)) {
     const Member* primary = map.find(owned.primary);
     if (primary == nullptr) continue;
-    write_slots_row(reply, view, owned.slots, *primary, shown_replicas(map, owned));
+    write_slots_row(reply, view, owned.slots, *primary, listed_replicas(map, owned));
     ++rows;
   }
   reply.close_array(deferred, rows);
@@ -238,54 +238,53 @@ void write_cluster_shards(resp::ReplyWriter& reply, const ClusterView& view) {
 
 // --- INFO ---------------------------------------------------------------------------------------
 
-ClusterFigures cluster_figures(const ClusterView& view) {
+ClusterStats cluster_stats(const ClusterView& view) {
   const ClusterMap& map = view.map();
-  ClusterFigures figures;
+  ClusterStats stats;
   const std::vector<topology::Holding> holdings = topology::holdings(map);
   const std::vector<Epoch> epochs = epochs_by_member(map);
-  figures.known_nodes = map.members.size();
+  stats.known_nodes = map.members.size();
   for (size_t i = 0; i < map.members.size(); ++i) {
-    figures.nodes_with_slots += holdings[i].primary > 0 ? 1 : 0;
-    figures.current_epoch = std::max(figures.current_epoch, epochs[i]);
-    if (map.members[i].number == view.self) figures.own_epoch = epochs[i];
+    stats.nodes_with_slots += holdings[i].primary > 0 ? 1 : 0;
+    stats.current_epoch = std::max(stats.current_epoch, epochs[i]);
+    if (map.members[i].number == view.self) stats.own_epoch = epochs[i];
   }
   if (shard_master(view) != nullptr) {
-    figures.nodes_with_slots = 1;
-    figures.own_epoch = figures.current_epoch;
+    stats.nodes_with_slots = 1;
+    stats.own_epoch = stats.current_epoch;
   }
   for (const topology::Partition& partition : map.partitions) {
     const Member* const primary = map.find(partition.primary.node);
     if (primary == nullptr) continue;
     const uint32_t count = topology::kSlots / static_cast<uint32_t>(map.partitions.size());
     const auto index = static_cast<size_t>(primary - map.members.data());
-    const bool lacks_copies = map.shares_data() && !has_majority(map, partition);
-    figures.slots_assigned += count;
-    if (primary->state == MemberState::down || lacks_copies) {
-      figures.slots_down += count;
-    } else if (view.shown[index].state == member::ShownState::suspect) {
-      figures.slots_suspect += count;
+    const bool lacks_replicas = map.shares_data() && !has_majority(map, partition);
+    stats.slots_assigned += count;
+    if (primary->state == MemberState::down || lacks_replicas) {
+      stats.slots_down += count;
+    } else if (view.statuses[index].state == member::DisplayState::suspect) {
+      stats.slots_suspect += count;
     } else {
-      figures.slots_ok += count;
+      stats.slots_ok += count;
     }
   }
   const bool awaits_members =
       topology::is_forming(view.map()) && topology::expected_members(view.map()) > 1;
-  figures.is_ok = !awaits_members && view.leader != topology::kNoNode && figures.slots_down == 0 &&
-                  figures.slots_assigned == topology::kSlots;
-  return figures;
+  stats.is_ok = !awaits_members && view.leader != topology::kNoNode && stats.slots_down == 0 &&
+                stats.slots_assigned == topology::kSlots;
+  return stats;
 }
 
-std::string cluster_info_text(const ClusterFigures& figures, const member::ShownChannel& channel) {
+std::string cluster_info_text(const ClusterStats& stats, const member::BusStats& channel) {
   return fmt::format(
       "cluster_state:{}\r\ncluster_slots_assigned:{}\r\ncluster_slots_ok:{}\r\n"
       "cluster_slots_pfail:{}\r\ncluster_slots_fail:{}\r\ncluster_known_nodes:{}\r\n"
       "cluster_size:{}\r\ncluster_current_epoch:{}\r\ncluster_my_epoch:{}\r\n"
       "cluster_stats_messages_sent:{}\r\ncluster_stats_messages_received:{}\r\n"
       "total_cluster_links_buffer_limit_exceeded:{}\r\n",
-      figures.is_ok ? "ok" : "fail", figures.slots_assigned, figures.slots_ok,
-      figures.slots_suspect, figures.slots_down, figures.known_nodes, figures.nodes_with_slots,
-      raw(figures.current_epoch), raw(figures.own_epoch), channel.sent, channel.received,
-      channel.queue_full);
+      stats.is_ok ? "ok" : "fail", stats.slots_assigned, stats.slots_ok, stats.slots_suspect,
+      stats.slots_down, stats.known_nodes, stats.nodes_with_slots, raw(stats.current_epoch),
+      raw(stats.own_epoch), channel.sent, channel.received, channel.queue_full);
 }
 
 // --- kept replies -------------------------------------------------------------------------------
@@ -298,7 +297,7 @@ void ClusterReplies::write(Kind kind, const ClusterView& view, resp::ReplyWriter
           .self = view.self,
           .master = view.master,
           .host = members.empty() ? std::string() : members[0].addresses.host,
-          .shown = view.shown};
+          .shown = view.statuses};
   if (kept.bytes.empty() || kept.key != key) {
     ByteChain bytes;
     resp::ReplyWriter writer(bytes, reply.protocol());

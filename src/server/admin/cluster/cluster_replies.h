@@ -35,7 +35,7 @@ void write_cluster_slots(resp::ReplyWriter& reply, const ClusterView& view, bool
 void write_cluster_shards(resp::ReplyWriter& reply, const ClusterView& view);
 
 // Slots by how their primary fares, and the epochs, as CLUSTER INFO counts them.
-struct ClusterFigures {
+struct ClusterStats {
   bool is_ok = false;  // a leader is known, and no slot lacks its primary or its majority
   uint32_t slots_assigned = 0;
   uint32_t slots_ok = 0;
@@ -47,10 +47,10 @@ struct ClusterFigures {
   Epoch own_epoch{0};
 };
 
-[[nodiscard]] ClusterFigures cluster_figures(const ClusterView& view);
+[[nodiscard]] ClusterStats cluster_stats(const ClusterView& view);
 
-[[nodiscard]] std::string cluster_info_text(const ClusterFigures& figures,
-                                            const member::ShownChannel& channel);
+[[nodiscard]] std::string cluster_info_text(const ClusterStats& stats,
+                                            const member::BusStats& channel);
 
 // The replies that a hundred clients ask for at once when a node is gone. They are made anew when
 // the map's version, somebody's state or a link has changed, in short when they would differ.
@@ -73,7 +73,7 @@ class ClusterReplies {
     NodeNumber self{0};
     NodeNumber master{0};
     std::string host;  // of the first member: a lone one is shown where its client has found it
-    std::vector<member::ShownMember> shown;
+    std::vector<member::MemberStatus> shown;
 
     bool operator==(const Key&) const = default;
   };

@@ -20,7 +20,7 @@ std::string_view own_state(const ClusterView& view) {
   const topology::ClusterMap& map = view.map();
   const topology::Member* self = map.find(view.self);
   if (self == nullptr) return "REMOVED";
-  return name_of(view.shown[static_cast<size_t>(self - map.members.data())].state);
+  return name_of(view.statuses[static_cast<size_t>(self - map.members.data())].state);
 }
 
 // "node2=node3": node2 is reached by way of node3.
@@ -51,19 +51,19 @@ void write_consistency_section(Modules& node, InfoWriter& out) {
   write("writes", counts.writes);
   SharedData* const shared = node.shared_data;
   if (shared == nullptr) return;
-  const member::Figures total = shared->replication().shown().total;
+  const member::ReplicationStats total = shared->replication().status().total;
   out.add(Aliased{"consistency_replicas_compared", "consistency_copies_compared"},
-          total.copies_compared);
+          total.replicas_compared);
   out.add(Aliased{"consistency_replicas_differed", "consistency_copies_differed"},
-          total.copies_differed);
+          total.replicas_differed);
   out.add("consistency_values_compared", total.values_compared);
   out.add("consistency_values_differed", total.leaves_differed);
 }
 
 // What stands in the way of a node's copies.
-std::string_view state_of(const member::Followers& followers) {
-  if (!followers.is_linked) return "unreachable";
-  return followers.in_line == followers.copies ? "online" : "catching-up";
+std::string_view state_of(const member::PeerProgress& peer_progress) {
+  if (!peer_progress.is_linked) return "unreachable";
+  return peer_progress.in_sync == peer_progress.replicas ? "online" : "catching-up";
 }
 
 std::string format_numbers(const std::vector<NodeNumber>& numbers) {
@@ -75,9 +75,8 @@ std::string format_numbers(const std::vector<NodeNumber>& numbers) {
   return text;
 }
 
-member::ShownChannel channel_of(Modules& node) {
-  return node.runtime.cluster() == nullptr ? member::ShownChannel()
-                                           : node.runtime.cluster()->channel();
+member::BusStats channel_of(Modules& node) {
+  return node.runtime.cluster() == nullptr ? member::BusStats() : node.runtime.cluster()->channel();
 }
 
 void write_cluster_section(Modules& node, InfoWriter& out) {
@@ -86,7 +85,7 @@ void write_cluster_section(Modules& node, InfoWriter& out) {
   if (cluster == nullptr) return;
   const ClusterView view = cluster->view();
   const topology::ClusterMap& map = view.map();
-  const ClusterFigures figures = cluster_figures(view);
+  const ClusterStats figures = cluster_stats(view);
   out.add("cluster_name", map.name);
   out.add("cluster_id", map.id);
   out.add("cluster_node_name", cluster->name());
@@ -117,7 +116,7 @@ void write_cluster_section(Modules& node, InfoWriter& out) {
   }
   out.add("cluster_replication_wanted", map.replication_wanted);
   out.add("cluster_replication_in_force", map.replication_in_force);
-  const member::ShownChannel channel = cluster->channel();
+  const member::BusStats channel = cluster->channel();
   out.add("cluster_frames_malformed", channel.troubles.malformed);
   out.add("cluster_links_refused", channel.troubles.refused);
   out.add("cluster_links_silent", channel.troubles.silent);
@@ -127,20 +126,20 @@ namespace {
 
 // These lines contain field names of their own, so an alias changes more than the line's name.
 void write_replica_lines(const member::Replication& replication, const topology::ClusterMap& map,
-                         const CopiesHere& local, InfoWriter& out) {
+                         const LocalReplicaCounts& local, InfoWriter& out) {
   constexpr Aliased kReplicas{"replicas", "copies"};
   constexpr Aliased kInSync{"in_sync", "in_line"};
-  const std::vector<member::Followers> peers = replication.followers();
+  const std::vector<member::PeerProgress> peers = replication.peer_progress();
   for (const auto spelling : {&Aliased::name, &Aliased::alias}) {
     const std::string_view replicas = kReplicas.*spelling;
     const std::string_view in_sync = kInSync.*spelling;
-    out.line("{0}_here:{0}={1},{2}={3}", replicas, local.held, in_sync, local.in_line);
+    out.line("{0}_here:{0}={1},{2}={3}", replicas, local.held, in_sync, local.in_sync);
     // Named by a number that never changes, as Redis names its slaves.
-    for (const member::Followers& peer : peers) {
+    for (const member::PeerProgress& peer : peers) {
       const topology::Member* const member = map.find(peer.node);
       out.line("{}_at{}:name={},state={},full={},{}={},{}={},lag={},lag_bytes={},lag_ms={}",
                replicas, raw(peer.node), member != nullptr ? member->name : std::string(),
-               state_of(peer), peer.is_full ? 1 : 0, replicas, peer.copies, in_sync, peer.in_line,
+               state_of(peer), peer.is_full ? 1 : 0, replicas, peer.replicas, in_sync, peer.in_sync,
                peer.lag, peer.lag_bytes, peer.lag_us / kUsPerMs);
     }
   }
@@ -148,25 +147,25 @@ void write_replica_lines(const member::Replication& replication, const topology:
 
 }  // namespace
 
-void write_copies(Modules& node, InfoWriter& out) {
+void write_replica_info(Modules& node, InfoWriter& out) {
   if (node.shared_data == nullptr) return;
   const member::Replication& replication = node.shared_data->replication();
   const topology::ClusterMap& map = node.runtime.cluster()->map();
-  const CopiesHere copies = copies_here(node);
-  out.add(Aliased{"partitions_led", "copies_led"}, copies.led);
-  write_replica_lines(replication, map, copies, out);
+  const LocalReplicaCounts replicas = local_replica_counts(node);
+  out.add(Aliased{"partitions_led", "copies_led"}, replicas.led);
+  write_replica_lines(replication, map, replicas, out);
   out.add(Aliased{"relay_routes", "copies_routes"}, format_routes(map, replication.routes()));
-  const member::ShownCopies shown = replication.shown();
-  out.add(Aliased{"resyncs_sending", "copies_walks_given"}, shown.walks.given);
-  out.add(Aliased{"resyncs_waiting", "copies_walks_waiting"}, shown.walks.waiting);
-  out.add(Aliased{"resyncs_receiving", "copies_walks_taken"}, shown.walks.taken);
-  const member::Figures& total = shown.total;
+  const member::ReplicationStatus shown = replication.status();
+  out.add(Aliased{"resyncs_sending", "copies_walks_given"}, shown.resyncs.outgoing);
+  out.add(Aliased{"resyncs_waiting", "copies_walks_waiting"}, shown.resyncs.waiting);
+  out.add(Aliased{"resyncs_receiving", "copies_walks_taken"}, shown.resyncs.incoming);
+  const member::ReplicationStats& total = shown.total;
   out.add(Aliased{"backlog_changes_resent", "copies_changes_resent"}, total.tail_changes);
-  out.add(Aliased{"resync_keys_sent", "copies_keys_sent"}, total.walk_keys);
-  out.add(Aliased{"resync_keys_received", "copies_keys_taken"}, total.walk_keys_taken);
+  out.add(Aliased{"resync_keys_sent", "copies_keys_sent"}, total.resync_keys_sent);
+  out.add(Aliased{"resync_keys_received", "copies_keys_taken"}, total.resync_keys_received);
   out.add(Aliased{"possible_losses", "copies_possible_losses"}, total.losses);
-  out.add(Aliased{"replicas_compared", "copies_compared"}, total.copies_compared);
-  out.add(Aliased{"replicas_differed", "copies_differed"}, total.copies_differed);
+  out.add(Aliased{"replicas_compared", "copies_compared"}, total.replicas_compared);
+  out.add(Aliased{"replicas_differed", "copies_differed"}, total.replicas_differed);
   out.add("repairs", total.repairs);
   out.add("read_repairs", total.read_repairs);
   out.add("keys_repaired", total.keys_repaired);

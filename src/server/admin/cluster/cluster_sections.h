@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "cluster/member/shown.h"
+#include "cluster/member/status.h"
 
 namespace quoris::server {
 
@@ -20,10 +20,10 @@ void write_gossip_section(Modules& node, InfoWriter& out);
 void write_consistency_section(Modules& node, InfoWriter& out);
 
 // The part of `replication` that tells of copies: nothing where data is not replicated.
-void write_copies(Modules& node, InfoWriter& out);
+void write_replica_info(Modules& node, InfoWriter& out);
 
 // All zeros without a cluster.
-[[nodiscard]] member::ShownChannel channel_of(Modules& node);
+[[nodiscard]] member::BusStats channel_of(Modules& node);
 
 // "1,2,7"; empty for none.
 [[nodiscard]] std::string format_numbers(const std::vector<NodeNumber>& numbers);

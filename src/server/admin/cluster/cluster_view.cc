@@ -28,7 +28,7 @@ ClusterView cluster_view(Modules& node) {
   self.identity = directory != nullptr ? directory->identity().node_id : node.runtime.run_id();
   ClusterView view;
   view.lone.members.push_back(std::move(self));
-  view.shown.emplace_back();
+  view.statuses.emplace_back();
   return view;
 }
 
@@ -68,9 +68,9 @@ std::vector<member::MemberDetails> details_of_members(Modules& node, const Clust
     if (view.shared != nullptr) details = node.runtime.cluster()->details(member.number);
     if (member.number != view.self) continue;
     details.keys = held_keys(node);
-    details.load = member::ShownLoad{.memory = node.storage.counted_memory(),
-                                     .maxmemory = node.runtime.values().maxmemory,
-                                     .ops_per_s = node.runtime.stats().ops_rate.per_second()};
+    details.load = member::NodeLoad{.memory = node.storage.counted_memory(),
+                                    .maxmemory = node.runtime.values().maxmemory,
+                                    .ops_per_s = node.runtime.stats().ops_rate.per_second()};
   }
   return all;
 }

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/stream.h"
-#include "cluster/member/shown.h"
+#include "cluster/member/status.h"
 #include "cluster/topology/cluster_views.h"
 #include "server/routing/client_address.h"
 

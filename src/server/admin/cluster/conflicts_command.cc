@@ -15,7 +15,7 @@
 namespace quoris::server {
 namespace {
 
-constexpr uint64_t kShownByDefault = 10;
+constexpr uint64_t kConflictsByDefault = 10;
 
 // Null: this node shares no data (yet), so there are none.
 member::Conflicts* conflicts_of(NodeContext& context) {
@@ -68,7 +68,7 @@ void handle_conflicts_len(NodeContext& context) {
 }
 
 void handle_conflicts_get(NodeContext& context) {
-  uint64_t wanted = kShownByDefault;
+  uint64_t wanted = kConflictsByDefault;
   if (context.count() > 3) return context.reply().error(command::errors::kSyntax);
   if (context.count() == 3) {
     const auto given = parse_uint64(context.argument(2));

@@ -24,15 +24,15 @@ void Explainer::explain(Session& session, std::string_view key) {
   const Explanation known{.slot = slot,
                           .partition = partition,
                           .entry = entry,
-                          .is_owed = replication_.requests().is_owed(key),
+                          .has_hint = replication_.requests().has_hint(key),
                           .reports = {}};
   const SlotId place = node_.connections.replies().open_slot(session);
-  inquiries_.ask(
-      member::Word::Kind::question, key, nodes,
+  node_queries_.ask(
+      member::Notification::Kind::question, key, nodes,
       [this, place, known, protocol = session.protocol](const std::vector<std::string>& answers) {
         Explanation explanation = known;
         for (const std::string& answer : answers) {
-          const auto report = decode_fields<CopyReport>(answer);
+          const auto report = decode_fields<ReplicaReport>(answer);
           if (report) explanation.reports.push_back(*report);
         }
         ByteChain bytes;
@@ -43,19 +43,19 @@ void Explainer::explain(Session& session, std::string_view key) {
       });
 }
 
-CopyReport Explainer::report_on(std::string_view key) {
+ReplicaReport Explainer::report_on(std::string_view key) {
   const DbIndex db = node_.shared_data->database_of(key);
-  const member::CopyHere copy = replication_.copy(PartitionIndex{raw(db)});
+  const member::LocalReplica replica = replication_.replica(PartitionIndex{raw(db)});
   return {.node = node_.runtime.cluster()->number(),
-          .epoch = copy.entry.epoch,
-          .is_serving = copy.is_led,
-          .is_in_line = copy.is_in_line,
-          .place = copy.place,
+          .epoch = replica.entry.epoch,
+          .is_serving = replica.is_led,
+          .is_in_sync = replica.is_in_sync,
+          .position = replica.position,
           .version = raw(version_now(node_.exec, db, node_.storage.store().db(db).hashed(key)))};
 }
 
-void Explainer::on_question(const member::Word& word) {
-  inquiries_.answer(word, encode_fields(report_on(word.subject)));
+void Explainer::on_question(const member::Notification& notification) {
+  node_queries_.answer(notification, encode_fields(report_on(notification.subject)));
 }
 
 }  // namespace quoris::server

@@ -5,7 +5,7 @@
 
 #include "cluster/member/replication.h"
 #include "server/admin/cluster/explanation.h"
-#include "server/routing/inquiries.h"
+#include "server/routing/node_queries.h"
 
 namespace quoris::server {
 
@@ -14,21 +14,21 @@ struct Modules;
 
 class Explainer {
  public:
-  Explainer(Modules& node, member::Replication& replication, Inquiries& inquiries)
-      : node_(node), replication_(replication), inquiries_(inquiries) {}
+  Explainer(Modules& node, member::Replication& replication, NodeQueries& node_queries)
+      : node_(node), replication_(replication), node_queries_(node_queries) {}
 
   // Replies to the session once the copies are known.
   void explain(Session& session, std::string_view key);
 
   // Another node asks, or this one.
-  void on_question(const member::Word& word);
+  void on_question(const member::Notification& notification);
 
  private:
-  [[nodiscard]] CopyReport report_on(std::string_view key);
+  [[nodiscard]] ReplicaReport report_on(std::string_view key);
 
   Modules& node_;
   member::Replication& replication_;
-  Inquiries& inquiries_;
+  NodeQueries& node_queries_;
 };
 
 }  // namespace quoris::server

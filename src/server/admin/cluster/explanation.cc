@@ -12,8 +12,8 @@
 namespace quoris::server {
 namespace {
 
-const CopyReport* report_of(const Explanation& explanation, NodeNumber node) {
-  const auto found = std::ranges::find(explanation.reports, node, &CopyReport::node);
+const ReplicaReport* report_of(const Explanation& explanation, NodeNumber node) {
+  const auto found = std::ranges::find(explanation.reports, node, &ReplicaReport::node);
   return found == explanation.reports.end() ? nullptr : &*found;
 }
 
@@ -23,17 +23,18 @@ std::string_view part_of(const topology::Partition& entry, NodeNumber node) {
 }
 
 // Changes that the primary's copy has and this one lacks.
-std::optional<uint64_t> lag_behind(const CopyReport* primary, const CopyReport& copy) {
+std::optional<uint64_t> lag_behind(const ReplicaReport* primary, const ReplicaReport& replica) {
   if (primary == nullptr) return std::nullopt;
-  if (copy.place.count <= primary->place.count) return primary->place.count - copy.place.count;
+  if (replica.position.count <= primary->position.count)
+    return primary->position.count - replica.position.count;
   // It has taken more since the primary reported; or a deposed primary has counted on alone.
-  if (copy.place.synced != primary->place.synced) return std::nullopt;
+  if (replica.position.synced != primary->position.synced) return std::nullopt;
   return 0;
 }
 
 // Nothing: the node has not answered; or of the key, there is none.
-struct ShownCopy {
-  std::optional<uint64_t> in_line{};
+struct ReplicaRow {
+  std::optional<uint64_t> in_sync{};
   std::optional<uint64_t> epoch{};
   std::optional<uint64_t> position{};
   std::optional<uint64_t> lag{};
@@ -41,34 +42,36 @@ struct ShownCopy {
   std::optional<int64_t> age_ms{};
 };
 
-ShownCopy shown_copy(const Explanation& explanation, const CopyReport& copy, int64_t now_ms) {
+ReplicaRow replica_row(const Explanation& explanation, const ReplicaReport& replica,
+                       int64_t now_ms) {
   const topology::Partition& entry = explanation.entry;
-  ShownCopy shown{.in_line = copy.is_in_line && copy.epoch == entry.epoch ? 1 : 0,
-                  .epoch = raw(copy.place.synced),
-                  .position = copy.place.count,
-                  .lag = lag_behind(report_of(explanation, entry.primary.node), copy)};
-  if (copy.version == 0) return shown;
-  shown.version = copy.version;
-  shown.age_ms = std::max<int64_t>(now_ms - store::version_ms(store::Version{copy.version}), 0);
-  return shown;
+  ReplicaRow row{.in_sync = replica.is_in_sync && replica.epoch == entry.epoch ? 1 : 0,
+                 .epoch = raw(replica.position.synced),
+                 .position = replica.position.count,
+                 .lag = lag_behind(report_of(explanation, entry.primary.node), replica)};
+  if (replica.version == 0) return row;
+  row.version = replica.version;
+  row.age_ms = std::max<int64_t>(now_ms - store::version_ms(store::Version{replica.version}), 0);
+  return row;
 }
 
-void write_copy(resp::ReplyWriter& reply, const topology::ClusterMap& map,
-                const Explanation& explanation, NodeNumber node, int64_t now_ms) {
+void write_replica_row(resp::ReplyWriter& reply, const topology::ClusterMap& map,
+                       const Explanation& explanation, NodeNumber node, int64_t now_ms) {
   const topology::Member* const member = map.find(node);
-  const CopyReport* const copy = report_of(explanation, node);
-  const ShownCopy shown = copy == nullptr ? ShownCopy() : shown_copy(explanation, *copy, now_ms);
+  const ReplicaReport* const replica = report_of(explanation, node);
+  const ReplicaRow row =
+      replica == nullptr ? ReplicaRow() : replica_row(explanation, *replica, now_ms);
   Fields fields(reply);
   fields.number("number", raw(node));
   fields.text("name", member == nullptr ? std::string() : member->name);
   fields.text(Aliased{"role", "part"}, part_of(explanation.entry, node));
-  fields.number("answered", copy == nullptr ? 0 : 1);
-  fields.number(Aliased{"in-sync", "in-line"}, shown.in_line);
-  fields.number("epoch", shown.epoch);
-  fields.number("position", shown.position);
-  fields.number("lag", shown.lag);
-  fields.number("version", shown.version);
-  fields.number("age-ms", shown.age_ms);
+  fields.number("answered", replica == nullptr ? 0 : 1);
+  fields.number(Aliased{"in-sync", "in-line"}, row.in_sync);
+  fields.number("epoch", row.epoch);
+  fields.number("position", row.position);
+  fields.number("lag", row.lag);
+  fields.number("version", row.version);
+  fields.number("age-ms", row.age_ms);
 }
 
 }  // namespace
@@ -87,7 +90,7 @@ std::vector<NodeNumber> holders_of(const topology::Partition& entry) {
 void write_explanation(resp::ReplyWriter& reply, const topology::ClusterMap& map,
                        const Explanation& explanation, int64_t now_ms) {
   const NodeNumber primary = explanation.entry.primary.node;
-  const CopyReport* const leading = report_of(explanation, primary);
+  const ReplicaReport* const leading = report_of(explanation, primary);
   const std::vector<NodeNumber> nodes = holders_of(explanation.entry);
   Fields fields(reply);
   fields.number("slot", raw(explanation.slot));
@@ -95,11 +98,11 @@ void write_explanation(resp::ReplyWriter& reply, const topology::ClusterMap& map
   fields.number("epoch", raw(explanation.entry.epoch));
   fields.text("primary", name_and_address(map, primary));
   fields.number("serving", leading != nullptr && leading->is_serving ? 1 : 0);
-  fields.number(Aliased{"hint-pending", "owed"}, explanation.is_owed ? 1 : 0);
+  fields.number(Aliased{"hint-pending", "owed"}, explanation.has_hint ? 1 : 0);
   fields.aliased(Aliased{"replicas", "copies"}, [&](std::string_view name) {
     fields.begin(name);
     reply.array(nodes.size());
-    for (const NodeNumber node : nodes) write_copy(reply, map, explanation, node, now_ms);
+    for (const NodeNumber node : nodes) write_replica_row(reply, map, explanation, node, now_ms);
   });
 }
 

@@ -9,23 +9,24 @@
 #include <vector>
 
 #include "base/fields.h"
-#include "cluster/member/contract/figures.h"
+#include "cluster/member/contract/stats.h"
 #include "cluster/topology/cluster_map.h"
 #include "resp/reply_writer.h"
 
 namespace quoris::server {
 
 // What a node says of its copy of a key. Sent between nodes.
-struct CopyReport {
+struct ReplicaReport {
   NodeNumber node{0};
   Epoch epoch{0};           // of the partition, as far as the node knows
   bool is_serving = false;  // the node runs commands on the key
-  bool is_in_line = false;  // in that epoch
-  member::Place place;
+  bool is_in_sync = false;  // in that epoch
+  member::Position position;
   uint64_t version = 0;  // store::Version of the key; 0: there is none
 
-  static constexpr FieldList<&CopyReport::node, &CopyReport::epoch, &CopyReport::is_serving,
-                             &CopyReport::is_in_line, &CopyReport::place, &CopyReport::version>
+  static constexpr FieldList<&ReplicaReport::node, &ReplicaReport::epoch,
+                             &ReplicaReport::is_serving, &ReplicaReport::is_in_sync,
+                             &ReplicaReport::position, &ReplicaReport::version>
       kFields{};
 };
 
@@ -33,8 +34,8 @@ struct Explanation {
   Slot slot{0};
   PartitionIndex partition{0};
   topology::Partition entry;  // of the map of the node that was asked
-  bool is_owed = false;       // that node has a write of the key for the primary
-  std::vector<CopyReport> reports;
+  bool has_hint = false;      // that node has a write of the key for the primary
+  std::vector<ReplicaReport> reports;
 };
 
 // All nodes that have a copy or are about to get one, the primary first.

@@ -51,8 +51,8 @@ size_t failures_tolerated(const member::ClusterView& view,
   std::vector<NodeNumber> up;
   for (size_t i = 0; i < map.members.size(); ++i) {
     voters += is_voter(details[i]) ? 1 : 0;
-    const member::ShownState state = view.shown[i].state;
-    if (state != member::ShownState::alive && state != member::ShownState::leaving) continue;
+    const member::DisplayState state = view.statuses[i].state;
+    if (state != member::DisplayState::alive && state != member::DisplayState::leaving) continue;
     up.push_back(map.members[i].number);
     voters_up += is_voter(details[i]) ? 1 : 0;
     // Only primaries know which of the replicas that are up are also in sync.
@@ -98,8 +98,9 @@ std::vector<std::string_view> effects_of_failures(
   std::vector<size_t> up;
   std::vector<size_t> gone;
   const auto add = [&](size_t member) {
-    const member::ShownState state = view.shown[member].state;
-    const bool is_gone = state == member::ShownState::down || state == member::ShownState::suspect;
+    const member::DisplayState state = view.statuses[member].state;
+    const bool is_gone =
+        state == member::DisplayState::down || state == member::DisplayState::suspect;
     (is_gone ? gone : up).push_back(member);
   };
   // Of those that were added.

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/member/shown.h"
+#include "cluster/member/status.h"
 #include "cluster/topology/cluster_map.h"
 
 namespace quoris::server {

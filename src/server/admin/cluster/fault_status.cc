@@ -10,7 +10,7 @@ void number(resp::ReplyWriter& reply, std::string_view name, uint64_t value) {
   reply.integer(static_cast<int64_t>(value));
 }
 
-void write_link(resp::ReplyWriter& reply, const member::ShownTraffic& traffic) {
+void write_link(resp::ReplyWriter& reply, const member::TrafficStats& traffic) {
   const auto& counters = traffic.counters;
   const auto& out = counters.out;
   const auto& in = counters.in;
@@ -39,7 +39,7 @@ void write_link(resp::ReplyWriter& reply, const member::ShownTraffic& traffic) {
 
 }  // namespace
 
-void write_fault_status(resp::ReplyWriter& reply, const member::ShownFaults& faults) {
+void write_fault_status(resp::ReplyWriter& reply, const member::FaultStatus& faults) {
   reply.map(4);
   number(reply, "enabled", faults.is_enabled ? 1 : 0);
   number(reply, "failed", faults.is_failed ? 1 : 0);
@@ -48,7 +48,7 @@ void write_fault_status(resp::ReplyWriter& reply, const member::ShownFaults& fau
   for (const std::string& rule : faults.rules) reply.bulk(rule);
   reply.bulk("links");
   reply.array(faults.links.size());
-  for (const member::ShownTraffic& traffic : faults.links) write_link(reply, traffic);
+  for (const member::TrafficStats& traffic : faults.links) write_link(reply, traffic);
 }
 
 }  // namespace quoris::server

@@ -5,11 +5,11 @@
 // each peer there is one entry per kind of link. Pure.
 #pragma once
 
-#include "cluster/member/shown.h"
+#include "cluster/member/status.h"
 #include "resp/reply_writer.h"
 
 namespace quoris::server {
 
-void write_fault_status(resp::ReplyWriter& reply, const member::ShownFaults& faults);
+void write_fault_status(resp::ReplyWriter& reply, const member::FaultStatus& faults);
 
 }  // namespace quoris::server

@@ -126,10 +126,10 @@ HotKeysFound put_together(const topology::ClusterMap& map, const std::vector<std
 }
 
 void ask_all_nodes(Modules& node, Session& session, const HotKeysRequest& request) {
-  const std::vector<NodeNumber> nodes = node.shared_data->inquiries().answering_nodes();
+  const std::vector<NodeNumber> nodes = node.shared_data->node_queries().answering_nodes();
   const SlotId slot = node.connections.replies().open_slot(session);
-  node.shared_data->inquiries().ask(
-      member::Word::Kind::hot_keys, std::to_string(request.count), nodes,
+  node.shared_data->node_queries().ask(
+      member::Notification::Kind::hot_keys, std::to_string(request.count), nodes,
       [&node, slot, request, protocol = session.protocol](const std::vector<std::string>& answers) {
         ByteChain bytes;
         resp::ReplyWriter reply(bytes, protocol);
@@ -150,12 +150,12 @@ void handle_hotkeys(NodeContext& context) {
               {.keys = own_hot_keys(node, request->count), .silent = {}});
 }
 
-void answer_hot_keys(Modules& node, const member::Word& question) {
+void answer_hot_keys(Modules& node, const member::Notification& question) {
   const uint64_t count =
       std::min<uint64_t>(parse_uint64(question.subject).value_or(0), kHotKeysMax);
   const HotKeysAnswer answer{.node = node.runtime.cluster()->number(),
                              .keys = own_hot_keys(node, count)};
-  node.shared_data->inquiries().answer(question, encode_fields(answer));
+  node.shared_data->node_queries().answer(question, encode_fields(answer));
 }
 
 }  // namespace quoris::server

@@ -194,7 +194,7 @@ void handle_cluster_plan(NodeContext& context) {
   const member::Member* cluster = as_member(context);
   if (cluster == nullptr) return;
   const ClusterView view = cluster->view();
-  ShownPlan shown = present_plan(context.node(), view);
+  PlanStatus shown = present_plan(context.node(), view);
   if (context.count() == 2) return write_plan(context.reply(), view.map(), shown);
   const auto supposed = Supposition(view.map(), context.arguments().subspan(2)).read();
   if (!supposed) return context.reply().error(supposed.error());

@@ -29,7 +29,7 @@ std::string percent(uint32_t part, size_t whole) {
   return fmt::format("{:.1f}%", 100.0 * part / static_cast<double>(whole));
 }
 
-topology::MovingCopies copies_of(const topology::MoveFigures& moves, size_t member) {
+topology::MovingCopies moving_replicas_of(const topology::MoveFigures& moves, size_t member) {
   return member < moves.members.size() ? moves.members[member] : topology::MovingCopies();
 }
 
@@ -42,12 +42,12 @@ void write_nodes(resp::ReplyWriter& reply, const ClusterMap& map,
 // "120/384 9s": copies of the member that have moved, of how many, and the time for all that is
 // left in the cluster.
 std::string describe_moves(const topology::MoveFigures& moves, size_t member) {
-  const topology::MovingCopies copies = copies_of(moves, member);
-  const size_t all = copies.done + copies.left;
+  const topology::MovingCopies replicas = moving_replicas_of(moves, member);
+  const size_t all = replicas.done + replicas.left;
   if (all == 0) return moves.is_paused ? "paused" : "-";
   const std::string left =
-      moves.is_paused ? "paused" : fmt::format("{}s", copies.left == 0 ? 0 : moves.seconds_left);
-  return fmt::format("{}/{} {}", copies.done, all, left);
+      moves.is_paused ? "paused" : fmt::format("{}s", replicas.left == 0 ? 0 : moves.seconds_left);
+  return fmt::format("{}/{} {}", replicas.done, all, left);
 }
 
 // "512 -> 384 copies" of each node whose number of copies changes.
@@ -81,7 +81,7 @@ std::vector<std::string> node_table(const ClusterView& view, const topology::Mov
   for (size_t i = 0; i < members.size(); ++i) {
     rows.push_back({members[i].name, client_address(members[i]),
                     std::string(role_of(view, members[i])),
-                    std::string(name_of(view.shown[i].state))});
+                    std::string(name_of(view.statuses[i].state))});
     if (has_moves) rows.back().push_back(describe_moves(moves, i));
     if (has_effects) rows.back().emplace_back(effects[i]);
   }
@@ -106,7 +106,7 @@ void write_nodes_full(resp::ReplyWriter& reply, const ClusterView& view,
     fields.text("rack", rack_of(view.map(), member));
     fields.number("weight", weight_of(view.map(), member));
     fields.text("role", role_of(view, member));
-    fields.text("state", name_of(view.shown[i].state));
+    fields.text("state", name_of(view.statuses[i].state));
     fields.number("departs", member.departs ? 1 : 0);
     fields.number("partitions-primary", holdings[i].primary);
     fields.number("partitions-replica", holdings[i].replica);
@@ -122,8 +122,8 @@ void write_nodes_full(resp::ReplyWriter& reply, const ClusterView& view,
     fields.text(Aliased{"version", "program"}, member.program);
     fields.text("raft", details[i].raft);
     fields.number("failures-tolerated", tolerated);
-    fields.number(Aliased{"replicas-moved", "copies-moved"}, copies_of(moves, i).done);
-    fields.number(Aliased{"replicas-to-move", "copies-to-move"}, copies_of(moves, i).left);
+    fields.number(Aliased{"replicas-moved", "copies-moved"}, moving_replicas_of(moves, i).done);
+    fields.number(Aliased{"replicas-to-move", "copies-to-move"}, moving_replicas_of(moves, i).left);
   }
 }
 
@@ -132,21 +132,22 @@ std::vector<std::string> ring_table(const ClusterView& view,
   const ClusterMap& map = view.map();
   std::vector<std::vector<std::string>> rows{
       {"NODE ID", "ADDRESS", "PRIMARY", "COPIES", "COMING", "SHARE", "KEYS"}};
-  size_t copies = 0;
-  for (const topology::Partition& partition : map.partitions) copies += partition.replicas.size();
+  size_t replicas = 0;
+  for (const topology::Partition& partition : map.partitions) replicas += partition.replicas.size();
   const std::vector<Holding> holdings = topology::holdings(map);
   for (size_t i = 0; i < map.members.size(); ++i) {
     const Member& member = map.members[i];
     const Holding& holding = holdings[i];
     rows.push_back({member.name, client_address(member), fmt::format("{}", holding.primary),
                     fmt::format("{}", holding.replica), fmt::format("{}", holding.coming),
-                    percent(holding.replica, copies), keys[i] ? fmt::format("{}", *keys[i]) : "-"});
+                    percent(holding.replica, replicas),
+                    keys[i] ? fmt::format("{}", *keys[i]) : "-"});
   }
   constexpr size_t kTexts = 2;  // NODE ID, ADDRESS
   return align_columns(rows, kTexts);
 }
 
-PlanState plan_state(const ClusterMap& map, const ShownPlan& shown) {
+PlanState plan_state(const ClusterMap& map, const PlanStatus& shown) {
   const topology::Plan& plan = shown.plan;
   const std::vector<member::MemberDetails>& details = shown.details;
   const std::vector<Holding> holdings = topology::holdings(map);
@@ -172,7 +173,7 @@ PlanState plan_state(const ClusterMap& map, const ShownPlan& shown) {
   return state;
 }
 
-void write_plan(resp::ReplyWriter& reply, const ClusterMap& map, const ShownPlan& shown) {
+void write_plan(resp::ReplyWriter& reply, const ClusterMap& map, const PlanStatus& shown) {
   const topology::Plan& plan = shown.plan;
   const PlanState state = plan_state(map, shown);
   Fields fields(reply);

@@ -43,7 +43,7 @@ void write_nodes_full(resp::ReplyWriter& reply, const ClusterView& view,
 [[nodiscard]] std::vector<std::string> ring_table(const ClusterView& view,
                                                   const std::vector<std::optional<uint64_t>>& keys);
 
-struct ShownPlan {
+struct PlanStatus {
   topology::Plan plan{};                         // all of it
   topology::MoveFigures moves{};                 // by that
   std::vector<member::MemberDetails> details{};  // of the map's members, in their order
@@ -58,11 +58,11 @@ struct PlanState {
   bool is_settled = false;           // nothing moves or is missing
 };
 
-[[nodiscard]] PlanState plan_state(const topology::ClusterMap& map, const ShownPlan& shown);
+[[nodiscard]] PlanState plan_state(const topology::ClusterMap& map, const PlanStatus& shown);
 
 // What moves, what has yet to, how long it takes, and whether everything has its copies.
 // REQUIRES: the map is founded.
-void write_plan(resp::ReplyWriter& reply, const topology::ClusterMap& map, const ShownPlan& shown);
+void write_plan(resp::ReplyWriter& reply, const topology::ClusterMap& map, const PlanStatus& shown);
 
 // Where a key lives. REQUIRES: the map is founded.
 void write_ring_key(resp::ReplyWriter& reply, const topology::ClusterMap& map,

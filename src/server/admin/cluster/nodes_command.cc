@@ -76,8 +76,8 @@ void handle_explain(NodeContext& context) {
   explanation.reports.push_back(
       {.node = view.self,
        .is_serving = true,
-       .is_in_line = true,
-       .place = {},
+       .is_in_sync = true,
+       .position = {},
        .version = raw(version_now(node.exec, db, node.storage.store().db(db).hashed(key)))});
   write_explanation(context.reply(), view.map(), explanation, node.runtime.now_ms());
 }

@@ -18,7 +18,7 @@
 namespace quoris::server {
 namespace {
 
-constexpr std::string_view kNoCopies = "ERR this node keeps no data for a cluster";
+constexpr std::string_view kNotReplicated = "ERR this node keeps no data for a cluster";
 constexpr std::string_view kNoSuchPartition = "ERR there is no such partition";
 
 std::string led_elsewhere(const topology::ClusterMap& map, PartitionIndex partition) {
@@ -30,14 +30,14 @@ std::string led_elsewhere(const topology::ClusterMap& map, PartitionIndex partit
 member::Replication* replication_of(NodeContext& context) {
   SharedData* const shared = context.node().shared_data;
   if (shared != nullptr && shared->has_begun()) return &shared->replication();
-  context.reply().error(kNoCopies);
+  context.reply().error(kNotReplicated);
   return nullptr;
 }
 
 void pause(NodeContext& context, bool is_paused) {
   member::Replication* const replication = replication_of(context);
   if (replication == nullptr) return;
-  replication->pause_comparing(is_paused);
+  replication->pause_anti_entropy(is_paused);
   context.reply().ok();
 }
 
@@ -60,11 +60,11 @@ void handle_repair_now(NodeContext& context) {
       return context.reply().error(led_elsewhere(cluster.map(), partition));
     }
   }
-  size_t copies = 0;
+  size_t replicas = 0;
   for (uint64_t i = first; i <= last; ++i) {
-    copies += replication->compare_copies(PartitionIndex{static_cast<uint16_t>(i)});
+    replicas += replication->start_anti_entropy(PartitionIndex{static_cast<uint16_t>(i)});
   }
-  context.reply().integer(static_cast<int64_t>(copies));
+  context.reply().integer(static_cast<int64_t>(replicas));
 }
 
 void handle_repair_pause(NodeContext& context) { pause(context, true); }
@@ -74,18 +74,18 @@ void handle_repair_resume(NodeContext& context) { pause(context, false); }
 void handle_repair_status(NodeContext& context) {
   const member::Replication* const replication = replication_of(context);
   if (replication == nullptr) return;
-  const member::ShownCopies copies = replication->shown();
+  const member::ReplicationStatus replicas = replication->status();
   const int64_t interval = context.node().runtime.values().repair_interval_s;
   resp::ReplyWriter& reply = context.reply();
   reply.map(4);
   reply.bulk("state");
-  reply.bulk(copies.is_comparing_paused ? "paused" : interval == 0 ? "off" : "running");
+  reply.bulk(replicas.is_anti_entropy_paused ? "paused" : interval == 0 ? "off" : "running");
   reply.bulk("interval");
   reply.integer(interval);
   reply.bulk("compared");
-  reply.integer(static_cast<int64_t>(copies.total.copies_compared));
+  reply.integer(static_cast<int64_t>(replicas.total.replicas_compared));
   reply.bulk("differed");
-  reply.integer(static_cast<int64_t>(copies.total.copies_differed));
+  reply.integer(static_cast<int64_t>(replicas.total.replicas_differed));
 }
 
 void handle_repair_help(NodeContext& context) {

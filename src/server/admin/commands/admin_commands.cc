@@ -65,12 +65,12 @@ std::optional<int64_t> time_to_wait(NodeContext& context, std::string_view word)
 }
 
 // A single node has no replicas: a client that wants some waits until its time is up.
-void wait_on_single_node(NodeContext& context, const CopyWait& request) {
+void wait_on_single_node(NodeContext& context, const ReplicaWait& request) {
   Modules& node = context.node();
 
   struct Waiter {
     SessionId session;
-    CopyCount known;
+    AckCount known;
   };
 
   // Lives as long as the client waits for this command.
@@ -101,15 +101,15 @@ void wait_on_single_node(NodeContext& context, const CopyWait& request) {
 }
 
 // WAIT and WAITAOF. A command that does not wait reports only what this node knows for certain.
-void wait_for_copies(NodeContext& context, const CopyWait& request) {
+void wait_for_copies(NodeContext& context, const ReplicaWait& request) {
   SharedData* const shared = context.node().shared_data;
   const bool is_single = context.node().runtime.cluster() == nullptr;
-  const CopyCount known{.primaries =
-                            is_single && context.node().storage.durability().is_synced() ? 1 : 0};
+  const AckCount known{.primaries =
+                           is_single && context.node().storage.durability().is_synced() ? 1 : 0};
   if (request.is_met_by(known) || !context.may_block()) {
     return request.write_reply(context.reply(), known);
   }
-  if (shared != nullptr) return shared->router().copy_counts().wait(context.session(), request);
+  if (shared != nullptr) return shared->router().replica_waits().wait(context.session(), request);
   wait_on_single_node(context, request);
 }
 

@@ -24,7 +24,7 @@ void MoveWatch::look() {
   const topology::ClusterMap& map = cluster_.map();
   if (map.version == seen_) return;
   seen_ = map.version;
-  progress_.on_map(map, node_.runtime.env().clock.monotonic_ns() / kNsPerUs, keys_of_copy());
+  progress_.on_map(map, node_.runtime.env().clock.monotonic_ns() / kNsPerUs, keys_per_replica());
 }
 
 const topology::Plan& MoveWatch::plan() {
@@ -37,25 +37,25 @@ const topology::Plan& MoveWatch::plan() {
 topology::MoveFigures MoveWatch::figures() {
   const topology::ClusterMap& map = cluster_.map();
   const bool is_needed = planned_ == map.version || may_be_moving(map);
-  return progress_.figures(map, is_needed ? plan() : topology::Plan(), keys_of_copy());
+  return progress_.figures(map, is_needed ? plan() : topology::Plan(), keys_per_replica());
 }
 
 topology::MoveFigures MoveWatch::forecast(const topology::ClusterMap& map,
                                           const topology::Plan& plan) const {
-  return progress_.forecast(map, plan, keys_of_copy());
+  return progress_.forecast(map, plan, keys_per_replica());
 }
 
-uint64_t MoveWatch::keys_of_copy() const {
+uint64_t MoveWatch::keys_per_replica() const {
   uint64_t keys = 0;
-  uint64_t copies = 0;
+  uint64_t replicas = 0;
   for (const topology::Member& member : cluster_.map().members) {
     const bool is_here = member.number == cluster_.number();
     keys += is_here ? held_keys(node_) : cluster_.details(member.number).keys.value_or(0);
   }
   for (const topology::Partition& partition : cluster_.map().partitions) {
-    copies += partition.replicas.size();
+    replicas += partition.replicas.size();
   }
-  return copies == 0 ? 0 : keys / copies;
+  return replicas == 0 ? 0 : keys / replicas;
 }
 
 }  // namespace quoris::server

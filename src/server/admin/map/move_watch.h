@@ -31,7 +31,7 @@ class MoveWatch {
                                                const topology::Plan& plan) const;
 
  private:
-  [[nodiscard]] uint64_t keys_of_copy() const;
+  [[nodiscard]] uint64_t keys_per_replica() const;
 
   Modules& node_;
   const member::Member& cluster_;

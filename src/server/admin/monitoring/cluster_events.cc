@@ -15,19 +15,19 @@ uint32_t hash_of_replicas(const std::vector<NodeNumber>& replicas) {
   return hash;
 }
 
-std::optional<EventKind> event_of_state(member::ShownState state) {
+std::optional<EventKind> event_of_state(member::DisplayState state) {
   switch (state) {
-    case member::ShownState::alive:
+    case member::DisplayState::alive:
       return EventKind::node_up;
-    case member::ShownState::suspect:
+    case member::DisplayState::suspect:
       return EventKind::node_suspect;
-    case member::ShownState::down:
+    case member::DisplayState::down:
       return EventKind::node_down;
-    case member::ShownState::stale:
+    case member::DisplayState::stale:
       return EventKind::node_stale;
-    case member::ShownState::leaving:
+    case member::DisplayState::leaving:
       return EventKind::node_leaving;
-    case member::ShownState::joining:
+    case member::DisplayState::joining:
       break;
   }
   return std::nullopt;
@@ -41,7 +41,7 @@ void ClusterEvents::observe(const member::ClusterView& view, int64_t now_ms, Eve
   for (size_t i = 0; i < map.members.size(); ++i) {
     const topology::Member& member = map.members[i];
     members[member.number] = {
-        .name = member.name, .state = view.shown[i].state, .boot = member.boot};
+        .name = member.name, .state = view.statuses[i].state, .boot = member.boot};
   }
   const topology::Member* const leader = map.find(view.leader);
   const bool is_new_map = !has_baseline() || map.version != map_version_;
@@ -85,8 +85,8 @@ void ClusterEvents::compare_members(const SeenMembers& members, int64_t now_ms,
 void ClusterEvents::compare_primaries(const topology::ClusterMap& map, const SeenMembers& members,
                                       int64_t now_ms, EventLog& log) const {
   const auto is_in_service = [](const SeenMember& member, BootNumber boot) {
-    return member.boot == boot && (member.state == member::ShownState::alive ||
-                                   member.state == member::ShownState::leaving);
+    return member.boot == boot && (member.state == member::DisplayState::alive ||
+                                   member.state == member::DisplayState::leaving);
   };
   std::map<std::pair<NodeNumber, EventKind>, uint64_t> counts;
   for (size_t i = 0; i < std::min(partitions_.size(), map.partitions.size()); ++i) {

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/member/shown.h"
+#include "cluster/member/status.h"
 #include "server/stats/event_log.h"
 
 namespace quoris::server {
@@ -32,7 +32,7 @@ class ClusterEvents {
  private:
   struct SeenMember {
     std::string name;
-    member::ShownState state = member::ShownState::alive;
+    member::DisplayState state = member::DisplayState::alive;
     BootNumber boot{0};
   };
 

@@ -13,10 +13,12 @@ namespace quoris::server {
 namespace {
 
 void write_states(const Scrape& scrape, MetricWriter& out) {
-  using member::ShownState;
-  for (const ShownState state : {ShownState::joining, ShownState::alive, ShownState::suspect,
-                                 ShownState::down, ShownState::stale, ShownState::leaving}) {
-    const auto count = std::ranges::count(scrape.view.shown, state, &member::ShownMember::state);
+  using member::DisplayState;
+  for (const DisplayState state :
+       {DisplayState::joining, DisplayState::alive, DisplayState::suspect, DisplayState::down,
+        DisplayState::stale, DisplayState::leaving}) {
+    const auto count =
+        std::ranges::count(scrape.view.statuses, state, &member::MemberStatus::state);
     out.add({{"state", to_lower(member::name_of(state))}}, as_number(count));
   }
 }
@@ -67,38 +69,38 @@ void write_request_times(const Scrape& scrape, MetricWriter& out) {
 
 // --- copies at other nodes ----------------------------------------------------------------------
 
-using Followers = member::Followers;
+using Followers = member::PeerProgress;
 
 template <class Read>
-void write_by_follower(const Scrape& scrape, MetricWriter& out, const Read& read) {
-  for (const Followers& followers : scrape.followers) {
-    out.add({{"node", scrape.name_of(followers.node)}}, read(followers));
+void write_by_peer(const Scrape& scrape, MetricWriter& out, const Read& read) {
+  for (const Followers& peer_progress : scrape.peer_progress) {
+    out.add({{"node", scrape.name_of(peer_progress.node)}}, read(peer_progress));
   }
 }
 
 void write_followers(const Scrape& scrape, MetricWriter& out) {
-  write_by_follower(scrape, out, [](const Followers& one) { return as_number(one.copies); });
+  write_by_peer(scrape, out, [](const Followers& one) { return as_number(one.replicas); });
 }
 
 void write_followers_in_line(const Scrape& scrape, MetricWriter& out) {
-  write_by_follower(scrape, out, [](const Followers& one) { return as_number(one.in_line); });
+  write_by_peer(scrape, out, [](const Followers& one) { return as_number(one.in_sync); });
 }
 
 void write_lag_changes(const Scrape& scrape, MetricWriter& out) {
-  write_by_follower(scrape, out, [](const Followers& one) { return as_number(one.lag); });
+  write_by_peer(scrape, out, [](const Followers& one) { return as_number(one.lag); });
 }
 
 void write_lag_bytes(const Scrape& scrape, MetricWriter& out) {
-  write_by_follower(scrape, out, [](const Followers& one) { return as_number(one.lag_bytes); });
+  write_by_peer(scrape, out, [](const Followers& one) { return as_number(one.lag_bytes); });
 }
 
 void write_lag_seconds(const Scrape& scrape, MetricWriter& out) {
-  write_by_follower(scrape, out, [](const Followers& one) { return as_seconds(one.lag_us); });
+  write_by_peer(scrape, out, [](const Followers& one) { return as_seconds(one.lag_us); });
 }
 
 // --- links --------------------------------------------------------------------------------------
 
-using Traffic = member::ShownTraffic;
+using Traffic = member::TrafficStats;
 
 // Of members only: whoever else calls has no name to be known by.
 template <class Read>
@@ -226,17 +228,17 @@ constexpr auto kClusterMetrics = std::to_array<Metric>({
     {.name = "quoris_partitions_led",
      .help = "Partitions that the node is primary of.",
      .of_cluster = true,
-     .value = [](const Scrape& scrape) { return as_number(scrape.copies.led); }},
+     .value = [](const Scrape& scrape) { return as_number(scrape.replicas.led); }},
     {.name = "quoris_replicas",
      .alias = "quoris_copies",
      .help = "Partition replicas on this node, including those that it is primary of.",
      .of_cluster = true,
-     .value = [](const Scrape& scrape) { return as_number(scrape.copies.held); }},
+     .value = [](const Scrape& scrape) { return as_number(scrape.replicas.held); }},
     {.name = "quoris_replicas_in_sync",
      .alias = "quoris_copies_in_line",
      .help = "Replicas on this node that are in sync.",
      .of_cluster = true,
-     .value = [](const Scrape& scrape) { return as_number(scrape.copies.in_line); }},
+     .value = [](const Scrape& scrape) { return as_number(scrape.replicas.in_sync); }},
     {.name = "quoris_peer_replicas",
      .alias = "quoris_replica_copies",
      .help = "Replicas that another node has of this node's partitions.",
@@ -264,13 +266,13 @@ constexpr auto kClusterMetrics = std::to_array<Metric>({
      .kind = MetricKind::counter,
      .help = "Replicas on this node that anti-entropy compared with their primaries.",
      .of_cluster = true,
-     .value = [](const Scrape& scrape) { return as_number(scrape.data.total.copies_compared); }},
+     .value = [](const Scrape& scrape) { return as_number(scrape.data.total.replicas_compared); }},
     {.name = "quoris_replicas_differed_total",
      .alias = "quoris_copies_differed_total",
      .kind = MetricKind::counter,
      .help = "Replicas on this node that differed from their primaries.",
      .of_cluster = true,
-     .value = [](const Scrape& scrape) { return as_number(scrape.data.total.copies_differed); }},
+     .value = [](const Scrape& scrape) { return as_number(scrape.data.total.replicas_differed); }},
     {.name = "quoris_repairs_total",
      .kind = MetricKind::counter,
      .help = "Replicas on this node that were repaired.",
@@ -285,7 +287,7 @@ constexpr auto kClusterMetrics = std::to_array<Metric>({
      .alias = "quoris_owed_writes",
      .help = "Hints: writes that wait on this node for their primaries.",
      .of_cluster = true,
-     .value = [](const Scrape& scrape) { return as_number(scrape.data.owed_writes); }},
+     .value = [](const Scrape& scrape) { return as_number(scrape.data.pending_hints); }},
     {.name = "quoris_conflicts_total",
      .kind = MetricKind::counter,
      .help = "Writes that lost against newer ones (CONFLICTS).",

@@ -324,14 +324,14 @@ void write_replication(Modules& node, InfoWriter& out) {
   out.add("repl_backlog_size", node.runtime.values().repl_backlog_size);
   out.add_zeros({"repl_backlog_first_byte_offset", "repl_backlog_histlen"});
   if (replica.is_active()) replica.write_more_info(out);
-  write_copies(node, out);
+  write_replica_info(node, out);
   SharedData* const shared = node.shared_data;
   if (shared == nullptr || !shared->has_begun()) return;
-  const member::ShownCopies copies = shared->replication().shown();
-  out.add(Aliased{"may_store_hints", "may_owe_writes"}, copies.may_owe ? 1 : 0);
-  out.add(Aliased{"hints_pending", "owed_writes"}, copies.owed_writes);
-  out.add(Aliased{"write_conflicts", "owed_writes_lost"}, copies.lost_writes);
-  out.add(Aliased{"tombstones", "remembered_removals"}, copies.removals);
+  const member::ReplicationStatus replicas = shared->replication().status();
+  out.add(Aliased{"may_store_hints", "may_owe_writes"}, replicas.may_store_hints ? 1 : 0);
+  out.add(Aliased{"hints_pending", "owed_writes"}, replicas.pending_hints);
+  out.add(Aliased{"write_conflicts", "owed_writes_lost"}, replicas.lost_writes);
+  out.add(Aliased{"tombstones", "remembered_removals"}, replicas.tombstones);
 }
 
 void write_cpu(Modules& node, InfoWriter& out) {

@@ -54,9 +54,9 @@ MemoryFigures memory_figures(Modules& node) {
   figures.uncounted = node.storage.uncounted_memory();
 
   if (SharedData* const shared = node.shared_data; shared != nullptr && shared->has_begun()) {
-    const member::ShownCopies copies = shared->replication().shown();
-    figures.replication = copies.memory;
-    figures.backlog = copies.backlog_bytes;
+    const member::ReplicationStatus replicas = shared->replication().status();
+    figures.replication = replicas.memory;
+    figures.backlog = replicas.backlog_bytes;
   }
 
   // In a cluster the clients' buffers are part of what is not counted.

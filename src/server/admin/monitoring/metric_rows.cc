@@ -49,9 +49,9 @@ void write_source_link(const Scrape& scrape, MetricWriter& out) {
 }
 
 double connected_replica_nodes(const Scrape& scrape) {
-  return as_number(std::ranges::count_if(scrape.followers, [](const member::Followers& node) {
-    return node.is_linked && node.copies > 0;
-  }));
+  return as_number(std::ranges::count_if(
+      scrape.peer_progress,
+      [](const member::PeerProgress& node) { return node.is_linked && node.replicas > 0; }));
 }
 
 void write_certificate_expiries(const Scrape& scrape, MetricWriter& out) {

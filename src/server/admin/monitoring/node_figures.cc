@@ -32,34 +32,34 @@ Histogram client_latency(Modules& node) {
   return all;
 }
 
-ShownPlan present_plan(Modules& node, const ClusterView& view) {
+PlanStatus present_plan(Modules& node, const ClusterView& view) {
   MoveWatch& watch = node.map_watch->moves;
-  ShownPlan shown{.plan = watch.plan(),
-                  .moves = watch.figures(),
-                  .details = details_of_members(node, view),
-                  .is_in_touch = node.runtime.cluster()->has_lease()};
-  for (size_t i = 0; i < view.shown.size(); ++i) {
-    if (view.shown[i].state != member::ShownState::suspect) continue;
+  PlanStatus shown{.plan = watch.plan(),
+                   .moves = watch.figures(),
+                   .details = details_of_members(node, view),
+                   .is_in_touch = node.runtime.cluster()->has_lease()};
+  for (size_t i = 0; i < view.statuses.size(); ++i) {
+    if (view.statuses[i].state != member::DisplayState::suspect) continue;
     shown.suspects.push_back(view.map().members[i].number);
   }
   shown.failures_tolerated = failures_tolerated(view, shown.details);
   return shown;
 }
 
-CopiesHere copies_here(Modules& node) {
+LocalReplicaCounts local_replica_counts(Modules& node) {
   SharedData& shared = *node.shared_data;
   const NodeNumber self = node.runtime.cluster()->number();
-  CopiesHere copies;
+  LocalReplicaCounts replicas;
   for (uint16_t i = 0; i < shared.partitions(); ++i) {
-    copies.led += shared.is_led_here(DbIndex{i}) ? 1 : 0;
-    const member::CopyHere copy = shared.replication().copy(PartitionIndex{i});
-    const bool is_held = topology::contains(copy.entry.replicas, self) ||
-                         topology::contains(copy.entry.future, self);
+    replicas.led += shared.is_led_here(DbIndex{i}) ? 1 : 0;
+    const member::LocalReplica replica = shared.replication().replica(PartitionIndex{i});
+    const bool is_held = topology::contains(replica.entry.replicas, self) ||
+                         topology::contains(replica.entry.future, self);
     if (!is_held) continue;
-    ++copies.held;
-    copies.in_line += copy.is_in_line ? 1 : 0;
+    ++replicas.held;
+    replicas.in_sync += replica.is_in_sync ? 1 : 0;
   }
-  return copies;
+  return replicas;
 }
 
 }  // namespace quoris::server

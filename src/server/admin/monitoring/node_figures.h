@@ -23,16 +23,16 @@ struct Modules;
 [[nodiscard]] Histogram client_latency(Modules& node);
 
 // All that is to be done by the map as it is. REQUIRES: the node is a member, `view` is its own.
-[[nodiscard]] ShownPlan present_plan(Modules& node, const ClusterView& view);
+[[nodiscard]] PlanStatus present_plan(Modules& node, const ClusterView& view);
 
 // Copies that this node has, or is given.
-struct CopiesHere {
+struct LocalReplicaCounts {
   size_t led = 0;  // those that it is primary of
   size_t held = 0;
-  size_t in_line = 0;
+  size_t in_sync = 0;
 };
 
 // REQUIRES: the node shares data.
-[[nodiscard]] CopiesHere copies_here(Modules& node);
+[[nodiscard]] LocalReplicaCounts local_replica_counts(Modules& node);
 
 }  // namespace quoris::server

@@ -32,13 +32,13 @@ float remote_ops_per_s(const member::Member& cluster) {
   if (!cluster.is_member()) return kUnknownSample;
   const member::ClusterView view = cluster.view();
   uint64_t sum = 0;
-  for (size_t i = 0; i < view.shown.size(); ++i) {
+  for (size_t i = 0; i < view.statuses.size(); ++i) {
     const NodeNumber number = view.map().members[i].number;
-    const member::ShownState state = view.shown[i].state;
+    const member::DisplayState state = view.statuses[i].state;
     const bool is_silent =
-        state == member::ShownState::down || state == member::ShownState::suspect;
+        state == member::DisplayState::down || state == member::DisplayState::suspect;
     if (number == view.self || is_silent) continue;
-    sum += cluster.details(number).load.value_or(member::ShownLoad()).ops_per_s;
+    sum += cluster.details(number).load.value_or(member::NodeLoad()).ops_per_s;
   }
   return static_cast<float>(sum);
 }
@@ -81,7 +81,7 @@ void Recorder::observe_cluster() {
 void Recorder::observe_replication() {
   const member::Replication& replication = node_.shared_data->replication();
   uint64_t lag_us = lag_us_max_.value_or(0);
-  for (const member::Followers& replicas : replication.followers()) {
+  for (const member::PeerProgress& replicas : replication.peer_progress()) {
     lag_us = std::max(lag_us, replicas.lag_us);
   }
   lag_us_max_ = lag_us;
@@ -91,12 +91,12 @@ void Recorder::observe_replication() {
     add_own_event(is_cut_off ? EventKind::majority_lost : EventKind::majority_regained);
   }
 
-  const member::ShownCopies now = replication.shown();
-  const member::ShownCopies before = std::exchange(replication_, now);
+  const member::ReplicationStatus now = replication.status();
+  const member::ReplicationStatus before = std::exchange(replication_, now);
   const auto add_growth = [this](EventKind kind, uint64_t from, uint64_t to) {
     if (to > from) add_own_event(kind, to - from);
   };
-  add_growth(EventKind::resync, before.total.walk_keys_taken, now.total.walk_keys_taken);
+  add_growth(EventKind::resync, before.total.resync_keys_received, now.total.resync_keys_received);
   add_growth(EventKind::repair, before.total.repairs, now.total.repairs);
   add_growth(EventKind::conflict, before.lost_writes, now.lost_writes);
   add_growth(EventKind::possible_loss, before.total.losses, now.total.losses);

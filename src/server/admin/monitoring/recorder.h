@@ -74,7 +74,7 @@ class Recorder {
 
   EventLog log_;
   ClusterEvents cluster_events_;
-  member::ShownCopies replication_;  // as last seen
+  member::ReplicationStatus replication_;  // as last seen
   bool is_cut_off_ = false;
   bool has_log_failed_ = false;
 };

@@ -12,15 +12,15 @@ void look_at_cluster(Modules& node, Scrape& scrape) {
   if (cluster == nullptr || !cluster->is_member()) return;
   scrape.is_member = true;
   scrape.view = cluster->view();
-  scrape.cluster = cluster_figures(scrape.view);
+  scrape.cluster = cluster_stats(scrape.view);
   scrape.plan = present_plan(node, scrape.view);
   scrape.channel = cluster->channel();
   scrape.links = cluster->faults().links;
   if (node.shared_data == nullptr) return;
   const member::Replication& replication = node.shared_data->replication();
-  scrape.copies = copies_here(node);
-  scrape.data = replication.shown();
-  scrape.followers = replication.followers();
+  scrape.replicas = local_replica_counts(node);
+  scrape.data = replication.status();
+  scrape.peer_progress = replication.peer_progress();
 }
 
 }  // namespace

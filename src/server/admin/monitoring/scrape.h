@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/host.h"
-#include "cluster/member/shown.h"
+#include "cluster/member/status.h"
 #include "persistence/append_log.h"
 #include "server/admin/cluster/cluster_replies.h"
 #include "server/admin/monitoring/keyspace_figures.h"
@@ -30,15 +30,15 @@ struct Scrape {
   // All below say something of a member of a cluster only.
   bool is_member = false;
   ClusterView view{};
-  ClusterFigures cluster{};
-  ShownPlan plan{};
-  member::ShownChannel channel{};
-  std::vector<member::ShownTraffic> links{};
+  ClusterStats cluster{};
+  PlanStatus plan{};
+  member::BusStats channel{};
+  std::vector<member::TrafficStats> links{};
 
   // The same, where the data is shared and loaded.
-  CopiesHere copies{};
-  member::ShownCopies data{};
-  std::vector<member::Followers> followers{};
+  LocalReplicaCounts replicas{};
+  member::ReplicationStatus data{};
+  std::vector<member::PeerProgress> peer_progress{};
 
   // Empty: the map has it no more.
   [[nodiscard]] std::string name_of(NodeNumber member) const;

@@ -28,10 +28,10 @@ constexpr size_t kCommandBytesMax = 512;
 // Whatever the whole report is made of, looked at once.
 struct Look {
   Modules& node;
-  Session* asker;  // null: see status_text()
+  Session* requester;  // null: see status_text()
   ClusterView view;
-  ShownPlan plan;  // of a node that is no member: its details alone
-  member::ShownFaults faults;
+  PlanStatus plan;  // of a node that is no member: its details alone
+  member::FaultStatus faults;
   std::vector<std::string_view> effects;  // of a failure, by member
 
   [[nodiscard]] const topology::ClusterMap& map() const { return view.map(); }
@@ -39,19 +39,19 @@ struct Look {
   [[nodiscard]] bool is_member() const { return view.shared != nullptr; }
 
   [[nodiscard]] bool may_run(std::initializer_list<std::string_view> words) const {
-    return asker == nullptr ||
-           node.exec.rights().may_run(asker->bound_by, {words.begin(), words.size()});
+    return requester == nullptr ||
+           node.exec.rights().may_run(requester->bound_by, {words.begin(), words.size()});
   }
 };
 
-Look look_at(Modules& node, Session* asker) {
+Look look_at(Modules& node, Session* requester) {
   Look look{.node = node,
-            .asker = asker,
+            .requester = requester,
             .view = cluster_view(node),
             .plan = {},
             .faults = {},
             .effects = {}};
-  if (asker != nullptr) fill_own_address(asker->stream(), look.view);
+  if (requester != nullptr) fill_own_address(requester->stream(), look.view);
   if (look.is_member()) {
     look.plan = present_plan(node, look.view);
   } else {
@@ -114,8 +114,8 @@ void write_cluster(const Look& look, JsonWriter& out) {
   for (const std::string& rule : look.faults.rules) out.text(rule);
   out.end_array();
   out.boolean("may_fault",
-              look.asker != nullptr &&
-                  is_allowed(look.node.runtime.values().enable_fault_command, *look.asker) &&
+              look.requester != nullptr &&
+                  is_allowed(look.node.runtime.values().enable_fault_command, *look.requester) &&
                   look.may_run({"FAULT", "CLEAR"}));
   out.end_object();
 }
@@ -132,7 +132,7 @@ void write_member(const Look& look, size_t index, const topology::Holding& holdi
   out.number("number", raw(member.number));
   out.text("address", client_address(member));
   out.text("role", to_lower(role_of(look.view, member)));
-  out.text("state", to_lower(member::name_of(look.view.shown[index].state)));
+  out.text("state", to_lower(member::name_of(look.view.statuses[index].state)));
   out.boolean("is_self", member.number == look.view.self);
   out.text("rack", topology::rack_of(look.map(), member));
   out.number("weight", topology::weight_of(look.map(), member));
@@ -142,9 +142,9 @@ void write_member(const Look& look, size_t index, const topology::Holding& holdi
   out.alias("copies");
   out.number("arriving", holding.coming);
   optional_number(out, "keys", details.keys);
-  optional_number(out, "memory", load(&member::ShownLoad::memory));
-  optional_number(out, "maxmemory", load(&member::ShownLoad::maxmemory));
-  optional_number(out, "ops_per_s", load(&member::ShownLoad::ops_per_s));
+  optional_number(out, "memory", load(&member::NodeLoad::memory));
+  optional_number(out, "maxmemory", load(&member::NodeLoad::maxmemory));
+  optional_number(out, "ops_per_s", load(&member::NodeLoad::ops_per_s));
   optional_number(out, "clock_offset_us", details.clock_offset_us);
   const std::string_view effect = look.effects[index];
   optional_text(out, "if_it_fails", effect == kNothingStops ? std::string_view() : effect);
@@ -213,12 +213,12 @@ void write_lag(const Look& look, const member::Replication* replication, JsonWri
   out.name("lag");
   out.begin_array();
   if (replication != nullptr) {
-    for (const member::Followers& followers : replication->followers()) {
+    for (const member::PeerProgress& peer_progress : replication->peer_progress()) {
       out.begin_object();
-      out.text("node", member_name(look.map(), followers.node));
-      out.number("changes", followers.lag);
-      out.number("bytes", followers.lag_bytes);
-      out.number("ms", followers.lag_us / kUsPerMs);
+      out.text("node", member_name(look.map(), peer_progress.node));
+      out.number("changes", peer_progress.lag);
+      out.number("bytes", peer_progress.lag_bytes);
+      out.number("ms", peer_progress.lag_us / kUsPerMs);
       out.end_object();
     }
   }
@@ -230,13 +230,13 @@ void write_upkeep(const Look& look, JsonWriter& out) {
   const member::Replication* const replication =
       shared == nullptr ? nullptr : &shared->replication();
   write_lag(look, replication, out);
-  const member::ShownCopies copies =
-      replication == nullptr ? member::ShownCopies() : replication->shown();
-  out.number("hints_pending", copies.owed_writes);
+  const member::ReplicationStatus replicas =
+      replication == nullptr ? member::ReplicationStatus() : replication->status();
+  out.number("hints_pending", replicas.pending_hints);
   out.alias("owed_writes");
-  out.number("conflicts", copies.lost_writes);
-  out.number("repairs", copies.total.repairs);
-  out.number("keys_repaired", copies.total.keys_repaired);
+  out.number("conflicts", replicas.lost_writes);
+  out.number("repairs", replicas.total.repairs);
+  out.number("keys_repaired", replicas.total.keys_repaired);
 }
 
 void write_log(Modules& node, JsonWriter& out) {
@@ -314,8 +314,8 @@ void write_hot(const Look& look, JsonWriter& out) {
 
 }  // namespace
 
-std::string status_text(Modules& node, Session* asker) {
-  const Look look = look_at(node, asker);
+std::string status_text(Modules& node, Session* requester) {
+  const Look look = look_at(node, requester);
   std::string text;
   JsonWriter out(text);
   out.begin_object();

@@ -12,6 +12,6 @@ struct Modules;
 
 // As `asker` may see it: whoever may not run SLOWLOG GET sees no slow commands. Null: somebody who
 // looks from outside, and may see all; the node stays as it was.
-[[nodiscard]] std::string status_text(Modules& node, Session* asker);
+[[nodiscard]] std::string status_text(Modules& node, Session* requester);
 
 }  // namespace quoris::server

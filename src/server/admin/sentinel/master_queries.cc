@@ -19,10 +19,10 @@ constexpr uint64_t kMasterDoubtMaxNs = 2'500 * kNsPerMs;
 bool is_master_in_doubt(const ClusterView& view) {
   if (view.master == topology::kNoNode || view.master == view.self) return false;
   const topology::ClusterMap& map = view.map();
-  const member::ShownMember& shown =
-      view.shown[static_cast<size_t>(map.find(view.master) - map.members.data())];
-  return !shown.is_linked || shown.state == member::ShownState::suspect ||
-         shown.state == member::ShownState::down;
+  const member::MemberStatus& shown =
+      view.statuses[static_cast<size_t>(map.find(view.master) - map.members.data())];
+  return !shown.is_linked || shown.state == member::DisplayState::suspect ||
+         shown.state == member::DisplayState::down;
 }
 
 }  // namespace

@@ -35,7 +35,7 @@ std::vector<const Member*> living_except(const ClusterView& view, NodeNumber exc
   std::vector<const Member*> living;
   const std::vector<Member>& members = view.map().members;
   for (size_t i = 0; i < members.size(); ++i) {
-    const bool is_alive = view.shown[i].state == member::ShownState::alive;
+    const bool is_alive = view.statuses[i].state == member::DisplayState::alive;
     if (is_alive && members[i].number != excluded) living.push_back(&members[i]);
   }
   return living;

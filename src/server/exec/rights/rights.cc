@@ -220,7 +220,7 @@ const User* Rights::find(std::string_view name) const {
   return found == users_.end() ? nullptr : found->second.get();
 }
 
-void Rights::put(User user, const Session* asker) {
+void Rights::put(User user, const Session* requester) {
   const auto known = users_.find(user.name());
   if (known == users_.end()) {
     const std::string name = user.name();
@@ -229,10 +229,10 @@ void Rights::put(User user, const Session* asker) {
   }
   const bool loses_channels = !user.keeps_channels_of(*known->second);
   *known->second = std::move(user);
-  follow(*known->second, loses_channels, asker);
+  follow(*known->second, loses_channels, requester);
 }
 
-bool Rights::remove(std::string_view name, const Session* asker) {
+bool Rights::remove(std::string_view name, const Session* requester) {
   QUORIS_ASSERT(name != User::kDefaultName);
   const auto found = users_.find(name);
   if (found == users_.end()) return false;
@@ -241,13 +241,13 @@ bool Rights::remove(std::string_view name, const Session* asker) {
     session->user = default_;
     session->authenticated = false;
     bind(*session);
-    close(*session, asker);
+    close(*session, requester);
   }
   users_.erase(found);
   return true;
 }
 
-void Rights::replace_all(std::vector<User> users, const Session* asker) {
+void Rights::replace_all(std::vector<User> users, const Session* requester) {
   const auto stays = [&users](std::string_view name) {
     return std::ranges::find(users, name, &User::name) != users.end();
   };
@@ -255,9 +255,9 @@ void Rights::replace_all(std::vector<User> users, const Session* asker) {
   for (const auto& [name, user] : users_) {
     if (user.get() != default_ && !stays(name)) gone.push_back(name);
   }
-  for (const std::string& name : gone) remove(name, asker);
-  if (!stays(User::kDefaultName)) put(plain_default(), asker);
-  for (User& user : users) put(std::move(user), asker);
+  for (const std::string& name : gone) remove(name, requester);
+  if (!stays(User::kDefaultName)) put(plain_default(), requester);
+  for (User& user : users) put(std::move(user), requester);
 }
 
 void Rights::begin_anew(std::vector<User> users) {
@@ -276,11 +276,11 @@ void Rights::begin_anew(std::vector<User> users) {
 
 // --- connections of a user whose rules have changed ----------------------------------------------
 
-void Rights::follow(const User& user, bool loses_channels, const Session* asker) {
+void Rights::follow(const User& user, bool loses_channels, const Session* requester) {
   for (Session* session : connections_.clients().all()) {
     if (session->user != &user) continue;
     bind(*session);
-    if (holds_too_much(*session, loses_channels)) close(*session, asker);
+    if (holds_too_much(*session, loses_channels)) close(*session, requester);
   }
 }
 
@@ -304,8 +304,8 @@ bool Rights::holds_too_much(Session& session, bool loses_channels) const {
          std::ranges::any_of(held.shard_channels, is_lost(false));
 }
 
-void Rights::close(Session& session, const Session* asker) {
-  if (&session == asker) {
+void Rights::close(Session& session, const Session* requester) {
+  if (&session == requester) {
     session.close_after_reply();  // it is to read the answer
   } else if (session.is_blocked() && session.blocked().is_for_work) {
     session.blocked().is_last = true;  // the same: in a cluster what it asks for takes its time

@@ -91,14 +91,14 @@ class Rights {
   [[nodiscard]] access::RuleContext rule_context() const;
 
   // A user as he is to be from now on. `asker`: the session that wants it, if one does.
-  void put(access::User user, const Session* asker);
+  void put(access::User user, const Session* requester);
 
   // False: there is none. REQUIRES: not the default user.
-  bool remove(std::string_view name, const Session* asker);
+  bool remove(std::string_view name, const Session* requester);
 
   // From now on there are these and the default user, whose password is `requirepass` if he is none
   // of them.
-  void replace_all(std::vector<access::User> users, const Session* asker);
+  void replace_all(std::vector<access::User> users, const Session* requester);
 
   // The same for a node that learns only now which users there are: connections of those who have
   // been others until now are closed.
@@ -119,9 +119,9 @@ class Rights {
   // The session's user has changed: levels that this one or the one `before` names change with him,
   // others stay as the client has set them.
   void change_levels(Session& session, const access::UserLevels& before) const;
-  void follow(const access::User& user, bool loses_channels, const Session* asker);
+  void follow(const access::User& user, bool loses_channels, const Session* requester);
   [[nodiscard]] bool holds_too_much(Session& session, bool loses_channels) const;
-  void close(Session& session, const Session* asker);
+  void close(Session& session, const Session* requester);
 
   Runtime& runtime_;
   Connections& connections_;

@@ -20,7 +20,7 @@ void Broadcasts::remove(std::string_view prefix, SessionId listener) {
   if (--length->second == 0) lengths_.erase(length);
 }
 
-bool Broadcasts::note(std::string_view key, const member::Asker& by) {
+bool Broadcasts::note(std::string_view key, const member::Requester& by) {
   bool is_heard = false;
   for (const auto& [length, count] : lengths_) {
     if (length > key.size()) break;

@@ -16,7 +16,7 @@ namespace quoris::server {
 class Broadcasts {
  public:
   // Each key with the client that changed it last.
-  using Keys = std::map<std::string, member::Asker, std::less<>>;
+  using Keys = std::map<std::string, member::Requester, std::less<>>;
   using Listeners = std::set<SessionId>;
 
   void add(std::string_view prefix, SessionId listener);
@@ -27,7 +27,7 @@ class Broadcasts {
   [[nodiscard]] size_t size() const { return prefixes_.size(); }
 
   // A key has changed. True: somebody wants to hear of it.
-  bool note(std::string_view key, const member::Asker& by);
+  bool note(std::string_view key, const member::Requester& by);
 
   // Calls `visit(keys, listeners)` for each prefix with keys that have changed, in order, and
   // forgets them.

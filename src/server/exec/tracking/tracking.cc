@@ -92,7 +92,7 @@ void Tracking::forget(Session& session) {
 void Tracking::follow_others() {
   member::Replication* const replication = runtime_.replication();
   if (replication == nullptr || !replication->has_begun()) return;
-  replication->requests().follow_changes(!clients_.empty());
+  replication->requests().subscribe_to_invalidations(!clients_.empty());
 }
 
 // --- commands ------------------------------------------------------------------------------------
@@ -137,17 +137,17 @@ void Tracking::note_call(const command::Command& command, Arguments arguments) {
 
 // --- changes -------------------------------------------------------------------------------------
 
-member::Asker Tracking::own_client(SessionId id) const {
+member::Requester Tracking::own_client(SessionId id) const {
   const NodeNumber self =
       runtime_.cluster() == nullptr ? NodeNumber{1} : runtime_.cluster()->number();
   return {.node = self, .client = raw(id)};
 }
 
-member::Asker Tracking::running() const {
+member::Requester Tracking::running() const {
   return current_ == nullptr ? far_client_ : own_client(current_->id());
 }
 
-member::Asker Tracking::asker() const {
+member::Requester Tracking::requester() const {
   const ClientTracking* const state = current_ == nullptr ? nullptr : current_->tracking();
   if (current_ != nullptr && (state == nullptr || !state->is_no_loop)) return {};
   return running();
@@ -161,7 +161,7 @@ void Tracking::on_batch(std::span<const store::Mutation> batch) {
 
 void Tracking::look(std::span<const store::Mutation> batch, bool is_by_script) {
   using store::MutationKind;
-  const member::Asker by = running();
+  const member::Requester by = running();
   for (; looked_at_ < batch.size(); ++looked_at_) {
     const store::Mutation& mutation = batch[looked_at_];
     // Of a copy its primary tells.
@@ -177,13 +177,13 @@ void Tracking::look(std::span<const store::Mutation> batch, bool is_by_script) {
         mutation.kind == MutationKind::remove && mutation.base_version == store::kNoVersion;
     if (was_absent) continue;
     const bool is_by_nobody = is_by_script || mutation.kind == MutationKind::expire;
-    note_change(mutation.key, by, is_by_nobody ? member::Asker() : by);
+    note_change(mutation.key, by, is_by_nobody ? member::Requester() : by);
   }
 }
 
 // `told_by`: as prefixes take it. There Redis counts expiry and scripts as nobody's.
-void Tracking::note_change(std::string_view key, const member::Asker& by,
-                           const member::Asker& told_by) {
+void Tracking::note_change(std::string_view key, const member::Requester& by,
+                           const member::Requester& told_by) {
   if (broadcasts_.size() > 0 && broadcasts_.note(key, told_by)) {
     // So that a turn follows.
     connections_.replies().mark(*clients_.begin()->second);
@@ -191,7 +191,7 @@ void Tracking::note_change(std::string_view key, const member::Asker& by,
   tell_readers(key, by);
 }
 
-void Tracking::tell_readers(std::string_view key, const member::Asker& by) {
+void Tracking::tell_readers(std::string_view key, const member::Requester& by) {
   for (const SessionId id : table_->take(key)) {
     const auto client = clients_.find(id);
     if (client == clients_.end() || client->second->tracking()->is_broadcast) continue;
@@ -291,7 +291,7 @@ void Tracking::note_sent(Session& session, const command::Command& command, Argu
   for (const command::FoundKey& key : *keys) {
     const std::string_view name = arguments[key.position];
     const NodeNumber primary = partitions[raw(runtime_.database_of(name))].primary.node;
-    const bool is_told = runtime_.replication()->requests().is_told_by(primary);
+    const bool is_told = runtime_.replication()->requests().is_notified_by(primary);
     if (!is_told) tell(session, name);
   }
 }
@@ -305,7 +305,7 @@ void Tracking::note_unfollowed(Session& session, const command::Command& command
   for (const command::FoundKey& key : *keys) tell(session, arguments[key.position]);
 }
 
-void Tracking::on_changed(const member::Changed& changed) {
+void Tracking::on_changed(const member::ChangedKeys& changed) {
   if (!is_on_) return;
   if (changed.is_all) return drop_all();
   for (const member::ChangedKey& each : changed.keys) note_change(each.key, each.by, each.by);

@@ -79,11 +79,11 @@ class Tracking final : public store::BatchListener {
   void note_unfollowed(Session& session, const command::Command& command, Arguments arguments);
 
   // A command of another node's client runs, who may want to hear nothing of its changes.
-  void set_far_client(const member::Asker& client) { far_client_ = client; }
+  void set_remote_client(const member::Requester& client) { far_client_ = client; }
 
   // As member::Executor has it.
-  [[nodiscard]] member::Asker asker() const;
-  void on_changed(const member::Changed& changed);
+  [[nodiscard]] member::Requester requester() const;
+  void on_changed(const member::ChangedKeys& changed);
 
   // Data is shared from now on: other nodes are told whether this one has such clients.
   void follow_others();
@@ -114,12 +114,13 @@ class Tracking final : public store::BatchListener {
   void listen();
   void remember(SessionId reader, const command::Command& command, Arguments arguments);
   // A client of this node, as changes name it.
-  [[nodiscard]] member::Asker own_client(SessionId id) const;
-  [[nodiscard]] member::Asker running() const;
+  [[nodiscard]] member::Requester own_client(SessionId id) const;
+  [[nodiscard]] member::Requester running() const;
   // The part of the open batch that was not looked at yet.
   void look(std::span<const store::Mutation> batch, bool is_by_script);
-  void note_change(std::string_view key, const member::Asker& by, const member::Asker& told_by);
-  void tell_readers(std::string_view key, const member::Asker& by);
+  void note_change(std::string_view key, const member::Requester& by,
+                   const member::Requester& told_by);
+  void tell_readers(std::string_view key, const member::Requester& by);
   void drop_all();
   void keep_limit();
   // Now, or behind the reply that the session waits for.
@@ -135,7 +136,7 @@ class Tracking final : public store::BatchListener {
   Exec& exec_;
   bool is_on_ = false;
   Session* current_ = nullptr;  // whose own command runs
-  member::Asker far_client_;
+  member::Requester far_client_;
   std::map<SessionId, Session*> clients_;  // with tracking on
   size_t known_ = 0;                       // sessions that have ever had it on
   std::unique_ptr<TrackedKeys> table_;     // null until the first client

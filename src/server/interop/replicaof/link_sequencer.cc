@@ -9,7 +9,7 @@
 #include "command/errors.h"
 #include "server/exec/link_gate.h"
 #include "server/interop/replicaof/repeats.h"
-#include "server/routing/far_request.h"
+#include "server/routing/remote_request.h"
 
 namespace quoris::server {
 
@@ -56,7 +56,7 @@ member::Ended LinkSequencer::stamp(member::Command& request, member::Ended ended
   previous = std::max(previous, stamp.marker.position);
 
   const ForwardedCaller nobody{std::string(), std::string()};
-  FarRequestWriter stamped(FarKind::from_link, nobody);
+  RemoteRequestWriter stamped(RemoteRequestKind::from_link, nobody);
   stamped.word(encode_fields(stamp));
   stamped.word(request.content);
   request.content = stamped.take();

@@ -25,15 +25,15 @@ NodeNumber TracedRuns::self() const {
   return runtime_.cluster() == nullptr ? NodeNumber{0} : runtime_.cluster()->number();
 }
 
-uint64_t TracedRuns::begin(NodeNumber asker, uint64_t trace,
+uint64_t TracedRuns::begin(NodeNumber requester, uint64_t trace,
                            std::optional<PartitionIndex> partition) {
   if (runs_.size() >= kRunsMax) return 0;
   const uint64_t number = ++last_;
   Run& run = runs_[number];
-  run.asker = asker;
+  run.requester = requester;
   run.partition = partition;
   // What this node sent itself came in this very turn.
-  const bool is_own = partition && asker == self();
+  const bool is_own = partition && requester == self();
   run.came_ns = is_own ? runtime_.env().clock.monotonic_ns() : runtime_.turn_began_ns();
   run.report.trace = trace;
   run.report.partition = partition.value_or(PartitionIndex{0});
@@ -70,10 +70,10 @@ void TracedRuns::end(uint64_t number, bool has_changed) {
   ended_last_ = number;
   run.has_changed = has_changed;
   if (!has_changed || !run.partition) return;
-  const member::CopyHere copy = runtime_.replication()->copy(*run.partition);
-  run.change = copy.place.count;
-  run.copies = copy.entry.replicas;
-  std::erase(run.copies, self());
+  const member::LocalReplica replica = runtime_.replication()->replica(*run.partition);
+  run.change = replica.position.count;
+  run.replicas = replica.entry.replicas;
+  std::erase(run.replicas, self());
 }
 
 void TracedRuns::note_answered(uint64_t number) {
@@ -122,13 +122,13 @@ void TracedRuns::look_at_log(Run& run) {
 }
 
 void TracedRuns::look_at_copies(Run& run) {
-  if (run.copies.empty()) return;
+  if (run.replicas.empty()) return;
   const member::Replication& replication = *runtime_.replication();
-  const member::CopyHere copy = replication.copy(*run.partition);
-  if (!copy.is_led) return;
-  std::erase_if(run.copies, [&](NodeNumber node) {
+  const member::LocalReplica replica = replication.replica(*run.partition);
+  if (!replica.is_led) return;
+  std::erase_if(run.replicas, [&](NodeNumber node) {
     const std::optional<uint64_t> lag = replication.lag_of(*run.partition, node);
-    const bool has_it = lag && run.change + *lag <= copy.place.count;
+    const bool has_it = lag && run.change + *lag <= replica.position.count;
     if (has_it) add(run, TraceEvent::copied, node);
     return has_it;
   });
@@ -136,13 +136,14 @@ void TracedRuns::look_at_copies(Run& run) {
 
 bool TracedRuns::is_complete(const Run& run) const {
   const bool is_safe = !run.has_changed || storage_.durability().acknowledged() >= *run.log_end;
-  return run.is_answered && is_safe && run.copies.empty();
+  return run.is_answered && is_safe && run.replicas.empty();
 }
 
 void TracedRuns::finish(Runs::iterator run) {
-  for (const NodeNumber copy : run->second.copies) add(run->second, TraceEvent::awaited, copy);
+  for (const NodeNumber replica : run->second.replicas)
+    add(run->second, TraceEvent::awaited, replica);
   auto node = runs_.extract(run);
-  ended_(node.mapped().asker, std::move(node.mapped().report));
+  ended_(node.mapped().requester, std::move(node.mapped().report));
 }
 
 }  // namespace quoris::server

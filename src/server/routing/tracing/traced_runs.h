@@ -27,14 +27,14 @@ class TracedRuns {
   static constexpr size_t kRunsMax = 1024;
 
   // Gets what was seen. `asker`: the node that has the client.
-  using Ended = std::function<void(NodeNumber asker, TraceReport&& report)>;
+  using Ended = std::function<void(NodeNumber requester, TraceReport&& report)>;
 
   TracedRuns(Runtime& runtime, Storage& storage, Ended ended)
       : runtime_(runtime), storage_(storage), ended_(std::move(ended)) {}
 
   // A request begins to run. `partition`: nothing on a node that runs alone. Returns the run's
   // number; 0: there are too many.
-  [[nodiscard]] uint64_t begin(NodeNumber asker, uint64_t trace,
+  [[nodiscard]] uint64_t begin(NodeNumber requester, uint64_t trace,
                                std::optional<PartitionIndex> partition);
   // It has run. `has_changed`: data.
   void end(uint64_t run, bool has_changed);
@@ -55,7 +55,7 @@ class TracedRuns {
   using Position = persistence::LogPosition;
 
   struct Run {
-    NodeNumber asker{0};
+    NodeNumber requester{0};
     std::optional<PartitionIndex> partition;
     uint64_t came_ns = 0;
     bool has_ended = false;
@@ -67,7 +67,7 @@ class TracedRuns {
     unsigned patience = 0;  // in kPatienceUs
     uint64_t change = 0;    // number of the last one of the partition
     std::optional<Position> log_end;
-    std::vector<NodeNumber> copies;  // that don't have the change
+    std::vector<NodeNumber> replicas;  // that don't have the change
     TraceReport report;
   };
 

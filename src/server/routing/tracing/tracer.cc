@@ -9,7 +9,7 @@
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "server/connection/connections.h"
-#include "server/routing/far_request.h"
+#include "server/routing/remote_request.h"
 #include "server/runtime/runtime.h"
 #include "server/stats/text_table.h"
 #include "server/storage/storage.h"
@@ -82,11 +82,12 @@ void Tracer::note_back(uint64_t number, size_t part) {
   answer_if_complete(number);
 }
 
-void Tracer::tell(NodeNumber asker, TraceReport&& report) {
-  if (asker == NodeNumber{0}) return take(std::move(report));
+void Tracer::tell(NodeNumber requester, TraceReport&& report) {
+  if (requester == NodeNumber{0}) return take(std::move(report));
   member::Replication& replication = *runtime_.replication();
-  replication.tell(
-      asker, {.kind = member::Word::Kind::traced, .subject = {}, .text = encode_fields(report)});
+  replication.notify(
+      requester,
+      {.kind = member::Notification::Kind::traced, .subject = {}, .text = encode_fields(report)});
   // What the turn has said may have left already.
   replication.on_turn_end();
 }

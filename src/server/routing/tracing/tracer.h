@@ -32,8 +32,9 @@ class Tracer {
       : runtime_(runtime),
         storage_(storage),
         connections_(connections),
-        runs_(runtime, storage,
-              [this](NodeNumber asker, TraceReport&& report) { tell(asker, std::move(report)); }) {}
+        runs_(runtime, storage, [this](NodeNumber requester, TraceReport&& report) {
+          tell(requester, std::move(report));
+        }) {}
 
   // --- the node that has the client
   // The session's next request is traced. REQUIRES: no other one is between begin() and end().
@@ -68,7 +69,7 @@ class Tracer {
 
   [[nodiscard]] uint64_t since(const Trace& trace) const;
   void note_back(uint64_t number, size_t part);
-  void tell(NodeNumber asker, TraceReport&& report);
+  void tell(NodeNumber requester, TraceReport&& report);
   void take(TraceReport&& report);
   void answer_if_complete(uint64_t number);
   void answer(const Trace& trace, const std::vector<std::string>& lines);

@@ -1,0 +1,71 @@
+#include "cluster/data/context.h"
+
+namespace quoris::data {
+
+Context::Context(const ReplicatorParts& parts, uint16_t count, const Partitions& partitions,
+                 HintDelivery* hint_delivery)
+    : parts_(parts),
+      count_(count),
+      result_limits_(ResultTable::Limits::of(parts.waiting_bytes_max, count)),
+      hint_delivery_(hint_delivery),
+      replica_store_(parts.store, parts.outbox, count),
+      rounds_(count),
+      log_progress_(parts.journal, partitions),
+      backlog_(partitions, parts.backlog_bytes_max),
+      scheduler_(parts_, peers_, partitions, count),
+      touched_(count) {}
+
+void Context::set_buffer_limit(size_t bytes) {
+  parts_.waiting_bytes_max = bytes;
+  result_limits_ = ResultTable::Limits::of(bytes, count_);
+  peers_.apply_buffer_limit();
+}
+
+bool Context::is_current(const topology::Primary& primary) const {
+  if (primary.node == parts_.self) return primary.boot == parts_.boot;
+  const Peers::Peer* peer = peers_.find(primary.node);
+  // A request is not queued without a link, so it surely has not run if the node is dead.
+  return peer != nullptr && peer->is_up && peer->boot == primary.boot && !peer->pipe.is_full();
+}
+
+bool Context::is_silent(PartitionIndex partition, uint64_t for_us) const {
+  const topology::Partition* known = entry(partition);
+  if (known == nullptr) return true;
+  return known->primary.node != parts_.self && peers_.is_silent(known->primary.node, for_us);
+}
+
+uint64_t Context::paused_us(PartitionIndex partition) const {
+  const topology::Partition* known = busy_.is_any_busy() ? entry(partition) : nullptr;
+  return known == nullptr ? 0 : busy_.paused_us(*known, is_current(known->primary));
+}
+
+bool Context::is_blocked(PartitionIndex partition, Level level) const {
+  const topology::Partition* known = entry(partition);
+  return known != nullptr && busy_.is_blocked(*known, level);
+}
+
+void Context::answer(NodeNumber to, Answer answer) {
+  if (to == parts_.self) return mailbox_.answers.push_back(std::move(answer));
+  // The version goes first: a frame may end after the answer, and its client may write at once.
+  peers_.tell_newest(to);
+  peers_.send(to, Item(std::move(answer)));
+}
+
+void Context::refuse(NodeNumber to, const Request& request, Outcome outcome) {
+  answer(to, {.id = request.id, .attempt = request.attempt, .outcome = outcome, .reply = {}});
+}
+
+void Context::answer_replica_read(NodeNumber to, ReplicaReadReply answer) {
+  if (to == parts_.self) {
+    mailbox_.replica_read_replies.emplace_back(to, std::move(answer));
+  } else {
+    peers_.send(to, Item(std::move(answer)));
+  }
+}
+
+void Context::deliver_hint_locally(Hint hint) {
+  mailbox_.requests.emplace_back(std::move(hint));
+  ++mailbox_.hint_delivery;
+}
+
+}  // namespace quoris::data

@@ -1,0 +1,190 @@
+// Context: the state and the services that all parts of a node's data path share. Replicator
+// owns it and keeps it up to date.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+#include "base/log.h"
+#include "base/tally.h"
+#include "cluster/data/backlog.h"
+#include "cluster/data/busy_watch.h"
+#include "cluster/data/log_progress.h"
+#include "cluster/data/peers.h"
+#include "cluster/data/read_rounds.h"
+#include "cluster/data/replica_store.h"
+#include "cluster/data/result_table.h"
+#include "cluster/data/resync_scheduler.h"
+#include "cluster/topology/cluster_map.h"
+
+namespace quoris::data {
+
+using member::ReplicationStats;
+
+class HintDelivery;
+
+// Messages that wait for a later step of the turn, in the order of their arrival.
+struct Mailbox {
+  // From this node to itself.
+  std::deque<std::variant<Request, Hint, ReplicaReadRequest>> requests;
+  size_t hint_delivery = 0;  // how many of them are hints
+  // From any node to this node's coordinator.
+  std::deque<Answer> answers;
+  std::deque<std::pair<NodeNumber, ReplicaReadReply>> replica_read_replies;
+
+  [[nodiscard]] bool empty() const {
+    return requests.empty() && answers.empty() && replica_read_replies.empty();
+  }
+};
+
+class Context {
+ public:
+  // `partitions` and `offers` are not used during construction.
+  Context(const ReplicatorParts& parts, uint16_t count, const Partitions& partitions,
+          HintDelivery* hint_delivery);
+  Context(const Context&) = delete;
+  Context& operator=(const Context&) = delete;
+
+  // --- the node ---------------------------------------------------------------------------------
+  [[nodiscard]] const ReplicatorParts& parts() const { return parts_; }
+
+  [[nodiscard]] NodeNumber self() const { return parts_.self; }
+
+  [[nodiscard]] uint64_t now_us() const { return parts_.now_us(); }
+
+  [[nodiscard]] int64_t now_ms() const { return parts_.now_ms(); }
+
+  [[nodiscard]] bool has_lease(uint64_t at_us) const {
+    if (!lease_until_us_) lease_until_us_ = parts_.lease_until_us();
+    return at_us < *lease_until_us_;
+  }
+
+  // The end of the lease is cached until this call. Only a newer map can shorten it.
+  void refresh_lease() { lease_until_us_.reset(); }
+
+  void set_buffer_limit(size_t bytes);
+
+  void log(std::string_view line) const { parts_.log(line); }
+
+  // Logs under a topic. It costs two comparisons while the topic is off.
+  template <class... Args>
+  void debug_log(LogTopic topic, fmt::format_string<Args...> format, Args&&... args) const {
+    if (parts_.topics != nullptr) parts_.topics->topic(topic, format, std::forward<Args>(args)...);
+  }
+
+  [[nodiscard]] bool is_debug_logged(LogTopic topic) const {
+    return parts_.topics != nullptr &&
+           (parts_.topics->topics() & static_cast<uint32_t>(topic)) != 0;
+  }
+
+  // --- the cluster ------------------------------------------------------------------------------
+  [[nodiscard]] const topology::ClusterMap& map() const { return map_; }
+
+  void set_map(const topology::ClusterMap& map) { map_ = map; }
+
+  // This process has had its first lease, and takes part in the protocol.
+  [[nodiscard]] bool is_open() const { return is_open_; }
+
+  void open() { is_open_ = true; }
+
+  // Null before open().
+  [[nodiscard]] const topology::Partition* entry(PartitionIndex partition) const {
+    const bool is_known = is_open_ && raw(partition) < map_.partitions.size();
+    return is_known ? &map_.partitions[raw(partition)] : nullptr;
+  }
+
+  // The node's current process, as far as this one knows. Requests of earlier ones are dropped.
+  [[nodiscard]] BootNumber boot_of(NodeNumber node) const {
+    const Peers::Peer* peer = peers_.find(node);
+    return node == parts_.self ? parts_.boot : peer == nullptr ? BootNumber{0} : peer->boot;
+  }
+
+  // Requests can be sent to this process now.
+  [[nodiscard]] bool is_current(const topology::Primary& primary) const;
+  // The partition's primary is unknown, or has sent nothing for this long.
+  [[nodiscard]] bool is_silent(PartitionIndex partition, uint64_t for_us) const;
+  // As in BusyWatch.
+  [[nodiscard]] uint64_t paused_us(PartitionIndex partition) const;
+  [[nodiscard]] bool is_blocked(PartitionIndex partition, Level level) const;
+
+  // --- messages that may go to this node itself -------------------------------------------------
+  void answer(NodeNumber to, Answer answer);
+  void refuse(NodeNumber to, const Request& request, Outcome outcome = Outcome::refused);
+  void answer_replica_read(NodeNumber to, ReplicaReadReply answer);
+  // The hint keeps its place among the requests of this node's clients.
+  void deliver_hint_locally(Hint hint);
+
+  // --- services ---------------------------------------------------------------------------------
+  [[nodiscard]] Executor& executor() const { return parts_.executor; }
+
+  [[nodiscard]] const ResyncSizes& resync_sizes() const { return parts_.resyncs; }
+
+  [[nodiscard]] const ResultTable::Limits& result_limits() const { return result_limits_; }
+
+  [[nodiscard]] HintDelivery& hint_delivery() { return *hint_delivery_; }
+
+  [[nodiscard]] ReplicaStore& replica_store() { return replica_store_; }
+
+  [[nodiscard]] Peers& peers() { return peers_; }
+
+  [[nodiscard]] const Peers& peers() const { return peers_; }
+
+  [[nodiscard]] BusyWatch& busy() { return busy_; }
+
+  [[nodiscard]] const BusyWatch& busy() const { return busy_; }
+
+  [[nodiscard]] ReadRounds& rounds() { return rounds_; }
+
+  [[nodiscard]] LogProgress& log_progress() { return log_progress_; }
+
+  [[nodiscard]] Backlog& backlog() { return backlog_; }
+
+  [[nodiscard]] const Backlog& backlog() const { return backlog_; }
+
+  [[nodiscard]] ResyncScheduler& scheduler() { return scheduler_; }
+
+  [[nodiscard]] const ResyncScheduler& scheduler() const { return scheduler_; }
+
+  [[nodiscard]] Mailbox& mailbox() { return mailbox_; }
+
+  [[nodiscard]] const Mailbox& mailbox() const { return mailbox_; }
+
+  // The partitions whose Partition::end_turn() is called in this turn.
+  [[nodiscard]] PartitionSet& touched() { return touched_; }
+
+  [[nodiscard]] ReplicationStats& stats() { return stats_; }
+
+  [[nodiscard]] const ReplicationStats& stats() const { return stats_; }
+
+  // The bytes of all ReplyGates, and of all ResultTables.
+  [[nodiscard]] const Tally::Sum& unanswered_bytes() const { return unanswered_bytes_; }
+
+  [[nodiscard]] const Tally::Sum& result_bytes() const { return result_bytes_; }
+
+ private:
+  ReplicatorParts parts_;
+  topology::ClusterMap map_;
+  bool is_open_ = false;
+  mutable std::optional<uint64_t> lease_until_us_;
+  uint16_t count_;
+  ResultTable::Limits result_limits_;
+  HintDelivery* hint_delivery_;
+  ReplicaStore replica_store_;
+  Peers peers_{parts_};
+  BusyWatch busy_{parts_, map_, peers_};
+  ReadRounds rounds_;
+  LogProgress log_progress_;
+  Backlog backlog_;
+  ResyncScheduler scheduler_;
+  Mailbox mailbox_;
+  PartitionSet touched_;
+  ReplicationStats stats_;
+  Tally::Sum unanswered_bytes_ = Tally::make_sum();
+  Tally::Sum result_bytes_ = Tally::make_sum();
+};
+
+}  // namespace quoris::data

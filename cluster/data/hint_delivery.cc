@@ -1,0 +1,425 @@
+#include "cluster/data/hint_delivery.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/fault_point.h"
+#include "base/invariant.h"
+#include "base/planted.h"
+#include "cluster/data/replica_store.h"
+#include "cluster/data/whole_writes.h"
+#include "persistence/mutation_codec.h"
+
+namespace quoris::data {
+
+namespace {
+
+// Between two looks at who remembers removals. Less: they are forgotten sooner; more: fewer frames
+// where keys are deleted all the time.
+constexpr uint64_t kFloorUs = 1'000'000;
+
+// How long the count of removed keys is waited for.
+constexpr uint64_t kCountPatienceUs = 500'000;
+
+// How long a fault point holds an answer back, unless its hint is offered again before.
+constexpr uint64_t kAnswerDelayUs = 3'000'000;
+
+// Waiting writes that are looked at in a tick. More: a long list is given away sooner, and holds up
+// the node for longer.
+constexpr size_t kHintsAtOnce = 1'000;
+
+// Bytes of a walk in which writes are looked for that only this node had. More: all of them are
+// found where many were lost, and the node stands still for longer.
+constexpr size_t kLookedMax = size_t{1} << 20;
+
+}  // namespace
+
+HintDelivery::HintDelivery(const Parts& parts)
+    : context_(parts.context),
+      store_(parts.store),
+      outbox_(parts.outbox),
+      db_(hint_db_of(parts.partitions)),
+      hints_(parts.store, db_, parts.partition_of),
+      tombstones_(parts.partitions, parts.store.db(DbIndex{0}).secret()) {}
+
+void HintDelivery::restore(Tombstones&& tombstones, bool is_doubtful) {
+  tombstones_ = std::move(tombstones);
+  if (is_doubtful && store_.db(db_).size() > 0) {
+    context_.log(
+        "What this node owed to others is given up: its log doesn't tell what became of it");
+    const store::Mutation flush{.kind = store::MutationKind::flush,
+                                .db = db_,
+                                .version = store_.versions().next(context_.now_ms()),
+                                .key = {},
+                                .value = {}};
+    outbox_.begin();
+    store::apply(store_, flush);
+    outbox_.emit(flush);
+    outbox_.end();
+  }
+  hints_.restore();
+}
+
+// --- what this node owes -------------------------------------------------------------------------
+
+bool HintDelivery::may_take() const {
+  const topology::ClusterMap& map = context_.map();
+  // One that leaves could not give them away any more.
+  const topology::Member* self = map.find(context_.self());
+  if (self == nullptr || self->departs) return false;
+  return std::ranges::all_of(map.members, [&](const auto& member) {
+    return member.number == context_.self() ||
+           std::ranges::find(tombstones_.speakers(), member.number) != tombstones_.speakers().end();
+  });
+}
+
+void HintDelivery::remove(std::string_view key, Ended ended) {
+  const store::Mutation mutation{.kind = store::MutationKind::put_string,
+                                 .db = db_,
+                                 .encoding = store::Encoding::raw,
+                                 .version = store_.versions().next(context_.now_ms()),
+                                 .expire_at_ms = HintStore::kRemovedAtMs,
+                                 .key = key,
+                                 .value = {}};
+  store::apply(store_, mutation);
+  outbox_.emit(mutation);
+  if (!ended) return;
+  awaited_[raw(mutation.version)] = {.until_us = context_.now_us() + kCountPatienceUs,
+                                     .ended = std::move(ended)};
+}
+
+bool HintDelivery::send_hint(uint64_t stamp, bool is_first) {
+  QUORIS_INVARIANT(stamp >= kStampsFrom);
+  HintStore::Write& write = *hints_.find(stamp);
+  const topology::Partition* entry = context_.entry(write.partition);
+  if (entry == nullptr || !context_.is_current(entry->primary)) return false;
+  const NodeNumber to = entry->primary.node;
+  const bool is_here = to == context_.self();
+  if (!is_here) {
+    if (!context_.peers().has_heard(to)) return false;
+    // The first offer goes in front of what its connection asks next, so it doesn't wait for room.
+    const bool may_crowd = is_first && context_.peers().is_linked(to);
+    if (!may_crowd && !context_.peers().has_room(to)) return false;
+  }
+  write.attempt = ++attempts_;
+  write.epoch = entry->epoch;
+  Hint hint{.where = {.partition = write.partition, .epoch = entry->epoch},
+            .stamp = stamp,
+            .attempt = write.attempt,
+            .batch = hints_.batch_of(write)};
+  if (!QUORIS_PLANTED("data: a write is offered all the time")) hints_.note_hint_sent(stamp);
+  if (is_here) {
+    context_.deliver_hint_locally(std::move(hint));
+  } else {
+    context_.peers().send(to, hint);
+  }
+  return true;
+}
+
+void HintDelivery::send_waiting_hints() {
+  for (size_t left = std::min(kHintsAtOnce, hints_.waiting()); left > 0; --left) {
+    last_waiting_ = hints_.next_waiting(last_waiting_);
+    if (last_waiting_.second == 0) return;
+    static_cast<void>(send_hint(last_waiting_.second, false));
+  }
+}
+
+bool HintDelivery::send_hints_for(PartitionIndex partition) {
+  for (uint64_t next = hints_.waiting_for(partition); next != 0;
+       next = hints_.waiting_for(partition)) {
+    if (hints_left_ == 0 || !send_hint(next, true)) return false;
+    --hints_left_;
+  }
+  return true;
+}
+
+void HintDelivery::look_again() {
+  if (hints_.size() == 0) return;
+  hints_.await_others([this](PartitionIndex partition) {
+    const topology::Partition* entry = context_.entry(partition);
+    return entry == nullptr ? Epoch{0} : entry->epoch;
+  });
+  send_waiting_hints();
+  take_delayed_answers();
+}
+
+void HintDelivery::on_answer(const Answer& answer) {
+  const bool is_done = answer.outcome == Outcome::done;
+  const auto awaited = awaited_.find(answer.id);
+  if (is_done && awaited != awaited_.end()) {
+    const Ended ended = std::move(awaited->second.ended);
+    awaited_.erase(awaited);
+    ended(answer.reply == "1");
+  }
+  if (is_done && QUORIS_FAULT_POINT("data: the answer to a hint is handled late")) {
+    delayed_.push_back({.until_us = context_.now_us() + kAnswerDelayUs, .answer = answer});
+    return;
+  }
+  take_answer(answer);
+}
+
+void HintDelivery::take_delayed_answers() {
+  std::erase_if(delayed_, [this](const Delayed& one) {
+    const HintStore::Write* write = hints_.find(one.answer.id);
+    const bool is_latest = write != nullptr && write->attempt == one.answer.attempt;
+    if (is_latest && context_.now_us() < one.until_us) return false;
+    take_answer(one.answer);
+    return true;
+  });
+}
+
+void HintDelivery::take_answer(const Answer& answer) {
+  HintStore::Write* write = hints_.find(answer.id);
+  const bool is_latest = write != nullptr && write->attempt == answer.attempt;
+  if (!is_latest && !QUORIS_PLANTED("data: the answer to an earlier offer counts")) return;
+  if (write == nullptr || write->confirmed != 0) return;
+  if (answer.outcome == Outcome::done) {
+    write->confirmed = answer.attempt;
+    hints_.note_hint_sent(answer.id);
+    settled_.push_back(answer.id);
+  } else {
+    QUORIS_REACHED("data: a hint is refused and waits");
+    // Requests that were sent behind it would overtake it, unless their epoch is over as well.
+    QUORIS_PEER_INVARIANT(answer.outcome == Outcome::uncertain ||
+                          context_.entry(write->partition)->epoch > write->epoch);
+    hints_.await(answer.id);
+  }
+}
+
+void HintDelivery::forget_settled() {
+  if (settled_.empty()) return;
+  const store::Version version = store_.versions().next(context_.now_ms());
+  outbox_.begin();
+  for (const uint64_t stamp : std::exchange(settled_, {})) {
+    const HintStore::Write* write = hints_.find(stamp);
+    if (write == nullptr || write->confirmed == 0) continue;
+    // An offer that is still under way could outlive the tombstone that has to stop it.
+    QUORIS_PEER_INVARIANT(write->confirmed == write->attempt);
+    const store::Mutation mutation{.kind = store::MutationKind::remove,
+                                   .db = db_,
+                                   .version = version,
+                                   .key = write->key,
+                                   .value = {}};
+    store::apply(store_, mutation);
+    outbox_.emit(mutation);
+  }
+  outbox_.end();
+}
+
+void HintDelivery::end_awaited() {
+  // Stamps grow with time.
+  while (!awaited_.empty() && awaited_.begin()->second.until_us < context_.now_us()) {
+    const Ended ended = std::move(awaited_.begin()->second.ended);
+    awaited_.erase(awaited_.begin());
+    ended(std::nullopt);
+  }
+}
+
+// --- what others owe -----------------------------------------------------------------------------
+
+bool HintDelivery::take(PartitionIndex partition, std::string_view batch) {
+  const auto db = static_cast<DbIndex>(raw(partition));
+  mutations_.clear();
+  // Nonsense is answered like what has lost, or it would come again and again.
+  if (!persistence::decode_batches(batch, mutations_) || mutations_.empty()) return false;
+  const store::Mutation& write = mutations_.front();
+  const auto is_of_key = [&write](const auto& mutation) { return mutation.key == write.key; };
+  if (write.version > kVersionMax || !std::ranges::all_of(mutations_, is_of_key)) return false;
+  store_.versions().observe(write.version);
+  store::Keyspace& keyspace = store_.db(db);
+  const store::HashedKey key = keyspace.hashed(write.key);
+  const store::Entry* present = keyspace.find(key);
+  const bool was_there = present != nullptr && !present->is_expired(context_.now_ms());
+  const store::Version removed = tombstones_.of(partition, key.hash);
+  if (present == nullptr && write.version <= removed) {
+    QUORIS_REACHED("data: a tombstone stops a hint");
+    note_lost(write, side_of(nullptr, removed));
+    return false;
+  }
+  const bool is_ignored = present == nullptr && write.kind == store::MutationKind::remove &&
+                          QUORIS_PLANTED("data: an owed removal of nothing is no change");
+  if (is_ignored) return false;
+  outbox_.begin();
+  static_cast<void>(take_writes(store_, &outbox_, db, batch,
+                                [&](const store::Mutation& lost, store::Version /*winner*/) {
+                                  note_lost(lost, side_of(keyspace.find(key), removed));
+                                }));
+  outbox_.end();
+  return was_there;
+}
+
+void HintDelivery::note_lost(const store::Mutation& write, ConflictSide kept) {
+  // It came before, and is there still or has expired.
+  if (store::expired_version(write.version) == store::expired_version(kept.version)) return;
+  conflicts_.add({.at_ms = context_.now_ms(),
+                  .key = std::string(write.key),
+                  .kept = std::move(kept),
+                  .lost = side_of(write)});
+}
+
+void HintDelivery::note_given_up(PartitionIndex partition, const std::vector<std::string>* batches,
+                                 const TombstoneSet& tombstones) {
+  store::Keyspace& keyspace = store_.db(static_cast<DbIndex>(raw(partition)));
+  const auto removal_of = [&](std::string_view key) {
+    const uint64_t hash = keyspace.hashed(key).hash;
+    const auto known = std::ranges::lower_bound(tombstones.keys, hash, {}, &KeyVersion::hash);
+    const bool is_known = known != tombstones.keys.end() && known->hash == hash;
+    const uint64_t version = std::max(tombstones.all, is_known ? known->version : 0);
+    return side_of(nullptr, store::Version{version});
+  };
+  if (batches == nullptr) {
+    keyspace.scan(0, Conflicts::kMax, [&](const store::Entry& entry) {
+      note_given_up(entry, removal_of(entry.key()));
+    });
+    return;
+  }
+  // The old value of a key is removed before another one comes.
+  std::map<std::string, ConflictSide> kept;
+  size_t looked = 0;
+  for (const std::string& batch : *batches) {
+    if (looked > kLookedMax) break;
+    looked += batch.size();
+    mutations_.clear();
+    if (!persistence::decode_batches(batch, mutations_)) return;
+    for (const store::Mutation& change : mutations_) {
+      if (change.kind == store::MutationKind::remove) {
+        kept.try_emplace(std::string(change.key), removal_of(change.key));
+      } else if (says_all(change.kind)) {
+        kept.insert_or_assign(std::string(change.key), side_of(change));
+      } else if (const auto put = kept.find(std::string(change.key)); put != kept.end()) {
+        // More of a large value: the last part has its version.
+        put->second.version = change.version;
+      }
+    }
+  }
+  for (const auto& [key, side] : kept) {
+    const store::Entry* const entry = keyspace.find(keyspace.hashed(key));
+    if (entry != nullptr) note_given_up(*entry, side);
+  }
+}
+
+// What is newer than this one has taken its place in order.
+void HintDelivery::note_given_up(const store::Entry& entry, const ConflictSide& kept) {
+  if (entry.version() <= kept.version || entry.is_expired(context_.now_ms())) return;
+  conflicts_.add({.at_ms = context_.now_ms(),
+                  .key = std::string(entry.key()),
+                  .kept = kept,
+                  .lost = side_of(&entry, store::kNoVersion)});
+}
+
+// --- removals ------------------------------------------------------------------------------------
+
+void HintDelivery::send_tombstones(NodeNumber to, const PartitionEpoch& where, uint64_t request) {
+  if (!context_.peers().has_heard(to)) return;
+  if (QUORIS_PLANTED("data: a walk brings no memory of removals")) return;
+  context_.peers().send(to, ResyncTombstones{.where = where,
+                                             .request = request,
+                                             .tombstones = tombstones_.whole(where.partition)});
+}
+
+void HintDelivery::replace_tombstones(PartitionIndex partition, const TombstoneSet& tombstones) {
+  tombstones_.keep(outbox_, store_.versions().last(), partition, tombstones);
+}
+
+void HintDelivery::add_tombstones(PartitionIndex partition, const TombstoneSet& tombstones) {
+  TombstoneSet both = tombstones_.whole(partition);
+  both.all = std::max(both.all, tombstones.all);
+  both.keys.insert(both.keys.end(), tombstones.keys.begin(), tombstones.keys.end());
+  replace_tombstones(partition, both);
+}
+
+void HintDelivery::on_floor(NodeNumber from, const Floor& floor) {
+  uint64_t& known = floors_[from];
+  known = std::max(known, floor.version);
+  // What is stamped here from now on is above all that the sender has done.
+  if (floor.version <= raw(kVersionMax)) {
+    store_.versions().observe(store::Version{floor.version});
+  }
+  if (floor.asks) asking_.insert(from);
+}
+
+uint64_t HintDelivery::own_floor() {
+  uint64_t floor = raw(store_.versions().next(context_.now_ms()));
+  if (hints_.size() > 0) floor = std::min(floor, hints_.oldest() - 1);
+  if (QUORIS_PLANTED("data: what is forgotten needn't be safe")) return floor;
+  for (const Forgotten& forgotten : forgotten_) floor = std::min(floor, forgotten.oldest - 1);
+  return floor;
+}
+
+void HintDelivery::tell_floors() {
+  if (context_.now_us() < told_us_ + kFloorUs) return;
+  told_us_ = context_.now_us();
+  const topology::ClusterMap& map = context_.map();
+  const uint64_t own = own_floor();
+  floor_ = own;
+  uint64_t lowest = own;
+  bool have_all_spoken = true;
+  std::vector<NodeNumber> members;
+  for (const topology::Member& member : map.members) {
+    members.push_back(member.number);
+    if (member.number == context_.self()) continue;
+    const auto floor = floors_.find(member.number);
+    if (floor == floors_.end()) {
+      have_all_spoken = false;
+    } else {
+      lowest = std::min(lowest, floor->second);
+    }
+  }
+  const bool wants = !have_all_spoken || !tombstones_.is_empty();
+  wants_sync_ = wants || !asking_.empty();
+  for (const NodeNumber member : members) {
+    if (member == context_.self() || !context_.peers().is_linked(member)) continue;
+    if (!context_.peers().has_heard(member)) {
+      // Any answer will do.
+      context_.peers().send(member, MapCheckRequest{});
+    } else if (wants || asking_.contains(member)) {
+      context_.peers().send(member, Floor{.version = own, .asks = wants});
+    }
+  }
+  asking_.clear();
+  if (QUORIS_PLANTED("data: removals are forgotten before all members have spoken")) lowest = own;
+  const bool is_higher = lowest > raw(tombstones_.forgotten_until());
+  const bool is_news = members != tombstones_.speakers() || (is_higher && !tombstones_.is_empty());
+  if (have_all_spoken && is_news) purge_tombstones(lowest, members);
+}
+
+void HintDelivery::purge_tombstones(uint64_t until, const std::vector<NodeNumber>& speakers) {
+  context_.replica_store().begin();
+  tombstones_.forget(outbox_, store_.versions().last(), store::Version{until}, speakers);
+  context_.replica_store().end();
+}
+
+// --- the turn ------------------------------------------------------------------------------------
+
+void HintDelivery::on_batch(std::span<const store::Mutation> batch) {
+  tombstones_.on_batch(batch);
+  uint64_t oldest = 0;
+  for (const store::Mutation& mutation : batch) {
+    if (mutation.db != db_) [[likely]]
+      continue;
+    const HintStore::Change change = hints_.note(mutation.key);
+    if (change.now != 0) static_cast<void>(send_hint(change.now, true));
+    const bool is_over = change.before != 0 && change.before != change.now;
+    if (is_over && (oldest == 0 || change.before < oldest)) oldest = change.before;
+  }
+  if (oldest != 0) forgotten_.push_back({.oldest = oldest, .position = std::nullopt});
+}
+
+void HintDelivery::tick() {
+  hints_left_ = kHintsAtOnce;
+  take_delayed_answers();
+  forget_settled();
+  send_waiting_hints();
+  end_awaited();
+  tell_floors();
+}
+
+bool HintDelivery::take_log(uint64_t appended, uint64_t synced) {
+  for (Forgotten& forgotten : forgotten_) {
+    if (!forgotten.position) forgotten.position = appended;
+  }
+  while (!forgotten_.empty() && *forgotten_.front().position <= synced) forgotten_.pop_front();
+  return std::exchange(wants_sync_, false) && !forgotten_.empty();
+}
+
+}  // namespace quoris::data

@@ -1,0 +1,286 @@
+#include "cluster/data/replica_store.h"
+
+#include <algorithm>
+#include <bit>
+#include <iterator>
+
+#include "base/assert.h"
+#include "base/field_codec.h"
+#include "cluster/data/whole_writes.h"
+#include "persistence/mutation_codec.h"
+#include "store/content_hash.h"
+#include "store/value_parts.h"
+
+namespace quoris::data {
+
+namespace {
+
+using store::Entry;
+using store::Mutation;
+using store::MutationKind;
+
+// Where a leaf begins among the positions of Keyspace::scan().
+constexpr unsigned kPositionBits = 48;
+
+constexpr uint64_t position_of(uint32_t leaf, unsigned bits) {
+  return uint64_t{leaf} << (kPositionBits - bits);
+}
+
+// Keys at a time of a walk over several leaves. What stands behind the last one is read in vain.
+constexpr size_t kKeysOfScan = 32;
+
+// Of a key in a version. Sums of these tell leaves apart, so each bit has to depend on all.
+uint64_t mix(uint64_t hash, uint64_t version) {
+  return mix_bits((hash ^ (version * 0x9E3779B97F4A7C15ULL)) + version);
+}
+
+std::string name_of(PartitionIndex partition) { return std::to_string(raw(partition)); }
+
+std::string name_of(PartitionIndex partition, uint64_t note) {
+  return name_of(partition) + '/' + std::to_string(note);
+}
+
+}  // namespace
+
+unsigned leaf_bits_for(uint64_t keys, uint32_t keys_of_leaf) {
+  const uint64_t leaves = std::max<uint64_t>(keys / keys_of_leaf, 1);
+  return std::min(static_cast<unsigned>(std::bit_width(leaves)) - 1, kLeafBitsMax);
+}
+
+ReplicaStore::ReplicaStore(store::Store& store, store::Outbox& outbox, uint16_t partitions)
+    : store_(store), outbox_(outbox), partitions_(partitions) {
+  QUORIS_ASSERT(store.databases() > partitions);
+}
+
+void ReplicaStore::begin() {
+  QUORIS_ASSERT(!is_writing_);
+  is_writing_ = true;
+  outbox_.begin();
+}
+
+void ReplicaStore::end() {
+  QUORIS_ASSERT(is_writing_);
+  outbox_.end();
+  is_writing_ = false;
+}
+
+bool ReplicaStore::write(const Mutation& mutation) {
+  // What a flush leaves is freed in slices.
+  if (!store::apply(store_, mutation, true)) return false;
+  if (outbox_.sink() != nullptr) outbox_.emit(mutation);
+  return true;
+}
+
+bool ReplicaStore::write_beside(const std::string& name, std::string_view value, int64_t now_ms) {
+  QUORIS_ASSERT(is_writing_);
+  return write({.kind = MutationKind::put_string,
+                .db = state_db(),
+                .encoding = store::Encoding::raw,
+                .version = store_.versions().next(now_ms),
+                .key = name,
+                .value = value});
+}
+
+void ReplicaStore::keep(PartitionIndex partition, const ReplicaState& state, int64_t now_ms) {
+  const bool is_kept = write_beside(name_of(partition), encode_fields(state), now_ms);
+  QUORIS_ASSERT(is_kept);
+}
+
+bool ReplicaStore::keep_note(PartitionIndex partition, uint64_t number, std::string_view note,
+                             int64_t now_ms) {
+  return write_beside(name_of(partition, number), note, now_ms);
+}
+
+void ReplicaStore::drop_note(PartitionIndex partition, uint64_t number) {
+  QUORIS_ASSERT(is_writing_);
+  const std::string name = name_of(partition, number);
+  const bool is_good = write({.kind = MutationKind::remove,
+                              .db = state_db(),
+                              .version = store_.versions().next(0),
+                              .key = name,
+                              .value = {}});
+  QUORIS_ASSERT(is_good);
+}
+
+store::Version ReplicaStore::version_of(PartitionIndex partition, std::string_view key) {
+  store::Keyspace& keyspace = store_.db(db_of(partition));
+  const Entry* const entry = keyspace.find(keyspace.hashed(key));
+  return entry == nullptr ? store::kNoVersion : entry->version();
+}
+
+std::optional<std::string> ReplicaStore::note(PartitionIndex partition, uint64_t number) {
+  store::Keyspace& keyspace = store_.db(state_db());
+  const std::string name = name_of(partition, number);
+  const Entry* const entry = keyspace.find(keyspace.hashed(name));
+  if (entry == nullptr) return std::nullopt;
+  return std::string(entry->string().bytes);
+}
+
+void ReplicaStore::clear(PartitionIndex partition) {
+  QUORIS_ASSERT(is_writing_);
+  if (is_empty(partition)) return;
+  const bool is_good = write({.kind = MutationKind::flush,
+                              .db = db_of(partition),
+                              .version = store_.versions().next(0),
+                              .key = {},
+                              .value = {}});
+  QUORIS_ASSERT(is_good);
+}
+
+void ReplicaStore::drop_parts(PartitionIndex partition) {
+  std::vector<std::string> keys;
+  store_.db(db_of(partition)).for_each([&keys](const Entry& entry) {
+    if (store::is_part_version(entry.version())) keys.emplace_back(entry.key());
+    return true;
+  });
+  for (const std::string& key : keys) {
+    const bool is_good = write({.kind = MutationKind::remove,
+                                .db = db_of(partition),
+                                .version = version_of(partition, key),
+                                .key = key,
+                                .value = {}});
+    QUORIS_ASSERT(is_good);
+  }
+}
+
+void ReplicaStore::expect(PartitionIndex partition, size_t keys) {
+  // Whoever says it may be wrong. Past that the table grows by itself.
+  constexpr size_t kExpectedMax = size_t{1} << 20;
+  if (is_empty(partition)) store_.db(db_of(partition)).reserve(std::min(keys, kExpectedMax));
+}
+
+// --- changes ------------------------------------------------------------------------------------
+
+std::optional<std::span<const Mutation>> ReplicaStore::read(PartitionIndex partition,
+                                                            std::string_view batch,
+                                                            const Covered* covered) {
+  mutations_.clear();
+  if (!persistence::decode_batches(batch, mutations_)) return std::nullopt;
+  const auto is_odd = [partition](const Mutation& mutation) {
+    return mutation.db != db_of(partition) || mutation.kind == MutationKind::swap ||
+           mutation.version > kVersionMax;
+  };
+  if (std::ranges::any_of(mutations_, is_odd)) return std::nullopt;
+  if (covered != nullptr) {
+    const store::Keyspace& keyspace = store_.db(db_of(partition));
+    std::erase_if(mutations_, [&](const Mutation& mutation) {
+      return mutation.kind != MutationKind::flush &&
+             !covered->has_key(keyspace.hashed(mutation.key).hash);
+    });
+  }
+  return mutations_;
+}
+
+bool ReplicaStore::apply(std::span<const Mutation> batch) {
+  QUORIS_ASSERT(is_writing_);
+  return std::ranges::all_of(batch, [this](const Mutation& mutation) { return write(mutation); });
+}
+
+// --- leaves -------------------------------------------------------------------------------------
+
+void ReplicaStore::for_each_in(PartitionIndex partition, unsigned bits, uint32_t from,
+                               uint32_t until,
+                               const std::function<void(Entry&, uint64_t hash)>& visit) {
+  store::Keyspace& keyspace = store_.db(db_of(partition));
+  const size_t at_once = until - from > 1 ? kKeysOfScan : 1;
+  const uint64_t end = position_of(until, bits);
+  uint64_t cursor = position_of(from, bits);
+  do {
+    cursor = keyspace.scan(cursor, at_once, [&](Entry& entry) {
+      const uint64_t hash = keyspace.hashed(entry.key()).hash;
+      if (leaf_of(hash, bits) >= from && leaf_of(hash, bits) < until) visit(entry, hash);
+    });
+  } while (cursor != 0 && cursor < end);
+}
+
+std::vector<uint64_t> ReplicaStore::leaf_hashes(PartitionIndex partition, unsigned bits,
+                                                uint32_t from, uint32_t until) {
+  std::vector<uint64_t> hashes(until - from);
+  for_each_in(partition, bits, from, until, [&](Entry& entry, uint64_t hash) {
+    hashes[leaf_of(hash, bits) - from] ^= mix(hash, raw(entry.version()));
+  });
+  return hashes;
+}
+
+KeysOfLeaf ReplicaStore::keys_of(PartitionIndex partition, unsigned bits, uint32_t leaf) {
+  KeysOfLeaf found{.leaf = leaf, .keys = {}};
+  for_each_in(partition, bits, leaf, leaf + 1, [&](Entry& entry, uint64_t hash) {
+    found.keys.push_back(mix(hash, raw(entry.version())));
+  });
+  return found;
+}
+
+ReplicaStore::LeafContent ReplicaStore::content_of(PartitionIndex partition, unsigned bits,
+                                                   uint32_t leaf, uint32_t part) {
+  LeafContent content;
+  const HashSecret secret = store_.db(db_of(partition)).secret();
+  for_each_in(partition, bits, leaf, leaf + 1, [&](Entry& entry, uint64_t hash) {
+    const size_t parts = store::content_parts(entry);
+    content.parts = std::max(content.parts, parts);
+    if (part >= parts) return;
+    ++content.keys;
+    content.hash ^= mix(hash ^ store::content_hash(entry, secret, part), raw(entry.version()));
+  });
+  return content;
+}
+
+ReplicaStore::LeafDifference ReplicaStore::difference(PartitionIndex partition, unsigned bits,
+                                                      const KeysOfLeaf& other) {
+  LeafDifference differing;
+  std::vector<uint64_t> known = other.keys;
+  std::ranges::sort(known);
+  std::vector<uint64_t> found;
+  for_each_in(partition, bits, other.leaf, other.leaf + 1, [&](Entry& entry, uint64_t hash) {
+    const uint64_t own = mix(hash, raw(entry.version()));
+    if (std::ranges::binary_search(known, own)) {
+      found.push_back(own);
+    } else {
+      differing.lacking.push_back(&entry);
+    }
+  });
+  std::ranges::sort(found);
+  std::ranges::set_difference(known, found, std::back_inserter(differing.removed));
+  return differing;
+}
+
+size_t ReplicaStore::compare(PartitionIndex partition, unsigned bits, const DifferingLeaves& other,
+                             size_t& next, size_t bytes, size_t value_bytes, LeafValues& values) {
+  EncodedWrites encoded(values.batch, &store_.breath());
+  const auto is_longer = [value_bytes](const Entry* entry) {
+    return store::ValueParts::is_longer(*entry, value_bytes);
+  };
+  size_t sent = 0;
+  for (; next < other.leaves.size(); ++next) {
+    values.until = other.leaves[next].leaf;
+    if (values.batch.size() >= bytes) return sent;
+    const LeafDifference leaf = difference(partition, bits, other.leaves[next]);
+    if (std::ranges::any_of(leaf.lacking, is_longer)) return sent;
+    for (const Entry* entry : leaf.lacking) encoded.add(*entry, db_of(partition), entry->version());
+    sent += leaf.lacking.size();
+    std::ranges::copy(leaf.removed, std::back_inserter(values.removed));
+  }
+  values.until = other.until;
+  return sent;
+}
+
+std::string ReplicaStore::removal_of(PartitionIndex partition, const Covered& covered,
+                                     uint32_t from, uint32_t until, std::vector<uint64_t> keys) {
+  std::string batch;
+  if (keys.empty()) return batch;
+  std::ranges::sort(keys);
+  EncodedWrites encoded(batch);
+  for (uint32_t leaf = from; leaf < until; ++leaf) {
+    if (covered.has(leaf)) continue;
+    for_each_in(partition, covered.bits(), leaf, leaf + 1, [&](Entry& entry, uint64_t hash) {
+      if (!std::ranges::binary_search(keys, mix(hash, raw(entry.version())))) return;
+      encoded.emit({.kind = MutationKind::remove,
+                    .db = db_of(partition),
+                    .version = entry.version(),
+                    .key = entry.key(),
+                    .value = {}});
+    });
+  }
+  return batch;
+}
+
+}  // namespace quoris::data

@@ -1,0 +1,299 @@
+#include "cluster/data/resync_sender.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/fault_point.h"
+#include "base/invariant.h"
+#include "base/planted.h"
+#include "cluster/data/hint_delivery.h"
+
+namespace quoris::data {
+
+namespace {
+
+// A walk of which nothing is heard for so long is given up.
+constexpr uint64_t kResyncSilenceUs = 5'000'000;
+
+// Stretches whose hashes were sent before the first of them is through. More: less waiting for the
+// other side, which has to look at as many in one turn.
+constexpr uint32_t kStretchesAhead = 4;
+
+// What a change that is remembered costs beside its bytes.
+constexpr size_t kBacklogEntryOverhead = 128;
+
+// Bytes that are sent count like a look at one key; and a value counts like so many, for whoever
+// takes it spends as much longer on it than a look takes here.
+constexpr size_t kBytesPerLookup = 128;
+constexpr size_t kLookupsPerValue = 30;
+
+// Of changes that wait for the next part of a value. Past it the walk is given up: the other side
+// takes too little, and asks again.
+constexpr size_t kLeafPendingMax = size_t{64} << 20;
+
+}  // namespace
+
+void ResyncSender::begin_epoch(Epoch epoch) {
+  epoch_ = epoch;
+  tails_.clear();
+  resyncs_.clear();
+  asked_.clear();
+  installing_.clear();
+}
+
+// --- the last changes ----------------------------------------------------------------------------
+
+void ResyncSender::remember(Epoch epoch, Bytes batch) {
+  QUORIS_INVARIANT(epoch == state_.position.synced);
+  note_change(*batch);
+  const size_t bytes = batch->size() + kBacklogEntryOverhead;
+  backlog_.push_back({.epoch = epoch, .count = state_.position.count, .batch = std::move(batch)});
+  context_.backlog().add(index_, bytes);  // which may forget it at once
+}
+
+void ResyncSender::note_change(std::string_view batch) {
+  const auto has_begun = [](const auto& resync) { return resync.second.leaf != nullptr; };
+  if (std::ranges::none_of(resyncs_, has_begun)) [[likely]]
+    return;
+  const auto mutations = context_.replica_store().read(index_, batch);
+  if (!mutations) return;
+  std::erase_if(resyncs_, [&](const auto& outgoing) {
+    if (!has_begun(outgoing)) return false;
+    outgoing.second.leaf->on_change(*mutations);
+    return outgoing.second.leaf->pending() > kLeafPendingMax;
+  });
+}
+
+void ResyncSender::forget_oldest() {
+  if (!backlog_.empty()) backlog_.pop_front();
+}
+
+bool ResyncSender::has_tail(NodeNumber to, uint64_t count) const {
+  if (count < (backlog_.empty() ? state_.position.count : backlog_.front().count - 1)) return false;
+  size_t bytes = 0;
+  for (const BacklogEntry& change : backlog_) {
+    if (change.count > count) bytes += change.batch->size() + kBacklogEntryOverhead;
+  }
+  return bytes == 0 || context_.peers().fits(to, bytes);
+}
+
+// --- other copies --------------------------------------------------------------------------------
+
+void ResyncSender::bring_in_sync(NodeNumber to, uint64_t request, const ReplicaState& state,
+                                 uint64_t keys) {
+  QUORIS_INVARIANT(to != context_.self());
+  QUORIS_INVARIANT(state_.completeness != Completeness::partial);
+  forget(to);
+  const bool is_sound = state.completeness != Completeness::partial ||
+                        QUORIS_PLANTED("data: a copy that is no prefix gets a tail");
+  const bool is_prefix = is_sound && state_.passed(state.position);
+  const bool gets_tail = is_prefix && has_tail(to, state.position.count) &&
+                         !QUORIS_FAULT_POINT("data: a resync replaces the backlog");
+  context_.debug_log(LogTopic::repair, "partition {}: node {} is at change {} of {} and gets {}",
+                     raw(index_), raw(to), state.position.count, state_.position.count,
+                     gets_tail ? "the changes since" : "what differs");
+  if (gets_tail) {
+    if (state.position.count == state_.position.count) return send_end(to, request);
+    tails_[to] = {.request = request, .count = state.position.count, .keys = keys};
+    return context_.scheduler().note_work(index_);
+  }
+  if (context_.replica_store().is_empty(index_)) {
+    context_.hint_delivery().send_tombstones(to, where(), request);
+    return send_end(to, request, true);
+  }
+  request_resync(to, {.request = request, .keys = keys});
+}
+
+void ResyncSender::request_resync(NodeNumber to, const Asked& asked) {
+  if (context_.scheduler().may_begin_resync(to)) return begin_resync(to, asked);
+  asked_[to] = asked;
+  context_.scheduler().queue_resync(index_, to);
+}
+
+void ResyncSender::begin_requested_resync(NodeNumber to) {
+  const auto asked = asked_.find(to);
+  if (asked == asked_.end()) return;
+  const Asked found = asked->second;
+  asked_.erase(asked);
+  begin_resync(to, found);
+}
+
+void ResyncSender::begin_resync(NodeNumber to, const Asked& asked) {
+  const uint64_t keys = std::max<uint64_t>(context_.replica_store().size(index_), asked.keys);
+  resyncs_[to] = {.request = asked.request,
+                  .bits = leaf_bits_for(keys, context_.resync_sizes().keys_of_leaf),
+                  .differing = {},
+                  .at_us = context_.now_us()};
+  context_.scheduler().note_resync(index_, to);
+  context_.scheduler().note_work(index_);
+}
+
+void ResyncSender::tick() {
+  // A large value may be on its way for long.
+  for (auto& [to, resync] : resyncs_) {
+    if (!context_.peers().has_room(to)) resync.at_us = context_.now_us();
+  }
+  std::erase_if(resyncs_, [this](const auto& outgoing) {
+    return context_.now_us() > outgoing.second.at_us + kResyncSilenceUs;
+  });
+}
+
+void ResyncSender::send_end(NodeNumber to, uint64_t request, bool is_empty) {
+  Peers& peers = context_.peers();
+  std::optional<ResultSnapshot> snapshot = results_.snapshot();
+  if (snapshot && peers.is_after_first_release(to)) {
+    peers.send(
+        to, ResyncResults{.where = where(), .request = request, .snapshot = std::move(*snapshot)});
+  }
+  peers.send(to,
+             InSync{.where = where(), .request = request, .state = state_, .is_empty = is_empty});
+}
+
+size_t ResyncSender::work() {
+  for (auto tail = tails_.begin(); tail != tails_.end(); ++tail) {
+    const auto [to, outgoing] = *tail;
+    if (!context_.peers().has_room(to)) continue;
+    const size_t done = continue_tail(to, tail->second);
+    if (tail->second.count == state_.position.count) {
+      send_end(to, outgoing.request);
+      tails_.erase(tail);
+    } else if (done == 0) {
+      // What comes next is forgotten by now.
+      tails_.erase(tail);
+      request_resync(to, {.request = outgoing.request, .keys = outgoing.keys});
+    }
+    return done + 1;
+  }
+  // Not where a new primary waits for what this copy has.
+  const bool can_rest = state_.position.synced == epoch_;
+  if (can_rest && !context_.scheduler().may_resync()) return 0;
+  for (auto resync = resyncs_.begin(); resync != resyncs_.end(); ++resync) {
+    const size_t done = continue_resync(resync->first, resync->second);
+    if (done == 0) continue;
+    if (can_rest) context_.scheduler().note_resync_work(done);
+    if (resync->second.through == uint32_t{1} << resync->second.bits) {
+      context_.hint_delivery().send_tombstones(resync->first, where(), resync->second.request);
+      send_end(resync->first, resync->second.request);
+      // A primary hears when it is through; a takeover that fetches says nothing.
+      const bool is_much = resync->second.bytes > context_.resync_sizes().bytes_at_once;
+      if (is_much && state_.position.synced == epoch_) installing_.insert(resync->first);
+      resyncs_.erase(resync);
+    }
+    return done;
+  }
+  return 0;
+}
+
+size_t ResyncSender::continue_tail(NodeNumber to, Tail& tail) {
+  if (backlog_.empty() || backlog_.front().count > tail.count + 1) return 0;
+  size_t bytes = 0;
+  auto change = backlog_.begin() + static_cast<ptrdiff_t>(tail.count + 1 - backlog_.front().count);
+  for (; change != backlog_.end() && bytes < context_.resync_sizes().bytes_at_once; ++change) {
+    context_.peers().send(to, TailChange{.where = where(),
+                                         .request = tail.request,
+                                         .of = change->epoch,
+                                         .count = change->count,
+                                         .batch = *change->batch});
+    bytes += change->batch->size() + kBacklogEntryOverhead;
+    tail.count = change->count;
+    ++context_.stats().tail_changes;
+  }
+  return bytes / kBytesPerLookup;
+}
+
+// --- walks ---------------------------------------------------------------------------------------
+
+void ResyncSender::on_differing(NodeNumber from, const DifferingLeaves& message) {
+  const auto found = resyncs_.find(from);
+  if (found == resyncs_.end() || found->second.request != message.request) return;
+  Resync& resync = found->second;
+  if (message.until <= resync.told || message.until > resync.hashed) return;
+  const uint32_t told = std::exchange(resync.told, message.until);
+  resync.differing.push_back(message);
+  uint32_t next = told;
+  std::erase_if(resync.differing.back().leaves, [&](const KeysOfLeaf& one) {
+    const bool is_odd = one.leaf < next || one.leaf >= message.until;
+    if (!is_odd) next = one.leaf + 1;
+    return is_odd;
+  });
+  resync.at_us = context_.now_us();
+  context_.scheduler().note_work(index_);
+}
+
+size_t ResyncSender::continue_resync(NodeNumber to, Resync& resync) {
+  if (!context_.peers().has_room(to)) return 0;
+  if (!resync.differing.empty()) return send_values(to, resync);
+  const uint32_t ahead = kStretchesAhead * context_.resync_sizes().leaves_at_once;
+  const bool is_due =
+      resync.hashed < uint32_t{1} << resync.bits && resync.hashed - resync.through < ahead;
+  return is_due ? send_leaves(to, resync) : 0;
+}
+
+size_t ResyncSender::send_leaves(NodeNumber to, Resync& resync) {
+  const uint32_t from = resync.hashed;
+  resync.hashed =
+      std::min(from + context_.resync_sizes().leaves_at_once, uint32_t{1} << resync.bits);
+  context_.peers().send(to, LeafHashes{.where = where(),
+                                       .request = resync.request,
+                                       .count = state_.position.count,
+                                       .bits = static_cast<uint8_t>(resync.bits),
+                                       .from = from,
+                                       .hashes = context_.replica_store().leaf_hashes(
+                                           index_, resync.bits, from, resync.hashed)});
+  resync.at_us = context_.now_us();
+  const size_t keys = context_.replica_store().size(index_);
+  return (keys >> resync.bits) * (resync.hashed - from) + 1;
+}
+
+size_t ResyncSender::send_values(NodeNumber to, Resync& resync) {
+  const DifferingLeaves& differing = resync.differing.front();
+  size_t lookups = 1;
+  if (!differing.leaves.empty()) {
+    LeafValues values{.where = where(),
+                      .request = resync.request,
+                      .count = state_.position.count,
+                      .removed = {},
+                      .batch = {}};
+    const size_t before = resync.next;
+    const Filled filled = fill_values(resync, values);
+    context_.stats().resync_keys_sent += filled.keys;
+    lookups += (resync.next - before) * context_.resync_sizes().keys_of_leaf +
+               filled.keys * kLookupsPerValue + filled.elements +
+               values.batch.size() / kBytesPerLookup;
+    context_.peers().send(to, values);
+    resync.bytes += values.batch.size();
+    resync.at_us = context_.now_us();
+    if (resync.next < differing.leaves.size()) return lookups;
+  }
+  resync.through = differing.until;
+  resync.differing.pop_front();
+  resync.next = 0;
+  return lookups;
+}
+
+// As much of what is lacking there as goes into a message.
+ResyncSender::Filled ResyncSender::fill_values(Resync& resync, LeafValues& values) {
+  const DifferingLeaves& differing = resync.differing.front();
+  const size_t bytes = context_.scheduler().slice_bytes();
+  const size_t value_bytes = context_.resync_sizes().bytes_at_once;
+  if (resync.leaf == nullptr) {
+    const size_t before = resync.next;
+    const size_t keys = context_.replica_store().compare(index_, resync.bits, differing,
+                                                         resync.next, bytes, value_bytes, values);
+    if (resync.next > before) return {.keys = keys};
+    resync.leaf = std::make_unique<LeafInParts>(context_.replica_store(), index_, resync.bits,
+                                                differing.leaves[resync.next]);
+  }
+  const bool is_through = resync.leaf->fill({.bytes = bytes, .value = value_bytes}, values);
+  const Filled filled{.keys = is_through ? resync.leaf->keys() : 0,
+                      .elements = resync.leaf->elements()};
+  if (is_through) {
+    resync.leaf.reset();
+    ++resync.next;
+  }
+  const bool is_last = resync.next == differing.leaves.size();
+  values.until = is_last ? differing.until : differing.leaves[resync.next].leaf;
+  return filled;
+}
+
+}  // namespace quoris::data

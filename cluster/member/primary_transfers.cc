@@ -1,0 +1,137 @@
+#include "cluster/member/primary_transfers.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/fault_point.h"
+#include "cluster/member/member.h"
+#include "cluster/topology/planner.h"
+#include "cluster/topology/primaries.h"
+
+namespace quoris::member {
+
+namespace {
+
+// Between looks at who should lead what, and so many partitions that are given away for balance at
+// a time. More and sooner: balance comes earlier after a change, and more requests wait for it
+// together.
+constexpr uint64_t kBetweenUs = 100'000;
+constexpr size_t kForBalanceAtOnce = 128;
+
+// Gossip has told of a node that takes no partitions after so long, and so much more for each
+// member; and one that has just started can serve. Less: partitions may come back to a node that
+// stops, which cuts requests off, or requests wait for one that starts. More: balance comes later.
+constexpr uint64_t kToldUs = 600'000;
+constexpr uint64_t kToldForEachUs = 20'000;
+
+}  // namespace
+
+void PrimaryTransfers::give_all(bool gives_all) {
+  if (gives_all == gives_all_) return;
+  gives_all_ = gives_all;
+  member_.decline_partitions(gives_all);
+  looked_us_ = 0;
+  balanced_ = LogIndex{0};
+}
+
+void PrimaryTransfers::note_map(uint64_t now_us) {
+  const topology::ClusterMap& map = member_.map();
+  if (map.version == seen_) return;
+  const LogIndex before = std::exchange(seen_, map.version);
+  const auto led = static_cast<size_t>(std::ranges::count_if(
+      map.partitions,
+      [this](const topology::Partition& one) { return one.primary.node == member_.number(); }));
+  const bool has_more = std::exchange(led_, led) < led;
+  // Whoever has just started can't serve before a lease's time.
+  const auto is_new = [before](const topology::Member& one) { return one.changed > before; };
+  if (!has_more && std::ranges::none_of(map.members, is_new)) return;
+  rests_until_us_ = now_us + kToldUs + map.members.size() * kToldForEachUs;
+}
+
+void PrimaryTransfers::look(data::Replicator& replicator, uint64_t now_us) {
+  note_map(now_us);
+  if (looked_us_ != 0 && now_us < looked_us_ + kBetweenUs) return;
+  looked_us_ = now_us;
+  // Nobody could name the next primary: requests would wait in vain.
+  if (member_.leader() == topology::kNoNode) return;
+  wanted_.clear();
+  if (gives_all_) {
+    choose_of_all(replicator);
+  } else {
+    choose_for_balance(now_us);
+    choose_outvoted(replicator);
+    if (wanted_.empty() && QUORIS_FAULT_POINT("member: a primary hands over without need")) {
+      choose_of_all(replicator);
+    }
+  }
+  for (const topology::PrimaryStep& step : wanted_) {
+    replicator.hand_over(step.partition, step.primary);
+  }
+}
+
+void PrimaryTransfers::choose_of_all(const data::Replicator& replicator) {
+  const topology::ClusterMap& map = member_.map();
+  std::vector<topology::PrimaryChoice> choices;
+  for (size_t i = 0; i < map.partitions.size(); ++i) {
+    if (map.partitions[i].primary.node != member_.number()) continue;
+    const auto partition = static_cast<PartitionIndex>(i);
+    choices.push_back({.partition = partition, .synced = replicator.successors(partition)});
+  }
+  if (choices.empty()) return;
+  std::vector<NodeNumber> unfit;
+  for (const topology::Member& member : map.members) {
+    if (!member_.is_well(member.number)) unfit.push_back(member.number);
+  }
+  wanted_ = topology::choose_successors(map, member_.number(), unfit, choices);
+}
+
+void PrimaryTransfers::choose_for_balance(uint64_t now_us) {
+  const topology::ClusterMap& map = member_.map();
+  if (map.version == balanced_ || now_us < rests_until_us_) return;
+  if (std::ranges::any_of(map.partitions, &topology::Partition::is_moving)) return;
+  wanted_ = topology::make_plan(map, kForBalanceAtOnce).handovers;
+  if (wanted_.empty()) balanced_ = map.version;
+  std::erase_if(wanted_, [this](const topology::PrimaryStep& step) {
+    return !member_.is_well(step.primary);
+  });
+}
+
+void PrimaryTransfers::choose_outvoted(const data::Replicator& replicator) {
+  const topology::ClusterMap& map = member_.map();
+  for (size_t i = 0; i < map.partitions.size(); ++i) {
+    const auto partition = static_cast<PartitionIndex>(i);
+    const std::optional<NodeNumber> next = replicator.outvoted_by(partition);
+    if (!next || !member_.is_well(*next)) continue;
+    std::erase_if(wanted_, [=](const auto& step) { return step.partition == partition; });
+    wanted_.push_back({.partition = partition, .epoch = map.partitions[i].epoch, .primary = *next});
+  }
+}
+
+void PrimaryTransfers::note_drained(PartitionIndex partition, Epoch epoch) {
+  const auto wanted = std::ranges::find_if(wanted_, [&](const topology::PrimaryStep& step) {
+    return step.partition == partition && step.epoch == epoch;
+  });
+  if (wanted != wanted_.end()) drained_.push_back(*wanted);
+}
+
+void PrimaryTransfers::propose() {
+  if (drained_.empty()) return;
+  topology::SetPrimaries change;
+  change.steps.swap(drained_);
+  member_.propose(change, [](const auto& /*result*/) {});
+}
+
+bool PrimaryTransfers::is_through() const {
+  const topology::ClusterMap& map = member_.map();
+  return std::ranges::none_of(map.partitions, [&](const topology::Partition& partition) {
+    const auto can_lead = [&](NodeNumber node) {
+      return node != member_.number() && topology::can_be_primary(map, node) &&
+             member_.is_well(node);
+    };
+    return partition.primary.node == member_.number() &&
+           std::ranges::any_of(partition.replicas, can_lead);
+  });
+}
+
+}  // namespace quoris::member

@@ -1,0 +1,46 @@
+#include "cluster/member/replica_recovery.h"
+
+#include <utility>
+
+#include "cluster/data/replica_store.h"
+
+namespace quoris::member {
+
+using persistence::Awaited;
+
+void ReplicaRecovery::watch(persistence::Recovery::Options& recovery) {
+  recovery.imposing = data::state_db_of(partitions_);
+  recovery.on_batch = [this](std::span<const store::Mutation> batch) {
+    state_scanner_.on_batch(batch);
+    tombstones_.on_batch(batch);
+  };
+}
+
+RecoveredReplicas ReplicaRecovery::take(const persistence::DataDirectory& directory,
+                                        const persistence::Recovery::Report& report,
+                                        BootNumber boot) {
+  const persistence::Identity& identity = directory.identity();
+  const bool is_first_life = boot <= BootNumber{1} || !directory.has_served();
+  const bool is_clean = identity.clean_end.has_value();
+  const bool was_unlogged = directory.was_unlogged();
+  // Whole epochs may be missing. An interrupted start has not logged what it found of that.
+  const bool may_lack_epochs = was_unlogged || identity.awaited == Awaited::starting;
+  const bool lost_power =
+      !is_clean && !directory.is_same_boot() && identity.awaited != Awaited::synced;
+
+  RecoveredReplicas found{.replica_states = state_scanner_.replica_states(),
+                          .tombstones = std::move(tombstones_)};
+  if (is_first_life) return found;
+  // What a repair left out may lie anywhere: such a copy is no prefix of anything.
+  found.is_forgotten = report.log.follows_repair || !state_scanner_.has_states();
+  found.is_truncated = may_lack_epochs || lost_power || report.log.torn_bytes > 0;
+  found.was_unlogged = was_unlogged;
+  if (!may_lack_epochs) return found;
+  for (data::ReplicaState& state : found.replica_states) {
+    if (state.is_complete()) state.completeness = data::Completeness::truncated;
+    state.claim = data::kMaxPosition;
+  }
+  return found;
+}
+
+}  // namespace quoris::member

@@ -1,0 +1,71 @@
+// What Replication shows of the copies, here and at other nodes, and how they are compared.
+#include "base/units.h"
+#include "cluster/data/replicator.h"
+#include "cluster/member/replication.h"
+#include "cluster/member/routes.h"
+
+namespace quoris::member {
+
+LocalReplica Replication::replica(PartitionIndex partition) const {
+  const data::Partition& here = replicator_->partition(partition);
+  return {.entry = here.entry(),
+          .is_led = here.is_led_here(),
+          .is_complete = here.replica().state().is_complete(),
+          .is_in_sync = here.replica().is_in_sync(),
+          .position = here.replica().state().position};
+}
+
+std::optional<uint64_t> Replication::lag_of(PartitionIndex partition, NodeNumber node) const {
+  return replicator_->partition(partition).leadership().progress().lag_of(node);
+}
+
+bool Replication::are_all_replicas_in_sync(PartitionIndex partition) const {
+  return replicator_->partition(partition).leadership().progress().are_all_replicas_in_sync();
+}
+
+size_t Replication::good_replicas(PartitionIndex partition, uint64_t lag_max_us) const {
+  return replicator_->partition(partition).leadership().good_replicas(lag_max_us);
+}
+
+bool Replication::is_ready() const {
+  return readiness_.is_ready(parts_.env.clock.monotonic_ns() / kNsPerUs);
+}
+
+bool Replication::has_heard(NodeNumber node) const { return replicator_->peers().has_heard(node); }
+
+ReplicationStatus Replication::status() const {
+  data::HintDelivery& hint_delivery = replicator_->hint_delivery();
+  return {.total = replicator_->total(),
+          .resyncs = replicator_->resync_counts(),
+          .reads_agreed = replicator_->coordinator().agreed(),
+          .memory = replicator_->memory(),
+          .backlog_bytes = replicator_->backlog_bytes(),
+          .may_store_hints = hint_delivery.may_take(),
+          .pending_hints = hint_delivery.hints().size(),
+          .lost_writes = hint_delivery.conflicts().total(),
+          .tombstones = hint_delivery.tombstones().size(),
+          .is_anti_entropy_paused = replicator_->is_anti_entropy_paused()};
+}
+
+std::vector<PeerProgress> Replication::peer_progress() const {
+  return replicator_->peer_progress();
+}
+
+std::vector<std::pair<NodeNumber, NodeNumber>> Replication::routes() const {
+  return routes_->all();
+}
+
+Conflicts& Replication::conflicts() { return replicator_->hint_delivery().conflicts(); }
+
+void Replication::set_anti_entropy_interval(uint64_t us) {
+  anti_entropy_interval_us_ = us;
+  if (replicator_ != nullptr) replicator_->set_anti_entropy_interval(us);
+}
+
+void Replication::pause_anti_entropy(bool is_paused) { replicator_->pause_anti_entropy(is_paused); }
+
+size_t Replication::start_anti_entropy(PartitionIndex partition) {
+  return replicator_->start_anti_entropy(partition);
+}
+
+}  // namespace quoris::member

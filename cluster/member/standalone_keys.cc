@@ -1,0 +1,116 @@
+#include "cluster/member/standalone_keys.h"
+
+#include <map>
+#include <utility>
+
+#include "base/assert.h"
+#include "cluster/data/replica_store.h"
+#include "cluster/data/whole_writes.h"
+#include "cluster/member/member.h"
+
+namespace quoris::member {
+
+namespace {
+
+// Of all shares of a slice. More: fewer rounds, each of which waits for an fsync. Less: the node's
+// loop is held up for less, and requests stay small.
+constexpr size_t kSliceBytes = size_t{2} << 20;
+// Entries between two looks at the size: more of large values would hold up the node.
+constexpr size_t kScanStep = 16;
+
+}  // namespace
+
+store::Version version_in_cluster(store::Version version, NodeNumber owner) {
+  constexpr uint64_t kNumberBits = uint64_t{topology::kNodeNumberMax} << store::kVersionExpiredBits;
+  if ((raw(version) & kNumberBits) != 0) return version;
+  const uint64_t number = topology::kNodeNumberMax - uint64_t{raw(owner)};
+  return store::Version{raw(version) | (number << store::kVersionExpiredBits)};
+}
+
+uint16_t StandaloneKeys::partitions() const {
+  return static_cast<uint16_t>(member_.map().partitions.size());
+}
+
+DbIndex StandaloneKeys::standalone_db() const { return data::standalone_db_of(partitions()); }
+
+uint64_t StandaloneKeys::size() const { return store_.db(standalone_db()).size(); }
+
+void StandaloneKeys::move_to_standalone_db(int64_t now_ms) {
+  // A crash may have come right behind the swap.
+  if (store_.db(DbIndex{0}).size() == 0 || size() > 0) return;
+  const auto change = [&](store::MutationKind kind, DbIndex db) {
+    const store::Mutation mutation{
+        .kind = kind,
+        .db = db,
+        .other_db = kind == store::MutationKind::swap ? standalone_db() : db,
+        .version = store_.versions().next(now_ms),
+        .key = {},
+        .value = {}};
+    const bool is_done = store::apply(store_, mutation);
+    QUORIS_ASSERT(is_done);
+    if (outbox_.sink() != nullptr) outbox_.emit(mutation);
+  };
+  outbox_.begin();
+  // A node that ran alone had several databases. What is left there has expired.
+  const auto databases = static_cast<uint16_t>(store_.databases());
+  for (uint16_t i = 1; i < databases; ++i) {
+    if (store_.db(DbIndex{i}).size() > 0) change(store::MutationKind::flush, DbIndex{i});
+  }
+  change(store::MutationKind::swap, DbIndex{0});
+  outbox_.end();
+}
+
+std::vector<StandaloneKeys::Share> StandaloneKeys::next_slice() {
+  struct Encoded {
+    Share share;
+    data::EncodedWrites writes{share.writes};
+  };
+
+  store::Keyspace& keyspace = store_.db(standalone_db());
+  std::map<PartitionIndex, Encoded> slice;
+  size_t bytes = 0;
+  const auto add = [&](const store::Entry& entry) {
+    const PartitionIndex partition =
+        topology::partition_of(topology::slot_of(entry.key()), partitions());
+    auto& [share, writes] = slice[partition];
+    bytes -= share.writes.size();
+    writes.add(entry, DbIndex{raw(partition)},
+               version_in_cluster(entry.version(), member_.number()));
+    share.keys.emplace_back(entry.key());
+    bytes += share.writes.size();
+  };
+  do {
+    cursor_ = keyspace.scan(cursor_, kScanStep, add);
+  } while (cursor_ != 0 && bytes < kSliceBytes);
+
+  std::vector<Share> shares;
+  for (auto& [partition, encoded] : slice) {
+    encoded.share.partition = partition;
+    shares.push_back(std::move(encoded.share));
+  }
+  return shares;
+}
+
+void StandaloneKeys::remove(const std::vector<std::string>& keys, int64_t now_ms) {
+  outbox_.begin();
+  for (const std::string& key : keys) {
+    const store::Mutation removal{.kind = store::MutationKind::remove,
+                                  .db = standalone_db(),
+                                  .version = store_.versions().next(now_ms),
+                                  .key = key,
+                                  .value = {}};
+    const bool is_removed = store::apply(store_, removal);
+    QUORIS_ASSERT(is_removed);
+    if (outbox_.sink() != nullptr) outbox_.emit(removal);
+  }
+  outbox_.end();
+}
+
+bool StandaloneKeys::take(PartitionIndex partition, std::string_view writes) {
+  outbox_.begin();
+  const bool is_good = data::take_writes(store_, outbox_.sink(), DbIndex{raw(partition)}, writes);
+  outbox_.end();
+  return is_good;
+}
+
+}  // namespace quoris::member

@@ -1,0 +1,277 @@
+#include "server/routing/hinted_handoff.h"
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <utility>
+
+#include "cluster/member/replication.h"
+#include "command/args.h"
+#include "command/errors.h"
+#include "server/connection/connections.h"
+#include "server/exec/exec.h"
+#include "server/exec/min_replicas.h"
+#include "server/routing/gathering.h"
+#include "server/routing/merging.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+
+namespace {
+
+using command::is;
+
+// What it writes doesn't depend on what is there.
+bool is_blind_put(std::string_view name, std::span<const std::string_view> arguments) {
+  if (name == "SETEX" || name == "PSETEX" || name == "MSET") return true;
+  if (name != "SET") return false;
+  for (size_t i = 3; i < arguments.size(); i += 2) {
+    const std::string_view option = arguments[i];
+    const bool is_expiry =
+        is(option, "EX") || is(option, "PX") || is(option, "EXAT") || is(option, "PXAT");
+    if (!is_expiry || i + 1 == arguments.size()) return false;
+  }
+  return true;
+}
+
+// REQUIRES: a blind put or a removal.
+bool sets_expiry(std::string_view name, std::span<const std::string_view> arguments) {
+  return name == "SETEX" || name == "PSETEX" || (name == "SET" && arguments.size() > 3);
+}
+
+// Returns true if the key, or a field of it, has a TTL. An owed removal has none.
+bool has_expiry(store::Keyspace& keyspace, std::string_view key, int64_t now_ms) {
+  const store::Entry* const entry = keyspace.find(keyspace.hashed(key));
+  if (entry == nullptr || entry->is_expired(now_ms)) return false;
+  return entry->expire_at_ms() != store::kNoExpiry || entry->has_field_times();
+}
+
+bool is_removal(std::string_view name) { return name == "DEL" || name == "UNLINK"; }
+
+// Reads of several keys whose answers this node can put together.
+bool is_read_of_many(std::string_view name) {
+  return name == "MGET" || name == "EXISTS" || name == "TOUCH";
+}
+
+std::vector<std::string_view> keys_in(const command::Command& command,
+                                      std::span<const std::string_view> arguments) {
+  std::vector<std::string_view> keys;
+  const auto found = command::find_keys(command, arguments);
+  if (!found) return keys;
+  for (const command::FoundKey& key : *found) keys.push_back(arguments[key.position]);
+  return keys;
+}
+
+// Keys that are being removed, until it is known of each whether it was there.
+struct Removing {
+  size_t left = 0;
+  int64_t removed = 0;
+};
+
+}  // namespace
+
+bool HintedHandoff::run(Session& session, const command::Command& command, Arguments arguments,
+                        resp::ReplyWriter& reply) {
+  const bool is_write = command.may_change_data();
+  const Level level = is_write ? session.consistency.write : session.consistency.read;
+  if (level > Level::one) [[likely]]
+    return false;
+  return is_write ? write(session, command, arguments, reply)
+                  : read(session, command, arguments, reply);
+}
+
+PartitionIndex HintedHandoff::partition_of(std::string_view key) const {
+  return PartitionIndex{raw(runtime_.database_of(key))};
+}
+
+bool HintedHandoff::is_any_away(const std::vector<std::string_view>& keys) const {
+  if (replication_.is_cut_off()) return true;
+  return replication_.is_let_in() && std::ranges::any_of(keys, [this](std::string_view key) {
+           return replication_.requests().is_silent(partition_of(key));
+         });
+}
+
+// What is asked behind them would overtake them.
+bool HintedHandoff::is_any_open(const Session& session,
+                                const std::vector<std::string_view>& keys) const {
+  return std::ranges::any_of(keys, [&](std::string_view key) {
+    return replication_.requests().has_open_command(partition_of(key), raw(session.id()));
+  });
+}
+
+// On a node that is cut off reads are given up for the write. Writes may be on their way, and run
+// if the cut ends in time.
+bool HintedHandoff::would_pass(const Session& session,
+                               const std::vector<std::string_view>& keys) const {
+  if (!replication_.is_cut_off()) return is_any_open(session, keys);
+  return std::ranges::any_of(keys, [&](std::string_view key) {
+    return replication_.requests().has_open_write(partition_of(key), raw(session.id()));
+  });
+}
+
+bool HintedHandoff::is_any_full(const std::vector<std::string_view>& keys) const {
+  return std::ranges::any_of(keys, [this](std::string_view key) {
+    return !storage_.memory_limit().replicas_have_room(runtime_.database_of(key));
+  });
+}
+
+void HintedHandoff::run_in(DbIndex db, Session& session, const command::Command& command,
+                           Arguments arguments, resp::ReplyWriter& reply) {
+  LocalCaller caller(session, db);
+  caller.keeps_expired = true;
+  exec_.dispatcher().run_for(caller, command, arguments, reply);
+  session.await_log(caller.take_awaited());
+}
+
+// --- writes -------------------------------------------------------------------------------------
+
+bool HintedHandoff::write(Session& session, const command::Command& command, Arguments arguments,
+                          resp::ReplyWriter& reply) {
+  const std::string_view name = command.spec->name;
+  const bool is_put = is_blind_put(name, arguments);
+  if (!is_put && !is_removal(name)) return false;
+  // Only the primary can count its replicas.
+  if (!replication_.requests().may_store_hints() || requires_replicas(runtime_.values()))
+    return false;
+  if (!runtime_.knows_time()) [[unlikely]] {
+    // No expiry time can be computed. The stamp would lose against all that was written while this
+    // node was away, so the write goes to its primary if there is any way to it.
+    if (sets_expiry(name, arguments) || !replication_.is_cut_off()) return false;
+  }
+  const std::vector<std::string_view> keys = keys_in(command, arguments);
+  if (would_pass(session, keys)) return false;
+  const bool waits_for_primary = session.consistency.write == Level::one;
+  if (waits_for_primary && !is_any_away(keys)) return false;
+  // A primary refuses nothing that is owed.
+  if (is_put && is_any_full(keys)) {
+    reply.error(command::errors::kOutOfMemory);
+    return true;
+  }
+  for (const std::string_view key : keys) {
+    replication_.requests().note_hint(partition_of(key), raw(session.id()));
+  }
+  if (is_put) {
+    put(session, command, arguments, reply);
+  } else {
+    remove(session, command, arguments, reply);
+  }
+  return true;
+}
+
+void HintedHandoff::put(Session& session, const command::Command& command, Arguments arguments,
+                        resp::ReplyWriter& reply) {
+  member::Requests& requests = replication_.requests();
+  const uint64_t errors = reply.errors();
+  storage_.outbox().begin();
+  run_in(requests.hint_database(), session, command, arguments, reply);
+  if (reply.errors() == errors) {
+    // A time that is over already leaves no key.
+    store::Keyspace& hints = storage_.store().db(requests.hint_database());
+    for (const std::string_view key : keys_in(command, arguments)) {
+      if (hints.find(hints.hashed(key)) == nullptr) requests.add_delete_hint(key, {});
+    }
+  }
+  storage_.outbox().end();
+  session.await_log(Durability::kThisTurn);
+}
+
+void HintedHandoff::remove(Session& session, const command::Command& command, Arguments arguments,
+                           resp::ReplyWriter& reply) {
+  member::Requests& requests = replication_.requests();
+  // Each counts once.
+  std::vector<std::string_view> keys(arguments.begin() + 1, arguments.end());
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  std::vector<bool> were_seen;
+  were_seen.reserve(keys.size());
+  for (const std::string_view key : keys) were_seen.push_back(is_seen(key));
+  ByteChain bytes;
+  resp::ReplyWriter scratch(bytes, session.protocol);
+  storage_.outbox().begin();
+  run_in(requests.hint_database(), session, command, arguments, scratch);
+  if (scratch.errors() > 0) {
+    reply.out().splice(std::move(bytes));
+  } else {
+    const SlotId slot = connections_.replies().open_slot(session);
+    connections_.replies().await_log(slot, Durability::kThisTurn);
+    const auto removing = std::make_shared<Removing>(Removing{.left = keys.size()});
+    const auto note = [this, slot, removing](bool was_there) {
+      removing->removed += was_there ? 1 : 0;
+      if (--removing->left > 0) return;
+      const std::string count = std::to_string(removing->removed);
+      connections_.replies().fill(slot, std::string_view(':' + count + "\r\n"));
+    };
+    for (size_t i = 0; i < keys.size(); ++i) {
+      const bool was_seen = were_seen[i];
+      if (is_any_away({keys[i]})) {
+        // Nobody would tell.
+        requests.add_delete_hint(keys[i], {});
+        note(was_seen);
+      } else {
+        requests.add_delete_hint(keys[i], [note, was_seen](std::optional<bool> was_there) {
+          note(was_there.value_or(was_seen));
+        });
+      }
+    }
+  }
+  storage_.outbox().end();
+}
+
+// --- reads --------------------------------------------------------------------------------------
+
+std::optional<DbIndex> HintedHandoff::seen_in(std::string_view key) const {
+  const member::Requests& requests = replication_.requests();
+  if (requests.has_hint(key)) return requests.hint_database();
+  const DbIndex db = runtime_.database_of(key);
+  if (!replication_.replica(PartitionIndex{raw(db)}).is_complete) return std::nullopt;
+  return db;
+}
+
+bool HintedHandoff::is_seen(std::string_view key) const {
+  const std::optional<DbIndex> db = seen_in(key);
+  if (!db) return false;
+  store::Keyspace& keyspace = storage_.store().db(*db);
+  const store::Entry* entry = keyspace.find(keyspace.hashed(key));
+  return entry != nullptr && !entry->is_expired(runtime_.data_time_ms());
+}
+
+bool HintedHandoff::read(Session& session, const command::Command& command, Arguments arguments,
+                         resp::ReplyWriter& reply) {
+  const std::string_view name = command.spec->name;
+  const std::vector<std::string_view> keys = keys_in(command, arguments);
+  const bool is_of_many = keys.size() > 1 && is_read_of_many(name);
+  if (keys.empty() || (keys.size() > 1 && !is_of_many) || !is_any_away(keys)) return false;
+  // Its patterns may name keys of other partitions.
+  if (name == "SORT_RO") return false;
+  // On a node that is cut off the answer may be stale in any case.
+  if (!replication_.is_cut_off() && is_any_open(session, keys)) return false;
+  std::vector<DbIndex> databases;
+  for (const std::string_view key : keys) {
+    const std::optional<DbIndex> db = seen_in(key);
+    if (!db) return false;
+    if (!runtime_.knows_time() &&
+        has_expiry(storage_.store().db(*db), key, runtime_.data_time_ms())) {
+      return false;
+    }
+    databases.push_back(*db);
+  }
+  if (!is_of_many) {
+    run_in(databases.front(), session, command, arguments, reply);
+    return true;
+  }
+  std::vector<Gathering::Part> parts(keys.size());
+  std::vector<std::vector<uint32_t>> places;
+  for (uint32_t i = 0; i < keys.size(); ++i) {
+    ByteChain bytes;
+    resp::ReplyWriter writer(bytes, session.protocol);
+    run_in(databases[i], session, command, std::array{arguments.front(), keys[i]}, writer);
+    bytes.copy_to(parts[i].reply);
+    places.push_back({i});
+  }
+  const std::optional<std::string> error = error_of(parts, false);
+  reply.raw(error ? *error : name == "MGET" ? in_order(parts, places, keys.size()) : sum_of(parts));
+  return true;
+}
+
+}  // namespace quoris::server

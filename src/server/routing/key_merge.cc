@@ -1,0 +1,171 @@
+#include "server/routing/key_merge.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string_view>
+
+#include "base/assert.h"
+#include "base/units.h"
+#include "cluster/member/member.h"
+#include "cluster/member/replication.h"
+#include "cluster/topology/cluster_views.h"
+#include "cluster/topology/merge.h"
+#include "server/routing/remote_request.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+
+namespace {
+
+// For one offer. A single value may be gigabytes: were it given up before it is there, it would be
+// offered again for ever.
+constexpr uint64_t kSliceTimeoutUs = 120 * kUsPerSecond;
+
+constexpr uint64_t kLogProgressNs = 5 * kNsPerSecond;
+
+// Before a snapshot that failed is tried again: at first, and twice as long each time. Shorter: a
+// full disk has more work, and the log more lines. Longer: the cluster waits on when there is room.
+constexpr uint64_t kSaveAgainNs = kNsPerSecond / 10;
+constexpr uint64_t kSaveAgainMaxNs = 5 * kNsPerSecond;
+
+// No client's.
+constexpr uint64_t kConnection = 0;
+
+}  // namespace
+
+void KeyMerge::begin() {
+  has_begun_ = true;
+  began_ns_ = logged_ns_ = runtime_.env().clock.monotonic_ns();
+  keys_ = replication_.standalone_keys().size();
+  if (keys_ == 0) return;
+  runtime_.log().write(LogLevel::notice,
+                       "cluster: handing over the {} keys that this node had of its own; data "
+                       "commands are answered with -LOADING until all members are through",
+                       keys_);
+}
+
+void KeyMerge::go_on() {
+  if (!has_begun_) begin();
+  if (open_ > 0) return log_progress();
+  remove_taken();
+  if (replication_.standalone_keys().size() > 0) {
+    send_slice();
+    return log_progress();
+  }
+  declare();
+}
+
+void KeyMerge::end_turn() {
+  persistence::AppendLog* const log = storage_.durability().log();
+  if (log != nullptr && log->synced() < log->appended()) log->request_sync();
+}
+
+// --- offers -------------------------------------------------------------------------------------
+
+void KeyMerge::send_slice() {
+  const ForwardedCaller nobody{std::string(), std::string()};
+  for (member::StandaloneKeys::Share& share : replication_.standalone_keys().next_slice()) {
+    RemoteRequestWriter request(RemoteRequestKind::writes, nobody);
+    request.word(share.writes);
+    ++open_;
+    replication_.requests().submit(
+        {.connection = kConnection,
+         .partition = share.partition,
+         .content = request.take(),
+         .timeout_us = kSliceTimeoutUs},
+        [this, keys = std::move(share.keys)](member::Outcome outcome, const std::string& reply) {
+          --open_;
+          // Else they are offered again.
+          const bool are_taken = outcome == member::Outcome::done && reply.empty();
+          if (are_taken) taken_.push_back(keys);
+        });
+  }
+}
+
+// The log has it behind what this node has taken itself.
+void KeyMerge::remove_taken() {
+  for (const std::vector<std::string>& keys : std::exchange(taken_, {})) {
+    replication_.standalone_keys().remove(keys, runtime_.data_time_ms());
+  }
+}
+
+// --- the end ------------------------------------------------------------------------------------
+
+// What others gave this node, too. Where no log is kept that takes a snapshot.
+bool KeyMerge::is_safe() {
+  Durability& durability = storage_.durability();
+  if (durability.directory() == nullptr) return true;
+  if (runtime_.values().appendonly) {
+    return durability.log() != nullptr &&
+           durability.log()->synced() >= durability.log()->appended();
+  }
+  const bool rests = runtime_.env().clock.monotonic_ns() < save_at_ns_;
+  if (is_saved_ || is_saving_ || rests) return is_saved_;
+  is_saving_ = true;
+  save([this](const Error* error) {
+    is_saving_ = false;
+    is_saved_ = error == nullptr;
+    save_pause_ns_ = std::clamp(2 * save_pause_ns_, kSaveAgainNs, kSaveAgainMaxNs);
+    save_at_ns_ = runtime_.env().clock.monotonic_ns() + save_pause_ns_;
+  });
+  return false;
+}
+
+void KeyMerge::save(Saving::Waiter done) {
+  Saving& saving = storage_.durability().saving();
+  if (saving.is_running()) {
+    saving.schedule_another(Saving::Kind::snapshot, std::move(done));
+  } else {
+    saving.begin(Saving::Kind::snapshot, std::move(done));
+  }
+}
+
+void KeyMerge::declare() {
+  const topology::ClusterMap& map = cluster_.map();
+  if (!topology::has_handed_over(map, cluster_.number())) {
+    if (is_declaring_ || !is_safe()) return;
+    is_declaring_ = true;
+    return cluster_.propose(topology::handed_over(cluster_.number()),
+                            [this](const member::ProposalResult&) { is_declaring_ = false; });
+  }
+  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
+  if (now_ns < logged_ns_ + kLogProgressNs) return;
+  std::string names;
+  for (const NodeNumber number : topology::awaited_members(map)) {
+    const topology::Member& member = *map.find(number);
+    names += fmt::format("{}{} ({})", names.empty() ? "" : ", ", member.name,
+                         topology::state_name(member.state));
+  }
+  if (names.empty() || !awaited_.may_log(names, now_ns)) return;
+  runtime_.log().write(
+      LogLevel::notice,
+      "cluster: data commands are answered with -LOADING until these have handed "
+      "over their keys: {}. One that won't come back is given up with CLUSTER REMOVE "
+      "<node> FORCE",
+      names);
+}
+
+void KeyMerge::log_progress() {
+  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
+  if (now_ns < logged_ns_ + kLogProgressNs) return;
+  logged_ns_ = now_ns;
+  const uint64_t left = replication_.standalone_keys().size();
+  runtime_.log().write(LogLevel::notice, "cluster: {} of {} keys are handed over",
+                       keys_ - std::min(left, keys_), keys_);
+}
+
+void KeyMerge::end() {
+  has_ended_ = true;
+  // What came since this node has said that it is through is in no snapshot yet.
+  if (storage_.durability().directory() != nullptr && !runtime_.values().appendonly) save({});
+  const uint64_t took_ns = runtime_.env().clock.monotonic_ns() - began_ns_;
+  runtime_.log().write(
+      LogLevel::notice,
+      "cluster: the members' keys are brought together ({:.3f} seconds); from now on "
+      "each node answers for all",
+      static_cast<double>(took_ns) / static_cast<double>(kNsPerSecond));
+}
+
+}  // namespace quoris::server

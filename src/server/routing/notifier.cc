@@ -1,0 +1,51 @@
+#include "server/routing/notifier.h"
+
+#include "cluster/member/member.h"
+#include "server/exec/exec.h"
+#include "server/routing/fsync_reports.h"
+#include "server/routing/shared_data.h"
+#include "server/routing/tracing/tracer.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+
+using member::Notification;
+
+void Notifier::notify_key_ready(NodeNumber node, std::string_view key) {
+  replication_.notify(
+      node, {.kind = Notification::Kind::filled, .subject = std::string(key), .text = {}});
+}
+
+void Notifier::receive(ClusterObserver& observer) {
+  for (const Notification& notification : replication_.take_notifications()) {
+    switch (notification.kind) {
+      case Notification::Kind::message:
+        exec_.pubsub().deliver(notification.subject, notification.text);
+        break;
+      case Notification::Kind::shard_message:
+        exec_.pubsub().deliver_to_shard(notification.subject, notification.text);
+        break;
+      case Notification::Kind::filled:
+        shared_.router().waits().wake(notification.subject);
+        break;
+      case Notification::Kind::question:
+        observer.on_explain(notification);
+        break;
+      case Notification::Kind::report:
+        shared_.node_queries().on_answer(notification);
+        break;
+      case Notification::Kind::hot_keys:
+        observer.on_hot_keys(notification);
+        break;
+      case Notification::Kind::fsync:
+        answer_fsync(runtime_, storage_, shared_, notification);
+        break;
+      case Notification::Kind::traced:
+        shared_.tracer().on_report(notification.text);
+        break;
+    }
+  }
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,104 @@
+#include "server/routing/remote_request.h"
+
+#include <cstring>
+
+#include "access/user.h"
+#include "base/varint.h"
+
+namespace quoris::server {
+
+namespace {
+
+// Bits of the flags.
+constexpr uint8_t kResp3 = 1;
+constexpr uint8_t kNoTouch = 2;
+constexpr uint8_t kNumbered = 4;
+constexpr uint8_t kBound = 8;
+constexpr uint8_t kTraced = 16;
+
+// A small command fits without a second allocation.
+constexpr size_t kUsualBytes = 95;
+
+}  // namespace
+
+RemoteRequestWriter::RemoteRequestWriter(RemoteRequestKind kind, const Caller& caller,
+                                         const access::User* user) {
+  bytes_.reserve(kUsualBytes);
+  bytes_ += static_cast<char>(kind);
+  const uint64_t client = caller.number_for_others();
+  const int flags = (caller.protocol == resp::Protocol::resp3 ? kResp3 : 0) |
+                    (caller.no_touch ? kNoTouch : 0) | (client != 0 ? kNumbered : 0) |
+                    (user != nullptr ? kBound : 0);
+  bytes_ += static_cast<char>(flags);
+  word(caller.address());
+  word(caller.name());
+  if (client != 0) number(client);
+  if (user != nullptr) word(user->name());
+}
+
+void RemoteRequestWriter::number(uint64_t value) {
+  char bytes[kVarintMax];
+  bytes_.append(bytes, static_cast<size_t>(put_varint(bytes, value) - bytes));
+}
+
+void RemoteRequestWriter::word(std::string_view bytes) {
+  number(bytes.size());
+  bytes_ += bytes;
+}
+
+RemoteRequestReader::RemoteRequestReader(std::string_view bytes)
+    : at_(bytes.data()), end_(bytes.data() + bytes.size()) {
+  if (bytes.size() < 2) {
+    is_good_ = false;
+    return;
+  }
+  kind_ = static_cast<RemoteRequestKind>(*at_++);
+  const auto flags = static_cast<uint8_t>(*at_++);
+  if ((flags & kResp3) != 0) protocol_ = resp::Protocol::resp3;
+  no_touch_ = (flags & kNoTouch) != 0;
+  if ((flags & kTraced) != 0) read_trace();
+  address_ = word();
+  name_ = word();
+  if ((flags & kNumbered) != 0) client_ = number();
+  if ((flags & kBound) != 0) user_ = word();
+}
+
+// It stands at the end.
+void RemoteRequestReader::read_trace() {
+  if (static_cast<size_t>(end_ - at_) < sizeof(trace_)) {
+    is_good_ = false;
+    return;
+  }
+  end_ -= sizeof(trace_);
+  std::memcpy(&trace_, end_, sizeof(trace_));
+}
+
+void add_trace(std::string& request, uint64_t trace) {
+  char bytes[sizeof(trace)];
+  std::memcpy(bytes, &trace, sizeof(trace));
+  request[1] = static_cast<char>(request[1] | kTraced);
+  request.append(bytes, sizeof(bytes));
+}
+
+uint64_t RemoteRequestReader::number() {
+  uint64_t value = 0;
+  is_good_ = is_good_ && get_varint(at_, end_, value);
+  return is_good_ ? value : 0;
+}
+
+std::string_view RemoteRequestReader::word() {
+  const uint64_t size = number();
+  if (size > static_cast<uint64_t>(end_ - at_)) is_good_ = false;
+  if (!is_good_) return {};
+  const std::string_view bytes(at_, size);
+  at_ += size;
+  return bytes;
+}
+
+void RemoteRequestReader::words(std::vector<std::string_view>& all) {
+  all.clear();
+  for (uint64_t left = number(); left > 0 && is_good_; --left) all.push_back(word());
+  if (!is_good_) all.clear();
+}
+
+}  // namespace quoris::server
