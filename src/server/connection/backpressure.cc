@@ -20,7 +20,7 @@ void Backpressure::forget(Session& session) {
 }
 
 void Backpressure::begin_commands() {
-  // No client of this node has published what expiry and forwarded commands did.
+  // Discard congestion caused by expiry and forwarded commands: no local client is responsible.
   static_cast<void>(replication_.take_congested_notification());
   if (stopped_.empty() || replication_.has_congested_link()) return;
   for (const SlotId slot : std::exchange(stopped_, {})) replies_.fill(slot, std::string_view());

@@ -1,8 +1,8 @@
-// Backpressure: stops a client whose commands fill the buffers for other nodes.
+// Backpressure: pauses a client whose commands fill the buffers for other nodes.
 //
-// A client stops while too many bytes of its commands are unanswered (reply_queue.h), and after it
-// has published a message behind a long queue on a link. Its socket is not read meanwhile, so TCP
-// slows it down. Replies are bounded at the primary (cluster/data/deferred_requests.h).
+// A client is paused while too many bytes of its commands are unanswered (reply_queue.h), and after
+// it publishes a message to a congested link. Its socket is not read meanwhile, so TCP slows it
+// down. Replies are bounded at the primary (cluster/data/deferred_requests.h).
 #pragma once
 
 #include <span>
@@ -19,7 +19,7 @@ class Backpressure {
   Backpressure(Replies& replies, member::Replication& replication)
       : replies_(replies), replication_(replication) {}
 
-  // The session's command has run, or is on its way.
+  // Called after the session's command has run or has been forwarded.
   void after_command(Session& session, std::span<const std::string_view> arguments) {
     size_t bytes = 0;
     for (const std::string_view argument : arguments) bytes += argument.size();
@@ -29,10 +29,10 @@ class Backpressure {
       stop_publisher(session);
   }
 
-  // Lets publishers go on if the links have room again. Each turn, just before clients' commands.
+  // Resumes publishers once no link is congested. Called each turn, just before client commands.
   void begin_commands();
 
-  // The session is going away. Its large replies would hold up other clients for nothing.
+  // Drops the reads of a closing session, whose large replies would only delay other clients.
   void forget(Session& session);
 
  private:
@@ -40,7 +40,7 @@ class Backpressure {
 
   Replies& replies_;
   member::Replication& replication_;
-  std::vector<SlotId> stopped_;  // empty replies for which publishers wait
+  std::vector<SlotId> stopped_;  // empty reply slots that keep publishers paused
 };
 
 }  // namespace quoris::server

@@ -8,7 +8,7 @@ namespace quoris::server {
 
 namespace {
 
-// Calls of Writer::expire() for one key, each of which removes some dozens of fields.
+// The most calls of Writer::expire() for one key. Each call removes a few dozen fields.
 constexpr int kFieldExpiryRoundsMax = 32;
 
 bool has_expired_fields(const store::Entry& entry, int64_t now_ms) {

@@ -1,8 +1,8 @@
-// Reads that meet an expiry time in a cluster.
+// Handles reads of expired keys and hash fields in a cluster.
 //
-// A key or a hash field that a read has found expired must not come back. So expiry is always a
-// change of the primary, which is replicated before the read is answered: a replica cannot know
-// whether the primary has renewed the TTL, and the next primary's time may be a little behind.
+// A key or field that a read found expired must not reappear. So expiry is always a change made by
+// the primary and replicated before the read is answered: a replica cannot know whether the primary
+// has renewed the TTL, and the next primary's clock may be slightly behind.
 #pragma once
 
 #include <cstdint>
@@ -15,12 +15,12 @@
 
 namespace quoris::server {
 
-// True if one of the command's keys, or a field of one, has expired by `now_ms` and is still there.
+// Returns true if a key of the command, or a field of one, is expired at `now_ms` but still stored.
 [[nodiscard]] bool meets_expired(store::Keyspace& keyspace, const command::Command& command,
                                  std::span<const std::string_view> arguments, int64_t now_ms);
 
 // Removes the expired fields of the command's keys, which a read would otherwise only hide. The
-// work is bounded: active expiry removes what a large hash has beyond that.
+// work is bounded; active expiry removes the rest of a large hash's expired fields.
 void remove_expired_fields(store::Writer& writer, const command::Command& command,
                            std::span<const std::string_view> arguments);
 

@@ -12,7 +12,8 @@ namespace quoris::server {
 
 namespace {
 
-// Several times the founder's wait. It takes longer only if the new cluster has lost its leader.
+// The longest time that commands wait. It is several times the founder's wait, and is reached only
+// if the new cluster has lost its leader.
 constexpr uint64_t kFormationHoldNs = 10 * kNsPerSecond;
 
 bool uses_data(const command::CommandSpec& spec) {
@@ -45,7 +46,7 @@ bool FormationGate::follow_map() {
   return before == State::holding && state_ != before;
 }
 
-// CONSISTENCY and TRACE wait as a whole: the command inside them cannot.
+// CONSISTENCY and TRACE are held back as a whole, because the command inside them cannot wait.
 bool FormationGate::holds_back(const command::Command& command,
                                std::span<const std::string_view> arguments) const {
   return state_ == State::holding &&

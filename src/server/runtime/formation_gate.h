@@ -1,7 +1,7 @@
 // FormationGate: keeps clients away from the data of a cluster that is still forming
 // (topology/formation.h).
 //
-// The founder's wait is short, so commands wait through it, as they do through CLIENT PAUSE. The
+// The founding node's wait for other members is short, so commands block, as in CLIENT PAUSE. The
 // wait for the members of bootstrap-expect has no bound, so commands get -LOADING.
 // Invariant: a gate that has opened never closes.
 #pragma once
@@ -18,10 +18,10 @@ namespace quoris::server {
 
 class Runtime;
 
-// True for commands that write the data set out, such as SAVE and SYNC.
+// Returns true for commands that write out the data set, such as SAVE and SYNC.
 [[nodiscard]] bool saves_data(const command::CommandSpec& spec);
 
-// True for CONSISTENCY ALL SET k v: a request that runs another one.
+// Returns true for a CONSISTENCY that wraps another command, as in CONSISTENCY ALL SET k v.
 [[nodiscard]] bool runs_at_level(const command::Command& command,
                                  std::span<const std::string_view> arguments);
 
@@ -30,16 +30,16 @@ class FormationGate {
   FormationGate(Runtime& runtime, bool is_in_cluster)
       : runtime_(runtime), state_(is_in_cluster ? State::refusing : State::open) {}
 
-  // Follows the map. True: the commands that it held back may try again.
+  // Updates the gate from the map. Returns true if the commands that it held back should retry.
   [[nodiscard]] bool update() { return is_closed() && follow_map(); }
 
   [[nodiscard]] bool is_closed() const { return state_ != State::open; }
 
-  // True if the request has to wait.
+  // Returns true if the command has to wait.
   [[nodiscard]] bool holds_back(const command::Command& command,
                                 std::span<const std::string_view> arguments) const;
 
-  // Returns the error for the command, or nothing.
+  // Returns the error for the command, or an empty string if it is not refused.
   [[nodiscard]] std::string refusal(const command::Command& command) const;
 
  private:

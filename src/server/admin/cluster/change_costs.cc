@@ -17,7 +17,7 @@ size_t member_index(const ClusterMap& map, NodeNumber node) {
   return static_cast<size_t>(map.find(node) - map.members.data());
 }
 
-// The member has keys from the time before the cluster replicated its data.
+// Returns true if the member has keys from before the cluster replicated its data.
 bool has_unreplicated_keys(const ClusterMap& map, NodeNumber node) {
   return !map.shares_data() || (map.is_merging() && !topology::has_handed_over(map, node));
 }
@@ -31,7 +31,7 @@ PartitionsAtRisk partitions_at_risk(const ClusterMap& map,
                                     const std::vector<member::MemberDetails>& details,
                                     NodeNumber node) {
   std::vector<NodeNumber> gone;     // once the node is removed
-  std::vector<NodeNumber> awaited;  // the part of `gone` whose loss nobody has accepted yet
+  std::vector<NodeNumber> awaited;  // the nodes in `gone` whose loss has not been accepted
   for (const topology::Member& member : map.members) {
     if (member.number != node && !is_removed(map, member)) continue;
     gone.push_back(member.number);

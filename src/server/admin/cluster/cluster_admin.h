@@ -1,4 +1,4 @@
-// ClusterAdmin: the parts behind EXPLAIN, HOTKEYS and SENTINEL that follow the cluster.
+// ClusterAdmin: passes cluster events to the code behind EXPLAIN, HOTKEYS and SENTINEL.
 #pragma once
 
 #include "server/admin/cluster/cluster_commands.h"

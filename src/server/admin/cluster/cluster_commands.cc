@@ -39,9 +39,9 @@ void reply_kept(NodeContext& context, ClusterReplies::Kind kind) {
 
 // --- keys of a slot -----------------------------------------------------------------------------
 
-// This node's own keys in a slot, in the order of the walk, until `visit` answers false. There is
-// no index by slot: all keys, or those of the slot's partition, are walked and hashed, about 60 ns
-// each; the control link is served meanwhile.
+// Visits this node's keys in a slot until `visit` returns false. There is no index by slot, so all
+// keys (with replicated data, those of the slot's partition) are scanned and hashed, at about 60 ns
+// each. The control link is served during the scan.
 template <class Visit>
 void for_each_in_slot(Modules& node, Slot slot, Visit visit) {
   Breath breath(&node.runtime.breather());
@@ -59,7 +59,7 @@ void for_each_in_slot(Modules& node, Slot slot, Visit visit) {
 
 bool is_slot(int64_t number) { return number >= 0 && number < int64_t{topology::kSlots}; }
 
-// --- what Redis has and we have not -------------------------------------------------------------
+// --- unsupported Redis subcommands --------------------------------------------------------------
 
 struct NotOurs {
   std::string_view name;
@@ -197,7 +197,7 @@ void handle_cluster_getkeysinslot(NodeContext& context) {
   reply.close_array(deferred, static_cast<size_t>(count));
 }
 
-// Each of a peer's links has its own entry, as each of Redis's two connections has.
+// Lists each link to a peer separately, as Redis does with its two connections per peer.
 void handle_cluster_links(NodeContext& context) {
   const member::Member* cluster = clustered(context);
   if (cluster == nullptr) return;

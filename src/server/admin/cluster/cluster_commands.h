@@ -1,9 +1,9 @@
-// Handlers of CLUSTER and of what belongs to it; their rows stand in cluster_rows.cc.
+// Handlers of CLUSTER and related commands. Their table rows are in admin/rows.
 //
-// On a node that runs alone all of CLUSTER answers as a redis-server does whose cluster mode is
-// off. What a client reads stands in cluster_commands.cc, what changes who is a member in
-// membership_commands.cc, what is about moves in moves_commands.cc.
-// REQUIRES of each: the arity fits (the dispatcher checks it).
+// A standalone node answers CLUSTER like a redis-server with cluster mode off. Queries are in
+// cluster_commands.cc, membership changes in membership_commands.cc, and rebalancing in
+// moves_commands.cc.
+// REQUIRES, for each handler: the arity is correct (the dispatcher checks it).
 #pragma once
 
 #include "server/connection/session.h"
@@ -31,7 +31,7 @@ void handle_cluster_shards(NodeContext& context);
 void handle_cluster_replicas(NodeContext& context);
 void handle_cluster_slots(NodeContext& context);
 void handle_cluster_slot_stats(NodeContext& context);
-// What Redis Cluster has and this one has not: an error that names what to use instead.
+// Answers an unsupported Redis Cluster subcommand with an error that names the alternative.
 void handle_cluster_not_ours(NodeContext& context);
 
 void handle_cluster_failover(NodeContext& context);
@@ -43,16 +43,16 @@ void handle_cluster_cancel(NodeContext& context);
 void handle_cluster_moves(NodeContext& context);
 void handle_cluster_plan(NodeContext& context);
 
-// READONLY, READWRITE: nothing to switch, for any node serves any client.
+// READONLY and READWRITE have no effect, because any node serves any client.
 void handle_cluster_mode(NodeContext& context);
-// ASKING: this node does, even where clients go to the primaries by themselves.
+// After ASKING this node serves the connection even in a mode that redirects clients to primaries.
 void handle_asking(NodeContext& context);
 
 void handle_nodes(NodeContext& context);
 void handle_ring(NodeContext& context);
 void handle_explain(NodeContext& context);
 void handle_hotkeys(NodeContext& context);
-// Another node asks for this one's, or this one itself.
+// Answers a query for this node's hot keys, sent by another node or by this one.
 void answer_hot_keys(Modules& node, const member::Notification& question);
 
 void handle_fault(NodeContext& context);
@@ -67,9 +67,9 @@ void handle_repair_pause(NodeContext& context);
 void handle_repair_resume(NodeContext& context);
 void handle_repair_status(NodeContext& context);
 
-// Null, and the reply is written: this node runs alone.
+// Returns this node's cluster state. On a standalone node, writes an error and returns null.
 [[nodiscard]] member::Member* clustered(NodeContext& context);
-// The same where it is in a cluster, and not let in yet.
+// Like clustered(), but also fails if this node has not been admitted yet.
 [[nodiscard]] member::Member* as_member(NodeContext& context);
 
 }  // namespace quoris::server

@@ -21,8 +21,8 @@ namespace quoris::server {
 
 namespace {
 
-// Reads from every partition at QUORUM. The requests carry this node's map, so afterwards no
-// primary that can still commit a write takes one from an earlier link.
+// Reads from every partition at QUORUM. The requests carry this node's map, so afterwards every
+// primary that can still commit rejects writes from an earlier replication link.
 void fence_partitions(Modules& node, SessionId client, const ChangeDone& done) {
   const Session* const session = node.connections.clients().find(client);
   if (session == nullptr) return;
@@ -65,7 +65,7 @@ void begin_cluster_source(NodeContext& context, const HostPort& address) {
       if (*was_followed) return std::nullopt;
       return topology::SetSetting{.name = name, .value = format_source(wanted)};
     }
-    // It changes nothing, but is refused if this node's map is stale.
+    // This change is a no-op, but it is refused if this node's map is stale.
     if (*was_followed) return while_source_unchanged(map, name, *map.find_setting(name));
     return claim_link(map, wanted, cluster.number(), cluster.boot());
   };

@@ -1,4 +1,4 @@
-// REPLICAOF in a cluster: changes of the map, answered when they hold on all primaries.
+// REPLICAOF in a cluster: changes the map. NO ONE is answered once all primaries are fenced.
 #pragma once
 
 #include <optional>
@@ -9,7 +9,7 @@ namespace quoris::server {
 
 class NodeContext;
 
-// Makes the cluster follow `source`, with the link on this node. Nothing: REPLICAOF NO ONE.
+// Makes the cluster replicate from `source` through this node. nullopt means REPLICAOF NO ONE.
 void set_cluster_source(NodeContext& context, const std::optional<HostPort>& source);
 
 }  // namespace quoris::server

@@ -20,7 +20,7 @@ using topology::SlotRange;
 
 bool is_host_name(const std::string& host) { return !host.empty() && !is_ip_address(host); }
 
-// The highest epoch among the partitions of each member's own, in the order of members.
+// Returns, for each member in map order, the highest epoch of the partitions it is primary of.
 std::vector<Epoch> epochs_by_member(const ClusterMap& map) {
   std::vector<Epoch> epochs(map.members.size(), Epoch{0});
   for (const topology::Partition& partition : map.partitions) {
@@ -34,7 +34,7 @@ std::vector<Epoch> epochs_by_member(const ClusterMap& map) {
 
 constexpr SlotRange kAllSlots{.first = Slot{0}, .last = Slot{topology::kSlots - 1}};
 
-// Null unless the view is shown as one shard.
+// Returns the master if the view is shown as one shard, otherwise null.
 const Member* shard_master(const ClusterView& view) {
   return view.master == topology::kNoNode ? nullptr : view.map().find(view.master);
 }
@@ -52,7 +52,7 @@ void write_slots_node(resp::ReplyWriter& reply, const ClusterView& view, const M
   reply.bulk(host);
   reply.integer(told_port(view, member));
   reply.bulk(member.identity);
-  // Where else it is known: the address behind a name.
+  // The additional endpoint information: the IP address, if the endpoint is a host name.
   const bool has_address = is_host_name(host) && is_ip_address(member.addresses.host);
   reply.map(has_address ? 1 : 0);
   if (!has_address) return;
@@ -60,7 +60,7 @@ void write_slots_node(resp::ReplyWriter& reply, const ClusterView& view, const M
   reply.bulk(member.addresses.host);
 }
 
-// As Redis, SLOTS names a replica only while it is not taken for down.
+// As in Redis, SLOTS omits replicas that are marked down.
 std::vector<const Member*> listed_replicas(const ClusterMap& map, const OwnedRange& owned) {
   std::vector<const Member*> shown;
   for (const NodeNumber number : owned.replicas) {
@@ -121,7 +121,7 @@ std::string_view health_of(const Member& member) {
   }
 }
 
-// Every client is told of both ports.
+// Lists both the plain port and the TLS port, whichever the client uses.
 void write_shards_node(resp::ReplyWriter& reply, const ClusterMap& map, const Member& member,
                        std::string_view role) {
   const std::string& host = topology::client_host(member);
@@ -287,7 +287,7 @@ std::string cluster_info_text(const ClusterStats& stats, const member::BusStats&
       raw(stats.own_epoch), channel.sent, channel.received, channel.queue_full);
 }
 
-// --- kept replies -------------------------------------------------------------------------------
+// --- cached replies -----------------------------------------------------------------------------
 
 void ClusterReplies::write(Kind kind, const ClusterView& view, resp::ReplyWriter& reply) {
   const size_t protocol = reply.protocol() == resp::Protocol::resp2 ? 0 : 1;

@@ -15,7 +15,7 @@
 namespace quoris::server {
 namespace {
 
-// Whoever was removed is in no map.
+// Returns this node's state. A node that is missing from the map has been removed.
 std::string_view own_state(const ClusterView& view) {
   const topology::ClusterMap& map = view.map();
   const topology::Member* self = map.find(view.self);
@@ -23,7 +23,7 @@ std::string_view own_state(const ClusterView& view) {
   return name_of(view.statuses[static_cast<size_t>(self - map.members.data())].state);
 }
 
-// "node2=node3": node2 is reached by way of node3.
+// Formats relay routes: "node2=node3" means that node2 is reached through node3.
 std::string format_routes(const topology::ClusterMap& map,
                           const std::vector<std::pair<NodeNumber, NodeNumber>>& routes) {
   std::string text;
@@ -60,7 +60,7 @@ void write_consistency_section(Modules& node, InfoWriter& out) {
   out.add("consistency_values_differed", total.leaves_differed);
 }
 
-// What stands in the way of a node's copies.
+// Returns the replication state of a peer, as INFO shows it.
 std::string_view state_of(const member::PeerProgress& peer_progress) {
   if (!peer_progress.is_linked) return "unreachable";
   return peer_progress.in_sync == peer_progress.replicas ? "online" : "catching-up";
@@ -134,7 +134,7 @@ void write_replica_lines(const member::Replication& replication, const topology:
     const std::string_view replicas = kReplicas.*spelling;
     const std::string_view in_sync = kInSync.*spelling;
     out.line("{0}_here:{0}={1},{2}={3}", replicas, local.held, in_sync, local.in_sync);
-    // Named by a number that never changes, as Redis names its slaves.
+    // Like Redis's slave0 and slave1, the lines are numbered, here by the stable node number.
     for (const member::PeerProgress& peer : peers) {
       const topology::Member* const member = map.find(peer.node);
       out.line("{}_at{}:name={},state={},full={},{}={},{}={},lag={},lag_bytes={},lag_ms={}",

@@ -1,6 +1,6 @@
-// The sections of INFO that tell of the cluster: cluster, raft, gossip, consistency.
+// The INFO sections about the cluster: cluster, raft, gossip and consistency.
 //
-// All but `cluster_enabled` are our own; there is only `cluster` where there is no cluster.
+// Only `cluster_enabled` comes from Redis. On a standalone node, raft and gossip have no fields.
 #pragma once
 
 #include <string>
@@ -19,13 +19,13 @@ void write_raft_section(Modules& node, InfoWriter& out);
 void write_gossip_section(Modules& node, InfoWriter& out);
 void write_consistency_section(Modules& node, InfoWriter& out);
 
-// The part of `replication` that tells of copies: nothing where data is not replicated.
+// Writes the replica fields of INFO replication, or nothing if data is not replicated.
 void write_replica_info(Modules& node, InfoWriter& out);
 
-// All zeros without a cluster.
+// Returns the statistics of the cluster bus, which are all zero on a standalone node.
 [[nodiscard]] member::BusStats channel_of(Modules& node);
 
-// "1,2,7"; empty for none.
+// Returns a comma-separated list such as "1,2,7".
 [[nodiscard]] std::string format_numbers(const std::vector<NodeNumber>& numbers);
 
 }  // namespace quoris::server

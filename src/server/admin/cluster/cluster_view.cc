@@ -17,8 +17,8 @@ namespace quoris::server {
 
 ClusterView cluster_view(Modules& node) {
   if (node.runtime.cluster() != nullptr) return node.runtime.cluster()->view();
-  // Its host stays empty, as Redis shows a node that has not met another: clients take the address
-  // at which they have reached it.
+  // The host stays empty, as in Redis for a node that has not met another. Clients then use the
+  // address that they connected to.
   topology::Member self;
   self.name = node.runtime.node_id();
   self.addresses.client_port = static_cast<uint16_t>(client_port(node.runtime.values()));

@@ -1,8 +1,8 @@
-// The cluster as commands see it: cluster/member's ClusterView, also of a node that runs alone, and
-// what several replies make of the map.
+// The cluster as commands see it: builds a ClusterView (cluster/member), also for a standalone
+// node, and has helpers that several replies share.
 //
-// A look at the moment, made for one command and not kept: while a long command breathes, the map
-// may change under it. Tests make views by hand.
+// A view is built for one command and must not be kept: the map may change while a long command
+// yields to the control link. Tests build views by hand.
 #pragma once
 
 #include <string>
@@ -24,42 +24,42 @@ struct Modules;
 
 using member::ClusterView;
 
-// Of a node in a cluster, or of one that runs alone and leads itself.
+// Returns this node's view. A standalone node appears as the only member and its own leader.
 [[nodiscard]] ClusterView cluster_view(Modules& node);
 
-// The same for a client that is told where to go. Who founds a cluster and listens everywhere knows
-// of no address but 127.0.0.1 until another node has met it: it is shown at the one by which the
-// client has come.
+// Returns the view for a reply that tells `client` where to connect. A first node that listens on
+// all interfaces knows only 127.0.0.1 as its address until another node contacts it, so it is shown
+// at the address that the client connected to.
 [[nodiscard]] ClusterView cluster_view_for(Modules& node, const Stream& client);
 
-// A node that has not been told its address is shown at the one where `client` has reached it.
+// If this node has no cluster map, shows it at the address that `client` connected to.
 void fill_own_address(const Stream& client, ClusterView& view);
 
-// The member that clients are told is the master of all slots. Where any node answers for all keys
-// there must be only one, or clients that ask every master would count each key several times.
-// kNoNode if nodes answer for their own keys only: each of them is a master then.
+// Returns the member shown to clients as the master of all slots. If any node answers for all keys
+// there must be only one master, or clients that query every master would count keys repeatedly.
+// Returns kNoNode if nodes answer only for their own keys; each of them is then a master.
 [[nodiscard]] NodeNumber sole_master(Modules& node);
 
-// False while a node that has restarted may still have an outdated map.
+// Returns false while a restarted node may still have an outdated map.
 [[nodiscard]] bool has_current_map(const member::Member& cluster);
 
-// What this node knows of each of the view's members, in their order.
+// Returns what this node knows about each member of the view, in map order.
 [[nodiscard]] std::vector<member::MemberDetails> details_of_members(Modules& node,
                                                                     const ClusterView& view);
 
-// The port that the view's client is told of a member.
+// Returns the member's TLS port or plain port, whichever the view's client needs.
 [[nodiscard]] uint16_t told_port(const ClusterView& view, const topology::Member& member);
 
-// "host:port", "[v6]:port".
+// Returns "host:port", or "[host]:port" for IPv6.
 [[nodiscard]] std::string client_address(const topology::Member& member);
 
-// "node1 10.0.0.1:7001". The number alone: it is no member's any more.
+// Returns text such as "node1 10.0.0.1:7001", or only the number if the node is not a member.
 [[nodiscard]] std::string name_and_address(const topology::ClusterMap& map, NodeNumber node);
 
-// An address and no name: letters stand for digits of IPv6 only.
+// Returns true if `host` looks like an IPv4 or IPv6 address rather than a host name.
 [[nodiscard]] bool is_ip_address(std::string_view host);
 
-// The slots that each member is primary of, in the order of members.
+// Returns the slot ranges that each member is primary of, in map order.
 [[nodiscard]] std::vector<std::vector<topology::SlotRange>> slots_by_member(
     const topology::ClusterMap& map);
 

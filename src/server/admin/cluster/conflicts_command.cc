@@ -1,4 +1,4 @@
-// CONFLICTS: writes that were answered and lost against newer ones.
+// CONFLICTS: lists acknowledged writes that lost to newer ones.
 #include <algorithm>
 #include <array>
 #include <string>
@@ -17,7 +17,7 @@ namespace {
 
 constexpr uint64_t kConflictsByDefault = 10;
 
-// Null: this node shares no data (yet), so there are none.
+// Returns the conflict log, or null if this node does not replicate data yet.
 member::Conflicts* conflicts_of(NodeContext& context) {
   SharedData* const shared = context.node().shared_data;
   const bool has_any = shared != nullptr && shared->has_begun();

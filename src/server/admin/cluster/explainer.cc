@@ -16,7 +16,7 @@ void Explainer::explain(Session& session, std::string_view key) {
   const Slot slot = topology::slot_of(key);
   const PartitionIndex partition = map.partition_of(slot);
   const topology::Partition& entry = *map.find(partition);
-  // A node that has not been heard yet is not asked. It is shown as one that said nothing.
+  // Nodes that this node has not heard from yet are skipped, and shown as not answering.
   std::vector<NodeNumber> nodes = holders_of(entry);
   std::erase_if(nodes, [this](NodeNumber node) {
     return node != node_.runtime.cluster()->number() && !replication_.has_heard(node);

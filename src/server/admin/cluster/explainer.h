@@ -1,4 +1,4 @@
-// Explainer: EXPLAIN in a cluster: asks each node that holds a copy of a key what it has there.
+// Explainer: runs EXPLAIN in a cluster by asking each replica of a key for its state.
 #pragma once
 
 #include <string_view>
@@ -17,10 +17,10 @@ class Explainer {
   Explainer(Modules& node, member::Replication& replication, NodeQueries& node_queries)
       : node_(node), replication_(replication), node_queries_(node_queries) {}
 
-  // Replies to the session once the copies are known.
+  // Replies to the session when the query of the replicas has ended.
   void explain(Session& session, std::string_view key);
 
-  // Another node asks, or this one.
+  // Answers a query about a key, sent by another node or by this one.
   void on_question(const member::Notification& notification);
 
  private:

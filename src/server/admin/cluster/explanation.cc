@@ -22,17 +22,17 @@ std::string_view part_of(const topology::Partition& entry, NodeNumber node) {
   return topology::contains(entry.replicas, node) ? "replica" : "coming";
 }
 
-// Changes that the primary's copy has and this one lacks.
+// Returns how many changes the replica is behind the primary, or nullopt if that is unknown.
 std::optional<uint64_t> lag_behind(const ReplicaReport* primary, const ReplicaReport& replica) {
   if (primary == nullptr) return std::nullopt;
   if (replica.position.count <= primary->position.count)
     return primary->position.count - replica.position.count;
-  // It has taken more since the primary reported; or a deposed primary has counted on alone.
+  // Either the replica advanced after the primary reported, or it is a diverged former primary.
   if (replica.position.synced != primary->position.synced) return std::nullopt;
   return 0;
 }
 
-// Nothing: the node has not answered; or of the key, there is none.
+// All fields are unset if the node did not answer; `version` and `age_ms` also if it lacks the key.
 struct ReplicaRow {
   std::optional<uint64_t> in_sync{};
   std::optional<uint64_t> epoch{};

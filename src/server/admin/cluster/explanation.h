@@ -1,8 +1,7 @@
-// EXPLAIN's reply: where a key belongs, and what each copy of it has.
+// The reply of EXPLAIN: where a key belongs, and the state of each of its replicas.
 //
-// Made of what the nodes that hold the copies have reported; those that said nothing are shown as
-// well. Lag is counted in changes of the partition, between reports that were asked for together.
-// Pure.
+// The reply is built from the replicas' reports, and also lists replicas that did not answer. Lag
+// is the difference in the partition's change count between reports requested together. Pure.
 #pragma once
 
 #include <cstdint>
@@ -15,14 +14,14 @@
 
 namespace quoris::server {
 
-// What a node says of its copy of a key. Sent between nodes.
+// A node's report on its replica of a key. It is sent between nodes.
 struct ReplicaReport {
   NodeNumber node{0};
-  Epoch epoch{0};           // of the partition, as far as the node knows
+  Epoch epoch{0};           // the partition's epoch in that node's map
   bool is_serving = false;  // the node runs commands on the key
-  bool is_in_sync = false;  // in that epoch
+  bool is_in_sync = false;  // the replica is in sync in that epoch
   member::Position position;
-  uint64_t version = 0;  // store::Version of the key; 0: there is none
+  uint64_t version = 0;  // the key's store::Version; 0 if the key is absent
 
   static constexpr FieldList<&ReplicaReport::node, &ReplicaReport::epoch,
                              &ReplicaReport::is_serving, &ReplicaReport::is_in_sync,
@@ -33,12 +32,12 @@ struct ReplicaReport {
 struct Explanation {
   Slot slot{0};
   PartitionIndex partition{0};
-  topology::Partition entry;  // of the map of the node that was asked
-  bool has_hint = false;      // that node has a write of the key for the primary
+  topology::Partition entry;  // from the map of the node that runs EXPLAIN
+  bool has_hint = false;      // that node holds a hint for the key
   std::vector<ReplicaReport> reports;
 };
 
-// All nodes that have a copy or are about to get one, the primary first.
+// Returns the nodes that hold a replica or are about to get one, the primary first.
 [[nodiscard]] std::vector<NodeNumber> holders_of(const topology::Partition& entry);
 
 void write_explanation(resp::ReplyWriter& reply, const topology::ClusterMap& map,

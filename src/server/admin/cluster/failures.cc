@@ -9,8 +9,8 @@ namespace quoris::server {
 namespace {
 
 struct Effect {
-  std::string_view once_gone;  // of a member whose failure takes the majority away
-  std::string_view gone;       // of one that lacks for a majority
+  std::string_view once_gone;  // shown for a live member whose failure would break the majority
+  std::string_view gone;       // shown for a failed member while there is no majority
 };
 
 constexpr Effect kOfKeys = {.once_gone = "some keys stop",
@@ -22,12 +22,12 @@ bool is_voter(const member::MemberDetails& details) { return details.raft == "vo
 
 bool is_majority(size_t some, size_t all) { return 2 * some > all; }
 
-// Of so many, as many can be gone.
+// Returns how many of `all` nodes can fail while a majority remains.
 size_t most_gone(size_t all) { return all == 0 ? 0 : (all - 1) / 2; }
 
 size_t beyond_majority(size_t some, size_t all) { return some - std::min(some, all / 2 + 1); }
 
-// With one less it is none any more.
+// Returns true if `some` is a majority of `all` with no node to spare.
 bool is_bare_majority(size_t some, size_t all) {
   return is_majority(some, all) && !is_majority(some - 1, all);
 }
@@ -68,7 +68,7 @@ size_t failures_tolerated(const member::ClusterView& view,
   return std::min(tolerated, beyond_majority(voters_up, voters));
 }
 
-// There are always as many voters as that takes: no key has more copies than there may be voters.
+// Voters are never the limit: the replication factor cannot exceed the maximum number of voters.
 size_t failures_tolerated_then(const topology::ClusterMap& map) {
   const auto staying = static_cast<size_t>(std::ranges::count_if(
       map.members, [](const topology::Member& member) { return !member.departs; }));
@@ -103,7 +103,7 @@ std::vector<std::string_view> effects_of_failures(
         state == member::DisplayState::down || state == member::DisplayState::suspect;
     (is_gone ? gone : up).push_back(member);
   };
-  // Of those that were added.
+  // Records the effect for the group of members added since the last call.
   const auto note = [&](const Effect& effect) {
     const size_t all = up.size() + gone.size();
     if (is_bare_majority(up.size(), all)) {

@@ -1,7 +1,7 @@
-// What a cluster loses when one node more fails, and what it has lost already, for NODES.
+// Failure tolerance for NODES and CLUSTER PLAN: what one more failure stops, and what is lost.
 //
-// It needs a majority of its voters, and each partition one of its copies. Whoever is down or
-// doesn't answer counts as gone. Pure.
+// The cluster needs a majority of its voters, and each partition a majority of its replicas. A node
+// that is down or suspect counts as failed. Pure.
 #pragma once
 
 #include <cstddef>
@@ -15,24 +15,24 @@ namespace quoris::server {
 
 inline constexpr std::string_view kNothingStops = "-";
 
-// How many more nodes may fail right now: every partition keeps a majority of replicas that are up
-// and in sync, and the voters keep theirs. `details`: one for each member of the view.
+// Returns how many more nodes can fail now while every partition keeps a majority of live, in-sync
+// replicas and the voters keep a majority. `details` has one entry per member of the view.
 [[nodiscard]] size_t failures_tolerated(const member::ClusterView& view,
                                         const std::vector<member::MemberDetails>& details);
 
-// The same when all that the map wishes for is done: who departs is gone, and the others hold as
-// many copies as they can.
+// Returns the same for the time when all pending topology changes are done: departing members are
+// gone, and the others hold as many of the wanted replicas as they can.
 [[nodiscard]] size_t failures_tolerated_then(const topology::ClusterMap& map);
 
-// Counts the partitions that have a majority of their copies on nodes that were removed.
+// Counts the partitions that have a majority of their replicas on removed nodes.
 [[nodiscard]] size_t partitions_lost(const topology::ClusterMap& map);
 
-// True if a majority of the partition's copies is on nodes that are not down.
+// Returns true if a majority of the partition's replicas are on nodes that are not down.
 [[nodiscard]] bool has_majority(const topology::ClusterMap& map,
                                 const topology::Partition& partition);
 
-// By member, what its failure would stop now, or what waits for it if it is gone. Of a single one
-// there is nothing to say. `details`: of the view's members, in their order.
+// Returns, for each member, what its failure would stop, or what is stopped if it has failed. A
+// single-node cluster gets kNothingStops. `details` has one entry per member of the view.
 [[nodiscard]] std::vector<std::string_view> effects_of_failures(
     const member::ClusterView& view, const std::vector<member::MemberDetails>& details);
 

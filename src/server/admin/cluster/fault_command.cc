@@ -1,4 +1,4 @@
-// FAULT: what is to go wrong between this node and others, and what has.
+// FAULT: injects network faults between this node and others, and reports their effects.
 #include <array>
 
 #include "cluster/member/member.h"

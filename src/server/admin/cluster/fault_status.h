@@ -1,8 +1,8 @@
-// What FAULT STATUS answers: the rules in force, and per peer and link what became of messages, and
-// how often it was closed for what came, refused by either side, or closed for silence.
+// The reply of FAULT STATUS: the active rules and, per peer and link, message counters and how
+// often the link was closed for malformed input, refused by either side, or timed out.
 //
-// A map (RESP2: names and values in turn): enabled, failed, rules as FAULT takes them, links. Of
-// each peer there is one entry per kind of link. Pure.
+// The reply is a map (a flat array in RESP2) of enabled, failed, rules (in FAULT's syntax) and
+// links. Each peer has one entry per kind of link. Pure.
 #pragma once
 
 #include "cluster/member/status.h"

@@ -32,7 +32,7 @@ struct HotKeysRequest {
   bool is_full = false;
 };
 
-// What one node answers to others.
+// One node's answer to a hot-key query.
 struct HotKeysAnswer {
   NodeNumber node{0};
   std::vector<KeyUse> keys;
@@ -66,7 +66,7 @@ std::vector<KeyUse> own_hot_keys(Modules& node, size_t count) {
   return node.runtime.hot_keys().hottest(node.runtime.env().clock.monotonic_ns() / kNsPerMs, count);
 }
 
-// "5120", and "0.3" where it is little.
+// Formats a count per minute as a rate per second: "5120", or "0.3" for rates below 10.
 std::string rate_text(uint64_t of_minute) {
   const double rate = static_cast<double>(of_minute) / kSecondsPerMinute;
   return rate < 10 ? fmt::format("{:.1f}", rate) : fmt::format("{:.0f}", rate);

@@ -1,4 +1,4 @@
-// CLUSTER JOIN, LEAVE, REMOVE, FAILOVER: who belongs to the cluster, and who leads.
+// CLUSTER JOIN, LEAVE, REMOVE and FAILOVER: changes of membership and of the Raft leader.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -29,7 +29,7 @@ using topology::MemberState;
 
 // --- arguments ----------------------------------------------------------------------------------
 
-// The member that the third word names, or without one this node. Null: the reply is written.
+// Returns the member named by argument 2 (default: this node), or writes an error and returns null.
 const Member* member_argument(NodeContext& context, const member::Member& cluster) {
   const ClusterMap& map = cluster.map();
   const bool is_named = context.count() > 2;
@@ -46,7 +46,7 @@ size_t count_staying(const ClusterMap& map) {
       std::ranges::count_if(map.members, [](const Member& member) { return !member.departs; }));
 }
 
-// "host:port", or the two as words of their own.
+// Parses "host:port", or a host and a port as separate arguments.
 command::Parsed<HostPort> join_address(const NodeContext& context) {
   if (context.count() == 3) {
     Result<HostPort> parsed = parse_host_port(context.argument(2));
@@ -86,8 +86,8 @@ std::optional<std::string> present_removal_cost(Modules& node, NodeNumber number
   return removal_cost(view.map(), details_of_members(node, view), number);
 }
 
-// The cost that FORCE accepts includes the members that were removed before, so it gives them up
-// too. A member that is merely leaving is never given up by another's removal.
+// The loss that FORCE accepts includes the members removed earlier, so FORCE gives those up too. A
+// member that is only leaving is never given up by the removal of another.
 std::vector<ChangeStep> removal_steps(const ClusterMap& seen, NodeNumber number, bool is_forced) {
   std::vector<ChangeStep> steps{
       [number](const ClusterMap& map) { return topology::mark_removed(map, number); },

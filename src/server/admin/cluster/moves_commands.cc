@@ -1,4 +1,4 @@
-// CLUSTER PLAN, CANCEL and REBALANCE: what moves, and how operators stop it.
+// CLUSTER PLAN, CANCEL and REBALANCE: show, cancel and pause rebalancing.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -67,13 +67,13 @@ void plan_help(resp::ReplyWriter& reply) {
   command::reply_help(reply, "CLUSTER PLAN", kLines);
 }
 
-// Words behind CLUSTER PLAN: wishes that are looked at and not carried out.
+// Applies the hypothetical changes in the arguments of CLUSTER PLAN to a copy of the map.
 class Supposition {
  public:
   Supposition(const ClusterMap& map, std::span<const std::string_view> words)
       : map_(map), words_(words) {}
 
-  // The map with all of them. Errors: texts for the client.
+  // Returns the map with all changes applied, or an error for the client.
   [[nodiscard]] command::Parsed<ClusterMap> read() {
     const LogIndex version = map_.version;
     while (next_ < words_.size()) {
@@ -84,7 +84,7 @@ class Supposition {
   }
 
  private:
-  // The functions below answer with an error, or nothing.
+  // The functions below that return a string return an error, or an empty string on success.
   [[nodiscard]] std::string suppose_next() {
     const std::string_view kind = words_[next_++];
     const bool is_factor = is(kind, "REPLICATION-FACTOR");
@@ -116,8 +116,8 @@ class Supposition {
         {.kind = Wish::Kind::rack, .node = member->number, .value = std::string(rack)}));
   }
 
-  // A newcomer of weight 1 and without a rack, until further words say otherwise. It takes the
-  // place of a member of that name that is down.
+  // Adds a node with weight 1 and no rack; later arguments may change both. It replaces a member of
+  // the same name that is down.
   [[nodiscard]] std::string join(std::string_view name) {
     if (!topology::is_name(name) || parse_uint64(name)) return std::string(kBadName);
     const NodeNumber number = map_.next_number;
@@ -145,7 +145,7 @@ class Supposition {
     return error.empty() ? depart(member) : error;
   }
 
-  // As if it had failed, whether it has or not.
+  // Removes the member as if it had failed, even if it is up.
   [[nodiscard]] std::string lose(const topology::Member& member) {
     if (member.state != MemberState::down) {
       std::string error = change_state(member, MemberState::down);
@@ -198,7 +198,7 @@ void handle_cluster_plan(NodeContext& context) {
   if (context.count() == 2) return write_plan(context.reply(), view.map(), shown);
   const auto supposed = Supposition(view.map(), context.arguments().subspan(2)).read();
   if (!supposed) return context.reply().error(supposed.error());
-  shown.details.resize(supposed->members.size());  // newcomers are the last ones
+  shown.details.resize(supposed->members.size());  // added nodes come last
   shown.failures_tolerated = failures_tolerated_then(*supposed);
   shown.plan = topology::make_plan(*supposed);
   shown.moves = context.node().map_watch->moves.forecast(*supposed, shown.plan);
@@ -219,7 +219,7 @@ void handle_cluster_cancel(NodeContext& context) {
     });
   }
   if (steps.empty()) return context.reply().error(kNothingToCancel);
-  // What is still wanted begins anew, and nothing goes on for a wish that is gone.
+  // Cancel all running moves. Those that are still needed start again.
   steps.emplace_back([](const ClusterMap& map) -> std::optional<topology::MapChange> {
     topology::CancelMoves moves = topology::cancel_all_moves(map);
     if (moves.steps.empty()) return std::nullopt;

@@ -39,8 +39,8 @@ void write_nodes(resp::ReplyWriter& reply, const ClusterMap& map,
   for (const NodeNumber number : numbers) reply.bulk(name_and_address(map, number));
 }
 
-// "120/384 9s": copies of the member that have moved, of how many, and the time for all that is
-// left in the cluster.
+// Returns text such as "120/384 9s": the member's finished and total replica moves, and the time
+// left for the whole cluster.
 std::string describe_moves(const topology::MoveFigures& moves, size_t member) {
   const topology::MovingCopies replicas = moving_replicas_of(moves, member);
   const size_t all = replicas.done + replicas.left;
@@ -50,7 +50,7 @@ std::string describe_moves(const topology::MoveFigures& moves, size_t member) {
   return fmt::format("{}/{} {}", replicas.done, all, left);
 }
 
-// "512 -> 384 copies" of each node whose number of copies changes.
+// Writes a field such as "512 -> 384 copies" for each node whose replica count changes.
 void write_changes(resp::ReplyWriter& reply, const ClusterMap& map, const topology::Plan& plan) {
   const std::vector<ReplicaCounts> counts = count_replicas(map, plan);
   Fields fields(reply);
@@ -163,7 +163,7 @@ PlanState plan_state(const ClusterMap& map, const PlanStatus& shown) {
     if (is_needed && !is_up) are_all_up = false;
     if (map.members[i].state == topology::MemberState::down) state.down += holdings[i].replica;
     if (holdings[i].primary == 0) continue;
-    // What a node has counted by an older map says nothing of this one.
+    // A count that a node made with an older map is not valid for this map.
     const bool is_known =
         state.behind && details[i].behind && details[i].map_version == raw(map.version);
     state.behind = is_known ? std::optional(*state.behind + *details[i].behind) : std::nullopt;

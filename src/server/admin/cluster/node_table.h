@@ -1,11 +1,10 @@
-// What NODES and RING show.
+// The replies of NODES, RING and CLUSTER PLAN.
 //
-// NODES and RING without arguments are for eyes: a table with aligned columns, one simple string
-// per line. redis-cli shows those as they are in RESP2 and RESP3, each behind its number; it would
-// quote a bulk string and print its line ends as \n, at least in RESP2, and a map per node takes
-// four lines or eight. Whatever reads the answer by program asks for NODES FULL and RING KEY: maps
-// (RESP2: names and values in turn), whose fields may grow in number.
-// Pure, over ClusterView and plain figures.
+// Without arguments, NODES and RING return an aligned table for people, one simple string per line.
+// redis-cli prints those unchanged in RESP2 and RESP3. It would quote a bulk string and escape its
+// newlines, at least in RESP2, and a map per node takes four or eight lines. Programs should use
+// NODES FULL and RING KEY, which return maps (flat arrays in RESP2) that may gain fields. Pure,
+// over ClusterView and plain statistics.
 #pragma once
 
 #include <cstdint>
@@ -21,50 +20,50 @@
 
 namespace quoris::server {
 
-// NODE ID, ADDRESS, ROLE, STATE of every member, by number. While copies move or are held back,
-// also how many have come to each, or gone from one that leaves. `moves`: of the view's map.
-// `effects`: effects_of_failures(), shown if there are any.
+// Returns the NODES table, ordered by node number. While rebalancing runs or is paused, a column
+// shows how many replicas have moved to each node, or off a leaving one. `moves` must match the
+// view's map. `effects` comes from effects_of_failures() and is shown if any failure has an effect.
 [[nodiscard]] std::vector<std::string> node_table(
     const ClusterView& view, const topology::MoveFigures& moves = {},
     const std::vector<std::string_view>& effects = {});
 
-// LEADER or FOLLOWER. A node that runs alone leads itself.
+// Returns LEADER or FOLLOWER. A standalone node is its own leader.
 [[nodiscard]] std::string_view role_of(const ClusterView& view, const topology::Member& member);
 
-// `details`: of the view's members, in their order. partitions-replica counts all copies, also
-// those that it is primary of.
+// Writes the reply of NODES FULL. `details` has one entry per member of the view. The field
+// partitions-replica counts all of a member's replicas, including those where it is the primary.
 void write_nodes_full(resp::ReplyWriter& reply, const ClusterView& view,
                       const std::vector<member::MemberDetails>& details,
                       const topology::MoveFigures& moves = {});
 
-// By member: partitions that it is primary of, copies that it holds (primary or not), copies that
-// are on their way to it, its share of all copies, keys. `keys`: of the view's members, in their
-// order, as each has counted them; nothing: it was not heard.
+// Returns the RING table. For each member it shows the primaries, all replicas, incoming replicas,
+// the share of the cluster's replicas, and the keys. `keys` has the count that each member
+// reported, in map order, or nullopt if it reported none.
 [[nodiscard]] std::vector<std::string> ring_table(const ClusterView& view,
                                                   const std::vector<std::optional<uint64_t>>& keys);
 
 struct PlanStatus {
-  topology::Plan plan{};                         // all of it
-  topology::MoveFigures moves{};                 // by that
-  std::vector<member::MemberDetails> details{};  // of the map's members, in their order
-  bool is_in_touch = false;            // this node hears a majority; nothing counts as settled else
-  std::vector<NodeNumber> suspects{};  // up by the map, but silent; sorted
+  topology::Plan plan{};                         // the complete plan
+  topology::MoveFigures moves{};                 // the progress of that plan
+  std::vector<member::MemberDetails> details{};  // one per member, in map order
+  bool is_in_touch = false;            // this node reaches a majority; required for "settled"
+  std::vector<NodeNumber> suspects{};  // up in the map, but not answering; sorted
   size_t failures_tolerated = 0;
 };
 
 struct PlanState {
-  size_t down = 0;                   // copies on nodes that are
-  std::optional<uint64_t> behind{};  // partitions with copies not in line; nothing: not known
-  bool is_settled = false;           // nothing moves or is missing
+  size_t down = 0;                   // replicas on nodes that are down
+  std::optional<uint64_t> behind{};  // partitions with out-of-sync replicas, if known
+  bool is_settled = false;           // no replica is moving or missing
 };
 
 [[nodiscard]] PlanState plan_state(const topology::ClusterMap& map, const PlanStatus& shown);
 
-// What moves, what has yet to, how long it takes, and whether everything has its copies.
+// Writes the reply of CLUSTER PLAN: running and pending moves, time left, and missing replicas.
 // REQUIRES: the map is founded.
 void write_plan(resp::ReplyWriter& reply, const topology::ClusterMap& map, const PlanStatus& shown);
 
-// Where a key lives. REQUIRES: the map is founded.
+// Writes the reply of RING KEY: the key's slot, partition and nodes. REQUIRES: the map is founded.
 void write_ring_key(resp::ReplyWriter& reply, const topology::ClusterMap& map,
                     std::string_view key);
 

@@ -1,4 +1,4 @@
-// NODES, RING and EXPLAIN: who is there, who holds what, and what is there of a key.
+// NODES, RING and EXPLAIN: show the members, the data placement, and the replicas of a key.
 #include "cluster/member/member.h"
 #include "command/args.h"
 #include "command/errors.h"
@@ -18,7 +18,7 @@ namespace {
 namespace errors = command::errors;
 using command::is;
 
-// None of a node that runs alone, or is not let in yet.
+// Returns the rebalancing progress, which is empty if this node is standalone or not admitted yet.
 topology::MoveFigures moves_of(Modules& node) {
   const bool is_member = node.runtime.cluster() != nullptr && node.runtime.cluster()->is_member();
   return is_member ? node.map_watch->moves.figures() : topology::MoveFigures();
@@ -66,7 +66,7 @@ void handle_explain(NodeContext& context) {
   if (SharedData* const shared = node.shared_data; shared != nullptr) {
     return context.node().cluster_admin->explainer().explain(context.session(), key);
   }
-  // The only copy is here.
+  // Without replication, this node holds the only replica.
   ClusterView view = cluster_view(node);
   fill_own_address(context.session().stream(), view);
   const DbIndex db = context.session().db;

@@ -29,7 +29,8 @@ struct RemoteKill {
   bool is_function = false;
 };
 
-// Returns the reply if the kill has ended. Otherwise asks the script's node, if it is time to.
+// Returns the reply if the kill has ended. Otherwise sends the kill request once the script has run
+// past busy-reply-threshold.
 std::optional<std::string> advance_kill(member::BusyNodes& busy, const RemoteKill& kill) {
   const auto error = [](std::string_view text) { return fmt::format("-{}\r\n", text); };
   if (busy.was_killed(kill.target)) return "+OK\r\n";

@@ -1,4 +1,4 @@
-// REPAIR: the comparison of copies with their primaries'.
+// REPAIR: controls anti-entropy, which compares replicas with their primaries.
 #include <fmt/format.h>
 
 #include <array>
@@ -26,7 +26,7 @@ std::string led_elsewhere(const topology::ClusterMap& map, PartitionIndex partit
                      raw(partition), name_and_address(map, map.find(partition)->primary.node));
 }
 
-// Null, and the reply is written: this node shares no data (yet).
+// Writes an error and returns null if this node does not replicate data yet.
 member::Replication* replication_of(NodeContext& context) {
   SharedData* const shared = context.node().shared_data;
   if (shared != nullptr && shared->has_begun()) return &shared->replication();

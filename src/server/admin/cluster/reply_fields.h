@@ -1,6 +1,6 @@
-// Fields: a reply of names and values: a map, or in RESP2 an array with both in turn.
-// The reply ends with the object. A renamed field keeps its position under its alias and is
-// repeated under its name at the end, so that clients that read by index keep working.
+// Fields: writes a reply of names and values, as a map or, in RESP2, a flat array. The destructor
+// closes the reply. A renamed field keeps its position under its old name (the alias) and is
+// repeated under its new name at the end, so that clients that read by index keep working.
 #pragma once
 
 #include <cstddef>
@@ -56,13 +56,13 @@ class Fields {
     aliased(field, [this, value](std::string_view name) { number(name, value); });
   }
 
-  // `write` adds one field with the given name. It is called now and again by the destructor.
+  // `write` adds one field with the given name. It is called twice: here and in the destructor.
   void aliased(const Aliased& field, std::function<void(std::string_view)> write) {
     write(field.alias);
     renamed_.emplace_back(field.name, std::move(write));
   }
 
-  // An aggregate is to follow.
+  // Writes the name of a field. The caller writes the value.
   void begin(std::string_view name) {
     ++count_;
     reply_.bulk(name);

@@ -1,7 +1,7 @@
-// CLUSTER SLOT-STATS: how many keys the slots have that this node leads.
+// CLUSTER SLOT-STATS: the number of keys in each slot that this node is primary of.
 //
-// Source: the page at redis.io; replies as redis-server 8.8 gives them by default, where keys are
-// all that is counted.
+// Source: the command's page at redis.io. Replies match the default of redis-server 8.8, which
+// counts only keys.
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -24,11 +24,11 @@ struct SlotKeys {
   uint64_t keys = 0;
 };
 
-// Which slots, and in which order.
+// The slots to report, and their order.
 struct SlotChoice {
   int64_t first = 0;
   int64_t last = topology::kSlots - 1;
-  bool is_ordered = false;  // by the number of keys
+  bool is_ordered = false;  // sort by key count
   bool is_ascending = false;
   size_t limit = topology::kSlots;
 };
@@ -90,7 +90,7 @@ DbIndex database_of(Modules& node, int64_t slot) {
   return DbIndex{raw(topology::partition_of(number, node.shared_data->partitions()))};
 }
 
-// All keys that this node leads are walked once, as there is no index by slot.
+// Scans each partition in the range that this node leads once, because there is no index by slot.
 std::vector<SlotKeys> count_keys(Modules& node, const SlotChoice& choice) {
   std::vector<uint64_t> keys(topology::kSlots);
   std::vector<bool> is_counted(node.storage.store().databases());

@@ -17,18 +17,18 @@ namespace {
 
 namespace errors = command::errors;
 
-// Lives as long as its client waits: a proposal that ends later finds it gone, whether the client
-// went away, was unblocked, or the node itself has ended.
+// The state of a map change. It lives only while the client waits, so a proposal may outlive it if
+// the client disconnects or is unblocked, or the node shuts down.
 struct Waiter {
   Modules& node;
   SessionId session{0};
   std::vector<ChangeStep> steps;
   std::function<void(const ChangeDone&)> then;
   size_t next = 0;
-  int tries_left = 0;  // of this step
+  int tries_left = 0;  // for the current step
   bool has_changed = false;
-  bool is_from_source = false;  // of REPLICAOF
-  std::string error{};          // empty: all was applied
+  bool is_from_source = false;  // the session applies the stream of a REPLICAOF source
+  std::string error{};          // empty if all steps were applied
 };
 
 constexpr int kTries = 5;
@@ -36,7 +36,7 @@ constexpr int kTries = 5;
 void end(const std::shared_ptr<Waiter>& waiter, std::string error) {
   Session* session = waiter->node.connections.clients().find(waiter->session);
   if (session == nullptr || !session->is_blocked()) return;
-  // What the client asks next is to see the change.
+  // Apply the new map now, so that the client's next command sees the change.
   waiter->node.map_watch->settings.look();
   waiter->node.map_watch->functions.look();
   waiter->node.map_watch->users.look();
@@ -55,7 +55,7 @@ void on_result(const std::shared_ptr<Waiter>& waiter, const member::ProposalResu
       waiter->tries_left = kTries;
       return go_on(waiter);
     case Verdict::refused:
-      // The member changed meanwhile, in some way that may not matter: look again.
+      // The change was based on outdated state, so rebuild the step and retry.
       if (result.why == topology::Refusal::late && waiter->tries_left-- > 0) return go_on(waiter);
       return end(waiter, errors::change_refused(result.message));
     case Verdict::unreachable:

@@ -1,8 +1,8 @@
-// Changes of the cluster map that a client asks for, and its answer when the map has them.
+// Changes of the cluster map that a client requests and waits for.
 //
-// Each step is made by the map as it is when its turn comes, proposed to the leader, and made anew
-// if the map has changed meanwhile in a way that may not matter. Whoever waits may go away, be
-// unblocked, or outlive the node: what was proposed comes about all the same.
+// Each step is built from the map at the time when it runs and is proposed to the leader. It is
+// rebuilt and retried if a concurrent change made it stale. A proposal takes effect even if the
+// client disconnects or is unblocked, or the node shuts down.
 #pragma once
 
 #include <functional>
@@ -17,20 +17,21 @@ namespace quoris::server {
 
 class NodeContext;
 
-// Nothing: the map has it already.
+// Builds one change from the current map. Returns nullopt if no change is needed.
 using ChangeStep = std::function<std::optional<topology::MapChange>(const topology::ClusterMap&)>;
 
-// A member is to go, or stays after all.
+// Returns a step that marks a member as departing, or clears that mark.
 [[nodiscard]] ChangeStep depart(NodeNumber member, bool departs);
 
-// A setting of the map is to have this value, or none.
+// Returns a step that sets a setting in the map, or removes it if `value` is nullopt.
 [[nodiscard]] ChangeStep set_to(std::string name, std::optional<std::string> value);
 
-// Ends the client's wait, with an error unless that is empty.
+// Ends the client's wait. An empty `error` means success.
 using ChangeDone = std::function<void(std::string error)>;
 
-// The client gets OK, or what `reply` writes, when the last step is applied here; an error ends the
-// whole. If there is `then`, it runs after the last step and the client waits until it is done.
+// Runs the steps in order. The client gets OK, or what `reply` writes, once the last step is
+// applied on this node. An error skips the remaining steps. `then`, if given, runs after the last
+// step, and the client waits for it too.
 // REQUIRES: this node is a member.
 void change_map(NodeContext& context, std::vector<ChangeStep> steps,
                 std::function<void(resp::ReplyWriter&)> reply = {},

@@ -28,7 +28,7 @@ bool has_same(const LibrarySet& set, const script::Library& library) {
   return found != set.end() && found->second->code == library.code;
 }
 
-// Those of a set that another one doesn't have, or otherwise.
+// Returns the libraries of `set` that are missing from `other` or have different code there.
 LibrarySet without(const LibrarySet& set, const LibrarySet& other) {
   LibrarySet left;
   for (const auto& [name, library] : set) {
@@ -37,7 +37,7 @@ LibrarySet without(const LibrarySet& set, const LibrarySet& other) {
   return left;
 }
 
-// Pieces that a client has left behind which went away while it wrote them.
+// Adds steps that remove all library pieces, including those left by an interrupted load.
 void forget_pieces(const ClusterMap& map, std::vector<ChangeStep>& steps) {
   for (const Setting& setting : map.settings) {
     if (setting.name.starts_with(topology::kFunctionPiece))

@@ -1,8 +1,7 @@
-// MapFunctions: the libraries of functions that a cluster's map has, so that each node has the
-// same.
+// MapFunctions: keeps the function libraries in the cluster map, so that all nodes have the same.
 //
-// How they stand there: topology/function_texts.h.
-// Limit: kBytesMax for all texts together, for every node keeps the map and passes it on.
+// The encoding is described in topology/function_texts.h.
+// Limit: kBytesMax for all library code together, because every node stores and sends the map.
 #pragma once
 
 #include <functional>
@@ -29,10 +28,10 @@ class MapFunctions {
 
   MapFunctions(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
-  // Takes over what a newer map has, unless a function runs.
+  // Loads the libraries of a newer map. Does nothing while a script or function runs.
   void look();
 
-  // Writes the set into the map. The client is answered when this node has it.
+  // Writes the libraries into the map. The client is answered once this node has applied them.
   void change(NodeContext& context, const script::LibrarySet& next,
               std::function<void(resp::ReplyWriter&)> reply);
 
@@ -40,11 +39,11 @@ class MapFunctions {
   Modules& node_;
   member::Member& cluster_;
   LogIndex seen_{0};
-  std::string heads_;  // the settings that name libraries, as they were taken over last
+  std::string heads_;  // the library head settings, as last applied
 };
 
-// The libraries that a node had alone, for a cluster that it founds. `payload`: FUNCTION DUMP's, as
-// its file holds it. Nothing: there are none, they are more than a map takes, or can't be read.
+// Converts a standalone node's libraries into map settings for a cluster that it bootstraps.
+// `payload` is in FUNCTION DUMP format. Returns none if it is unreadable or too large for the map.
 [[nodiscard]] std::vector<topology::Setting> functions_to_found_with(std::string_view payload);
 
 }  // namespace quoris::server

@@ -21,7 +21,7 @@ namespace {
 using topology::ClusterMap;
 using topology::Wish;
 
-// Of settings by which partitions move. Nothing: the row's is none of them.
+// Returns the topology change for a setting that causes rebalancing, or nullopt for other settings.
 std::optional<Wish> wish_of(const SettingRow& row, NodeNumber self) {
   if (row.name == "replication-factor") return Wish{.kind = Wish::Kind::replication_factor};
   if (row.name == "weight") return Wish{.kind = Wish::Kind::weight, .node = self};
@@ -39,12 +39,12 @@ std::string default_value(const SettingRow& row) {
   return format_setting(row, defaults);
 }
 
-// Nothing: the map doesn't have it, and each node its own.
+// Returns the setting's value in the map, or nullopt if each node uses its own value.
 std::optional<std::string> value_in_map(const ClusterMap& map, const SettingRow& row,
                                         NodeNumber self) {
   if (const std::optional<Wish> wish = wish_of(row, self)) return present_value(map, *wish);
   if (const std::string* value = map.find_setting(name_in_map(row))) return *value;
-  // The leader acts on what the map says, and on nothing else.
+  // The leader reads these settings only from the map, so a missing entry means the default.
   if (name_in_map(row) == topology::kMoveRateSetting ||
       (row.name == topology::kBootstrapExpectSetting && topology::is_forming(map))) {
     return default_value(row);
@@ -52,7 +52,7 @@ std::optional<std::string> value_in_map(const ClusterMap& map, const SettingRow&
   return std::nullopt;
 }
 
-// By a wish's default a start says nothing: the map has another in its place.
+// Returns false for the default of a topology setting, which at startup means "not specified".
 bool says_something(const SettingRow& row, std::string_view value) {
   return !row.is_fixed() || value != default_value(row);
 }

@@ -1,8 +1,8 @@
-// MapSettings: settings that the cluster's map has (rows with `in_map`), in force on this node.
+// MapSettings: applies the settings stored in the cluster map (rows with `in_map`) to this node.
 //
-// Some are the same on all nodes, two say what this node's place is. The map wins over what the
-// start of a node was told, which a warning says; until somebody has set `consistency` or
-// `repair-interval` for all, each node has its own.
+// Most are cluster-wide; `weight` and `rack` are per node. The map overrides a node's startup
+// configuration, with a warning in the log. Each node uses its own `consistency` and
+// `repair-interval` until they are set for the cluster.
 #pragma once
 
 #include <span>
@@ -23,10 +23,10 @@ struct Modules;
 
 class MapSettings {
  public:
-  // Both outlive this.
+  // `node` and `cluster` must outlive this object.
   MapSettings(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
-  // Takes over what a newer map says. REQUIRES: no command on data runs.
+  // Applies the settings of a newer map. REQUIRES: no data command is running.
   void look();
 
  private:
@@ -35,11 +35,11 @@ class MapSettings {
   LogIndex seen_{0};
 };
 
-// One of the changes is about the map: the reply is written, or comes when the map has it. False:
-// all of them are this node's own.
+// Handles CONFIG SET if a change affects a setting in the map, and returns true; the reply is
+// written at once or when the map has the change. Returns false if all changes are local.
 [[nodiscard]] bool set_in_map(NodeContext& context, std::span<const Settings::Change> changes);
 
-// What the settings say for a cluster that this node founds.
+// Returns the initial map settings for a cluster that this node bootstraps.
 [[nodiscard]] std::vector<topology::Setting> settings_to_found_with(const Settings& settings);
 
 }  // namespace quoris::server

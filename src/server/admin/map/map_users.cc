@@ -26,14 +26,14 @@ using access::User;
 using topology::ClusterMap;
 using topology::Setting;
 
-// Names of settings: of a user. topology::kUsersSetting says that the map has the users.
+// The prefix of per-user settings. topology::kUsersSetting marks that the map holds the users.
 constexpr std::string_view kUserSetting = "acl-user-";
 
 constexpr std::string_view kUsersTakeTooMuch =
     "ERR nothing was changed: a cluster takes 256 KiB of rules for all users together";
 static_assert(MapUsers::kBytesMax == size_t{256} << 10);
 
-// A user may be called anything, a setting may not.
+// Hashes the user name, because user names may contain characters that setting names may not.
 std::string setting_of_user(std::string_view user) {
   constexpr size_t kDigits = 40;
   return std::string(kUserSetting) + access::hash_password(user).substr(0, kDigits);
@@ -43,10 +43,10 @@ bool has_users(const ClusterMap& map) {
   return map.find_setting(topology::kUsersSetting) != nullptr;
 }
 
-// From then on no program is let in that can't read users with a rate or levels.
+// Once this is set, the cluster admits no version that cannot parse per-user rates or levels.
 ChangeStep begin_rates() { return set_to(std::string(topology::kUserRatesSetting), "yes"); }
 
-// What the lines of all users take.
+// Returns the total size of all users' ACL lines.
 size_t bytes_of_users(const ClusterMap& map) {
   size_t bytes = 0;
   for (const Setting& setting : map.settings) {
@@ -59,7 +59,7 @@ size_t bytes_of_users(const ClusterMap& map) {
 
 void MapUsers::look() {
   const ClusterMap& map = cluster_.map();
-  // What runs is bound by the users as they are.
+  // Permissions must not change under a running command or script.
   const bool is_busy = node_.exec.scripts().is_running() || node_.storage.outbox().is_open();
   if (map.version == seen_ || is_busy) return;
   const LogIndex before = std::exchange(seen_, map.version);
@@ -74,7 +74,7 @@ void MapUsers::look() {
   context.skips_unknown = true;
   auto users = access::read_users(lines_, "the cluster's map", context);
   if (!users) {
-    // Nobody gets a right by a line that can't be read.
+    // Keep the current users, so that an unreadable line cannot grant any permission.
     return node_.runtime.log().write(LogLevel::warning, "cluster: the users stay as they were: {}",
                                      users.error());
   }
@@ -85,7 +85,7 @@ void MapUsers::look() {
     node_.runtime.log().write(LogLevel::notice,
                               "the cluster has its users; those that this start names don't count");
   }
-  // What the node has missed while it was down holds for those who came since, too.
+  // This node missed changes while it was down: close connections authenticated by outdated users.
   if (cluster_.is_from_before(before))
     return node_.exec.rights().begin_anew(std::move(users).value());
   node_.exec.rights().replace_all(std::move(users).value(), nullptr);
@@ -128,13 +128,13 @@ User MapUsers::find_in(const ClusterMap& map, std::string_view name) const {
   return is_own ? *own : made;
 }
 
-// A user who is to be changed by rules.
+// A pending change of one user by ACL rules.
 struct MapUsers::Draft {
   std::string name;
   std::vector<std::string> rules;
-  std::string line{};      // what the rules have made of the map's, the last time
+  std::string line{};      // the ACL line from the last time that the rules were applied
   bool has_rates = false;  // User::has_rate_or_levels()
-  std::string problem{};   // an error, if he can't be changed
+  std::string problem{};   // the error, if the user cannot be changed
 };
 
 void MapUsers::draw_up(Draft& draft, const ClusterMap& map) const {
@@ -180,7 +180,7 @@ void MapUsers::apply(NodeContext& context, std::string_view name,
   steps.emplace_back([this, draft](const ClusterMap& map) -> std::optional<topology::MapChange> {
     const std::string setting = setting_of_user(draft->name);
     const std::string* const present = map.find_setting(setting);
-    // A leader that was lost may have done it all the same.
+    // A leader that failed before answering may still have committed the change.
     if (present != nullptr && *present == draft->line) return std::nullopt;
     if (draft->problem.empty()) draw_up(*draft, map);
     const bool is_so = present != nullptr && *present == draft->line;
@@ -188,7 +188,7 @@ void MapUsers::apply(NodeContext& context, std::string_view name,
     const auto seen = present != nullptr ? std::optional(*present) : std::nullopt;
     return topology::ReplaceSetting{.name = setting, .seen = seen, .value = draft->line};
   });
-  // Not if nothing was changed: other nodes would lose the users of their own starts.
+  // Skipped if the change was refused, or other nodes would lose their startup users.
   steps.push_back(unless_refused(set_to(std::string(topology::kUsersSetting), "yes")));
   change_map(context, std::move(steps), [draft](resp::ReplyWriter& out) {
     if (!draft->problem.empty()) return out.error(draft->problem);
@@ -206,7 +206,7 @@ void MapUsers::change(NodeContext& context, std::vector<User> changed,
   std::vector<ChangeStep> steps;
   if (std::ranges::any_of(changed, &User::has_rate_or_levels)) steps.push_back(begin_rates());
   std::vector<std::string> lines;
-  std::map<std::string_view, size_t> all;  // sizes of their lines, once it is done
+  std::map<std::string_view, size_t> all;  // the size of each user's line after the change
   for (const auto& [name, user] : node_.exec.rights().users())
     all[name] = access::line_of(*user).size();
   for (const std::string& name : removed) all.erase(name);
@@ -230,7 +230,7 @@ void MapUsers::change(NodeContext& context, std::vector<User> changed,
   steps.push_back(set_to(std::string(topology::kUsersSetting), "yes"));
   change_map(context, std::move(steps),
              [this, lines = std::move(lines), reply = std::move(reply)](resp::ReplyWriter& out) {
-               // What the client wanted is the last word, or somebody else has had it.
+               // A concurrent change may have overwritten these users.
                const bool has_all = std::ranges::all_of(lines, [this](const std::string& line) {
                  return lines_.find('\n' + line + '\n') != std::string::npos;
                });

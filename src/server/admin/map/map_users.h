@@ -1,10 +1,10 @@
-// MapUsers: the users that a cluster's map has, so that each node has the same.
+// MapUsers: keeps the ACL users in the cluster map, so that all nodes have the same.
 //
-// One setting of the map for each user, with his line (access/user_lines.h) under a name that comes
-// from his, and one that says that the map has the users. Until somebody has changed one for all,
-// each node goes by those of its own start. A default user who isn't in the map is as `requirepass`
-// of each node says. Another setting says that a user has had a rate or consistency levels.
-// Limits: kUsersMax, a line has to fit into a setting, and all lines into kBytesMax.
+// Each user is one setting, whose value is the ACL line (access/user_lines.h) and whose name is
+// derived from the user name. One more setting marks that the map holds the users, and another that
+// some user has had a rate limit or consistency levels. Until the first cluster-wide change, each
+// node uses its startup users. If the default user is not in the map, each node's `requirepass`
+// applies. Limits: kUsersMax users, one setting per line, and kBytesMax for all lines.
 #pragma once
 
 #include <functional>
@@ -30,46 +30,46 @@ struct Modules;
 class MapUsers {
  public:
   static constexpr size_t kUsersMax = 500;
-  // A newcomer is told the whole map in one message (bus::kFrameBytesMax), functions and all. More:
-  // nobody could join any more.
+  // A joining node gets the whole map, including functions, in one message (bus::kFrameBytesMax).
+  // With a higher limit, the map could grow too large for any node to join.
   static constexpr size_t kBytesMax = size_t{256} << 10;
 
   MapUsers(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
-  // Takes over what a newer map has, unless a command or a script runs.
+  // Applies the users of a newer map. Does nothing while a command or a script runs.
   void look();
 
-  // Changes a user by rules, as those of ACL SETUSER: upon what the map says of him when they get
-  // there, so that of two clients neither takes back what the other has done.
+  // Applies ACL SETUSER rules to a user. They apply to the user's latest entry in the map, so
+  // concurrent clients do not overwrite each other's changes.
   void apply(NodeContext& context, std::string_view name, std::span<const std::string_view> rules);
 
-  // Writes users into the map as they are to be, and takes others out. The client is answered when
-  // this node has it so; with OK where no `reply` is given.
+  // Stores the `changed` users in the map and deletes the `removed` ones. Once this node has
+  // applied that, the client gets OK or what `reply` writes.
   void change(NodeContext& context, std::vector<access::User> changed,
               std::vector<std::string> removed, std::function<void(resp::ReplyWriter&)> reply = {});
 
  private:
   struct Draft;
 
-  // False, and an error is written: no user can be changed as things are.
+  // Writes an error and returns false if users cannot be changed now.
   [[nodiscard]] bool may_change(NodeContext& context) const;
-  // The users of this node that the map is to get with its first ones, but for the `named`.
+  // Returns the local users, except `named`, to add to a map that has no users yet.
   [[nodiscard]] std::vector<access::User> own_users(std::span<const std::string> named) const;
-  // As the map has him, or this node's own if the map has no users yet; else a new one.
+  // Returns the user from the map, the local one if the map has no users yet, or else a new one.
   [[nodiscard]] access::User find_in(const topology::ClusterMap& map, std::string_view name) const;
-  // What becomes of a user who is changed by rules, upon the map as it is.
+  // Applies the draft's rules to the user in `map`, and stores the result in the draft.
   void draw_up(Draft& draft, const topology::ClusterMap& map) const;
 
   Modules& node_;
   member::Member& cluster_;
   LogIndex seen_{0};
-  std::string lines_;  // of all users, as they were taken over last
+  std::string lines_;  // the ACL lines of all users, as last applied
 };
 
-// Then `requirepass` says nothing.
+// Returns true if the map defines the default user, in which case `requirepass` has no effect.
 [[nodiscard]] bool has_default_user_in_map(Modules& node);
 
-// The users of the start, for a cluster that this node founds.
+// Returns the startup users as map settings, for a cluster that this node bootstraps.
 [[nodiscard]] std::vector<topology::Setting> users_to_found_with(const SettingValues& values);
 
 }  // namespace quoris::server

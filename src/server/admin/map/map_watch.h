@@ -1,5 +1,4 @@
-// MapWatch: what a node of a cluster takes from each newer map, whether it shares data yet or not.
-//
+// MapWatch: applies each newer cluster map to this node, whether or not it replicates data yet.
 #pragma once
 
 #include "server/admin/map/map_functions.h"
@@ -10,14 +9,14 @@
 namespace quoris::server {
 
 struct MapWatch {
-  // Both outlive this.
+  // `node` and `cluster` must outlive this object.
   MapWatch(Modules& node, member::Member& cluster)
       : settings(node, cluster),
         moves(node, cluster),
         functions(node, cluster),
         users(node, cluster) {}
 
-  // REQUIRES: no command on data runs.
+  // REQUIRES: no data command is running.
   void look() {
     settings.look();
     moves.look();

@@ -11,7 +11,7 @@
 namespace quoris::server {
 namespace {
 
-// To make a plan takes milliseconds, and NODES and INFO are asked for all the time.
+// A cheap check that avoids planning, which takes milliseconds, on every NODES and INFO.
 bool may_be_moving(const topology::ClusterMap& map) {
   return topology::are_moves_paused(map) || topology::moves_per_second(map) > 0 ||
          std::ranges::any_of(map.members, &topology::Member::departs) ||

@@ -1,5 +1,4 @@
-// MoveWatch: how moves of partitions get on, and what is still to move, as this node sees it.
-//
+// MoveWatch: tracks the progress of rebalancing, as this node sees it.
 #pragma once
 
 #include <cstdint>
@@ -16,17 +15,17 @@ struct Modules;
 
 class MoveWatch {
  public:
-  // Both outlive this.
+  // `node` and `cluster` must outlive this object.
   MoveWatch(Modules& node, const member::Member& cluster) : node_(node), cluster_(cluster) {}
 
-  // Notes what a newer map says.
+  // Updates the progress from a newer map.
   void look();
 
-  // All that is to be done by the map as it is.
+  // Returns the complete plan for the current map.
   [[nodiscard]] const topology::Plan& plan();
   [[nodiscard]] topology::MoveFigures figures();
 
-  // By a map that is not so (yet).
+  // Estimates the rebalancing for a hypothetical map.
   [[nodiscard]] topology::MoveFigures forecast(const topology::ClusterMap& map,
                                                const topology::Plan& plan) const;
 
@@ -37,7 +36,7 @@ class MoveWatch {
   const member::Member& cluster_;
   topology::MoveProgress progress_;
   LogIndex seen_{0};
-  topology::Plan plan_;  // of the map of `planned_`
+  topology::Plan plan_;  // cached for map version `planned_`
   LogIndex planned_{0};
 };
 

@@ -1,7 +1,7 @@
-// Rows of CLUSTER, and of what Redis Cluster's clients send beside it.
+// Command table rows of CLUSTER, and of the other commands that Redis Cluster clients send.
 //
-// Flags, arities and arguments are Redis's also of what does not apply here, so that a client
-// learns that from the error and not from its own parser. FAILOVER alone takes something else.
+// Flags, arities and arguments match Redis even for unsupported subcommands, so that a client gets
+// the server's explanation instead of failing in its own parser. Only FAILOVER's arguments differ.
 #include <array>
 
 #include "command/row_parts.h"
@@ -10,7 +10,7 @@
 
 namespace quoris::server {
 
-using namespace command;  // a row is made of its names: flags, categories, row_parts.h
+using namespace command;  // for the flags, the categories and row_parts.h
 
 namespace {
 
@@ -35,7 +35,7 @@ constexpr auto kSlotAndCount = std::to_array<Argument>({
     {.name = "count", .type = ArgumentType::integer},
 });
 
-// No key in the sense of the table: nothing is looked up.
+// This argument is not declared as a key, because it is never looked up.
 constexpr auto kKeyText = std::to_array<Argument>({{.name = "key"}});
 
 constexpr auto kNodeIdArgument = std::to_array<Argument>({{.name = "node-id"}});
@@ -108,7 +108,7 @@ constexpr auto kSlotStatsArguments = std::to_array<Argument>(
 
 constexpr auto kSlotStatsTips = std::array{kNondeterministic, kAllShards};
 
-// --- our own ------------------------------------------------------------------------------------
+// --- Quoris extensions --------------------------------------------------------------------------
 
 constexpr auto kRemoveArguments = std::to_array<Argument>({
     {.name = "node"},
@@ -185,7 +185,7 @@ constexpr auto kMovesArguments = std::to_array<Argument>(
 
 constexpr uint32_t kChanges = admin | stale | no_async_loading;
 
-// Redis's, answered with an error that names ours.
+// Returns the row of an unsupported Redis subcommand, whose error names the alternative.
 constexpr CommandSpec not_ours(std::string_view name, int16_t arity,
                                std::span<const Argument> arguments, std::string_view since) {
   CommandSpec row;
@@ -241,7 +241,7 @@ constexpr CommandSpec slaves() {
   return row;
 }
 
-// What only tells. All but HELP are refused while data is loaded.
+// Returns the row of a read-only subcommand, which is refused while data is loading.
 constexpr CommandSpec report(std::string_view name, std::string_view summary,
                              void (*handler)(NodeContext&)) {
   CommandSpec row;

@@ -1,4 +1,4 @@
-// Rows of SENTINEL, of which a cluster has what applications ask to find their server.
+// Command table rows of SENTINEL: only the subcommands that applications use to find their server.
 #include <array>
 
 #include "command/row_parts.h"
@@ -7,7 +7,7 @@
 
 namespace quoris::server {
 
-using namespace command;  // a row is made of its names: flags, categories, row_parts.h
+using namespace command;  // for the flags, the categories and row_parts.h
 
 namespace {
 

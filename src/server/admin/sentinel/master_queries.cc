@@ -12,8 +12,8 @@ namespace quoris::server {
 
 namespace {
 
-// Covers a failover that needs an election. Shorter: clients are sent to a dead node. Longer: they
-// wait longer when only the link to the master is broken.
+// The longest delay of a reply. It covers a failover that needs an election. Shorter sends clients
+// to a dead node; longer makes them wait longer when only the link to the master is broken.
 constexpr uint64_t kMasterDoubtMaxNs = 2'500 * kNsPerMs;
 
 bool is_master_in_doubt(const ClusterView& view) {
@@ -44,7 +44,7 @@ bool MasterQueries::should_delay(const ClusterView& view) {
   }
   const uint64_t now_ns = node_.runtime.env().clock.monotonic_ns();
   if (doubt_since_ns_ == 0) doubt_since_ns_ = now_ns;
-  // A node that is cut off will hear of no successor.
+  // An isolated node will not learn of a successor, so it does not wait.
   return now_ns - doubt_since_ns_ < kMasterDoubtMaxNs &&
          !node_.shared_data->replication().is_cut_off();
 }

@@ -3,7 +3,7 @@
 // A client that has lost the master asks another node at once, half a second before the map names a
 // successor. Many libraries give up if they are sent to the dead node again. So the reply waits
 // until the master is reachable or replaced. Limits: one reply per session; replies are delayed
-// only during the first seconds of a doubt, because a single broken link can last.
+// only for the first seconds that the master seems dead, because a single broken link can last.
 #pragma once
 
 #include <cstdint>
@@ -39,7 +39,7 @@ class MasterQueries {
 
  private:
   Modules& node_;
-  uint64_t doubt_since_ns_ = 0;  // 0: no query has found the master in doubt since it was well
+  uint64_t doubt_since_ns_ = 0;  // when a query first found the master suspect; 0 if it is not
   std::set<SessionId> delayed_;
 };
 

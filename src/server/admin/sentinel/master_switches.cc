@@ -23,7 +23,7 @@ void MasterSwitches::look() {
   const topology::ClusterMap& map = cluster_.map();
   if (map.version == seen_) return;
   if (master_.empty()) master_ = host_and_port(*map.find(topology::client_master(map)));
-  // A node that catches up after a restart skips the masters in between.
+  // A node that catches up after a restart does not announce the intermediate masters.
   if (!has_current_map(cluster_)) return;
   seen_ = map.version;
   announce_master();

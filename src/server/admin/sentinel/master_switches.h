@@ -21,30 +21,30 @@ struct Modules;
 
 class MasterSwitches {
  public:
-  // Both outlive this.
+  // `node` and `cluster` must outlive this object.
   MasterSwitches(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
   // Announces the switches since the last call.
   void look();
 
-  // This node begins to stop. If it is the client master it proposes a successor, so that clients
-  // are sent there by the time that this node disconnects them.
+  // Called when shutdown begins. If this node is the client master it proposes a successor, so that
+  // clients are directed there by the time this node disconnects them.
   void resign();
 
-  // This node is about to end.
+  // Called just before exit. If clients see this node as a master, announces a switch to another.
   void tell_of_end();
 
  private:
   void announce_master();
   void announce_lost_members();
-  // Null if no other member is up and well.
+  // Returns another member that is up and healthy, or null if there is none.
   [[nodiscard]] const topology::Member* successor() const;
   void tell(const std::string& from, const std::string& to);
 
   Modules& node_;
   member::Member& cluster_;
   LogIndex seen_{0};
-  std::map<NodeNumber, std::string> living_;  // by that map: host and port
+  std::map<NodeNumber, std::string> living_;  // host and port of live members, as of `seen_`
   std::string master_;                        // host and port of the last known client master
 };
 

@@ -18,21 +18,21 @@
 namespace quoris::server {
 namespace {
 
-// Nothing while nobody has let this node in.
+// Returns the view, or nullopt if this node has not been admitted to a cluster.
 std::optional<ClusterView> members_view(NodeContext& context) {
   const member::Member* cluster = context.node().runtime.cluster();
   if (cluster == nullptr || !cluster->is_member()) return std::nullopt;
   return cluster_view_for(context.node(), context.session().stream());
 }
 
-// The cluster by the name that the third word gives it. Nothing: it has another name.
+// Like members_view(), but also returns nullopt if argument 2 is not one of the master names.
 std::optional<ClusterView> named_view(NodeContext& context) {
   std::optional<ClusterView> view = members_view(context);
   if (view && !is_master_name(*view, context.argument(2))) view.reset();
   return view;
 }
 
-// A node names no master while it is cut off, or while its map is still the one from before its
+// A node names no master while it is isolated, or while it still has the map from before its
 // restart. Clients then ask another node.
 bool knows_master(Modules& node) {
   if (node.shared_data != nullptr && node.shared_data->replication().is_cut_off()) return false;

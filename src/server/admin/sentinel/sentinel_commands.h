@@ -1,7 +1,7 @@
-// Handlers of SENTINEL; their rows stand in sentinel_rows.cc.
+// Handlers of SENTINEL. Their table rows are in admin/rows/sentinel_rows.cc.
 //
-// A node that runs alone does not have the command, like a redis-server that is no Sentinel.
-// REQUIRES of each: the arity fits (the dispatcher checks it).
+// A standalone node does not have the command, like a redis-server that is not a Sentinel.
+// REQUIRES, for each handler: the arity is correct (the dispatcher checks it).
 #pragma once
 
 namespace quoris::server {

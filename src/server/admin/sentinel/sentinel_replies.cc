@@ -16,8 +16,8 @@ using topology::Member;
 
 constexpr std::string_view kUsualName = "mymaster";
 
-// About how long it takes until all nodes take a dead one for down, and until others have taken
-// over its partitions.
+// The approximate times until all nodes mark a dead node as down, and until its partitions have
+// failed over.
 constexpr std::string_view kDownAfterMs = "2000";
 constexpr std::string_view kFailoverMs = "4000";
 
@@ -30,7 +30,7 @@ const Member& named_master(const ClusterView& view) {
   return *master;
 }
 
-// All but `excluded` and those that are down or under suspicion.
+// Returns the members in state `alive` (not down or suspect, for example), except `excluded`.
 std::vector<const Member*> living_except(const ClusterView& view, NodeNumber excluded) {
   std::vector<const Member*> living;
   const std::vector<Member>& members = view.map().members;
@@ -43,7 +43,7 @@ std::vector<const Member*> living_except(const ClusterView& view, NodeNumber exc
 
 size_t majority_of(const ClusterView& view) { return view.map().members.size() / 2 + 1; }
 
-// What every kind of instance begins with.
+// Returns the leading fields that masters, replicas and sentinels have in common.
 InstanceFields fields_of(const ClusterView& view, const Member& member, std::string name,
                          std::string_view flags) {
   return {{"name", std::move(name)},
