@@ -204,7 +204,7 @@ TEST_CASE("coordinator: what was refused waits for the fate of what is behind it
   CHECK(desk.ends == Ends{"GET a: done", "SET a 1: refused"});
 }
 
-TEST_CASE("coordinator: a write ends with its executor and is never sent twice", "[data]") {
+TEST_CASE("coordinator: a write to a node of release 0.1.0 is never sent twice", "[data]") {
   Desk desk;
   desk.ask("INCR a");
   desk.ask("GET b", true);
@@ -286,6 +286,92 @@ TEST_CASE("coordinator: without an answer a request ends in time", "[data]") {
   CHECK(desk.coordinator.open() == 0);
 }
 
+// --- retries ------------------------------------------------------------------------------------
+
+struct Failover : Desk {
+  Failover() { has_result_tables = true; }
+
+  // The primary restarts, and its next process leads the next epoch.
+  void lose_primary() {
+    reachable.boot = entry_.primary.boot = static_cast<BootNumber>(raw(reachable.boot) + 1);
+    entry_.epoch = static_cast<Epoch>(raw(entry_.epoch) + 1);
+    coordinator.on_restart(NodeNumber{1}, reachable.boot);
+  }
+
+  [[nodiscard]] std::optional<Lookup> lookup_of(size_t index) const {
+    return sent.at(index).retry.value_or(RetryInfo()).lookup;
+  }
+};
+
+TEST_CASE("coordinator: lost requests are retried in order, under their ids", "[data]") {
+  Failover desk;
+  desk.ask("GET a", true);
+  desk.ask("INCR a");
+  desk.ask("GET b", true);
+  desk.lose_primary();
+  REQUIRE(desk.sent.size() == 6);
+  for (size_t i = 0; i < 3; ++i) CHECK(desk.sent[i + 3].id == desk.sent[i].id);
+  CHECK(desk.lookup_of(3));  // the write behind it may have survived
+  CHECK(desk.lookup_of(4).value_or(Lookup()).first_epoch == Epoch{1});
+  CHECK_FALSE(desk.lookup_of(5));
+  desk.answer(1, Outcome::done);  // the lost attempt
+  CHECK(desk.ends.empty());
+  for (const size_t retry : {3, 4, 5}) desk.answer(retry, Outcome::done);
+  CHECK(desk.ends == Ends{"GET a: done", "INCR a: done", "GET b: done"});
+}
+
+TEST_CASE("coordinator: only a lookup can tell that a lost write did not happen", "[data]") {
+  Failover desk;
+  desk.ask("INCR a");
+  desk.lose_primary();
+  const auto [outcome, end] = GENERATE(std::pair(Outcome::overtaken, "INCR a: refused"),
+                                       std::pair(Outcome::unknown, "INCR a: uncertain"),
+                                       std::pair(Outcome::unavailable, "INCR a: uncertain"));
+  desk.answer(1, outcome);
+  CHECK(desk.ends == Ends{end});
+}
+
+TEST_CASE("coordinator: a lost write does not go to a node of release 0.1.0", "[data]") {
+  Failover desk;
+  desk.ask("INCR a");
+  desk.has_result_tables.reset();
+  desk.lose_primary();
+  desk.coordinator.tick();
+  CHECK(desk.ends.empty());
+  desk.has_result_tables = false;
+  desk.coordinator.tick();
+  CHECK(desk.sent.size() == 1);
+  CHECK(desk.ends == Ends{"INCR a: uncertain"});
+}
+
+TEST_CASE("coordinator: a command that ran in place is retried with its position", "[data]") {
+  Failover desk;
+  const uint64_t id = desk.coordinator.adopt({.connection = 1, .content = "INCR a"},
+                                             {.epoch = Epoch{1}, .first = 4, .last = 4}, true,
+                                             [](Outcome /*outcome*/, std::string&& /*reply*/) {});
+  using enum Coordinator::Order;
+  CHECK(desk.coordinator.order_of(PartitionIndex{0}, 1, Epoch{1}) == behind);
+  CHECK(desk.coordinator.order_of(PartitionIndex{0}, 1, Epoch{2}) == blocked);
+  CHECK(desk.coordinator.order_of(PartitionIndex{0}, 2, Epoch{2}) == first);
+  desk.begin_epoch(2);
+  desk.ask("GET a", true);
+  CHECK(desk.sent.empty());
+  desk.coordinator.on_answer({.id = id, .attempt = 1, .outcome = Outcome::uncertain, .reply = {}});
+  REQUIRE(desk.sent.size() == 2);
+  CHECK(desk.sent[0].content == "INCR a");
+  CHECK(desk.lookup_of(0).value_or(Lookup()).in_place.value_or(InPlaceRun()).last == 4);
+}
+
+TEST_CASE("coordinator: a request that times out is cancelled", "[data]") {
+  testing::tell("data: a request that has timed out is not cancelled", [] {
+    Failover desk;
+    desk.ask("INCR a");
+    desk.now += member::kRequestUs + 1;
+    desk.coordinator.tick();
+    return desk.ends == Ends{"INCR a: uncertain"} && desk.cancelled.size() == 1;
+  });
+}
+
 // --- reads while the primary is silent ----------------------------------------------------------
 
 struct Silent : Desk {
@@ -309,6 +395,22 @@ struct Silent : Desk {
                                        .reply = "=" + std::to_string(version)});
   }
 };
+
+TEST_CASE("coordinator: replicas answer no read until an uncertain write is settled", "[data]") {
+  testing::tell("data: replicas answer a read after an uncertain write", [] {
+    Silent desk;
+    desk.ask("INCR a");
+    desk.now += member::kRequestUs;
+    desk.wait();
+    desk.ask("GET", true);
+    desk.wait();
+    const bool has_waited = desk.questions.empty();
+    desk.answer(1, Outcome::done);
+    desk.ask("GET", true);
+    desk.wait();
+    return has_waited && desk.questions.size() == 1;
+  });
+}
 
 TEST_CASE("coordinator: copies answer a read when a majority has the same version", "[data]") {
   Silent desk;
