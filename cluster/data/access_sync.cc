@@ -9,8 +9,8 @@ namespace quoris::data {
 
 namespace {
 
-// Between two scans of a partition, at least. Shorter: a crash loses fewer uses; longer: hot keys
-// are sent less often.
+// The minimum interval between two scans of a partition. Shorter: a crash loses fewer uses. Longer:
+// hot keys are sent less often.
 constexpr uint64_t kBetweenScansUs = 1'000'000;
 
 // Keys scanned in a tick of 25 ms, at about 0.1 us each. More: the replicas of a large database are

@@ -27,18 +27,18 @@ class AccessSync {
   AccessSync(Context& context, store::Store& store, const Partitions& partitions, uint16_t count)
       : context_(context), store_(store), partitions_(partitions), scans_(count) {}
 
-  // A command runs in the partition.
+  // Notes that a command runs in the partition.
   void note_used(PartitionIndex partition) { scans_[raw(partition)].is_used = true; }
 
-  // The partition is about to get another primary, and this process may end: it comes first.
+  // Scans the partition first: it is about to get another primary, and this process may exit.
   void hurry(PartitionIndex partition);
 
   void tick();
 
-  // The node has lost its clocks.
+  // The node has restarted and lost its clocks, so it needs a full scan.
   void on_restart(NodeNumber node);
 
-  // False: the message makes no sense.
+  // Returns false if the message is malformed.
   [[nodiscard]] bool on_clocks(const AccessClocks& clocks);
 
  private:
@@ -49,7 +49,7 @@ class AccessSync {
     uint64_t since_us = 0;  // keys that were last used before this are skipped
     bool is_full = false;   // no key is skipped
     bool is_running = false;
-    bool is_used = false;  // since it began
+    bool is_used = false;  // a command has run since the scan began
   };
 
   [[nodiscard]] std::vector<NodeNumber> receivers_of(Partition& partition) const;

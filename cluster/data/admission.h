@@ -1,8 +1,8 @@
 // Admission: the entry to the partitions that this node leads, for the requests of all nodes.
 //
 // A request goes on to its partition's RequestQueue when there is room for its reply, and waits
-// here until then. A command of this node's own client may run in place instead, if it would
-// neither wait nor overtake anything on that way.
+// here until then. A command of this node's own client may instead run in place (directly, without
+// a request) if it would neither wait nor overtake anything.
 // docs/protocol.md, "Memory".
 #pragma once
 
@@ -13,15 +13,15 @@
 
 namespace quoris::data {
 
-// Requests wait while unanswered ones hold more than replication-buffer-limit / kNodeShare in all
-// partitions or / kPartitionShare in their own, or while replies of more than / kPeerShare wait for
-// their node. All are below the limit, so that writes at QUORUM slow down before the replicas of
-// their quorum lose changes.
+// Requests wait while a buffer exceeds replication-buffer-limit divided by its share: unanswered
+// requests of all partitions (kNodeShare), those of the request's partition (kPartitionShare), or
+// replies queued for its node (kPeerShare). All are below the limit, so that writes at QUORUM slow
+// down before changes for the replicas of their quorum are dropped.
 inline constexpr size_t kNodeShare = 2;
 inline constexpr size_t kPartitionShare = 4;
 inline constexpr size_t kPeerShare = 8;
 
-// `gate`: that of the request's partition.
+// Returns true if a request of node `from` may run now. `gate` belongs to the request's partition.
 [[nodiscard]] bool has_room_for_reply(const Context& context, const ReplyGate& gate,
                                       NodeNumber from);
 
@@ -31,12 +31,12 @@ class Admission {
       : context_(context), partitions_(partitions) {}
 
   void admit(NodeNumber from, Request&& request);
-  // A command would run now if it were admitted. `write`: its level, if it may change something.
+  // Returns true if a command would run at once. `write`: its level, if it may change something.
   [[nodiscard]] bool can_run_in_place(PartitionIndex partition, Level write) const;
 
   // Drops these requests if they still wait, here or in their partition. Returns how many did.
   size_t cancel(NodeNumber from, const Cancellation& cancellation);
-  // The node's next process would take their answers for those to its own requests.
+  // Called on a restart: the node's new process would mistake the answers for its own.
   void drop_requests_of(NodeNumber node);
   // Refuses the requests of past epochs, so that their coordinators send them to the new primary.
   void refuse_outdated();

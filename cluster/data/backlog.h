@@ -16,7 +16,7 @@ class Backlog {
   Backlog(const Partitions& partitions, size_t bytes_max)
       : partitions_(partitions), bytes_max_(bytes_max) {}
 
-  // The partition has added a change. It may have to drop it at once.
+  // Counts a change that the partition has added. The partition may have to drop it at once.
   void add(PartitionIndex partition, size_t bytes);
   void set_limit(size_t bytes_max);
 

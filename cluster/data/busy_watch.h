@@ -24,18 +24,18 @@ class BusyWatch {
   }
 
   [[nodiscard]] bool is_any_busy() const;
-  // The node is working on a long command, and keeps its partitions.
+  // Returns true if the node is running a long command and has not lost its partitions.
   [[nodiscard]] bool is_busy(NodeNumber node) const;
   // Returns the time since the last tick if a busy node holds up the partition's requests, else 0.
   // `is_reachable`: requests can be sent to its primary.
   [[nodiscard]] uint64_t paused_us(const topology::Partition& entry, bool is_reachable) const;
-  // A script blocks a node that the partition's requests at this level need.
+  // Returns true if a script blocks a node that the partition's requests at this level need.
   [[nodiscard]] bool is_blocked(const topology::Partition& entry, Level level) const;
 
   // Asks blocked nodes to refuse the requests that they have not read yet.
   void tick();
-  // Promises that to another node. Returns nothing if the withdrawal is between other processes.
-  // It may be called while a request runs.
+  // Promises another node to refuse its unread requests. Returns nothing if the withdrawal names
+  // other processes. May be called while a request runs.
   [[nodiscard]] std::optional<Withdrawal> grant(NodeNumber from, Withdrawal withdrawal);
 
  private:

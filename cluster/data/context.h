@@ -43,7 +43,7 @@ struct Mailbox {
 
 class Context {
  public:
-  // `partitions` and `offers` are not used during construction.
+  // `partitions` and `hint_delivery` are not used during construction.
   Context(const ReplicatorParts& parts, uint16_t count, const Partitions& partitions,
           HintDelivery* hint_delivery);
   Context(const Context&) = delete;
@@ -91,7 +91,7 @@ class Context {
 
   void open() { is_open_ = true; }
 
-  // Null before open().
+  // Returns the partition's entry in the map, or null before open().
   [[nodiscard]] const topology::Partition* entry(PartitionIndex partition) const {
     const bool is_known = is_open_ && raw(partition) < map_.partitions.size();
     return is_known ? &map_.partitions[raw(partition)] : nullptr;
@@ -107,7 +107,7 @@ class Context {
   [[nodiscard]] bool is_current(const topology::Primary& primary) const;
   // The partition's primary is unknown, or has sent nothing for this long.
   [[nodiscard]] bool is_silent(PartitionIndex partition, uint64_t for_us) const;
-  // As in BusyWatch.
+  // See the methods of the same names in BusyWatch.
   [[nodiscard]] uint64_t paused_us(PartitionIndex partition) const;
   [[nodiscard]] bool is_blocked(PartitionIndex partition, Level level) const;
 

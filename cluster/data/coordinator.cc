@@ -17,8 +17,8 @@ namespace {
 // more retries where a busy node hands over. More: clients wait longer for a dead one.
 constexpr uint64_t kSilenceUs = 100'000;
 
-// The same for an old primary that still has a link. It may have begun a long command, so this
-// exceeds the 100 ms after which a busy node says so (member/busy_nodes.cc).
+// The same timeout for an old primary that still has a link. It may have begun a long command, so
+// this exceeds the 100 ms after which a busy node says so (member/busy_nodes.cc).
 constexpr uint64_t kLinkedSilenceUs = 250'000;
 
 // A long command at either end lets the data link time out while answers wait behind it. The bus
@@ -33,7 +33,7 @@ constexpr uint64_t kReadPatienceUs = 100'000;
 constexpr uint64_t kPauseUs = 20'000;
 
 // A request that sees a new primary has at least this long left: a takeover may have to wait for
-// the old primary's lease. It gets that time only a few times, so that it ends.
+// the old primary's lease. The deadline is extended only kFailoversMax times.
 constexpr uint64_t kFailoverUs = 2'000'000;
 constexpr uint8_t kFailoversMax = 2;
 
@@ -42,12 +42,12 @@ void set_sent(OpenRequest& request, bool is_sent) {
   request.lane->unsent = is_sent ? request.lane->unsent - 1 : request.lane->unsent + 1;
 }
 
-// A later request of its lane has ended, and may have run.
+// Returns true if a later request of the same lane has ended, and may have run.
 bool is_passed(const OpenRequest& request) {
   return request.attempt > 0 && request.id < request.lane->executed;
 }
 
-// The primary has to look for earlier attempts: of this request, or of a later write.
+// Returns true if the primary must look for earlier attempts of this request or of a later write.
 bool needs_lookup(const OpenRequest& request) {
   if (QUORIS_PLANTED("data: a write is sent twice")) return false;
   return request.attempt > 0 && (request.id <= request.lane->written || is_passed(request));
@@ -90,13 +90,13 @@ Coordinator::Order Coordinator::order_of(PartitionIndex partition, uint64_t conn
                                          Epoch epoch) const {
   const Lane* const lane = lanes_.find(partition, connection);
   if (lane == nullptr) return Order::first;
-  // A request runs in place only behind others that did, so the last one speaks for all.
+  // A request runs in place only behind others that did, so the ones in between need no check.
   const bool is_in_place = lane->unsent == 0 && lane->last->waits_in_place() &&
                            lane->last->epoch == epoch && lane->first->waits_in_place();
   return is_in_place ? Order::behind : Order::blocked;
 }
 
-// Its deadline starts only if it is retried: until then the ReplyGate answers it in time.
+// The request's deadline starts only with a retry: until then the ReplyGate answers it in time.
 uint64_t Coordinator::adopt(Command command, const InPlaceRun& run, bool has_changed, Ended ended) {
   OpenRequest& request = lanes_.add(std::move(command), std::move(ended));
   request.in_place = run;
@@ -114,8 +114,8 @@ void Coordinator::pump(Lane& lane) {
   if (entry == nullptr || !delegate_.is_current(entry->primary) ||
       !delegate_.has_sent_hints(partition))
     return;
-  // Only requests behind the last one that is out may go. An earlier one that was refused waits for
-  // the fate of that one, and so do all behind it.
+  // Only requests after the last sent one may be sent. If an earlier one was refused, it and all
+  // later ones wait until the last sent one has an outcome.
   OpenRequest* last_sent = lane.last;
   size_t behind = 0;
   for (; last_sent != nullptr && !last_sent->is_sent; last_sent = last_sent->previous) ++behind;
@@ -134,7 +134,7 @@ void Coordinator::pump(Lane& lane) {
 bool Coordinator::try_send(OpenRequest& request, const topology::Partition& entry) {
   if (request.is_given_up) return true;
   if (request.not_before_us != 0 && delegate_.now_us() < request.not_before_us) return false;
-  // tick() ends it in both cases. Its end decides what may become of the requests around it.
+  // tick() ends the request in both cases. Its outcome decides what the rest of the lane may do.
   if (is_blocked(request) || is_stranded(request, &entry)) return false;
   const std::optional<bool> keeps_results = delegate_.keeps_results(entry.primary.node);
   if (needs_lookup(request) && !keeps_results) return false;
@@ -190,13 +190,13 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
 
 void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply) {
   const Command& command = request.command;
-  // A refusal speaks only for the last attempt, unless the primary has looked up the others.
+  // A refusal covers only the last attempt, unless the primary has looked up the others.
   if (outcome == Outcome::overtaken) {
     outcome = Outcome::refused;
   } else if (outcome != Outcome::done && request.has_scrub_mismatch) {
     outcome = Outcome::uncertain;
   }
-  // A read leaves nothing behind that anybody could be uncertain of.
+  // A read has no effect, so it is never uncertain.
   if (command.is_read && outcome == Outcome::uncertain) outcome = Outcome::refused;
   if (outcome == Outcome::done || outcome == Outcome::uncertain) {
     request.lane->executed = std::max(request.lane->executed, request.id);
@@ -217,7 +217,7 @@ void Coordinator::on_answer(Answer answer) {
   QUORIS_PEER_INVARIANT(answer.id <= lanes_.last_id());
   OpenRequest* const request = lanes_.find(answer.id);
   if (request == nullptr || !request->is_sent || request->attempt != answer.attempt) return;
-  // Only one primary's queue keeps a connection's order: nothing behind it is in another epoch.
+  // Only one primary's queue keeps a connection's order, so no later request is in a newer epoch.
   QUORIS_INVARIANT(request->lane->last->epoch <= request->epoch);
   if (answer.outcome == Outcome::refused) return on_refused(*request);
   if (answer.outcome == Outcome::uncertain) return on_uncertain(*request);
@@ -235,7 +235,7 @@ void Coordinator::on_answer(Answer answer) {
 }
 
 void Coordinator::on_refused(OpenRequest& request) {
-  // In place this is a timeout, of a command that has changed nothing.
+  // For a command that ran in place, a refusal is a timeout, and the command changed nothing.
   if (request.waits_in_place()) return end(request, Outcome::refused);
   set_sent(request, false);
   const topology::Partition* entry = delegate_.entry(request.command.partition);
@@ -245,7 +245,7 @@ void Coordinator::on_refused(OpenRequest& request) {
   pump(*request.lane);
 }
 
-// Within its epoch this is the primary's timeout. Otherwise the epoch has ended under the request.
+// In the request's own epoch, this is the primary's timeout. Otherwise that epoch has ended.
 void Coordinator::on_uncertain(OpenRequest& request) {
   const topology::Partition* entry = delegate_.entry(request.command.partition);
   if (entry == nullptr || entry->epoch == request.epoch) return end(request, Outcome::uncertain);
@@ -262,7 +262,7 @@ void Coordinator::on_uncertain(OpenRequest& request) {
 void Coordinator::lose(OpenRequest& request) {
   if (!take_back(request)) return retry(request);
   set_sent(request, false);
-  ++request.attempt;  // a late answer is to the attempt before
+  ++request.attempt;  // a late answer to the old attempt is ignored
   pump(*request.lane);
 }
 
@@ -273,8 +273,8 @@ void Coordinator::retry(OpenRequest& request) {
     request.has_scrub_mismatch = true;
     request.lane->written = std::max(request.lane->written, request.id);
   }
-  // It may be the endless script that has cost its node the partition, and would block the next
-  // primary too.
+  // The request may be the endless script that has cost its node the partition. A retry would block
+  // the next primary too.
   const bool is_endless =
       (request.met_blocked_executor && !command.is_read) ||
       (request.met_busy_executor && delegate_.now_us() > request.sent_us + command.timeout_us);
@@ -283,7 +283,7 @@ void Coordinator::retry(OpenRequest& request) {
   if (is_endless || is_unsafe || command.content.empty()) return end(request, Outcome::refused);
   set_sent(request, false);
   request.is_lost = true;
-  ++request.attempt;  // a late answer is to the attempt before
+  ++request.attempt;  // a late answer to the old attempt is ignored
   pump(*request.lane);
 }
 
@@ -296,7 +296,7 @@ bool Coordinator::take_back(OpenRequest& request) {
 }
 
 // A primary that hands over lets requests wait, and refuses them when it learns of the new epoch.
-// That may be later than here.
+// It may learn of that later than this node does.
 bool Coordinator::is_lost(OpenRequest& request, const topology::Partition& entry,
                           uint64_t working_us) {
   if (!request.is_sent) return false;
@@ -396,7 +396,7 @@ void Coordinator::tick() {
   lose_all(lost);
 }
 
-// All are cancelled before any ends, because an end may send the next request.
+// All requests are cancelled before any is ended, because ending one may send the next.
 void Coordinator::give_up(const std::vector<uint64_t>& ids) {
   std::map<std::pair<PartitionIndex, NodeNumber>, std::vector<uint64_t>> cancelled;
   for (const uint64_t id : ids) {

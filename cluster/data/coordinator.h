@@ -1,9 +1,9 @@
 // Coordinator: owns the order, the retries and the deadlines of this node's client requests.
 //
 // Every request joins its lane (lanes.h), whether it is forwarded or has run in place. A lane's
-// requests run in their order, whatever becomes of primaries: those of an older epoch are settled
-// before any goes to the next one. A request whose primary is lost is retried at the next primary,
-// which looks it up first, so it runs exactly once.
+// requests run in order, even across failovers: those of an older epoch are settled before any goes
+// to the next primary. A request whose primary is lost is retried at the next primary, which looks
+// it up first, so it runs exactly once.
 //
 // Each request ends once: done, refused (it surely did not happen), or uncertain. One that is given
 // up is cancelled, so it can't start after a later request of this node has been answered.
@@ -50,14 +50,14 @@ class Coordinator {
     // follow.
     [[nodiscard]] virtual bool has_sent_hints(PartitionIndex /*partition*/) { return true; }
 
-    // Returns the request's position on its way to that process.
+    // Sends the request, and returns its position in the send queue, for take_back().
     virtual uint64_t send(NodeNumber to, Request request) = 0;
     // The request at this position is not sent from now on. Returns true if it surely never runs,
     // because it has neither left this node nor run here.
     virtual bool take_back(PartitionIndex partition, const topology::Primary& executor,
                            uint64_t position) = 0;
     virtual void cancel(NodeNumber at, Cancellation cancellation) = 0;
-    // Sends the question to all replicas of its partition.
+    // Sends the read to all replicas of its partition.
     virtual void ask_replicas(ReplicaReadRequest question) = 0;
   };
 
@@ -82,7 +82,7 @@ class Coordinator {
   // --- events -----------------------------------------------------------------------------------
   void on_answer(Answer answer);
   void on_replica_read_reply(NodeNumber from, ReplicaReadReply answer);
-  // The map has changed, or a node has become reachable.
+  // Sends the requests that waited. Called when the map has changed or a node has become reachable.
   void look_again();
   void on_restart(NodeNumber node, BootNumber boot);
   // The executor has promised to refuse these requests.
@@ -90,13 +90,13 @@ class Coordinator {
   void tick();
 
   // --- connections ------------------------------------------------------------------------------
-  // The lane has a request that is not a probe.
+  // Returns true if the lane has a request that is not a probe.
   [[nodiscard]] bool has_open_command(PartitionIndex partition, uint64_t connection) const;
   [[nodiscard]] bool has_open_write(PartitionIndex partition, uint64_t connection) const;
   // The lane's reads are not sent again, and end with the next tick. They must not see a hint that
   // the connection is about to write.
   void give_up_reads(PartitionIndex partition, uint64_t connection);
-  // The same in all partitions, for a connection that has closed.
+  // Calls give_up_reads() in all partitions, for a connection that has closed.
   void abandon_reads(uint64_t connection);
 
   [[nodiscard]] size_t open() const { return lanes_.size(); }
@@ -121,19 +121,19 @@ class Coordinator {
   void end(OpenRequest& request, Outcome outcome, std::string&& reply = {});
   void on_refused(OpenRequest& request);
   void on_uncertain(OpenRequest& request);
-  // The executor can't tell any more what became of the last attempt.
+  // Handles a request whose executor can no longer report the outcome of the last attempt.
   void lose(OpenRequest& request);
   // The last attempt may have run. Queues a retry, or ends the request if it can't have one.
   void retry(OpenRequest& request);
   // Returns true if the last attempt surely never runs.
   bool take_back(OpenRequest& request);
   [[nodiscard]] bool is_blocked(const OpenRequest& request) const;
-  // It waits to be sent, but never can be.
+  // Returns true if the request waits to be sent, but never can be.
   [[nodiscard]] bool is_stranded(const OpenRequest& request,
                                  const topology::Partition* entry) const;
   // Moves the request's deadline while it waits for a node that is working.
   void extend(OpenRequest& request, const topology::Partition& entry, uint64_t working_us);
-  // The executor has been replaced, and has had time to answer.
+  // Returns true if the executor has been replaced, and has had time to answer.
   [[nodiscard]] bool is_lost(OpenRequest& request, const topology::Partition& entry,
                              uint64_t working_us);
   void give_up(const std::vector<uint64_t>& ids);

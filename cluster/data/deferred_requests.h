@@ -30,9 +30,8 @@ class DeferredRequests {
   // the client learns that nothing was done.
   static constexpr uint64_t kStallMaxUs = member::kRequestUs * 4 / 5;
 
-  // One client's queue. Its coordinator stops reading long before this
-  // (server/connection/reply_queue.h), unless requests time out there and new ones take their
-  // place.
+  // The limit of one client's queue. Its coordinator stops reading long before this
+  // (server/connection/reply_queue.h), unless requests time out there and new ones replace them.
   static constexpr size_t kQueueBytesMax = size_t{32} << 20;
 
   struct Deferred {
@@ -48,7 +47,7 @@ class DeferredRequests {
 
   [[nodiscard]] size_t memory() const { return memory_; }
 
-  // `client`: the same for all requests of a connection. False: its queue is full.
+  // `client` identifies the connection. Returns false if its queue is full.
   [[nodiscard]] bool add(NodeNumber from, std::string_view client, Request&& request,
                          uint64_t now_us);
 

@@ -24,7 +24,7 @@ std::string format_keys(std::span<const store::Mutation> batch) {
   size_t keys = 0;
   std::string_view last;
   for (const store::Mutation& mutation : batch) {
-    // Several changes to a key stand together.
+    // Mutations of the same key are adjacent.
     if (keys > 0 && mutation.key == last) continue;
     last = mutation.key;
     if (++keys > kKeysMax) continue;

@@ -1,6 +1,4 @@
-// The keys of a change as the log shows them: a few of them, escaped and cut.
-//
-// For `log-debug replication`.
+// Formats the first few keys of a change, escaped and truncated, for `log-debug replication`.
 #pragma once
 
 #include <span>

@@ -59,7 +59,7 @@ bool Forwarder::take_back(PartitionIndex partition, const topology::Primary& exe
     return std::erase_if(context_.mailbox().requests, is_it) > 0 ||
            admission_.cancel(executor.node, {.partition = partition, .ids = {position}}) > 0;
   }
-  // The pipe to a removed member is gone, and with it what the positions meant.
+  // The pipe to a removed member is gone, so its positions no longer mean anything.
   const bool is_known = context_.peers().find(executor.node) != nullptr &&
                         context_.map().find(executor.node) != nullptr;
   if (!is_known) return false;
@@ -68,7 +68,7 @@ bool Forwarder::take_back(PartitionIndex partition, const topology::Primary& exe
                                     : position > peer.pipe.last_sent_before_restart();
 }
 
-// On this node take_back() has dropped what waited.
+// If this node is the executor, take_back() has already dropped the waiting requests.
 void Forwarder::cancel(NodeNumber at, Cancellation cancellation) {
   if (context_.peers().is_after_first_release(at))
     context_.peers().send(at, std::move(cancellation));

@@ -14,22 +14,22 @@ namespace quoris::data {
 
 namespace {
 
-// Between two looks at who remembers removals. Less: they are forgotten sooner; more: fewer frames
-// where keys are deleted all the time.
+// The interval at which nodes exchange floors. Shorter: tombstones are purged sooner. Longer: fewer
+// frames are sent when keys are deleted all the time.
 constexpr uint64_t kFloorUs = 1'000'000;
 
-// How long the count of removed keys is waited for.
+// How long a hinted DEL waits for the primary to report whether the key existed.
 constexpr uint64_t kCountPatienceUs = 500'000;
 
-// How long a fault point holds an answer back, unless its hint is offered again before.
+// How long a fault point delays an answer, unless its hint is sent again first.
 constexpr uint64_t kAnswerDelayUs = 3'000'000;
 
-// Waiting writes that are looked at in a tick. More: a long list is given away sooner, and holds up
-// the node for longer.
+// Waiting hints that are sent per tick. More delivers a long queue sooner, but stalls the node for
+// longer.
 constexpr size_t kHintsAtOnce = 1'000;
 
-// Bytes of a walk in which writes are looked for that only this node had. More: all of them are
-// found where many were lost, and the node stands still for longer.
+// How many bytes of a resync are searched for writes that only this node had. More finds all of
+// them when many were lost, but stalls the node for longer.
 constexpr size_t kLookedMax = size_t{1} << 20;
 
 }  // namespace
@@ -60,11 +60,11 @@ void HintDelivery::restore(Tombstones&& tombstones, bool is_doubtful) {
   hints_.restore();
 }
 
-// --- what this node owes -------------------------------------------------------------------------
+// --- hints stored on this node -------------------------------------------------------------------
 
 bool HintDelivery::may_take() const {
   const topology::ClusterMap& map = context_.map();
-  // One that leaves could not give them away any more.
+  // A leaving node could no longer deliver its hints.
   const topology::Member* self = map.find(context_.self());
   if (self == nullptr || self->departs) return false;
   return std::ranges::all_of(map.members, [&](const auto& member) {
@@ -97,7 +97,7 @@ bool HintDelivery::send_hint(uint64_t stamp, bool is_first) {
   const bool is_here = to == context_.self();
   if (!is_here) {
     if (!context_.peers().has_heard(to)) return false;
-    // The first offer goes in front of what its connection asks next, so it doesn't wait for room.
+    // The first send must precede the connection's next request, so it ignores a long send queue.
     const bool may_crowd = is_first && context_.peers().is_linked(to);
     if (!may_crowd && !context_.peers().has_room(to)) return false;
   }
@@ -179,7 +179,7 @@ void HintDelivery::take_answer(const Answer& answer) {
     settled_.push_back(answer.id);
   } else {
     QUORIS_REACHED("data: a hint is refused and waits");
-    // Requests that were sent behind it would overtake it, unless their epoch is over as well.
+    // Requests that were sent after the hint would overtake it, unless their epoch is over too.
     QUORIS_PEER_INVARIANT(answer.outcome == Outcome::uncertain ||
                           context_.entry(write->partition)->epoch > write->epoch);
     hints_.await(answer.id);
@@ -193,7 +193,7 @@ void HintDelivery::forget_settled() {
   for (const uint64_t stamp : std::exchange(settled_, {})) {
     const HintStore::Write* write = hints_.find(stamp);
     if (write == nullptr || write->confirmed == 0) continue;
-    // An offer that is still under way could outlive the tombstone that has to stop it.
+    // A resent hint that is still in flight could outlive the tombstone that has to stop it.
     QUORIS_PEER_INVARIANT(write->confirmed == write->attempt);
     const store::Mutation mutation{.kind = store::MutationKind::remove,
                                    .db = db_,
@@ -207,7 +207,7 @@ void HintDelivery::forget_settled() {
 }
 
 void HintDelivery::end_awaited() {
-  // Stamps grow with time.
+  // Stamps grow with time, so the first entry times out first.
   while (!awaited_.empty() && awaited_.begin()->second.until_us < context_.now_us()) {
     const Ended ended = std::move(awaited_.begin()->second.ended);
     awaited_.erase(awaited_.begin());
@@ -215,12 +215,12 @@ void HintDelivery::end_awaited() {
   }
 }
 
-// --- what others owe -----------------------------------------------------------------------------
+// --- hints received as the primary ---------------------------------------------------------------
 
 bool HintDelivery::take(PartitionIndex partition, std::string_view batch) {
   const auto db = static_cast<DbIndex>(raw(partition));
   mutations_.clear();
-  // Nonsense is answered like what has lost, or it would come again and again.
+  // A malformed hint is answered like one that lost, or it would be sent again forever.
   if (!persistence::decode_batches(batch, mutations_) || mutations_.empty()) return false;
   const store::Mutation& write = mutations_.front();
   const auto is_of_key = [&write](const auto& mutation) { return mutation.key == write.key; };
@@ -249,7 +249,7 @@ bool HintDelivery::take(PartitionIndex partition, std::string_view batch) {
 }
 
 void HintDelivery::note_lost(const store::Mutation& write, ConflictSide kept) {
-  // It came before, and is there still or has expired.
+  // This is a duplicate: the write was applied before, and is still there or has expired.
   if (store::expired_version(write.version) == store::expired_version(kept.version)) return;
   conflicts_.add({.at_ms = context_.now_ms(),
                   .key = std::string(write.key),
@@ -273,7 +273,7 @@ void HintDelivery::note_given_up(PartitionIndex partition, const std::vector<std
     });
     return;
   }
-  // The old value of a key is removed before another one comes.
+  // A resync removes a key's old value before it writes the new one.
   std::map<std::string, ConflictSide> kept;
   size_t looked = 0;
   for (const std::string& batch : *batches) {
@@ -287,7 +287,7 @@ void HintDelivery::note_given_up(PartitionIndex partition, const std::vector<std
       } else if (says_all(change.kind)) {
         kept.insert_or_assign(std::string(change.key), side_of(change));
       } else if (const auto put = kept.find(std::string(change.key)); put != kept.end()) {
-        // More of a large value: the last part has its version.
+        // This continues a large value. The last part carries the real version.
         put->second.version = change.version;
       }
     }
@@ -298,7 +298,7 @@ void HintDelivery::note_given_up(PartitionIndex partition, const std::vector<std
   }
 }
 
-// What is newer than this one has taken its place in order.
+// Logs a conflict unless `kept` is at least as new, which makes this an ordinary overwrite.
 void HintDelivery::note_given_up(const store::Entry& entry, const ConflictSide& kept) {
   if (entry.version() <= kept.version || entry.is_expired(context_.now_ms())) return;
   conflicts_.add({.at_ms = context_.now_ms(),
@@ -307,7 +307,7 @@ void HintDelivery::note_given_up(const store::Entry& entry, const ConflictSide& 
                   .lost = side_of(&entry, store::kNoVersion)});
 }
 
-// --- removals ------------------------------------------------------------------------------------
+// --- tombstones ----------------------------------------------------------------------------------
 
 void HintDelivery::send_tombstones(NodeNumber to, const PartitionEpoch& where, uint64_t request) {
   if (!context_.peers().has_heard(to)) return;
@@ -331,7 +331,7 @@ void HintDelivery::add_tombstones(PartitionIndex partition, const TombstoneSet& 
 void HintDelivery::on_floor(NodeNumber from, const Floor& floor) {
   uint64_t& known = floors_[from];
   known = std::max(known, floor.version);
-  // What is stamped here from now on is above all that the sender has done.
+  // From now on, versions stamped here are above the sender's floor.
   if (floor.version <= raw(kVersionMax)) {
     store_.versions().observe(store::Version{floor.version});
   }
@@ -370,7 +370,7 @@ void HintDelivery::tell_floors() {
   for (const NodeNumber member : members) {
     if (member == context_.self() || !context_.peers().is_linked(member)) continue;
     if (!context_.peers().has_heard(member)) {
-      // Any answer will do.
+      // Any reply will do: it makes has_heard() true.
       context_.peers().send(member, MapCheckRequest{});
     } else if (wants || asking_.contains(member)) {
       context_.peers().send(member, Floor{.version = own, .asks = wants});

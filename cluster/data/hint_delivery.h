@@ -1,19 +1,19 @@
-// HintDelivery: how writes that a node took for a primary that it could not reach, or did not wait
-// for, get there: what this node owes others, and what others owe the partitions that it leads.
+// HintDelivery: hinted handoff. A hint is a write that a node accepted for a primary that it could
+// not reach or did not wait for. This class sends this node's hints, and applies those that arrive
+// for the partitions that it leads.
 //
-// The taker offers each owed write to the primary once in each epoch, and again if it hears that
-// the offer came to nothing. It forgets the write when the answer to its latest offer comes. That
-// leaves when the write, or what it lost against, is on a quorum. The primary takes it as a change
-// with the version that it brings, if that is above the key's and above its remembered removal;
-// else it goes to the conflict log.
+// A node sends each hint to the primary once per epoch, and again if the attempt fails. It deletes
+// the hint when the latest attempt is answered, which happens once the write, or the one that it
+// lost against, is on a quorum. The primary applies the hint with its original version if that is
+// above the key's version and tombstone; otherwise the hint goes to the conflict log.
 //
-// Each node says now and then what it will never bring any more: its *floor*. It owes nothing as
-// old and will stamp nothing as old. Removals up to the lowest floor of all members are forgotten.
-// Nodes that remember none and are not asked say nothing.
+// Each node periodically announces its *floor*: it holds no hint at or below that version, and will
+// create none. Tombstones up to the lowest floor of all members are purged. A node without
+// tombstones announces its floor only when asked.
 //
-// Invariants: nothing is owed before all members were heard to know of owed writes, because others
-// remember no removals. Nothing is said of a write before its end is safe in the log.
-// docs/protocol.md, "Owed writes".
+// Invariants: no hint is stored until all members have confirmed support for hints, because other
+// nodes keep no tombstones. The floor passes a hint only once its deletion is durable in the log.
+// docs/protocol.md, "Hints".
 #pragma once
 
 #include <cstdint>
@@ -40,7 +40,7 @@ using member::side_of;
 
 class HintDelivery {
  public:
-  // Numbers of answers to offers are stamps, which are above those of requests.
+  // The answer to a hint has the hint's stamp as its id. Stamps are above all request ids.
   static constexpr uint64_t kStampsFrom = uint64_t{1} << 40;
 
   struct Parts {
@@ -53,69 +53,69 @@ class HintDelivery {
 
   explicit HintDelivery(const Parts& parts);
 
-  // What the log held of removals, and the store of owed writes. `is_doubtful`: the log
-  // lacks changes, so that what was owed may have been given away since.
+  // Restores the tombstones read from the log, and the hints in the store. `is_doubtful`: the log
+  // lacks changes, so the hints may have been delivered already, and are discarded.
   void restore(Tombstones&& tombstones, bool is_doubtful);
 
-  // --- what this node owes -----------------------------------------------------------------------
-  // A command that writes to this database makes an owed write.
+  // --- hints stored on this node -----------------------------------------------------------------
+  // A command that writes to this database creates a hint.
   [[nodiscard]] DbIndex database() const { return db_; }
 
-  // Writes may be owed.
+  // Returns true if this node may store hints.
   [[nodiscard]] bool may_take() const;
 
-  // Whether there was something at the key; nothing: the primary has not answered yet.
+  // `was_there`: whether the key existed; unset if the primary has not answered in time.
   using Ended = std::function<void(std::optional<bool> was_there)>;
 
-  // Owes the removal of a key. `ended`, if there is one, is called in a later turn. REQUIRES: a
-  // batch of the outbox is open.
+  // Stores a hint that deletes the key. `ended`, if set, is called in a later turn.
+  // REQUIRES: a batch of the outbox is open.
   void remove(std::string_view key, Ended ended);
 
   [[nodiscard]] const HintStore& hints() const { return hints_; }
 
   void on_answer(const Answer& answer);
-  // There is a newer map, or this node may speak.
+  // Sends the hints that are due. Called after a new map, a new link, or the first lease.
   void look_again();
-  // Offers what waits for the partition, in front of a request. False: there is more, or the
-  // primary has yet to say whether it knows of such writes; then the request would overtake them.
+  // Sends the partition's waiting hints ahead of a request. Returns false if some remain, for
+  // example because the primary has not been heard yet; the request would then overtake them.
   [[nodiscard]] bool send_hints_for(PartitionIndex partition);
 
-  // --- what others owe ---------------------------------------------------------------------------
-  // Takes what an offer holds. True: the key was there. REQUIRES: this node leads the partition.
+  // --- hints received as the primary -------------------------------------------------------------
+  // Applies a hint. Returns true if the key existed. REQUIRES: this node leads the partition.
   bool take(PartitionIndex partition, std::string_view batch);
 
   [[nodiscard]] Conflicts& conflicts() { return conflicts_; }
 
-  // A walk is about to change a copy that had run on alone: notes what only that copy has.
-  // `batches` go into it; null: it is emptied. `removals`: as they came with the walk.
+  // Logs as conflicts the writes that a resync is about to discard from a diverged replica.
+  // `batches` and `tombstones` came with the resync; null `batches` means the replica is emptied.
   void note_given_up(PartitionIndex partition, const std::vector<std::string>* batches,
                      const TombstoneSet& tombstones);
 
-  // --- removals ----------------------------------------------------------------------------------
+  // --- tombstones --------------------------------------------------------------------------------
   [[nodiscard]] const Tombstones& tombstones() const { return tombstones_; }
 
-  // What this node's copy remembers, for one that a walk brings into line.
+  // Sends the partition's tombstones to a replica that this node resyncs.
   void send_tombstones(NodeNumber to, const PartitionEpoch& where, uint64_t request);
-  // Takes what was told, in place of what this copy remembers, or beside it. Between
+  // Replace or extend the partition's tombstones with received ones. Call these between
   // ReplicaStore::begin() and end().
   void replace_tombstones(PartitionIndex partition, const TombstoneSet& tombstones);
   void add_tombstones(PartitionIndex partition, const TombstoneSet& tombstones);
 
   void on_floor(NodeNumber from, const Floor& floor);
 
-  // The latest floor of this process; 0: none yet.
+  // Returns the latest floor of this process, or 0 if there is none yet.
   [[nodiscard]] uint64_t floor() const { return floor_; }
 
   // --- the turn ----------------------------------------------------------------------------------
-  // Each batch of the outbox.
+  // Called for each batch of the outbox.
   void on_batch(std::span<const store::Mutation> batch);
   void tick();
-  // Where the log stands at the end of a turn. True: it should be fsynced.
+  // Notes the log's offsets at the end of a turn. Returns true if the log should be fsynced.
   [[nodiscard]] bool take_log(uint64_t appended, uint64_t synced);
 
  private:
-  // Writes that are not owed any more, and where the log says so. Until that is safe they may come
-  // back.
+  // Deleted hints, and the log offset of their deletion. A crash may bring them back until that
+  // offset is fsynced.
   struct Forgotten {
     uint64_t oldest = 0;
     std::optional<uint64_t> position;
@@ -136,7 +136,7 @@ class HintDelivery {
   void take_delayed_answers();
   void note_lost(const store::Mutation& write, ConflictSide kept);
   void note_given_up(const store::Entry& entry, const ConflictSide& kept);
-  // False: not now.
+  // Returns false if the hint can't be sent now.
   bool send_hint(uint64_t stamp, bool is_first);
   void send_waiting_hints();
   void forget_settled();
@@ -154,9 +154,9 @@ class HintDelivery {
   Conflicts conflicts_;
 
   uint32_t attempts_ = 0;
-  HintStore::Waiting last_waiting_;  // where send_waiting_hints() has come to
-  size_t hints_left_ = 0;            // in front of requests, until the next tick
-  std::vector<uint64_t> settled_;    // stamps to be forgotten
+  HintStore::Waiting last_waiting_;  // the cursor of send_waiting_hints()
+  size_t hints_left_ = 0;            // this tick's budget for send_hints_for()
+  std::vector<uint64_t> settled_;    // stamps of the hints to delete
   std::deque<Forgotten> forgotten_;
   std::map<uint64_t, Awaited> awaited_;  // by stamp
   std::vector<Delayed> delayed_;

@@ -1,13 +1,11 @@
-// HintStore: the writes that this node has taken and whose primaries don't have them yet, as far as
-// is known here.
+// HintStore: the writes that this node has accepted and that their primaries have not confirmed.
 //
-// They stand in a database of their own beside the copies, under their keys, so that log, snapshot
-// and recovery carry them; and commands run on it as on any other, which is how they get there. Of
-// a key only the newest counts. An owed removal is an empty value whose time was over long ago: who
-// reads it finds nothing.
+// Hints are stored under their keys in a separate database, so the log, snapshots and recovery
+// cover them. They are created by running ordinary commands on that database. Only the newest hint
+// of a key is kept. A hinted delete is an empty value that expired long ago, so reads find nothing.
 //
-// Invariant: knows each key of the database once, by the version of its write (its *stamp*).
-// Limit: what the node has room for (`maxmemory`).
+// Invariant: each key of the database is indexed once, by the version of its write (its *stamp*).
+// Limit: the node's `maxmemory`.
 #pragma once
 
 #include <cstdint>
@@ -24,71 +22,71 @@ namespace quoris::data {
 
 class HintStore {
  public:
-  // When an owed removal expired.
+  // The expiry time that marks a hinted delete.
   static constexpr int64_t kRemovedAtMs = 1;
 
   struct Write {
     std::string key;
     PartitionIndex partition{0};
-    // Of the latest offer; 0: there was none.
+    // The attempt number and epoch of the latest send; 0: never sent.
     uint32_t attempt = 0;
     Epoch epoch{0};
-    // The attempt that a quorum has confirmed; 0: none. From then on it is not offered again.
+    // The attempt that a quorum has confirmed; 0: none. A confirmed hint is not sent again.
     uint32_t confirmed = 0;
   };
 
   using PartitionOf = std::function<PartitionIndex(std::string_view key)>;
 
-  // REQUIRES: the store has the database; it outlives this.
+  // REQUIRES: the store has the database, and outlives this object.
   HintStore(store::Store& store, DbIndex db, PartitionOf partition_of);
 
-  // Takes what a start found in the database.
+  // Indexes the hints that are in the database at startup.
   void restore();
 
-  // Stamps of what is owed at a key; 0: nothing.
+  // The stamp of a key's hint before and after a batch; 0: no hint.
   struct Change {
     uint64_t before = 0;
     uint64_t now = 0;
   };
 
-  // A batch has changed the key in the database, or taken it out.
+  // Updates the index after a batch has written or deleted the key in the hint database.
   Change note(std::string_view key);
 
   [[nodiscard]] bool has(std::string_view key) const { return stamps_.contains(key); }
 
-  // 0: nothing is owed at the key.
+  // Returns 0 if the key has no hint.
   [[nodiscard]] uint64_t stamp_of(std::string_view key) const;
 
   [[nodiscard]] size_t size() const { return writes_.size(); }
 
-  // 0: there is none.
+  // Returns the lowest stamp, or 0 if there is no hint.
   [[nodiscard]] uint64_t oldest() const { return writes_.empty() ? 0 : writes_.begin()->first; }
 
-  // Null: it is not owed, or a newer write to its key is.
+  // Returns null if the hint was deleted, or replaced by a newer write to its key.
   [[nodiscard]] Write* find(uint64_t stamp);
 
-  // As data::Hint has it.
+  // Encodes the write for Hint::batch.
   [[nodiscard]] std::string batch_of(const Write& write) const;
 
-  // --- those that are to be offered --------------------------------------------------------------
-  // Those of a partition one behind the other: what is asked behind them waits the less.
+  // --- hints waiting to be sent ------------------------------------------------------------------
+  // Partition and stamp. Hints are sent partition by partition, so requests behind them wait less.
   using Waiting = std::pair<PartitionIndex, uint64_t>;
 
-  // REQUIRES: find(stamp).
+  // Queues the hint for sending, unless it is confirmed. REQUIRES: find(stamp).
   void await(uint64_t stamp);
 
   void note_hint_sent(uint64_t stamp) { waiting_.erase({writes_.at(stamp).partition, stamp}); }
 
-  // All whose last offer was made in another epoch than `epoch_of` says, too.
+  // Queues every hint that was last sent in an epoch other than the one that `epoch_of` returns.
   void await_others(const std::function<Epoch(PartitionIndex)>& epoch_of);
 
-  // True if each unconfirmed write to the partition was offered in that epoch. Takes linear time.
+  // Returns true if all unconfirmed hints of the partition were sent in `epoch`. Takes linear time.
   [[nodiscard]] bool are_all_sent(PartitionIndex partition, Epoch epoch) const;
 
-  // The next one behind `last`, from the beginning again behind the last; stamp 0: there is none.
+  // Returns the waiting hint after `last`, wrapping around; its stamp is 0 if none waits.
   [[nodiscard]] Waiting next_waiting(const Waiting& last) const;
 
-  // The oldest of a partition; 0: there is none.
+  // Returns the stamp of the partition's oldest waiting hint, or 0 if none waits.
   [[nodiscard]] uint64_t waiting_for(PartitionIndex partition) const {
     if (waiting_.empty()) return 0;
     const auto next = waiting_.lower_bound({partition, 0});

@@ -9,10 +9,10 @@ namespace quoris::data {
 
 namespace {
 
-// What a key costs beside its bytes.
+// The bytes counted per key in addition to its length.
 constexpr size_t kKeyOverhead = 8;
 
-// One that was not there (DEL of an absent key) is emitted for owed writes alone.
+// Deleting an absent key changes nothing; that mutation exists only to stop older hints.
 bool changes_key(const store::Mutation& mutation) {
   return mutation.kind != store::MutationKind::remove || mutation.base_version != store::kNoVersion;
 }
@@ -46,7 +46,7 @@ bool Invalidations::is_notified_by_all() const {
   });
 }
 
-// --- clients of others ---------------------------------------------------------------------------
+// --- clients of other nodes ----------------------------------------------------------------------
 
 void Invalidations::on_subscription(NodeNumber from, const InvalidationSubscription& message) {
   if (message.is_on) {

@@ -1,14 +1,13 @@
-// Invalidations: what nodes tell each other for clients that keep values (CLIENT TRACKING).
+// Invalidations: carries invalidations between nodes for client-side caching (CLIENT TRACKING).
 //
-// A node with such clients says so to all others. From then on each of them tells it, once a turn,
-// which keys it has changed as their primary. That goes the way of the answers to reads, in order
-// with them, so none is lost while both processes live. Whoever can't be sure that it has heard of
-// all changes takes all keys for changed: when a partition gets another primary, and when the link
-// to one is gone.
+// A node with tracking clients subscribes at all other nodes. Once a turn, each of them sends it
+// the keys that it has changed as primary. These travel in the same pipe as the answers to reads,
+// in order, so none is lost while both processes live. A node that may have missed some invalidates
+// all keys: when a partition gets another primary, or the link to a primary is lost.
 //
-// Limit: of more keys in a turn than kBytesMax takes, and of all while a follower can't be reached
-// or is far behind, it hears later that any key may have changed.
-// docs/protocol.md, "Values that clients keep".
+// Limit: if a turn changes more than kBytesMax of keys, or a subscriber is unreachable or far
+// behind, the subscriber is later told to invalidate all keys.
+// docs/protocol.md, "Client-side caching".
 #pragma once
 
 #include <map>
@@ -22,36 +21,36 @@ namespace quoris::data {
 
 class Invalidations {
  public:
-  // Less: clients drop all that they keep where many keys change at once. More: a follower takes
-  // more of them in one turn.
+  // The limit on changed keys per turn. Less: clients drop their whole cache when many keys change
+  // at once. More: a subscriber handles more keys in one turn.
   static constexpr size_t kBytesMax = size_t{4} << 20;
 
   explicit Invalidations(Context& context) : context_(context) {}
 
   // --- clients of this node ---------------------------------------------------------------------
-  // Some of them keep values, or none does any more.
+  // Sets whether this node has tracking clients.
   void subscribe(bool is_on) { is_subscribed_ = is_on; }
 
-  // The other node learns that, if it knows otherwise. In front of each request that goes there.
+  // Sends the node this node's subscription state, if it has changed. Called before each request.
   void tell(NodeNumber node);
 
-  // Changes may have been missed.
+  // Invalidates all keys, because changes may have been missed.
   void lose_track();
 
-  // The node tells what it changes. False: not all do, or it isn't known yet.
+  // Return true if the node, or every member, is known to send invalidations.
   [[nodiscard]] bool is_notified_by(NodeNumber node) const;
   [[nodiscard]] bool is_notified_by_all() const;
 
-  // --- clients of others ------------------------------------------------------------------------
+  // --- clients of other nodes --------------------------------------------------------------------
   void on_subscription(NodeNumber from, const InvalidationSubscription& message);
 
-  // This node has changed keys of a partition that it leads.
+  // Collects the keys that this node has changed in a partition that it leads.
   void note(std::span<const store::Mutation> batch);
 
-  // Sends what was noted.
+  // Sends the collected keys to the subscribers.
   void end_turn();
 
-  // The node's process has ended, or it is no member any more.
+  // Called when the node's process has exited, or the node has left the cluster.
   void on_restart(NodeNumber node);
 
  private:
@@ -59,10 +58,10 @@ class Invalidations {
 
   Context& context_;
   bool is_subscribed_ = false;
-  std::set<NodeNumber> told_;               // they know that this node follows
-  std::map<NodeNumber, bool> subscribers_;  // true: it has missed some changes
-  ChangedKeys changed_;                     // in this turn
-  size_t bytes_ = 0;                        // of the keys
+  std::set<NodeNumber> told_;               // nodes that this node has subscribed at
+  std::map<NodeNumber, bool> subscribers_;  // true: the subscriber has missed changes
+  ChangedKeys changed_;                     // the keys changed in this turn
+  size_t bytes_ = 0;                        // the size of `changed_`
 };
 
 }  // namespace quoris::data

@@ -1,7 +1,7 @@
 // Lanes: a coordinator's open requests. A lane is the requests of one connection for one partition,
 // in the order in which the client sent them. It exists while one of them is open.
 //
-// Ids grow with every request, so a partition's oldest open request gives its floor. Pure.
+// Ids grow with every request. A partition's *floor* is its lowest open id. Pure.
 #pragma once
 
 #include <cstdint>
@@ -27,22 +27,22 @@ struct OpenRequest {
   uint32_t attempt = 0;
   std::optional<InPlaceRun> in_place;  // the first attempt, if it ran in place
   Epoch first_epoch{0};                // of the first attempt that was sent
-  bool has_changed = false;            // in place
+  bool has_changed = false;            // the run in place changed something
   bool is_recorded = true;             // every attempt went to a node that keeps results
   bool has_scrub_mismatch = false;     // an attempt may have changed something
   bool is_given_up = false;
   topology::Primary awaited;  // the primary at the last tick
-  uint8_t failovers = 0;      // that have extended its deadline
+  uint8_t failovers = 0;      // how many have extended the deadline
 
   // --- the last attempt
   bool is_sent = false;
-  bool is_lost = false;  // its fate is unknown, as opposed to refused
+  bool is_lost = false;  // its outcome is unknown, as opposed to refused
   bool met_busy_executor = false;
   bool met_blocked_executor = false;
-  bool awaits_link = false;  // a long command has cost the link to its executor
+  bool awaits_link = false;  // a long command has timed out the link to its executor
   Epoch epoch{0};
   topology::Primary executor;
-  uint64_t position = 0;  // Coordinator::Delegate::send()
+  uint64_t position = 0;  // returned by Coordinator::Delegate::send()
   uint64_t sent_us = 0;
   uint64_t outdated_us = 0;  // when a tick first saw a later epoch; 0: none has
 
@@ -50,7 +50,7 @@ struct OpenRequest {
   uint64_t held_us = 0;  // how long this node had been busy in total when the request came
   uint64_t not_before_us = 0;
   uint64_t due_us = 0;             // by Delegate::working_us()
-  uint64_t replicas_asked_us = 0;  // or when the request came
+  uint64_t replicas_asked_us = 0;  // initially when the request came
   Agreement agreement;
 
   // --- set by Lanes
@@ -58,7 +58,7 @@ struct OpenRequest {
   OpenRequest* previous = nullptr;
   OpenRequest* next = nullptr;
 
-  // It has run in place, and waits at this node's ReplyGate.
+  // Returns true if the request has run in place, and waits at this node's ReplyGate.
   [[nodiscard]] bool waits_in_place() const { return in_place && attempt == 1 && is_sent; }
 };
 
@@ -66,17 +66,17 @@ struct Lane {
   OpenRequest* first = nullptr;
   OpenRequest* last = nullptr;
   size_t unsent = 0;
-  // The highest ids that have ended as done or uncertain; and that have ended so or are in doubt,
-  // and are writes.
+  // `executed`: the highest id that has ended as done or uncertain. `written`: the highest id of a
+  // write that has ended that way or is in doubt.
   uint64_t executed = 0;
   uint64_t written = 0;
 };
 
 class Lanes {
  public:
-  // The request is not sent yet.
+  // Appends an unsent request to its lane.
   OpenRequest& add(member::Command&& command, member::Ended&& ended);
-  // Returns its lane, or null if that has ended with it.
+  // Returns the request's lane, or null if this was the lane's last request.
   Lane* remove(OpenRequest& request);
 
   [[nodiscard]] OpenRequest* find(uint64_t id);

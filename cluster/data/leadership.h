@@ -31,7 +31,7 @@ class Leadership {
   // `last`: this process led the epoch just before this one. Call it before start().
   void inherit(Leadership& last);
   void start();
-  // A newer epoch is known.
+  // Ends all open requests. Called when a newer epoch is known.
   void end();
 
   // Requests are served.
@@ -75,10 +75,10 @@ class Leadership {
   // --- anti-entropy -----------------------------------------------------------------------------
   // Sends the partition's digest to the replicas that are in sync. Returns their number.
   size_t start_anti_entropy();
-  // A replica holds other values than this node.
+  // Notes that a replica's scrub found other values than this node has.
   void on_contents(NodeNumber from, const ScrubHashes& held);
 
-  // A node that should lead instead: a majority holds the same values as it, and this node doesn't.
+  // Returns a node that should lead instead, because a majority has its values and not this node's.
   [[nodiscard]] std::optional<NodeNumber> outvoted_by() const { return outvoted_by_; }
 
   // The leaves that differ, with the majority's hashes. Null unless outvoted_by().

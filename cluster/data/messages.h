@@ -1,8 +1,8 @@
-// What nodes say to each other of their data: the items that a TURN frame carries.
+// The messages of the data path: the items that a TURN frame carries.
 //
-// Items travel in a Pipe (pipe.h), each once and in order. Those of a partition name the epoch in
-// which they were sent, and count only there. Ordinals of the variant are on the wire: append only.
-// docs/protocol.md tells what each is for.
+// Items travel in a Pipe (pipe.h), exactly once and in order. An item about a partition names the
+// epoch in which it was sent, and is valid only in that epoch. The ordinals of the Item variant are
+// on the wire: append only. docs/protocol.md explains what each message is for.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,6 @@
 
 namespace quoris::data {
 
-// A partition in an epoch.
 struct PartitionEpoch {
   PartitionIndex partition{0};
   Epoch epoch{0};
@@ -88,13 +87,13 @@ struct Change {
   static constexpr FieldList<&Change::where, &Change::count, &Change::batch> kFields{};
 };
 
-// The same with its results on the wire (bus::kVersionAfterFirstRelease).
+// A Change that includes `results` on the wire (bus::kVersionAfterFirstRelease).
 struct ChangeWithResults : Change {
   static constexpr FieldList<&Change::where, &Change::count, &Change::batch, &Change::results>
       kFields{};
 };
 
-// The sender has all changes up to `count`, as safe as `appendfsync` wants it.
+// The sender has logged all changes up to `count`, as durably as `appendfsync` requires.
 struct Acknowledged {
   PartitionEpoch where;
   uint64_t count = 0;
@@ -102,15 +101,15 @@ struct Acknowledged {
   static constexpr FieldList<&Acknowledged::where, &Acknowledged::count> kFields{};
 };
 
-// Changes to the receiver were dropped for want of memory.
+// Changes for the receiver were dropped because its send queue was full.
 struct ChangesDropped {
   static constexpr FieldList<> kFields{};
 };
 
-// --- into line --------------------------------------------------------------------------------
+// --- resync --------------------------------------------------------------------------------------
 
-// Where the sender's copy stands. `request` is named by all that answers it. `keys`: how many it
-// has.
+// The state and key count of the sender's replica. Every message of the resync that follows repeats
+// `request`.
 struct PositionReport {
   PartitionEpoch where;
   uint64_t request = 0;
@@ -122,7 +121,7 @@ struct PositionReport {
       kFields{};
 };
 
-// The primary asks the holder of the highest place to bring it into line. `of`: that place.
+// A new primary asks the replica with the highest position, `of`, to resync it.
 struct Fetch {
   PartitionEpoch where;
   uint64_t request = 0;
@@ -135,7 +134,7 @@ struct Fetch {
       kFields{};
 };
 
-// A change of the past, made in epoch `of`.
+// A change from the replication backlog, made in epoch `of`.
 struct TailChange {
   PartitionEpoch where;
   uint64_t request = 0;
@@ -148,8 +147,8 @@ struct TailChange {
       kFields{};
 };
 
-// The end of the tail, or of a walk: the receiver has what `mark` says. `is_empty`: there is no
-// key, and nothing came before this.
+// Ends a resync, or a catch-up from the backlog: the receiver's replica now has `state`.
+// `is_empty`: the partition has no keys, and no other message came before this one.
 struct InSync {
   PartitionEpoch where;
   uint64_t request = 0;
@@ -160,8 +159,8 @@ struct InSync {
       kFields{};
 };
 
-// A stretch of a walk: the hashes of the sender's leaves from `from` on, as they are at `count`.
-// There are 2^bits leaves.
+// One range of a resync: the hashes of the sender's leaves, starting at leaf `from`, as of change
+// `count`. The partition has 2^bits leaves.
 struct LeafHashes {
   PartitionEpoch where;
   uint64_t request = 0;
@@ -175,7 +174,7 @@ struct LeafHashes {
       kFields{};
 };
 
-// All keys that somebody has in a leaf: for each a hash of the key and its version.
+// The keys that a replica has in one leaf, each as a hash of the key and its version.
 struct KeysOfLeaf {
   uint32_t leaf = 0;
   std::vector<uint64_t> keys;
@@ -183,7 +182,7 @@ struct KeysOfLeaf {
   static constexpr FieldList<&KeysOfLeaf::leaf, &KeysOfLeaf::keys> kFields{};
 };
 
-// The answer to a stretch, which ends before `until`: its leaves that differ, in order.
+// The reply to LeafHashes: the leaves that differ, in order, in the range that ends before `until`.
 struct DifferingLeaves {
   PartitionEpoch where;
   uint64_t request = 0;
@@ -195,10 +194,9 @@ struct DifferingLeaves {
       kFields{};
 };
 
-// All that the receiver needs for the leaves from the last one's `until` up to this one's, as they
-// are at `count`: which of the keys that it named have to go, then mutations that put what it
-// lacks. The leaf at `until` may begin here as well: which keys have to go in it, and parts of
-// large values.
+// Repairs the leaves from the previous message's `until` up to this one's, as of change `count`.
+// `removed` names the listed keys that the receiver must delete; `batch` writes what it lacks. The
+// message may also begin the leaf at `until`, with its deletions and parts of large values.
 struct LeafValues {
   PartitionEpoch where;
   uint64_t request = 0;
@@ -248,14 +246,14 @@ struct RetryInfo {
       kFields{};
 };
 
-// A client's command for the primary of its keys. `content` is the executor's.
+// A client's command for the primary of its keys. Only the Executor interprets `content`.
 struct Request {
   PartitionEpoch where;
-  uint64_t id = 0;       // of the sender's
+  uint64_t id = 0;       // assigned by the sender
   uint32_t attempt = 0;  // how often it was sent
   Level read = Level::quorum;
   Level write = Level::quorum;
-  bool is_read = false;  // it can't change anything
+  bool is_read = false;  // the command can't change anything
   std::string content;
   std::optional<RetryInfo> retry = {};
 
@@ -264,7 +262,7 @@ struct Request {
       kFields{};
 };
 
-// The same with its RetryInfo on the wire (bus::kVersionAfterFirstRelease).
+// A Request that includes `retry` on the wire (bus::kVersionAfterFirstRelease).
 struct RetryableRequest : Request {
   static constexpr FieldList<&Request::where, &Request::id, &Request::attempt, &Request::read,
                              &Request::write, &Request::is_read, &Request::content, &Request::retry>
@@ -281,13 +279,13 @@ struct Answer {
   uint64_t id = 0;
   uint32_t attempt = 0;
   Outcome outcome = Outcome::done;
-  std::string reply;  // of one that is done
+  std::string reply;  // set if the outcome is done
 
   static constexpr FieldList<&Answer::id, &Answer::attempt, &Answer::outcome, &Answer::reply>
       kFields{};
 };
 
-// Does the receiver know a newer map? For all reads of a turn at once.
+// Asks whether the receiver knows a newer map. One request covers all reads of a turn.
 struct MapCheckRequest {
   uint64_t round = 0;
 
@@ -301,11 +299,11 @@ struct MapCheckReply {
   static constexpr FieldList<&MapCheckReply::round, &MapCheckReply::map> kFields{};
 };
 
-// --- owed writes ------------------------------------------------------------------------------
+// --- hints ---------------------------------------------------------------------------------------
 
-// What the sender owes of one key, for the key's primary: a batch as take_writes() takes it. It is
-// answered like a request with the number `stamp`, which is the write's version; "1": the key was
-// there.
+// A hinted write to one key, for the key's primary. `batch` is in the format of take_writes(), and
+// `stamp` is the write's version. The primary sends an Answer with `stamp` as its id, whose reply
+// is "1" if the key existed.
 struct Hint {
   PartitionEpoch where;
   uint64_t stamp = 0;
@@ -323,16 +321,16 @@ struct KeyVersion {
   static constexpr FieldList<&KeyVersion::hash, &KeyVersion::version> kFields{};
 };
 
-// What a copy remembers of removals (tombstones.h).
+// The tombstones of one replica (tombstones.h).
 struct TombstoneSet {
-  uint64_t all = 0;  // of every key that is not there, up to this version
+  uint64_t all = 0;  // every absent key counts as deleted at this version
   std::vector<KeyVersion> keys;
 
   bool operator==(const TombstoneSet&) const = default;
   static constexpr FieldList<&TombstoneSet::all, &TombstoneSet::keys> kFields{};
 };
 
-// Comes just before the InSync that ends a walk.
+// The sender's tombstones. Comes just before the InSync that ends a resync.
 struct ResyncTombstones {
   PartitionEpoch where;
   uint64_t request = 0;
@@ -343,8 +341,8 @@ struct ResyncTombstones {
       kFields{};
 };
 
-// The sender owes nothing as old as `version`, and will stamp nothing as old. `asks`: the receiver
-// is to say the same of itself.
+// The sender holds no hint at or below `version`, and will create none. `asks`: the receiver should
+// reply with its own floor.
 struct Floor {
   uint64_t version = 0;
   bool asks = false;
@@ -354,7 +352,7 @@ struct Floor {
 
 // --- reads while the primary is silent ----------------------------------------------------------
 
-// What does your copy say to a read of one key? `content` is the executor's.
+// Asks a replica to run a read for an agreement read. Only the Executor interprets `content`.
 struct ReplicaReadRequest {
   PartitionEpoch where;
   uint64_t id = 0;
@@ -366,7 +364,7 @@ struct ReplicaReadRequest {
       kFields{};
 };
 
-// `version`: the key's; 0: it is not there.
+// `version` is the key's version, or 0 if the key is absent.
 struct ReplicaReadReply {
   PartitionEpoch where;
   uint64_t id = 0;
@@ -380,7 +378,7 @@ struct ReplicaReadReply {
       kFields{};
 };
 
-// What the primary's copy holds behind so many changes. Copies in line compare it with theirs.
+// The primary's digest after `count` changes. In-sync replicas compare it with their own.
 struct Digest {
   PartitionEpoch where;
   uint64_t count = 0;
@@ -389,21 +387,21 @@ struct Digest {
   static constexpr FieldList<&Digest::where, &Digest::count, &Digest::digest> kFields{};
 };
 
-// The newest version at the sender. Comes with its answers, so that whoever gets one stamps its
-// next write above it.
+// The sender's newest version. It precedes answers, so that the receiver stamps its next write
+// above it.
 struct NewestVersion {
   uint64_t version = 0;
 
   static constexpr FieldList<&NewestVersion::version> kFields{};
 };
 
-// --- upkeep -------------------------------------------------------------------------------------
+// --- eviction and scrub --------------------------------------------------------------------------
 
-// The sender's memory is above its limit. Of what it copies of the receiver's partitions so many
-// bytes are to be evicted; 0: that would not bring it below, so nothing is. Until it says that it
-// is not full any more, these partitions may not grow where nothing can be evicted.
+// The sender is above its memory limit, and asks the receiver to evict `bytes` from the partitions
+// that the receiver leads and the sender replicates; 0 if eviction would not help. If nothing can
+// be evicted, these partitions may not grow until the sender reports that it is no longer full.
 struct EvictionRequest {
-  uint64_t round = 0;  // the answer names it
+  uint64_t round = 0;  // the reply repeats it
   bool is_full = false;
   uint64_t bytes = 0;
 
@@ -412,7 +410,7 @@ struct EvictionRequest {
       kFields{};
 };
 
-// All of that is evicted, by changes that came before this. `is_stuck`: no more may go.
+// The changes before this message did the eviction. `is_stuck`: nothing more may be evicted.
 struct EvictionReply {
   uint64_t round = 0;
   bool is_stuck = false;
@@ -420,9 +418,9 @@ struct EvictionReply {
   static constexpr FieldList<&EvictionReply::round, &EvictionReply::is_stuck> kFields{};
 };
 
-// What the primary's leaves from `from` on hold behind so many changes, values included. There are
-// 2^bits leaves. `part`: of large values, which are read in parts. A copy that holds something else
-// says so in the same way.
+// The hashes of the primary's leaves, values included, starting at leaf `from`, as of change
+// `count`. The partition has 2^bits leaves. `part`: which part of large values was read. A replica
+// with other hashes replies with its own.
 struct ScrubHashes {
   PartitionEpoch where;
   uint64_t count = 0;
@@ -437,9 +435,9 @@ struct ScrubHashes {
       kFields{};
 };
 
-// --- values that clients keep --------------------------------------------------------------------
+// --- client-side caching -------------------------------------------------------------------------
 
-// The sender has clients that keep values: it wants to hear of each key that the receiver changes.
+// Subscribes to the keys that the receiver changes, or unsubscribes (invalidations.h).
 struct InvalidationSubscription {
   bool is_on = false;
 
@@ -516,14 +514,14 @@ template <class Message, size_t kFrom = 0>
 
 // --- the frame --------------------------------------------------------------------------------
 
-// What a process has for another in a turn. Parts of items are numbered from 1 on.
+// What one process sends to another in a turn. The parts of items are numbered from 1.
 struct Frame {
   BootNumber from{0};
   BootNumber to{0};
-  LogIndex map{0};            // the sender has applied it; the receiver waits until it has as well
-  uint64_t acknowledged = 0;  // the parts of the receiver's that were handled
+  LogIndex map{0};            // the sender's map version; the receiver waits until it has it too
+  uint64_t acknowledged = 0;  // the last of the receiver's parts that the sender has handled
   uint64_t first = 0;         // number of the first part here
-  std::string parts;          // Pipe's
+  std::string parts;          // encoded by Pipe
   // Not on the wire: the sender speaks bus::kVersionAfterFirstRelease.
   bool is_after_first_release = true;
 

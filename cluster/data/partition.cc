@@ -17,10 +17,10 @@ bool Partition::is_replica() const {
 
 // --- epochs -------------------------------------------------------------------------------------
 
-// Bounded: one for each process at most, and none whose lease has ended.
+// The list is bounded: it has at most one entry per process, and none whose lease has ended.
 void Partition::remember_predecessor(Epoch next) {
   if (entry_.epoch == Epoch{0} && next == Epoch{1}) return;
-  // After a gap it may be anybody.
+  // If epochs were missed, any node may have been the primary.
   const bool has_gap = raw(next) > raw(entry_.epoch) + 1;
   const topology::Primary last = has_gap ? topology::Primary{} : entry_.primary;
   const uint64_t now_us = context_.now_us();
@@ -62,12 +62,12 @@ void Partition::begin(Leadership* last) {
     if (last != nullptr) leadership_->inherit(*last);
     leadership_->start();
   } else if (entry_.primary.node != context_.self()) {
-    // Also from outside of R and N: an earlier primary says that it knows of the epoch.
+    // Nodes without a replica report too: an earlier primary thereby confirms the new epoch.
     replica_.report_position(entry_.primary.node);
   }
 }
 
-// Until when one that was replaced may answer by its lease.
+// Returns the time until which a replaced primary may still answer reads under its lease.
 uint64_t Partition::predecessors_until_us() {
   if (QUORIS_PLANTED("data: an earlier primary is not waited for")) return 0;
   uint64_t until = 0;
@@ -171,7 +171,7 @@ void Partition::on_own_change(const Bytes& batch) {
 template <>
 void Partition::on(NodeNumber from, Change& message) {
   if (leadership_ != nullptr || from != entry_.primary.node) return;
-  // It resyncs with the next tick, and acknowledges that before it falls behind again.
+  // Fault point: the replica resyncs at the next tick, and acknowledges before it lags again.
   const bool falls_behind = is_slow_move(entry_) && acknowledged_ && replica_.is_in_sync() &&
                             topology::contains(entry_.future, context_.self());
   if (falls_behind) return replica_.leave_stream(entry_.epoch);
@@ -278,7 +278,7 @@ void Partition::on(NodeNumber from, ReplicaReadRequest& message) {
   const bool is_logged = safe.value_or(0) >= replica_.state().position.count ||
                          QUORIS_PLANTED("data: a copy answers what its log lacks");
   if (!is_replica() || !is_in_sync || !is_logged) return;
-  // Values may be large, and are asked for again.
+  // Values may be large, so a long send queue skips the reply. The coordinator asks again.
   if (from != context_.self() && !context_.peers().has_room(from)) return;
   ReplicaReadReply answer{.where = message.where,
                           .id = message.id,

@@ -1,8 +1,7 @@
-// Partition: a node's part in one partition: its copy, and while it is the primary the leadership.
+// Partition: a node's share of one partition: its Replica, and a Leadership while it is primary.
 //
-// enter() is told each newer entry of the map, in order, though some may be missing; messages of
-// other epochs are passed over. Before open() the node has not been told yet that this life of it
-// may speak, and only epochs are followed.
+// enter() gets each newer entry of the map, in order, though some may be skipped. Messages of other
+// epochs are ignored. Before open() this process has had no lease, so it only tracks epochs.
 // docs/protocol.md, "Fence".
 #pragma once
 
@@ -18,9 +17,9 @@ namespace quoris::data {
 
 class Partition {
  public:
-  // A primary's lease has surely ended so long after this node applied the map that replaced it.
+  // A replaced primary's lease ends at most `lease_us` after this node applies the new map.
   struct Times {
-    uint64_t lease_us = 0;  // with the drift of two clocks
+    uint64_t lease_us = 0;  // includes the drift of two clocks
   };
 
   Partition(Context& context, PartitionIndex index, const Times& times)
@@ -35,12 +34,12 @@ class Partition {
   // This process has had its first lease, and takes part in the protocol.
   [[nodiscard]] bool is_open() const { return is_open_; }
 
-  // Commands may run here, and nowhere else.
+  // Returns true if this node is the primary and serves requests.
   [[nodiscard]] bool is_led_here() const {
     return leadership_ != nullptr && leadership_->is_active();
   }
 
-  // This node is the primary, and has yet to serve requests or to bring copies into line.
+  // Returns true if this node is the primary, and doesn't serve yet or has a replica out of sync.
   [[nodiscard]] bool is_behind() const {
     return is_primary_ && (leadership_ == nullptr || !leadership_->is_complete());
   }
@@ -63,30 +62,30 @@ class Partition {
 
   void enter(const topology::Partition& entry, BootNumber boot);
   void open();
-  // Without a tick nothing is missed.
+  // Returns true if tick() has nothing to do.
   [[nodiscard]] bool is_at_rest() const;
   void tick();
-  // A slice of what doesn't have to be done in one turn. Returns its size in looks at a key; 0:
-  // there is nothing to do now.
+  // Does one slice of background work. Returns its cost in key lookups, or 0 if there is nothing to
+  // do now.
   size_t work();
-  // What was told in this turn may let replies leave.
+  // Acknowledges logged changes, and releases the replies that may now be sent.
   void end_turn();
 
-  // A batch that a command, expiry or eviction made here. REQUIRES: is_led_here().
+  // Replicates a batch that a command, expiry or eviction made here. REQUIRES: is_led_here().
   void on_own_change(const Bytes& batch);
-  // Of this node's log.
+  // Called by LogProgress when a write of the replica has become durable in this node's log.
   void on_logged(uint64_t generation, uint64_t count, bool is_state_record);
 
   // --- messages ---------------------------------------------------------------------------------
-  // It may move from the item.
+  // May move from `item`.
   void on_item(NodeNumber from, Item& item);
   void on_restart(NodeNumber node);
-  // Changes from there were dropped on their way.
+  // Called when node `from` has dropped changes that it had queued for this node.
   void on_changes_dropped(NodeNumber from);
 
  private:
   struct Predecessor {
-    topology::Primary primary;  // node 0: epochs were missed, it may be anybody
+    topology::Primary primary;  // node 0: unknown, because epochs were missed
     uint64_t replaced_us = 0;
   };
 
@@ -106,12 +105,12 @@ class Partition {
   PartitionIndex index_;
   Times times_;
   topology::Partition entry_;
-  bool is_primary_ = false;  // by the map, in this life
+  bool is_primary_ = false;  // the map names this process
   bool is_open_ = false;
   Replica replica_;
   std::unique_ptr<Leadership> leadership_;
   std::vector<Predecessor> predecessors_;
-  std::optional<uint64_t> acknowledged_;  // as the primary was told in this epoch
+  std::optional<uint64_t> acknowledged_;  // the count last acknowledged in this epoch
 };
 
 }  // namespace quoris::data

@@ -84,7 +84,7 @@ void Peers::flush(LogIndex map) {
 void Peers::hold(NodeNumber from, Frame frame) {
   Peer& peer = at(from);
   peer.is_heard = true;
-  // Never taken back: a replica that has a result table must get the result of every change.
+  // The flag is never cleared: a replica with a result table must get the result of every change.
   if (frame.is_after_first_release) peer.is_after_first_release = true;
   peer.alive_us = parts_.now_us();
   // After a reconnect the peer sends again what is held here.

@@ -1,4 +1,4 @@
-// Peers: the pipes to the other members, and what is known about the process at each far end.
+// Peers: the pipes to the other members, and what is known about each member's process.
 //
 // A frame that was sent with a newer map is held until this node has that map, so every item that
 // is handed on belongs to an epoch that this node knows. A turn receives and sends a bounded number
@@ -27,9 +27,9 @@ class Peers {
     bool is_up = false;
     bool is_heard = false;  // a frame of this boot has arrived
     bool is_after_first_release = false;
-    bool is_malformed = false;  // one of its frames was
+    bool is_malformed = false;  // it has sent a malformed frame
     uint64_t told_newest = 0;   // the newest version that it was told of
-    uint64_t alive_us = 0;      // when it last sent a frame, or owed no acknowledgement
+    uint64_t alive_us = 0;      // when it last sent a frame, or had nothing to acknowledge
     std::deque<Frame> held;
     size_t received_bytes = 0;  // in this turn
   };
@@ -65,7 +65,7 @@ class Peers {
   void send_change(NodeNumber to, const Bytes& item);
   // Sends the newest version of this node, unless the peer knows it already.
   void tell_newest(NodeNumber to);
-  // Gives what waits to the network. `map`: the version that this node has applied.
+  // Passes the queued items to the network. `map`: the version that this node has applied.
   void flush(LogIndex map);
 
   // --- receiving --------------------------------------------------------------------------------

@@ -12,7 +12,7 @@ namespace quoris::data {
 
 namespace {
 
-// Before each part: its size times four, plus these.
+// Each part's header is its size shifted left by kFlagBits, combined with these flags.
 constexpr uint64_t kLast = 1;
 constexpr uint64_t kDropped = 2;
 constexpr unsigned kFlagBits = 2;
@@ -24,7 +24,7 @@ void append_head(std::string& out, size_t size, uint64_t flags) {
 }  // namespace
 
 void Pipe::add(const Bytes& item, bool is_change) {
-  // It will ask for what it lacks once it has heard that it lost its place.
+  // Changes are dropped until the receiver acknowledges ChangesDropped; it then resyncs anyway.
   if (is_change && lost_at_ > acknowledged_) {
     lost_ += item->size() + kPartOverhead;
     return;
@@ -39,12 +39,12 @@ void Pipe::add(const Bytes& item, bool is_change) {
     waiting_ += size + kPartOverhead;
     if (is_change) changes_ += size + kPartOverhead;
   }
-  // A large value on its way costs none of them: it would have to go again.
+  // Only changes count toward the limit, or a large value in flight would trigger a resync.
   if (!is_change) return;
   if (changes_ > waiting_max_ || QUORIS_FAULT_POINT("data: a send queue overflows")) drop_changes();
 }
 
-// Numbers stay: whether a part was received before it was dropped, the rest follows in order.
+// A dropped part keeps its number, so the sequence has no gap whether or not it was received.
 void Pipe::drop(Part& part) {
   part.item.reset();
   waiting_ -= std::exchange(part.size, 0);
@@ -132,7 +132,7 @@ bool Pipe::receive(const Frame& frame, const std::function<bool(std::string_view
     const std::string_view bytes(at, size);
     at += size;
     if (number <= received_) {
-      needs_ack_ = true;  // the last one did not arrive
+      needs_ack_ = true;  // the previous acknowledgement was lost
       continue;
     }
     if (number != received_ + 1) return false;

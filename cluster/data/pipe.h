@@ -1,15 +1,15 @@
-// Pipe: the way from this process to another one and back, by which each item arrives once and in
-// order while both live, whatever becomes of the links between them.
+// Pipe: a two-way channel to another process. Each item arrives exactly once and in order while
+// both processes live, even if the links between them break.
 //
-// Items are cut into numbered parts and kept until the other side says that it has handled them. A
-// link that comes up begins again behind the last part that was acknowledged. What was sent to a
-// process that ended is dropped with it (restart()).
+// Items are split into numbered parts, and kept until the peer acknowledges them. After a
+// reconnect, sending resumes after the last acknowledged part. restart() drops everything queued
+// for a process that has exited.
 //
-// While the other side is away or slow changes of data would fill the memory. At the limit all of
-// them are dropped, and ChangesDropped tells the receiver, who then asks to be brought into line.
-// Requests and answers stay: is_full() tells their senders to refuse.
+// Changes for a slow or unreachable peer would fill the memory. At the limit all of them are
+// dropped, and ChangesDropped makes the receiver ask for a resync. Requests and answers stay
+// queued; is_full() tells their senders to stop.
 //
-// Pure. docs/protocol.md, "Fence" 4.
+// Pure. docs/protocol.md, "Fence".
 #pragma once
 
 #include <algorithm>
@@ -25,22 +25,22 @@
 
 namespace quoris::data {
 
-// An encoded item, shared by the pipes that carry it and by who remembers it.
+// An encoded item, shared by the pipes that carry it and by anything else that keeps it.
 using Bytes = std::shared_ptr<const std::string>;
 
 class Pipe {
  public:
-  // Of a frame's parts. A larger item is cut: what waits behind it is held up for its time only.
+  // The payload limit of a frame. A larger item is split, so that no single frame takes long.
   static constexpr size_t kFrameBytes = size_t{256} << 10;
-  // What may wait for the other side before changes are dropped.
+  // The default for how many bytes of changes may be queued before they are dropped.
   static constexpr size_t kWaitingMax = size_t{64} << 20;
 
   explicit Pipe(size_t waiting_max = kWaitingMax) : waiting_max_(waiting_max) {}
 
   void set_waiting_max(size_t bytes) { waiting_max_ = bytes; }
 
-  // --- out ------------------------------------------------------------------------------------
-  // May be dropped if the other side falls behind: a change, which a copy can ask for again.
+  // --- sending -----------------------------------------------------------------------------------
+  // Queues a change. It is dropped if the peer falls behind, since a replica can ask for it again.
   void add_change(const Bytes& item) { add(item, true); }
 
   void add(const Bytes& item) { add(item, false); }
@@ -48,53 +48,53 @@ class Pipe {
   // Returns the position of the item that was added last: the number of its last part.
   [[nodiscard]] uint64_t last_added() const { return acknowledged_ + parts_.size(); }
 
-  // The item at this position is not sent from now on. Returns true if it has never left whole.
+  // Stops sending the item at this position. Returns true if it was never sent completely.
   bool withdraw(uint64_t position);
 
-  // No item behind this position has left for the process before the last restart().
+  // Returns the highest position that may have been sent to the process before the last restart().
   [[nodiscard]] uint64_t last_sent_before_restart() const { return left_before_restart_; }
 
-  // Fills `first`, `parts` and `acknowledged`. False: nothing is to be said.
+  // Fills `first`, `parts` and `acknowledged`. Returns false if there is nothing to send.
   [[nodiscard]] bool next(Frame& frame);
 
   [[nodiscard]] bool has_more() const { return sent_ < parts_.size() || needs_ack_; }
 
-  // next() gave it, and it surely did not go out.
+  // Undoes the last next(), whose frame surely was not sent.
   void take_back(const Frame& frame);
 
-  // All that is not acknowledged goes once more.
+  // Sends all unacknowledged parts again.
   void resend() { sent_ = 0; }
 
-  // The other side has handled all that there was.
+  // Returns true if the peer has acknowledged everything.
   [[nodiscard]] bool is_idle() const { return parts_.empty(); }
 
   [[nodiscard]] bool is_full() const { return waiting_ > waiting_max_; }
 
   [[nodiscard]] size_t waiting_bytes() const { return waiting_; }
 
-  // Of changes alone, with what each costs beside its bytes.
+  // Returns the bytes of queued changes, including the overhead per part.
   [[nodiscard]] size_t change_bytes() const { return changes_; }
 
-  // The same with changes that were dropped and that the other side doesn't know of yet.
+  // Returns change_bytes() plus the dropped changes that the peer doesn't know of yet.
   [[nodiscard]] size_t untaken_bytes() const { return changes_ + lost_; }
 
-  // What was added since the last call begins to age. Once a turn.
+  // Timestamps the items added since the last call. Call it once per turn.
   void note_time(uint64_t now_us);
 
-  // How long ago the oldest of what waits was added.
+  // Returns the age of the oldest unacknowledged item.
   [[nodiscard]] uint64_t age_us(uint64_t now_us) const {
     return ages_.empty() ? 0 : now_us - ages_.front().since_us;
   }
 
-  // With what each part costs beside its bytes.
+  // Includes the overhead per part.
   [[nodiscard]] size_t memory() const { return waiting_ + parts_.size() * kPartOverhead; }
 
-  // --- in -------------------------------------------------------------------------------------
-  // Hands on each item that was not handled yet. False: the frame makes no sense.
+  // --- receiving ---------------------------------------------------------------------------------
+  // Calls `handle` for each item not seen before. Returns false if the frame is malformed.
   [[nodiscard]] bool receive(const Frame& frame,
                              const std::function<bool(std::string_view)>& handle);
 
-  // Some parts of a large item have come, and the others are on their way.
+  // Returns true while a large item has arrived only in part.
   [[nodiscard]] bool has_begun_item() const { return !item_.empty(); }
 
   // Marks the items up to this position as withdrawn by their sender. Returns the position of the
@@ -104,10 +104,10 @@ class Pipe {
     return received_;
   }
 
-  // The item that receive() is handing on has been withdrawn.
+  // Returns true if the item that receive() is handling has been withdrawn.
   [[nodiscard]] bool is_refusing() const { return received_ <= refused_until_; }
 
-  // The other side has become another process.
+  // Resets the pipe because the peer has restarted.
   void restart();
 
  private:
@@ -117,11 +117,11 @@ class Pipe {
     Bytes item;  // null: it was dropped
     size_t begin = 0;
     size_t size = 0;
-    bool is_last = true;  // of its item
+    bool is_last = true;  // the last part of its item
     bool is_change = false;
   };
 
-  // Of the parts up to number `last` and behind those of the Age before.
+  // When the parts after the previous Age, up to number `last`, were added.
   struct Age {
     uint64_t last = 0;
     uint64_t since_us = 0;
@@ -135,21 +135,21 @@ class Pipe {
                                   const std::function<bool(std::string_view)>& handle);
 
   size_t waiting_max_;
-  std::deque<Part> parts_;  // that are not acknowledged
+  std::deque<Part> parts_;  // the unacknowledged parts
   std::deque<Age> ages_;
-  uint64_t left_ = 0;         // the highest number of a part that may have left
-  uint64_t left_before_ = 0;  // the same before the last next()
+  uint64_t left_ = 0;         // the highest part number that may have been sent
+  uint64_t left_before_ = 0;  // `left_` before the last next()
   uint64_t left_before_restart_ = 0;
   uint64_t refused_until_ = 0;
-  uint64_t acknowledged_ = 0;  // the number of the part before them
-  size_t sent_ = 0;            // so many of them are on their way
-  size_t waiting_ = 0;         // their bytes
-  size_t changes_ = 0;         // ... of those that may be dropped
+  uint64_t acknowledged_ = 0;  // the number of the last acknowledged part
+  size_t sent_ = 0;            // how many of `parts_` are in flight
+  size_t waiting_ = 0;         // the bytes of `parts_`
+  size_t changes_ = 0;         // the share of `waiting_` that is changes
   uint64_t lost_at_ = 0;       // number of the last ChangesDropped
-  size_t lost_ = 0;            // bytes of changes that it stands for
+  size_t lost_ = 0;            // bytes of the changes dropped for it
   uint64_t received_ = 0;      // number of the last part that was handled
-  bool needs_ack_ = false;     // the other side does not know of it
-  std::string item_;           // the parts so far of an item that comes in several
+  bool needs_ack_ = false;     // the peer has not been told `received_`
+  std::string item_;           // the parts received so far of a split item
 };
 
 }  // namespace quoris::data

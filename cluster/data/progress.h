@@ -58,24 +58,23 @@ class Progress {
   // --- replicas ---------------------------------------------------------------------------------
   // Returns how many changes the replica has not acknowledged; nothing if it is out of sync.
   [[nodiscard]] std::optional<uint64_t> lag_of(NodeNumber node) const;
-  // The same by its last report, also from an earlier epoch that this process led.
+  // Returns the replica's lag by its last report, even from an earlier epoch that this process led.
   [[nodiscard]] uint64_t lacking_at(NodeNumber node) const;
 
   [[nodiscard]] bool has_in_sync(NodeNumber node) const { return lag_of(node).has_value(); }
 
   // All replicas are in sync, the new ones of a move too.
   [[nodiscard]] bool are_all_in_sync() const;
-  // They are also reachable, and none has stopped acknowledging.
+  // All replicas are in sync and reachable, and none has stopped acknowledging.
   [[nodiscard]] bool are_all_replicas_in_sync() const;
-  // The same for those that a write at ALL needs.
+  // The replicas that a write at ALL needs are in sync, reachable and acknowledging.
   [[nodiscard]] bool can_write_all() const;
   // Counts the replicas beyond a majority that are in sync and reachable.
   [[nodiscard]] size_t spare_replicas() const;
   // Returns the other nodes whose replicas are in sync and reachable.
   [[nodiscard]] std::vector<NodeNumber> in_sync_replicas() const;
   // Counts the other replicas for min-replicas-to-write: they are reachable, in sync, and no
-  // acknowledgement is overdue by more than `lag_max_us`. `standings`:
-  // Takeover::position_reports().
+  // acknowledgement is overdue by more than `lag_max_us`. `position_reports` comes from Takeover.
   [[nodiscard]] size_t good_replicas(
       uint64_t lag_max_us, const std::map<NodeNumber, PositionReport>& position_reports) const;
 

@@ -29,7 +29,7 @@ class ReadRounds {
   // The partition still waits for an earlier round.
   void await(PartitionIndex partition) { waiting_.add(partition); }
 
-  // Ends the turn. Returns the question for all peers, if a read has joined.
+  // Ends the turn. Returns the request to send to all peers, if a read has joined.
   [[nodiscard]] std::optional<MapCheckRequest> close() {
     if (!std::exchange(is_open_, false)) return std::nullopt;
     return MapCheckRequest{.round = round_};
@@ -37,7 +37,7 @@ class ReadRounds {
 
   // Adds the partitions that may now have replies to release to `woken`.
   void on_confirmation(NodeNumber from, const MapCheckReply& confirmation, PartitionSet& woken) {
-    if (confirmation.round == 0) return;  // that question only asked for a sign of life
+    if (confirmation.round == 0) return;  // round 0 only asks for a sign of life
     confirmed_[from] = confirmation;
     waiting_.take([&woken](PartitionIndex index) { woken.add(index); });
   }

@@ -8,14 +8,14 @@ namespace quoris::data {
 
 namespace {
 
-// What is asked for in a round, of all nodes together. Less: a node is below its limit later. More:
-// where several nodes get full at the same moment, more is evicted than is needed.
+// The bytes requested per round from all nodes together. Less: a node takes longer to get below its
+// limit. More: too much is evicted when several nodes fill up at once.
 constexpr uint64_t kRoundBytesMax = uint64_t{16} << 20;
 
-// Between two rounds. Longer: more grows meanwhile; shorter: more looks at all partitions.
+// The interval between rounds. Longer: memory grows more meanwhile. Shorter: more CPU is used.
 constexpr uint64_t kBetweenRoundsUs = 1'000;
 
-// After a round that gave nothing. Longer: a policy that allows more takes effect later.
+// The pause after a round that evicted nothing. Longer: a policy change takes effect later.
 constexpr uint64_t kRestUs = 100'000;
 
 bool has_replica(const topology::Partition& entry, NodeNumber node) {
@@ -49,7 +49,7 @@ void RemoteEviction::note_excess(uint64_t bytes) {
 void RemoteEviction::begin_round(uint64_t excess) {
   const NodeNumber self = context_.self();
   const std::vector<topology::Partition>& partitions = context_.map().partitions;
-  std::map<NodeNumber, uint64_t> led;  // bytes here, by the primary
+  std::map<NodeNumber, uint64_t> led;  // local bytes, by primary
   uint64_t all = 0;
   const auto count = static_cast<uint16_t>(partitions.size());
   for (uint16_t i = 0; i < count; ++i) {
@@ -69,7 +69,7 @@ void RemoteEviction::begin_round(uint64_t excess) {
   has_evicted_ = false;
   own_share_ = 0;
   if (excess == 0) return;
-  // Clients' buffers or the program itself take more than the limit: it would cost all data.
+  // If client buffers or the process itself exceed the limit, eviction would delete all data.
   const bool is_in_vain = excess >= all;
   const uint64_t wanted = std::min(excess, kRoundBytesMax);
   for (const auto& [primary, bytes] : led) {
@@ -88,7 +88,7 @@ void RemoteEviction::begin_round(uint64_t excess) {
   if (awaited_.empty() || is_in_vain) own_share_ = kAll;
 }
 
-// Nodes that were asked to evict in this round know whether they can.
+// Skips the nodes that were asked in this round, which already know whether they can evict.
 void RemoteEviction::tell_stuck() {
   constexpr uint64_t kNoRound = 0;
   for (const topology::Member& member : context_.map().members) {
@@ -105,12 +105,12 @@ void RemoteEviction::on_eviction_reply(NodeNumber from, const EvictionReply& mes
   if (message.round != round_ || awaited_.erase(from) == 0) return;
   if (!message.is_stuck) has_evicted_ = true;
   if (!awaited_.empty() || has_evicted_) return;
-  // Nobody can help: this node does what it may, as if it were alone.
+  // No other node can evict, so this node evicts what it may, like a standalone server.
   own_share_ = kAll;
   next_round_us_ = context_.now_us() + kRestUs;
 }
 
-// --- others are ----------------------------------------------------------------------------------
+// --- other nodes are full ------------------------------------------------------------------------
 
 void RemoteEviction::on_eviction_request(NodeNumber from, const EvictionRequest& message) {
   if (!message.is_full) {

@@ -1,17 +1,16 @@
-// RemoteEviction: how a node whose memory is full gets primaries to evict from the partitions that
-// it copies, and what this node owes to others that are full.
+// RemoteEviction: a node above its memory limit asks primaries to evict from the partitions that it
+// replicates. This class sends such requests, and tracks those of other nodes.
 //
-// A copy refuses no change, so only its primary can make it smaller. A node above its limit asks
-// the primaries of its copies, each for the share that their partitions have in what lies here;
-// what it leads itself has its share as well. The answer comes behind the changes that evicted:
-// whatever is measured then has them, so nothing is evicted twice, however long the way is. Where
-// several nodes are full, one evicted key counts for all that had a copy.
+// A replica refuses no change, so only its primary can shrink it. The full node splits its excess
+// among the primaries, itself included, by how much of its data each one leads. A reply follows the
+// changes that evicted, so the next measurement includes them and nothing is evicted twice. If
+// several nodes are full, an evicted key counts for all that replicate it.
 //
 // A primary that may evict nothing says so, and refuses writes that need memory in the partitions
-// that the full node copies, until that node is below its limit again or can't be reached. A full
-// node that may evict nothing tells all other nodes too, because any of them takes writes at ANY.
+// that the full node replicates, until that node is below its limit or unreachable. A full node
+// that may evict nothing tells all other nodes too, because any of them accepts writes at ANY.
 //
-// Invariants: one round of questions at a time. Nodes that don't know of this are asked nothing.
+// Invariants: one round of requests is open at a time. Nodes not yet heard from are not asked.
 // The server measures memory and evicts (server/storage/memory_limit.h).
 // docs/protocol.md, "Memory".
 #pragma once
@@ -31,8 +30,7 @@ class RemoteEviction {
   RemoteEviction(Context& context, const Partitions& partitions)
       : context_(context), partitions_(partitions) {}
 
-  // --- for the server, which measures memory and evicts: cluster/member/remote_eviction.h says
-  // what each is
+  // --- for the server: cluster/member/remote_eviction.h describes these --------------------------
   void note_excess(uint64_t bytes);
 
   [[nodiscard]] uint64_t own_share() const { return own_share_; }
@@ -60,10 +58,10 @@ class RemoteEviction {
  private:
   static constexpr uint64_t kAll = std::numeric_limits<uint64_t>::max();
 
-  // Another node.
+  // Another node that is above its limit.
   struct FullNode {
     uint64_t round = 0;
-    uint64_t bytes = 0;  // that are still to go
+    uint64_t bytes = 0;  // still to be evicted
     bool is_asking = false;
     bool is_stuck = false;
   };
@@ -74,13 +72,13 @@ class RemoteEviction {
   Context& context_;
   const Partitions& partitions_;
 
-  // Nodes that take this one for full, and the round in which each was told last.
+  // Nodes that consider this one full, and the round in which each was last told.
   std::map<NodeNumber, uint64_t> told_;
-  std::set<NodeNumber> awaited_;  // their answers, in this round
+  std::set<NodeNumber> awaited_;  // nodes that have not replied in this round
   uint64_t round_ = 0;
   uint64_t next_round_us_ = 0;
   uint64_t own_share_ = 0;
-  bool has_evicted_ = false;  // somebody did, in this round
+  bool has_evicted_ = false;  // some node has evicted in this round
 
   std::map<NodeNumber, FullNode> full_;
 };

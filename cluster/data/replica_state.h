@@ -1,8 +1,9 @@
-// Position: what a copy of a partition has, in two numbers; and ReplicaState, which keeps it.
+// ReplicaState: a replica's position in its partition's stream of changes, and its completeness.
 //
-// A copy is a prefix of what primaries did, so of two copies at the same place both have the same
-// values. Places are compared by `synced` first: a deposed primary may have counted on alone.
-// Pure. docs/protocol.md, "Words".
+// A replica holds a prefix of the primaries' changes, so two replicas at the same position have the
+// same values. Positions compare by `synced` first, because a deposed primary may have made further
+// changes alone.
+// Pure. docs/protocol.md, "Terms".
 #pragma once
 
 #include <cstddef>
@@ -18,48 +19,48 @@ namespace quoris::data {
 
 using member::Position;
 
-// Above every place: what a copy may have acknowledged that can't tell.
+// Above every position: the claim of a replica that doesn't know what it has acknowledged.
 inline constexpr Position kMaxPosition{.synced = Epoch{std::numeric_limits<uint64_t>::max()},
                                        .count = std::numeric_limits<uint64_t>::max()};
 
 // Ordinals are persisted and sent: append only.
 enum class Completeness : uint8_t {
   complete = 1,
-  truncated = 2,  // a prefix whose end may be lost: a power cut, damage of the log
-  partial = 3,    // nothing yet, or the middle of a walk: no prefix of anything
+  truncated = 2,  // a prefix whose end may be lost, by a power cut or a damaged log
+  partial = 3,    // not a prefix: nothing received yet, or in the middle of a resync
 };
 
 struct PastEpoch {
   Epoch epoch{0};
-  uint64_t end = 0;  // the count at which it ended for this copy
+  uint64_t end = 0;  // the replica's count when that epoch ended
 
   bool operator==(const PastEpoch&) const = default;
   static constexpr FieldList<&PastEpoch::epoch, &PastEpoch::end> kFields{};
 };
 
-// What is kept of a copy beside its data, in the log, in order with it.
+// A replica's metadata. It is written to the log, in order with the data.
 struct ReplicaState {
-  // So many ended epochs are remembered. A copy that missed more comes into line by a walk.
+  // How many past epochs are kept. A replica that has missed more can't catch up from the backlog.
   static constexpr size_t kPastMax = 16;
 
   Position position;
   Completeness completeness = Completeness::partial;
-  // Of a copy that is not whole: the highest place that it may have acknowledged.
+  // For an incomplete replica: the highest position that it may have acknowledged.
   Position claim;
-  std::vector<PastEpoch> past;  // the latest last
+  std::vector<PastEpoch> past;  // oldest first
 
   [[nodiscard]] bool is_complete() const { return completeness == Completeness::complete; }
 
-  // The copy's state was once what a copy at `place` has.
+  // Returns true if this replica's history includes `position`.
   [[nodiscard]] bool passed(const Position& position) const;
 
-  // The copy goes on in the stream of `epoch`. Harmless if it stands there already.
+  // Moves the replica into the stream of `epoch`. Does nothing if it is there already.
   void enter(Epoch epoch);
 
-  // From now on it may lack what it has acknowledged up to `claimed`.
+  // Marks the replica as incomplete: it may lack what it has acknowledged up to `claimed`.
   void lose(Completeness to, const Position& claimed);
 
-  // It has all that its place says.
+  // Marks the replica as complete: it has all changes up to its position.
   void repair();
 
   bool operator==(const ReplicaState&) const = default;
@@ -68,7 +69,7 @@ struct ReplicaState {
       kFields{};
 };
 
-// Of what a peer or a disk says.
+// Validates a state that came from a peer or from disk.
 [[nodiscard]] bool is_valid(const ReplicaState& state);
 
 }  // namespace quoris::data

@@ -1,10 +1,10 @@
-// ReplicaStateScanner: where the copies stand that a log has, found while it is read.
+// ReplicaStateScanner: recovers each replica's state while the log is read.
 //
-// A mark is written when a copy comes into line or an epoch begins, not with each change. So the
-// count of a copy is that of its last mark, and one more for each later batch that touches the
-// partition. A batch with marks says itself what it comes to.
-// REQUIRES: each batch once, in order, also those whose changes a snapshot includes, from a mark of
-// each partition on.
+// A state record is written when a replica gets in sync or an epoch begins, not with each change.
+// So a replica's count is that of its last record, plus one for each later batch that touches the
+// partition. A batch that contains the partition's record is not counted again.
+// REQUIRES: on_batch() gets each batch once and in order, starting at a record of every partition,
+// even the batches that a snapshot includes.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,7 @@ class ReplicaStateScanner {
 
   [[nodiscard]] const std::vector<ReplicaState>& replica_states() const { return replica_states_; }
 
-  // The log held one at least.
+  // Returns true if the log held at least one state record.
   [[nodiscard]] bool has_states() const { return has_states_; }
 
  private:

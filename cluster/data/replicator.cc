@@ -406,7 +406,7 @@ void Replicator::on_turn_end() {
   context_.touched().take([this](PartitionIndex index) { at(index).end_turn(); });
   context_.scheduler().begin_queued();
   Mailbox& mailbox = context_.mailbox();
-  // Answers that these cause wait for the next turn.
+  // Answers that are queued during this loop wait for the next turn.
   for (size_t left = mailbox.answers.size(); left > 0 && !mailbox.answers.empty(); --left) {
     Answer answer = std::move(mailbox.answers.front());
     mailbox.answers.pop_front();

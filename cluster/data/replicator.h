@@ -33,8 +33,8 @@ class Replicator final : public store::BatchListener {
  public:
   using Parts = ReplicatorParts;
 
-  // After this long without a word from the primary, writes at ONE become hints. Less: they do so
-  // during a hiccup. More: they wait longer first.
+  // Once the primary has been silent this long, writes at ONE become hints. Shorter: they do so
+  // during a brief stall. Longer: they wait longer first.
   static constexpr uint64_t kPrimarySilentUs = 500'000;
 
   Replicator(const Parts& parts, uint16_t partitions);
@@ -134,8 +134,8 @@ class Replicator final : public store::BatchListener {
   void on_turn_end() override;
 
   // --- status (replicator_status.cc) ------------------------------------------------------------
-  // The partitions whose primary is this node, and that don't serve yet or have a replica out of
-  // sync, as of that map.
+  // Counts the partitions whose primary is this node, and that don't serve yet or have a replica
+  // out of sync, as of map version `map`.
   struct Behind {
     LogIndex map{0};
     uint32_t partitions = 0;

@@ -45,7 +45,7 @@ struct ReplicatorParts {
   // All new replicas of a move are in sync. Called once per epoch, so the callee must repeat what
   // gets lost on the way to the leader. It must not call on_map().
   std::function<void(PartitionIndex, Epoch)> report_move;
-  // The partition has no open request, and can get another primary. The same rules apply.
+  // The partition has no open request, and can get another primary. The rules above apply too.
   std::function<void(PartitionIndex, Epoch)> report_drained = {};
   std::function<void(std::string_view)> log;
   store::Store& store;
@@ -60,7 +60,7 @@ struct ReplicatorParts {
   size_t waiting_bytes_max = Pipe::kWaitingMax;  // replication-buffer-limit
   ResyncSizes resyncs = {};
   uint64_t anti_entropy_interval_us = 30'000'000;  // the interval of anti-entropy; 0: never
-  Log* topics = nullptr;                           // for Context::tell(); may be null
+  Log* topics = nullptr;                           // for Context::debug_log(); may be null
   HintStore::PartitionOf partition_of = {};  // maps a key to its partition; unset: by its slot
   member::BusyPeers* busy = nullptr;         // null: no node is ever busy
 };

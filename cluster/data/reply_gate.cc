@@ -147,7 +147,7 @@ void ReplyGate::tick() {
     give_up(replies_.front(), outcome_of_unconfirmed(replies_.front()));
     replies_.pop_front();
   }
-  // A question is lost if the process that was asked ends, so a new one is asked.
+  // A map check is lost if the process that was asked exits, so start a new round.
   if (has_round) static_cast<void>(context_.rounds().join(index_));
 }
 

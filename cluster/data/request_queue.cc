@@ -11,8 +11,8 @@ namespace quoris::data {
 
 namespace {
 
-// More requests than this don't wait, but are refused. Hints may take as much again, because the
-// next command of a refused hint's connection could overtake it.
+// Requests beyond these limits are refused. Hints get twice the limit, because a refused hint could
+// be overtaken by its connection's next command.
 constexpr size_t kQueuedMax = 10'000;
 constexpr size_t kQueuedBytesMax = size_t{16} << 20;
 

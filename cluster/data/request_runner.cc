@@ -75,7 +75,7 @@ void RequestRunner::run_hint(NodeNumber from, const Request& hint) {
 }
 
 bool RequestRunner::is_settled(const LocalRun& run, uint64_t now_us) {
-  // Behind an open request the coordinator has to know of the reply, to keep their order.
+  // If the lane has an open request, the reply must go through the coordinator to stay in order.
   return run.is_first && gate_.passes(condition_of(run), now_us);
 }
 

@@ -32,7 +32,7 @@ class RequestRunner {
 
   // A command has run in place. Returns true if its reply may leave. `now_us`: any time since then.
   [[nodiscard]] bool is_settled(const LocalRun& run, uint64_t now_us);
-  // Otherwise this node's coordinator gets an empty answer to `id` once the reply may leave.
+  // For a run that is not settled: sends the coordinator an empty answer to `id` once it is.
   void await(const LocalRun& run, uint64_t id);
 
   // A command, expiry or eviction has made this change here.

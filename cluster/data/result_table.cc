@@ -154,7 +154,7 @@ void ResultTable::keep_unreplicated(const Origin& origin, const Request& request
   if (shelf == nullptr) return;
   QUORIS_ASSERT(request.retry.has_value());
   drop_below(*shelf, request.retry->floor);
-  // Half of the limit is left for the results of changes, which can't be had again.
+  // Half of the limit is reserved for the results of changes, whose requests can't run again.
   const bool is_crowded =
       *node_bytes_ > limits.node_bytes / 2 && bytes_.value() > limits.share_bytes / 2;
   if (is_crowded) return;
@@ -183,7 +183,7 @@ Results ResultTable::results_of(const Origin& origin, const Request& request,
   static_cast<void>(take(request.id));  // an earlier attempt may have changed nothing
   for (auto earlier = take(request.retry->previous); earlier; earlier = take(earlier->previous)) {
     if (QUORIS_PLANTED("data: a change carries no earlier replies")) break;
-    // Without its reply it is found overtaken, which is the truth.
+    // A result without a reply is left out. Its retry is then correctly found to be overtaken.
     if (earlier->result.reply) results.results.push_back(std::move(earlier->result));
   }
   std::ranges::reverse(results.results);

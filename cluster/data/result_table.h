@@ -37,7 +37,7 @@ class ResultTable {
   };
 
   enum class Verdict : uint8_t {
-    absent,     // it has changed nothing, and may run
+    absent,     // the request has changed nothing, and may run
     overtaken,  // it has changed nothing, but a later request of its connection has
     answered,   // `reply` is its reply
     unknown,    // it may have run

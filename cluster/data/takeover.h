@@ -1,8 +1,8 @@
 // Takeover: how a new primary finds the replica that has every acknowledged write.
 //
 // It collects the positions of a majority. The highest one wins; if another node has it, that node
-// first resyncs this one. A replica that may have lost acknowledged writes counts only if a whole
-// one covers them.
+// first resyncs this one. A replica that may have lost acknowledged writes counts only if a
+// complete one covers them.
 // docs/protocol.md, "Takeover".
 #pragma once
 

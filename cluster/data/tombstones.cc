@@ -14,13 +14,13 @@ namespace {
 using store::Mutation;
 using store::MutationKind;
 
-// A note is the key of a removal among the marks, whose names are numbers: it stands in the log and
-// leaves nothing in the store.
+// A note is encoded as the key of a delete in the state database, whose real keys are numbers. So
+// it is written to the log, but leaves nothing in the store.
 constexpr char kNoteMark = '!';
 
-// Each slice of an installation drops the note that held it. The keys that it discards were not
-// deleted: a tombstone for one would stop the hint that wrote it, when that is offered again. The
-// real tombstones come with the resync.
+// A slice of an installation is recognized by the delete of its staged batch. The keys that it
+// discards were not deleted by a client: a tombstone for one would stop the hint that wrote it when
+// that is sent again. The real tombstones come with the resync.
 bool is_installation_slice(std::span<const Mutation> batch, size_t state_db) {
   return std::ranges::any_of(batch, [state_db](const Mutation& mutation) {
     return raw(mutation.db) == state_db && mutation.kind == MutationKind::remove &&

@@ -1,18 +1,16 @@
-// Tombstones: which keys of the partitions are gone, and since which version, for as long as an
-// older write to them may still come from a node that owes it. Without this a deleted key would
-// return.
+// Tombstones: the deleted keys of each partition and the versions of their deletes. They are kept
+// while an older hint for the key may still arrive, which would otherwise revive the key.
 //
-// A copy learns of removals from the changes that it takes, so that all copies remember the same;
-// with a walk, which brings keys only, the memory of the giver comes whole. What is to outlive this
-// process stands in the log between the changes, and on_batch() finds it there: it is told each
-// batch while the node runs, and each batch of the log at a start.
+// A replica derives tombstones from the changes that it applies, so all replicas have the same
+// ones. A resync transfers only live keys, so it also brings all of the sender's tombstones. The
+// state is persisted as notes in the log. on_batch() sees each batch at run time, and each batch of
+// the log at startup.
 //
-// Keys go by their hash, which all nodes have from the cluster's secret. Two keys with one hash
-// could cost an owed write; they are one in 2^64.
-// Limit: with more than kKeysMax removals, partitions that have more than their share of them
-// remember the older half as "all keys, up to this version". An owed write that is older and whose
-// key isn't there goes to the conflict log then.
-// docs/protocol.md, "Owed writes" 4.
+// Keys are identified by their hash under the cluster's secret. A collision (1 in 2^64) could lose
+// a hint.
+// Limit: above kKeysMax tombstones, a partition with more than its share merges its older half into
+// one tombstone for all absent keys. An older hint for an absent key then goes to the conflict log.
+// docs/protocol.md, "Hints".
 #pragma once
 
 #include <cstdint>
@@ -30,15 +28,15 @@ namespace quoris::data {
 
 class Tombstones {
  public:
-  // Of all partitions. Each takes about 50 bytes.
+  // The limit for all partitions together. Each tombstone takes about 50 bytes.
   static constexpr size_t kKeysMax = size_t{1} << 20;
 
   Tombstones(uint16_t partitions, HashSecret secret, size_t keys_max = kKeysMax);
 
-  // Each batch that changes anything here, in order.
+  // Must be called for every batch on this node, in order.
   void on_batch(std::span<const store::Mutation> batch);
 
-  // The version of the last removal of a key that is not there; kNoVersion: none is remembered.
+  // Returns the version at which an absent key was deleted, or kNoVersion if it has no tombstone.
   [[nodiscard]] store::Version of(PartitionIndex partition, uint64_t hash) const;
 
   [[nodiscard]] bool is_empty() const { return keys_ == 0 && newest_of_all_ == 0; }
@@ -47,30 +45,30 @@ class Tombstones {
 
   [[nodiscard]] size_t memory() const { return keys_ * kKeyBytes; }
 
-  // All members that had said by the last forget() that they know of owed writes.
+  // Returns the members that had announced a floor by the last forget(), and so support hints.
   [[nodiscard]] const std::vector<NodeNumber>& speakers() const { return told_.speakers; }
 
-  // As the last forget() said.
+  // Returns the `until` of the last forget().
   [[nodiscard]] store::Version forgotten_until() const { return store::Version{told_.until}; }
 
-  // --- what goes to the log, and comes back by on_batch() ----------------------------------------
-  // Between ReplicaStore::begin() and end(). `version`: any of this node's.
+  // --- notes: written to the log, and applied when on_batch() sees them --------------------------
+  // Write them between ReplicaStore::begin() and end(). `version`: any version of this node.
 
-  // All that a copy remembers; in place of what was known of the partition.
+  // whole() returns all tombstones of the partition; keep() replaces them.
   [[nodiscard]] TombstoneSet whole(PartitionIndex partition) const;
   void keep(store::Outbox& outbox, store::Version version, PartitionIndex partition,
             const TombstoneSet& tombstones) const;
-  // `speakers` have all said that nothing as old as `until` will come.
+  // Purges the tombstones up to `until`. All `speakers` have promised to send no hint that old.
   void forget(store::Outbox& outbox, store::Version version, store::Version until,
               const std::vector<NodeNumber>& speakers) const;
-  // All of it again: a log that is read from here on has to say it.
+  // Logs the whole state again, for a reader that starts at this point of the log.
   void keep_all(store::Outbox& outbox, store::Version version) const;
 
  private:
   static constexpr size_t kKeyBytes = 50;
 
   struct Memory {
-    uint64_t all = 0;  // every key that is not there was removed by this version, or never was
+    uint64_t all = 0;  // every absent key counts as deleted at this version
     std::unordered_map<uint64_t, uint64_t> keys;  // versions by hash
   };
 

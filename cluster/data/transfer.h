@@ -1,5 +1,5 @@
-// Transfer: how a primary ends its epoch in good order: it hands the partition to another replica,
-// or completes a move to new replicas.
+// Transfer: ends a primary's epoch gracefully, by handing the partition to another replica or by
+// completing a move to new replicas.
 //
 // Before another node becomes the primary, new requests are paused until all open ones are
 // answered, so that the new epoch interrupts none.

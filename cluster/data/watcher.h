@@ -1,8 +1,8 @@
-// Watcher: tells the simulator of the moments at which the data path relies on other nodes.
+// Watcher: notifies the simulator whenever the data path relies on other nodes.
 //
-// Most of them leave no state behind that a checker could look at after the turn. A watcher changes
-// nothing in the node. Outside the simulator none is installed, and each call site costs one load
-// and one predictable branch.
+// Most such events leave no state behind that a checker could inspect after the turn. A watcher
+// changes nothing in the node. Outside the simulator none is installed, and each call site costs
+// one load and one predictable branch.
 #pragma once
 
 #include <cstdint>

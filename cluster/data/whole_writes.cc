@@ -12,7 +12,7 @@ namespace {
 using store::Mutation;
 using store::MutationKind;
 
-// Of a large value, in what is sent; each piece names the key again.
+// A large value is encoded in pieces of this size. Each piece repeats the key.
 constexpr size_t kPieceBytes = size_t{128} << 10;
 
 bool is_piece(MutationKind kind) {
@@ -69,7 +69,7 @@ bool take_writes(store::Store& store, store::MutationSink* sink, DbIndex db, std
   std::vector<Mutation> writes;
   if (!persistence::decode_batches(bytes, writes)) return false;
   const store::Keyspace& keyspace = store.db(db);
-  const Mutation* put = nullptr;  // the last one, of which pieces may follow
+  const Mutation* put = nullptr;  // the last put; pieces may follow it
   bool is_taken = false;
   for (const Mutation& write : writes) {
     if (write.db != db || write.version > kVersionMax) return false;

@@ -1,10 +1,10 @@
-// Whole writes: what a key is after a write, under the version that the write has got. That is a
-// value with its type and expiry, or that there is none.
+// Whole writes: last-write-wins updates. Each holds a key's complete state under one version: a
+// value with its type and expiry, or a delete.
 //
-// A key keeps the write with the highest version. So such writes may come in any order, and more
-// than once, and the outcome is the same: a write can be made on one node and given to the primary
-// of its key later. Bytes are as persistence/mutation_codec.h has them; a large value goes as a put
-// and more pieces of it, all under one version.
+// A key keeps the write with the highest version, so duplicates and reordering don't change the
+// outcome. A write can thus be made on one node and sent to the key's primary later. The encoding
+// is that of persistence/mutation_codec.h; a large value is a put followed by further pieces, all
+// with the same version.
 #pragma once
 
 #include <functional>
@@ -16,23 +16,23 @@
 
 namespace quoris::data {
 
-// A node's own versions go on behind those that it has seen. Above this they would come to an end:
-// the last weeks of the clock's range.
+// The highest version accepted from another node. A node stamps above every version that it has
+// seen, so the last weeks of the clock's range are reserved to keep versions from running out.
 inline constexpr store::Version kVersionMax{~(uint64_t{1} << 54)};
 
-// Mutations one after the other, as one batch of a change has them.
+// Encodes a sequence of mutations in the format of a change's batch.
 class EncodedWrites final : public store::MutationSink {
  public:
-  // Appends to `out`, which outlives this and is changed by nobody else meanwhile. `breath`: of
-  // whoever has to write much at once.
+  // Appends to `out`, which must outlive this object and have no other writer meanwhile. A caller
+  // that encodes much at once passes `breath`, to account for the work.
   explicit EncodedWrites(std::string& out, Breath* breath = nullptr) : out_(out), breath_(breath) {}
 
-  // What comes is read by itself. REQUIRES: `out` is empty.
+  // Starts a batch that can be decoded on its own. REQUIRES: `out` is empty.
   void restart() { encoder_.restart(); }
 
   void emit(const store::Mutation& mutation) override;
 
-  // All of an entry, as a write of that version to a key of `db`.
+  // Encodes the whole entry as a write to `db` with this version.
   void add(const store::Entry& entry, DbIndex db, store::Version version);
 
  private:
@@ -41,15 +41,15 @@ class EncodedWrites final : public store::MutationSink {
   persistence::MutationEncoder encoder_;
 };
 
-// The mutation takes the place of all that was at its key.
+// Returns true if such a mutation replaces the key's entire state.
 [[nodiscard]] bool says_all(store::MutationKind kind);
 
-// Called for a write that is not taken: the key has `winner`.
+// Called for a write that loses because the key has version `winner`.
 using LostWrite = std::function<void(const store::Mutation& write, store::Version winner)>;
 
-// Takes each write whose version is above the one that its key has, and hands it on to `sink`
-// (null: nobody listens). A removal is taken where there is no key, too. `bytes`: of EncodedWrites.
-// False: they are no whole writes to keys of `db`. Then some may have been taken.
+// Applies each write in `bytes` (from EncodedWrites) whose version is above its key's, and emits it
+// to `sink`, if not null. A delete is applied even if the key is absent. Returns false if `bytes`
+// are not whole writes to `db`; some may have been applied by then.
 // REQUIRES: a batch of the sink is open.
 [[nodiscard]] bool take_writes(store::Store& store, store::MutationSink* sink, DbIndex db,
                                std::string_view bytes, const LostWrite& on_lost = {});
