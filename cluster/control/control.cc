@@ -20,16 +20,16 @@ namespace {
 
 constexpr uint64_t kNever = std::numeric_limits<uint64_t>::max();
 
-// A timer that fires later than that: the loop stood still. Timers are exact to a millisecond or
-// so; what is less changes nothing for anybody.
+// A timer that fires this late means that the loop stalled. Timers are accurate to about a
+// millisecond, and shorter delays are harmless.
 constexpr uint64_t kLateUs = 10'000;
 
-// A clean stop waits no longer for others to take over.
+// The longest time that a clean shutdown waits for other nodes to take over.
 constexpr uint64_t kStopUs = 1'500'000;
 constexpr uint64_t kShortStopUs = 600'000;  // in the simulator; see Node::seal()
 
-// Between attempts to write what a failing disk has refused. Shorter: this node has its vote back
-// sooner. Longer: a disk that is full or broken is left alone.
+// Retry interval for writes that the disk has refused. Shorter: this node can vote again sooner.
+// Longer: less load on a full or broken disk.
 constexpr uint64_t kStorageRetryUs = 1'000'000;
 
 template <class T, class Variant>
@@ -39,7 +39,7 @@ inline constexpr bool kIsIn<T, std::variant<Ts...>> = (std::same_as<T, Ts> || ..
 
 }  // namespace
 
-// --- the start ----------------------------------------------------------------------------------
+// --- startup -------------------------------------------------------------------------------------
 
 Control::Control(const Parts& parts, const Options& options, const StartConfig& config)
     : options_(options),
@@ -149,7 +149,7 @@ void Control::start() {
   update_peers();
   publish_notes();
   warn_if_two_members(context_);
-  // What is applied now may be the end of this node; its owner hears of it in the first turn.
+  // Applying entries now may cause a fatal error. The breath defers on_fatal to the first turn.
   begin_breath();
   pump();
   end_breath();
@@ -173,8 +173,8 @@ void Control::on_join_answer(const bus::Sender& from, const JoinAnswer& answer) 
   const topology::ClusterMap before = std::exchange(map_, std::move(**progress));
   context_.log.write(LogLevel::notice, "cluster: this is node {} of {} ({} members)",
                      raw(self_.number), map_.name, map_.members.size());
-  // Reconnect with the new number. A member that learns of this node later would take the old links
-  // for a stranger's, and could not follow this node if it leads by then.
+  // Reconnect with the new number. A member that learns of this node later would treat the old
+  // links as a non-member's, and could not follow this node if it is the leader by then.
   for (const bus::LinkStatus& link : links_.links()) {
     if (link.number == topology::kNoNode) links_.drop(link.peer);
   }
@@ -185,7 +185,7 @@ void Control::on_join_answer(const bus::Sender& from, const JoinAnswer& answer) 
 // --- events of the bus --------------------------------------------------------------------------
 
 void Control::on_refused(const bus::RefusalReport& report) {
-  // A node that refuses early has not said its name.
+  // A node that refuses early in the handshake has not sent its name.
   const std::string_view who =
       report.node.name.empty() ? std::string_view("the node") : report.node.name;
   const bool is_true = !report.by_peer || report.proven || self_.file.secret.empty();
@@ -268,7 +268,7 @@ void Control::dispatch(const bus::Sender& from, const Message& message) {
   } else {
     static_assert(kIsIn<Message, raft::Message>);
     const NodeNumber node = peers_.number_of(from);
-    // The lease is asked for in the packet that answers the heartbeat.
+    // Request the lease in the same packet that answers the heartbeat.
     if (std::same_as<Message, raft::Heartbeat>) leases_.renew_soon();
     if (raft_ != nullptr && node != topology::kNoNode) raft_->step(now_us(), node, message);
   }
@@ -282,8 +282,8 @@ void Control::on_timer() {
   pump();
 }
 
-// Before anything that waited is handled: deadlines that passed while nothing ran are nobody's
-// fault.
+// Runs before pending input is handled, so that gossip does not blame other nodes for deadlines
+// that passed while this loop was stalled.
 void Control::note_lateness() {
   const uint64_t now = now_us();
   if (timer_due_us_ == 0 || now < timer_due_us_ + kLateUs) return;
@@ -293,7 +293,7 @@ void Control::note_lateness() {
   timer_due_us_ = now;
 }
 
-// Everything that follows from what has happened, until nothing does.
+// Processes the output of Raft, gossip and the leader's duties until there is none left.
 void Control::pump() {
   if (is_pumping_) return;
   if (phase_ == Phase::over) return deliver_posts();
@@ -415,12 +415,12 @@ void Control::on_storage_recovered() {
   publish_notes();
 }
 
-// The log up to what the map holds is the map.
+// Replaces the applied part of the Raft log with a snapshot of the map.
 void Control::compact_log() {
   if (raft_ == nullptr || map_.version == LogIndex{0} || !map_.is_founded()) return;
   if (storage_->log_bytes() < options_.log_bytes_min || map_.version != raft_->applied_index())
     return;
-  // The size that the map had last, for it grows slowly and to encode it takes long.
+  // Check against the last known size first: the map grows slowly and is expensive to encode.
   if (storage_->log_bytes() < options_.log_times_map * map_bytes_) return;
   std::string bytes = topology::encode_map(map_);
   map_bytes_ = bytes.size();
@@ -432,8 +432,8 @@ void Control::compact_log() {
   static_cast<void>(take_raft_output());
 }
 
-// A restart shows the map as far as was noted. A while after the change, so that many cost one
-// write.
+// Persists the commit index, which determines the map that a restart begins with. The write is
+// delayed so that it covers many changes.
 void Control::note_commit() {
   if (raft_ == nullptr || !raft_->has_commit_to_note()) {
     commit_due_us_ = 0;
@@ -463,8 +463,8 @@ uint64_t Control::next_due_us() const {
 void Control::arm() {
   if (phase_ == Phase::over) return;
   const uint64_t due = next_due_us();
-  // One that fires before anything is due costs less than setting it anew whenever a heartbeat
-  // moves a deadline.
+  // Letting the timer fire early is cheaper than resetting it whenever a heartbeat moves a
+  // deadline.
   if (timer_ != TimerId{0} && timer_due_us_ <= due) return;
   context_.env.timers.cancel(timer_);
   timer_ = TimerId{0};
@@ -474,7 +474,7 @@ void Control::arm() {
   timer_ = context_.env.timers.schedule(due > now ? due - now : 0, [this] { on_timer(); });
 }
 
-// In a call of its own, as if the timer were due.
+// Schedules pump() on the timer, so that it runs outside the current call.
 void Control::pump_soon() {
   if (is_pumping_ || phase_ == Phase::over) return;
   context_.env.timers.cancel(timer_);
@@ -582,7 +582,7 @@ Status Control::hand_over(NodeNumber to) {
   return ok();
 }
 
-// --- callbacks and the end ----------------------------------------------------------------------
+// --- callbacks and shutdown ----------------------------------------------------------------------
 
 void Control::post(std::function<void()> call) { posts_.push_back(std::move(call)); }
 
@@ -632,8 +632,8 @@ void Control::stop(std::function<void()> done) {
   pump();
 }
 
-// Over when nothing depends on this node any more: it doesn't lead, and the map says that it is
-// down, which is what the leader makes of its notes; and when the directory has what it knows.
+// Completes the shutdown once this node is not the leader, the map lists it as down (the leader's
+// reaction to its gossip), and its Raft state is on disk; or at the deadline.
 void Control::go_on_stopping() {
   if (phase_ != Phase::stopping || stopped_ == nullptr) return;
   const topology::Member* self = context_.own_entry();
@@ -648,7 +648,7 @@ void Control::go_on_stopping() {
   }
 }
 
-// --- what is known ------------------------------------------------------------------------------
+// --- queries -------------------------------------------------------------------------------------
 
 uint64_t Control::map_hash() const {
   if (!map_hash_) map_hash_ = topology::hash_of(map_);

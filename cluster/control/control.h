@@ -1,13 +1,13 @@
-// Control: this node's part in the cluster, apart from the data: who the members are, who seems to
-// be alive, who leads, who owns which partition, and for how long.
+// Control: this node's control plane. It tracks membership, liveness, the Raft leader, partition
+// ownership and leases.
 //
 // Control assembles Raft, gossip and one class for each job (README.md), routes messages to them
 // and runs the turn. open() bootstraps a cluster, resumes as the member that the directory names,
 // or prepares to join; start() begins to connect to other nodes.
 //
-// Its owner, cluster/member, drives it: begin_turn(), the events of the bus, end_turn(). Otherwise
-// only its timer and the disk's completions call it. Between begin_breath() and end_breath(), while
-// a long command holds the node's loop, it runs no callbacks.
+// Its owner, cluster/member, drives it: begin_turn(), the bus events, end_turn(). Otherwise only
+// its timer and disk completions call it. It runs no callbacks during a breath (begin_breath() to
+// end_breath()), which serves the control link while a long command blocks the node's loop.
 //
 // Invariants: only Raft's entries change the map. A holder never trusts a lease for longer than its
 // grantor does. Only the map assigns node numbers.
@@ -43,21 +43,21 @@ namespace quoris::control {
 class Control final : private raft::StorageOwner {
  public:
   struct Parts {
-    Env env;            // of the loop that it runs on
-    bus::Links& links;  // outlive it
+    Env env;            // of the loop that runs Control
+    bus::Links& links;  // must outlive Control
     Log& log;
     std::string directory;  // open and locked
-    std::string identity;   // of the directory, 40 hexadecimal digits
+    std::string identity;   // the directory's id, 40 hexadecimal digits
     std::string program;    // version of this build
-    // This node can't go on: another process runs with its data, it was removed, its address
-    // belongs to another node ... The process is to end. Called once, never from inside a call to
-    // Control, nor in a breath.
+    // Called when the process must exit, for example because another process uses its data, the
+    // node was removed, or its address belongs to another node. Called once, never from inside a
+    // call to Control or during a breath.
     std::function<void(const std::string& why)> on_fatal;
   };
 
-  // Reads what is kept, decides what this node is, keeps that. Blocks.
-  // Errors: corrupt or missing files; invalid_argument where `config` contradicts what is kept.
-  // What is refused so has changed nothing in the directory.
+  // Reads the stored state, decides whether to bootstrap, resume or join, and saves that. Blocks.
+  // Errors: corrupt or missing files; invalid_argument if `config` contradicts the stored state.
+  // These errors leave the directory unchanged.
   [[nodiscard]] static Result<std::unique_ptr<Control>> open(const Parts& parts,
                                                              const Options& options,
                                                              const StartConfig& config);
@@ -65,27 +65,27 @@ class Control final : private raft::StorageOwner {
   Control(const Control&) = delete;
   Control& operator=(const Control&) = delete;
 
-  // Tells the bus whom to call and who this node is. Called before the bus starts.
+  // Gives the bus this node's identity and the peers to connect to. Call it before the bus starts.
   void start();
-  // Hands leadership over if it has it, says good-bye, then calls `done`; at the latest after a
-  // second or so.
+  // Transfers Raft leadership if this node has it, announces the shutdown, then calls `done`. Gives
+  // up waiting after 1.5 s.
   void stop(std::function<void()> done);
 
   // --- a turn ---------------------------------------------------------------------------------
-  // Called before anything that has come is handed over.
+  // Called before the turn's bus events are delivered.
   void begin_turn() { note_lateness(); }
 
-  // Called when all that has come was handed over.
+  // Called after all of the turn's bus events were delivered.
   void end_turn() { pump(); }
 
-  // Something waited for the end of a breath, and is to be told in a turn.
+  // Returns true if callbacks that a breath has deferred are ready to run.
   [[nodiscard]] bool wants_turn() const { return !posts_.empty() && !is_breathing_; }
 
   void begin_breath() { is_breathing_ = true; }
 
   void end_breath() { is_breathing_ = false; }
 
-  // --- what the bus asks and tells: as bus::BusOwner ------------------------------------------
+  // --- bus callbacks, as in bus::BusOwner --------------------------------------------------------
   [[nodiscard]] std::optional<bus::Notice> admit(const bus::PeerFacts& peer) {
     return admission_.admit(peer);
   }
@@ -95,10 +95,10 @@ class Control final : private raft::StorageOwner {
   [[nodiscard]] Status on_message(const bus::Sender& from, bus::Words words);
   void on_refused(const bus::RefusalReport& report);
 
-  // --- what is known --------------------------------------------------------------------------
+  // --- queries -----------------------------------------------------------------------------------
   [[nodiscard]] bool is_member() const { return self_.number != topology::kNoNode; }
 
-  // 0: not let in yet.
+  // Returns 0 until the node has joined.
   [[nodiscard]] NodeNumber number() const { return self_.number; }
 
   [[nodiscard]] BootNumber boot() const { return self_.file.boot; }
@@ -109,59 +109,58 @@ class Control final : private raft::StorageOwner {
 
   [[nodiscard]] const std::string& program() const { return self_.program; }
 
-  // The cluster has let it go as it was asked to (CLUSTER LEAVE), and not because it was down.
+  // Returns true if the node left on request (CLUSTER LEAVE), rather than being removed while down.
   [[nodiscard]] bool has_left() const { return applier_.has_left(); }
 
-  // The node is no longer a member, whether it has left or was removed.
+  // Returns true if the node is no longer a member, whether it left or was removed.
   [[nodiscard]] bool has_departed() const { return applier_.has_departed(); }
 
-  // Not founded: nothing was heard of it yet.
+  // Returns the applied map. Its is_founded() is false until this node has learned of a cluster.
   [[nodiscard]] const topology::ClusterMap& map() const { return map_; }
 
-  // After a start: with the entries of the log that are not yet known to be committed.
+  // Like map(), but after a start it includes log entries that are not yet known to be committed.
   [[nodiscard]] const topology::ClusterMap& known_map() const { return peers_.known_map(); }
 
-  // The map's hash: equal maps have the same. Computed when it is asked for and the map has
-  // changed.
+  // Returns the map's hash, which is computed on demand and cached. Equal maps have equal hashes.
   [[nodiscard]] uint64_t map_hash() const;
 
-  // Null: not a member yet.
+  // Returns null until the node has joined.
   [[nodiscard]] const membership::Gossip* gossip() const { return gossip_.get(); }
 
   [[nodiscard]] const raft::Raft* raft() const { return raft_.get(); }
 
   [[nodiscard]] const raft::RaftStorage* storage() const { return storage_.get(); }
 
-  // Raft's; kNoNode: none is known.
+  // Returns the Raft leader, or kNoNode if none is known.
   [[nodiscard]] NodeNumber leader() const;
 
-  // This node leads, and knows all that was ever committed.
+  // Returns true if this node is the leader and knows every committed entry.
   [[nodiscard]] bool is_settled_leader() const;
 
-  // When this node's own lease ends. 0: it has none.
+  // Returns the expiry time of this node's lease, or 0 if it has none.
   [[nodiscard]] uint64_t lease_until_us() const;
-  // Time left of it, by the clock, read now.
+  // Returns the time left on that lease. Reads the clock.
   [[nodiscard]] uint64_t lease_left_us() const;
-  // No lease of any member lasts longer, by this node's clock.
+  // Returns the longest time that any member's lease can last, by this node's clock.
   [[nodiscard]] uint64_t lease_max_us() const;
 
-  // The version of the map that the leader named when it first granted this life a lease.
+  // Returns the map version that the leader named when it granted this process its first lease.
   [[nodiscard]] std::optional<LogIndex> first_lease_map() const { return leases_.first_map(); }
 
-  // Time left of the lease that this node granted to `node` as the leader; nothing unless it leads.
+  // Returns the time left on the lease granted to `node`, or nothing if this is not the leader.
   [[nodiscard]] std::optional<uint64_t> granted_left_us(NodeNumber node) const;
 
   // Microseconds since 1970, read now (membership/cluster_time.h). Nothing while the time is
   // unknown; this node has no lease until then.
   [[nodiscard]] std::optional<int64_t> cluster_time_us() const { return time_.cluster_time_us(); }
 
-  // A member's wall clock less this one's; nothing if unknown.
+  // Returns the offset of a member's wall clock from this node's, or nothing if it is unknown.
   [[nodiscard]] std::optional<membership::ClockEstimate::Reading> clock_of(NodeNumber node) const;
 
-  // The map counts the member in, and gossip doubts that it is there.
+  // Returns true if the map lists the member as serving, but gossip does not see it as alive.
   [[nodiscard]] bool is_suspect(const topology::Member& member) const;
 
-  // By gossip another member answers, has its data, and is neither about to go nor ill.
+  // Returns true if gossip shows that another member is alive and fit to be a primary.
   [[nodiscard]] bool is_well(NodeNumber member) const;
 
   // The protocol versions of the members that this node has met: see PeerDirectory.
@@ -177,16 +176,16 @@ class Control final : private raft::StorageOwner {
     return peers_.speaks(member, protocol);
   }
 
-  // This node gets no lease for a reason of its own (its clock, its disk), though it hears a
-  // majority.
+  // Returns true if this node hears a majority but gets no lease because of a local problem, such
+  // as its clock or its disk.
   [[nodiscard]] bool is_held_back() const;
 
   [[nodiscard]] const Statistics& figures() const { return statistics_; }
 
-  // How many keys this node holds, for the others to show. Called by the node's own timer.
+  // Sets the key count that other nodes display for this one. Called by the node's timer.
   void set_keys(uint64_t keys) { status_.counts().keys = keys; }
 
-  // The same for memory and operations.
+  // Sets the memory use and operation rate that other nodes display for this one.
   void set_load(const membership::Load& load) {
     if (gossip_ != nullptr) gossip_->set_load(load);
   }
@@ -201,49 +200,49 @@ class Control final : private raft::StorageOwner {
     return status_.counts().redundancy;
   }
 
-  // Nothing: they were not counted since the map changed.
+  // Returns the partition count from set_behind(), or nothing if the map has changed since.
   [[nodiscard]] std::optional<uint32_t> behind() const {
     return status_.count_of(status_.counts().behind);
   }
 
-  // This node is to lead no partitions for a while, and tells the others.
+  // Announces whether this node currently declines to be the primary of any partition.
   void decline_partitions(bool declines);
 
   // A script has blocked this node for too long: the leader makes it stale until that ends.
   void set_stuck(bool is_stuck) { status_.set_flag(membership::Notes::kStuck, is_stuck); }
 
-  // Where this node serves clients that speak TLS, for the map. 0: nowhere.
+  // Sets the TLS client port that the map advertises. 0 means none.
   void set_tls_port(uint16_t port) { announcer_.set_tls_port(port); }
 
-  // It is not removed before it has given them away.
+  // Announces whether this node holds hints. It is not removed before it has delivered them.
   void set_has_hints(bool owes);
 
-  // This node holds what programs don't know that speak an older version of the protocol: they are
-  // not let in any more. `what` outlives this.
+  // Stops admitting nodes with a protocol older than `version`, because this node holds `what`,
+  // which they don't support. `what` must outlive this object.
   void need_version(uint16_t version, std::string_view what) {
     admission_.need_version(version, what);
   }
 
-  // This node is reading its data from its disk, or has ended that. Meanwhile it has no lease where
-  // the cluster shares data.
+  // Announces whether this node is loading its data from disk. In a cluster that shares data, a
+  // loading node has no lease.
   void set_loading(bool is_loading);
 
-  // --- what is wanted -------------------------------------------------------------------------
-  // Asks the leader, whoever it is, for a change; `done` is called when it is applied here, or when
-  // it is refused or given up. Never from inside this call, nor in a breath.
+  // --- actions -----------------------------------------------------------------------------------
+  // Proposes a map change to the current leader. `done` is called when the change is applied here,
+  // refused or abandoned, but never from inside this call or during a breath.
   void propose(const topology::MapChange& change, ProposalDone done);
 
-  // Another node to call, for one that is not let in yet. Errors: it is a member.
+  // Adds an address to contact while joining. Fails if this node is already a member.
   [[nodiscard]] Status add_seed(const HostPort& seed);
 
-  // Leadership moves to another voter; kNoNode: to the best one. Errors: it doesn't lead, or
-  // nobody could take over.
+  // Transfers Raft leadership to another voter; kNoNode picks the best one. Fails if this node is
+  // not the leader or no voter can take over.
   [[nodiscard]] Status hand_over(NodeNumber to);
 
  private:
   Control(const Parts& parts, const Options& options, const StartConfig& config);
 
-  // --- the start
+  // --- startup
   [[nodiscard]] Status load(const StartConfig& config);
   [[nodiscard]] Result<raft::StoredState> open_storage(const raft::SnapshotPtr& first);
   void make_member(raft::StoredState state);
@@ -278,7 +277,7 @@ class Control final : private raft::StorageOwner {
   void adjust_time();
   void publish_notes();
 
-  // --- callbacks and the end
+  // --- callbacks and shutdown
   void post(std::function<void()> call);
   void deliver_posts();
   void fatal(std::string why);
@@ -296,7 +295,7 @@ class Control final : private raft::StorageOwner {
   std::function<void(const std::string& why)> on_fatal_;
 
   std::unique_ptr<raft::RaftStorage> storage_;
-  raft::StoredState stored_;  // of a newcomer, until Raft is made
+  raft::StoredState stored_;  // held by a joining node until Raft is created
   std::unique_ptr<raft::Raft> raft_;
   std::unique_ptr<membership::Gossip> gossip_;
 
@@ -322,7 +321,7 @@ class Control final : private raft::StorageOwner {
   TimerId timer_{0};
   uint64_t timer_due_us_ = 0;
   uint64_t storage_due_us_ = 0;  // when a failed write is retried
-  uint64_t commit_due_us_ = 0;   // 0: not yet, or nothing is to be noted
+  uint64_t commit_due_us_ = 0;   // when to persist the commit index; 0: not scheduled
   uint64_t stop_by_us_ = 0;
   std::function<void()> stopped_;
   std::deque<std::function<void()>> posts_;

@@ -1,5 +1,5 @@
-// What nodes say about long commands (busy_nodes.h). These messages use the control link, which a
-// busy node still serves. Only peers that speak bus::kVersionAfterFirstRelease get them.
+// Messages about long commands (busy_nodes.h). They use the control link, which a busy node still
+// serves. Only peers that speak bus::kVersionAfterFirstRelease get them.
 #pragma once
 
 #include <cstdint>

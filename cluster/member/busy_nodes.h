@@ -1,8 +1,8 @@
-// BusyNodes: tells the other members while a long command holds this node's loop, and keeps what
-// they say about theirs. This is how a busy node is told apart from a lost one.
+// BusyNodes: notifies the other members while a long command blocks this node's loop, and tracks
+// their notices. This distinguishes a busy node from a failed one.
 //
-// A node is busy when its loop only breathes, and has not turned for a while. A frozen node does
-// not breathe, so it sends nothing. Any message may be lost: notices are repeated, and they expire.
+// A node is busy when its loop has run only breaths (member.h) and no turn for a while. A frozen
+// node runs neither, so it sends nothing. Any message may be lost: notices repeat, and expire.
 // docs/protocol.md, "Busy nodes".
 #pragma once
 
@@ -38,7 +38,7 @@ class BusyNodes final : public BusyPeers {
     LongScript script;
   };
 
-  // Grants a coordinator's withdrawal, or not. It is called in breaths too.
+  // Decides whether to grant a coordinator's withdrawal. It is also called during breaths.
   using Grant = std::function<std::optional<Withdrawal>(NodeNumber, const Withdrawal&)>;
 
   // All arguments outlive this.
@@ -52,8 +52,8 @@ class BusyNodes final : public BusyPeers {
 
   // Describes the running script, before each of its breaths. `script.number` is assigned here.
   void note_script(const LongScript& script);
-  // Lets other nodes take over this node's partitions until the script ends. Returns true if that
-  // is new, and false also if the partitions have too few replicas to do without this node.
+  // Lets other nodes take over this node's partitions until the script ends. Returns false if the
+  // failover has already begun, or if the partitions have too few replicas for one.
   bool fail_over();
   // Returns true if another node has killed the script, which must end now.
   [[nodiscard]] bool take_kill();
@@ -101,7 +101,7 @@ class BusyNodes final : public BusyPeers {
   bool is_turning_ = false;     // the node's loop has turned since the last breath
   uint64_t held_since_us_ = 0;  // the first breath since then; 0: none
   bool is_busy_ = false;
-  uint64_t busy_us_ = 0;     // in total
+  uint64_t busy_us_ = 0;     // total time spent busy
   uint64_t counted_us_ = 0;  // busy_us_ covers the time until then
   uint64_t noticed_us_ = 0;
 

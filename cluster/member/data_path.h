@@ -1,10 +1,9 @@
-// DataPath: what Member drives of a node's part in replication.
+// DataPath: the interface through which Member drives a node's replication.
 //
-// Every call comes from within a turn of the node's loop, never in a breath, while a long command
-// runs. on_map() comes first, before any frame; then each call as things happen: what changed since
-// the last turn is told before the frames of this one.
-// After a start frames come before on_lease() does: until then none of them may be handled as data
-// (an acknowledgement could go to a primary that this node had already left).
+// All calls come from a turn of the node's loop, never from a breath (member.h). on_map() is called
+// before the first frame. Events since the last turn are delivered before this turn's frames.
+// After a start, frames arrive before on_lease(). They must not be handled as data until then, or
+// this node could acknowledge changes to a primary that it had already stopped following.
 #pragma once
 
 #include <span>
@@ -21,31 +20,31 @@ class DataPath {
  public:
   virtual ~DataPath() = default;
 
-  // The rows of its messages, all on the data and bulk links. They are part of AllMessages
-  // (messages.h), so that no name stands twice.
+  // Returns the data path's message types, which all use the data and bulk links. They are part of
+  // AllMessages (messages.h), which checks that names are unique.
   [[nodiscard]] virtual std::span<const bus::RowInfo> messages() const = 0;
 
-  // A frame with one of these names, over the link that its row says. An error closes the link:
-  // corrupt for what is malformed.
+  // Handles one of these messages, received on the link that its row specifies. An error closes the
+  // link. A malformed message returns Errc::corrupt.
   [[nodiscard]] virtual Status on_message(const bus::Sender& from, bus::Words words) = 0;
 
-  // Messages can be sent there from now on, or no longer. They alternate per member and link.
+  // Called when a link becomes usable or unusable. The two calls alternate per member and link.
   virtual void on_link_up(NodeNumber member, bus::LinkKind link) = 0;
   virtual void on_link_down(NodeNumber member, bus::LinkKind link) = 0;
-  // Sending was refused, because the link's queue was full; now there is room again.
+  // Called when a link whose full queue refused a message has room again.
   virtual void on_room(NodeNumber member, bus::LinkKind link) = 0;
 
-  // Each newer version of the map that this node has applied; versions in between may be missing.
-  // `map` stays where it is, and changes.
+  // Called when this node has applied a newer map. Versions may be skipped. The `map` reference
+  // stays valid, and its content changes in place.
   virtual void on_map(const topology::ClusterMap& map) = 0;
 
-  // Once in a life: the leader has granted this life of the node a lease, and the version of the
-  // map that it named with it, `map_version`, is applied here and was told by on_map().
+  // Called once per process, when the leader has granted it a lease and the map version named in
+  // the grant, `map_version`, has been applied and passed to on_map().
   virtual void on_lease(LogIndex map_version) = 0;
 
-  // All of the turn has been told. What it sends leaves when it returns.
+  // Called after all events of the turn. The messages that it sends are flushed when it returns.
   virtual void run_turn() = 0;
-  // It has something to do or to send, though nothing new has come.
+  // Returns true if there is work to do or to send even without new input.
   [[nodiscard]] virtual bool wants_turn() const = 0;
 };
 

@@ -10,13 +10,13 @@
 namespace quoris::member {
 namespace {
 
-// A guest has no number, and one of an older version perhaps no name.
+// A non-member has no node number, and one that runs an older version may have no name.
 std::string name_of(const bus::PeerStatus& peer) {
   if (!peer.facts.name.empty()) return peer.facts.name;
   return peer.number == NodeNumber{0} ? peer.facts.identity : fmt::to_string(raw(peer.number));
 }
 
-// What waits is counted in open connections and in those that begin.
+// The queue sizes cover both open connections and those still being established.
 TrafficStats traffic_of(const bus::PeerStatus& peer, bus::LinkKind kind,
                         const std::vector<bus::LinkStatus>& links) {
   TrafficStats traffic{.node = name_of(peer),
@@ -32,7 +32,7 @@ TrafficStats traffic_of(const bus::PeerStatus& peer, bus::LinkKind kind,
   return traffic;
 }
 
-// REQUIRES: it is used while the map is there.
+// REQUIRES: `map` outlives the result.
 fault::NodeNamer namer_of(const topology::ClusterMap& map) {
   return [&map](NodeNumber node) {
     const topology::Member* member = map.find(node);

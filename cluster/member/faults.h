@@ -1,4 +1,4 @@
-// What FAULT STATUS shows, put together from the bus's rules, counters and queues.
+// Builds the FAULT STATUS reply from the bus's rules, counters and queues.
 // Pure.
 #pragma once
 
@@ -10,8 +10,8 @@
 
 namespace quoris::member {
 
-// The rules as FAULT takes them, with nodes as `namer` calls them; and of each peer one entry per
-// kind of link. Its counters are kept over reconnects, as long as the peer is known.
+// Returns the rules in FAULT syntax, with node names from `namer`, and one entry per peer and kind
+// of link. The counters survive reconnects as long as the peer is known.
 [[nodiscard]] FaultStatus fault_status_of(const fault::FaultRules& rules,
                                           const fault::NodeNamer& namer,
                                           const std::vector<bus::PeerStatus>& peers,

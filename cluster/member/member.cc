@@ -17,7 +17,7 @@ Member::Member(const Parts& parts, const control::Options& options)
                                                  options.bus)),
       clock_(parts.env.clock) {}
 
-// The bus drops its links without a word to control.
+// Stopping the bus drops its links without notifying control.
 Member::~Member() { bus().stop(); }
 
 Result<std::unique_ptr<Member>> Member::open(const Parts& parts, const control::Options& options,
@@ -52,7 +52,7 @@ StreamAcceptor& Member::acceptor() { return bus(); }
 
 // --- a turn -------------------------------------------------------------------------------------
 
-// Reports are repeated in some turn: there are several a second, for the leader's heartbeats.
+// Move reports need no retry timer: the leader's heartbeats cause several turns a second.
 void Member::run_turn() {
   if (!switchboard_->is_breathing()) propose_switches();
   switchboard_->run_turn();
@@ -66,7 +66,7 @@ void Member::begin_breath() { switchboard_->begin_breath(); }
 
 void Member::end_breath() { switchboard_->end_breath(); }
 
-// --- what is known ------------------------------------------------------------------------------
+// --- queries -------------------------------------------------------------------------------------
 
 bool Member::is_member() const { return control_->is_member(); }
 
@@ -113,7 +113,7 @@ bool Member::is_from_before(LogIndex version) const {
 
 bool Member::is_well(NodeNumber member) const { return control_->is_well(member); }
 
-// --- what is wanted -----------------------------------------------------------------------------
+// --- actions -------------------------------------------------------------------------------------
 
 void Member::propose(const topology::MapChange& change, ProposalDone done) {
   control_->propose(change, std::move(done));

@@ -1,15 +1,14 @@
-// Member: a node's place in a cluster, all of it: the bus, control, and the data path.
+// Member: a node's membership in a cluster. It ties together the bus, control and the data path.
 //
-// A life: open() founds a cluster, goes on as the member that the directory says, or makes a
-// newcomer; start() begins to call others. The program and the simulator build it alike.
+// open() bootstraps a cluster, resumes as the member that the directory names, or prepares to join.
+// start() begins to connect to other nodes. The program and the simulator build it the same way.
 //
-// Driven by the loop that its Env belongs to: run_turn() after reading, timers and the disk's jobs
-// in between. While a long command holds the node's loop that loop is run on its own, inside
-// begin_breath() and end_breath(): then only the control link is served, and nobody outside is
-// called.
+// The loop of its Env drives it: run_turn() after each read, with timers and disk jobs in between.
+// While a long command blocks the node's loop, Member's loop runs separately in *breaths*, between
+// begin_breath() and end_breath(). A breath serves only the control link and runs no callbacks.
 //
-// What commands show of the cluster comes as plain data (status.h), so that src/server knows no
-// other room of the cluster but the map's. Start reading at Switchboard::run_turn().
+// Cluster status is returned as plain data (status.h), so that src/server needs no other cluster
+// module except topology. Start reading at Switchboard::run_turn().
 #pragma once
 
 #include <cstdint>
@@ -55,21 +54,21 @@ using control::StartConfig;
 class Member final : public TurnHandler {
  public:
   struct Parts {
-    Env env;  // of the loop that it runs on
+    Env env;  // of the loop that runs Member
     Transport& transport;
     Log& log;
     std::string directory;  // open and locked
-    std::string identity;   // of the directory, 40 hexadecimal digits
+    std::string identity;   // the directory's id, 40 hexadecimal digits
     std::string program;    // version of this build
-    // This node can't go on: another process runs with its data, it was removed, its address
-    // belongs to another node ... The process is to end. Called once, never from inside a call to
-    // Member, nor in a breath.
+    // Called when the process must exit, for example because another process uses its data, the
+    // node was removed, or its address belongs to another node. Called once, never from inside a
+    // call to Member or during a breath.
     std::function<void(const std::string& why)> on_fatal;
   };
 
-  // Reads what is kept, decides what this node is, keeps that. Blocks.
-  // Errors: corrupt or missing files; invalid_argument where `config` contradicts what is kept.
-  // What is refused so has changed nothing in the directory.
+  // Reads the stored state, decides whether to bootstrap, resume or join, and saves that. Blocks.
+  // Errors: corrupt or missing files; invalid_argument if `config` contradicts the stored state.
+  // These errors leave the directory unchanged.
   [[nodiscard]] static Result<std::unique_ptr<Member>> open(const Parts& parts,
                                                             const control::Options& options,
                                                             const StartConfig& config);
@@ -77,16 +76,16 @@ class Member final : public TurnHandler {
   Member(const Member&) = delete;
   Member& operator=(const Member&) = delete;
 
-  // REQUIRES: before start(). `data` outlives this.
+  // REQUIRES: start() has not been called. `data` outlives this.
   void connect(DataPath& data);
 
-  // Begins to call others.
+  // Begins to connect to other nodes.
   void start();
-  // Hands leadership over if it has it, says good-bye, then calls `done`; at the latest after a
-  // second or so.
+  // Transfers Raft leadership if this node has it, announces the shutdown, then calls `done`. Gives
+  // up waiting after 1.5 s.
   void stop(std::function<void()> done);
 
-  // Connections to the cluster port go here.
+  // Returns the acceptor for connections to the cluster port.
   [[nodiscard]] StreamAcceptor& acceptor();
 
   // --- TurnHandler ----------------------------------------------------------------------------
@@ -96,102 +95,101 @@ class Member final : public TurnHandler {
   void begin_breath();
   void end_breath();
 
-  // Long commands, here and on other nodes.
+  // Returns the tracker of long commands, on this node and on others.
   [[nodiscard]] BusyNodes& busy() { return *busy_; }
 
-  // --- what is known --------------------------------------------------------------------------
+  // --- queries -----------------------------------------------------------------------------------
   [[nodiscard]] bool is_member() const;
-  // 0: not let in yet. It never changes once it is there.
+  // Returns 0 until the node has joined. After that the number never changes.
   [[nodiscard]] NodeNumber number() const;
   [[nodiscard]] BootNumber boot() const;
   [[nodiscard]] const std::string& identity() const;
   [[nodiscard]] const std::string& name() const;
-  // Not founded: nothing was heard of it yet.
+  // Returns the applied map. Its is_founded() is false until this node has learned of a cluster.
   [[nodiscard]] const topology::ClusterMap& map() const;
-  // Of an equal map: computed when it is asked for and the map has changed.
+  // Returns the map's hash, which is computed on demand and cached. Equal maps have equal hashes.
   [[nodiscard]] uint64_t map_hash() const;
-  // Raft's; kNoNode: none is known.
+  // Returns the Raft leader, or kNoNode if none is known.
   [[nodiscard]] NodeNumber leader() const;
-  // This node may act now on the map that it has. By the clock, read now.
+  // Returns true if this node's lease is valid now, so it may act on its map. Reads the clock.
   [[nodiscard]] bool has_lease() const;
-  // 0: it has none.
+  // Returns the expiry time of this node's lease, or 0 if it has none.
   [[nodiscard]] uint64_t lease_until_us() const;
-  // No lease of any member lasts longer, by the clock of this one.
+  // Returns the longest time that any member's lease can last, by this node's clock.
   [[nodiscard]] uint64_t lease_max_us() const;
-  // The cluster time in microseconds since 1970, read now. Nothing: it is not known yet.
+  // Returns the current cluster time in microseconds since 1970, or nothing if it is not known yet.
   [[nodiscard]] std::optional<int64_t> time_us() const;
-  // It has no lease for a reason of its own (its clock, its disk), and hears a majority.
+  // Returns true if this node hears a majority but gets no lease because of its clock or disk.
   [[nodiscard]] bool is_held_back() const;
-  // Members that run release 0.1.0.
+  // Returns the members that run release 0.1.0.
   [[nodiscard]] std::vector<NodeNumber> members_of_first_release() const;
-  // A member ran release 0.1.0 when it was last connected, even if it is down now.
+  // Returns true if a member ran release 0.1.0 when it was last connected, even if it is down now.
   [[nodiscard]] bool has_seen_first_release() const;
-  // Members of that release are not let in any more, because this node holds `what`.
+  // Stops admitting nodes of release 0.1.0, because this node holds `what`.
   void exclude_first_release(std::string_view what);
-  // The cluster's map was newer when this life of the node began to take part, or it doesn't yet.
+  // Returns true if map `version` predates this process's first lease, or it has had no lease yet.
   [[nodiscard]] bool is_from_before(LogIndex version) const;
-  // Another member answers, as far as this node has heard, and would lead partitions.
+  // Returns true if gossip shows that another member is alive and fit to be a primary.
   [[nodiscard]] bool is_well(NodeNumber member) const;
 
-  // --- what is shown --------------------------------------------------------------------------
+  // --- status ------------------------------------------------------------------------------------
   [[nodiscard]] ClusterView view() const;
   [[nodiscard]] MemberDetails details(NodeNumber member) const;
   [[nodiscard]] BusStats channel() const;
   [[nodiscard]] std::vector<OpenLinkStatus> open_links() const;
-  // Nothing: this node is no member yet.
+  // Returns nothing until the node has joined.
   [[nodiscard]] std::optional<RaftStatus> raft() const;
   [[nodiscard]] std::optional<GossipStats> gossip() const;
-  // What FAULT STATUS answers: rules that disturb links, and what became of messages.
+  // Returns the data for FAULT STATUS: the fault injection rules and the message counters.
   [[nodiscard]] FaultStatus faults() const;
 
-  // --- what is wanted -------------------------------------------------------------------------
-  // Asks the leader, whoever it is, for a change; `done` is called when it is applied here, or when
-  // it is refused or given up. Never from inside this call, nor in a breath.
+  // --- actions -----------------------------------------------------------------------------------
+  // Proposes a map change to the current leader. `done` is called when the change is applied here,
+  // refused or abandoned, but never from inside this call or during a breath.
   void propose(const topology::MapChange& change, ProposalDone done);
 
-  // All newcomers of a partition that moves in this epoch are in line: the leader is asked to let
-  // them take over, until the epoch is over. Once per epoch, from within a turn of the node's loop;
-  // the reports of a turn are proposed together, in this object's next turn; or later, if they
-  // `can_wait`.
+  // Reports that all new replicas of a moving partition are in sync. The switch to them is proposed
+  // repeatedly until the epoch ends. Call it once per epoch, from a turn of the node's loop. A
+  // turn's reports are proposed together in Member's next turn, or later if they `can_wait`.
   void report_move(PartitionIndex partition, Epoch epoch, bool can_wait = false);
 
-  // Another node to call, for one that is not let in yet. Errors: it is a member.
+  // Adds an address to contact while joining. Fails if this node is already a member.
   [[nodiscard]] Status add_seed(const HostPort& seed);
 
-  // Leadership moves to another voter; kNoNode: to the best one. Errors: it doesn't lead, or
-  // nobody could take over.
+  // Transfers Raft leadership to another voter; kNoNode picks the best one. Fails if this node is
+  // not the leader or no voter can take over.
   [[nodiscard]] Status hand_over(NodeNumber to);
 
-  // This node gives away what it leads, and is to lead nothing for a while. The others hear of it.
+  // Announces whether this node currently declines to be the primary of any partition.
   void decline_partitions(bool declines);
-  // It has writes that others' partitions lack, and is not removed with them.
+  // Announces whether this node holds hints. It is not removed before it has delivered them.
   void set_has_hints(bool owes);
 
-  // How many keys this node holds, for the others to show. Called by the node's own timer.
+  // Sets the key count that other nodes display for this one. Called by the node's timer.
   void set_keys(uint64_t keys);
-  // The same for memory and operations.
+  // Sets the memory use and operation rate that other nodes display for this one.
   void set_load(const NodeLoad& load);
 
-  // Of so many partitions that this node leads by that map not all copies are in line.
+  // Sets how many partitions led by this node have a replica out of sync, as of `map_version`.
   void set_behind(LogIndex map_version, uint32_t partitions);
 
   // Tells the other members MemberDetails::spare_replicas and has_damaged_replicas.
   void set_redundancy(std::optional<uint32_t> spare_replicas, bool has_damaged_replicas);
 
-  // Where it serves clients that speak TLS, for the map. 0: nowhere.
+  // Sets the TLS client port that the map advertises. 0 means none.
   void set_tls_port(uint16_t port);
 
-  // This node is loading its data from its disk, or has ended that: meanwhile it has no lease, and
-  // after a while its partitions get other primaries. Only where the cluster shares data. Begins
-  // before start(); set_keys() comes before its end, or the cluster takes this node for empty.
+  // Announces whether this node is loading its data from disk. In a cluster that shares data, a
+  // loading node has no lease, and its partitions fail over after a while. Set it before start().
+  // Call set_keys() before clearing it, or the cluster treats this node as empty.
   void set_loading(bool is_loading);
 
   struct FaultAnswer {
-    std::string rule;                   // as it was taken; empty: STATUS was asked for
-    std::optional<FaultStatus> status;  // that
+    std::string rule;                   // the rule as applied; empty for FAULT STATUS
+    std::optional<FaultStatus> status;  // set for FAULT STATUS
   };
 
-  // FAULT with these words (fault_command.h). Errors: texts that fit behind "-ERR ".
+  // Runs FAULT with these arguments (fault_command.h). Error texts are written to follow "-ERR ".
   [[nodiscard]] Result<FaultAnswer> fault(std::span<const std::string_view> words);
 
   // --- for the data path, the simulator and tests ----------------------------------------------
@@ -205,7 +203,7 @@ class Member final : public TurnHandler {
 
   void propose_switches();
 
-  // In the order in which they need each other.
+  // Declared in dependency order.
   std::unique_ptr<Switchboard> switchboard_;
   std::unique_ptr<control::Control> control_;
   std::unique_ptr<BusyNodes> busy_;

@@ -1,5 +1,5 @@
-// Every message between nodes: the tables of all rooms in one, so that the compiler checks that no
-// name and no ordinal stands twice. The table of a room that gets messages of its own joins here.
+// All messages between nodes. The tables of all modules are joined here, so that the compiler
+// checks that names and ordinals are unique. A module with new messages adds its table here.
 #pragma once
 
 #include "cluster/bus/channel_messages.h"

@@ -1,11 +1,11 @@
-// MoveReports: which moves this node, as their primary, has found ready to be ended, until the map
-// says that they are over.
+// MoveReports: the moves that this node, as their primary, has found ready to complete. Each is
+// kept until the map shows that it has ended.
 //
-// What is reported while a proposal is under way is in the next one. So many partitions that are
-// ready together cost one entry of Raft, and their new primaries are chosen together, evenly. Those
-// for which nobody waits are gathered for longer: each new map holds up the nodes for a moment. A
-// report is proposed again until its partition has a newer epoch: the proposal may have been lost,
-// or whom it named may have gone down meanwhile.
+// Reports that arrive during a proposal go into the next one. Partitions that are ready together
+// thus cost one Raft entry, and their new primaries are chosen together, evenly. Reports that delay
+// no request are batched for longer, because each new map briefly stalls the nodes. A report is
+// proposed again until its partition has a newer epoch: the proposal may have been lost, or the
+// chosen primary may have gone down.
 //
 // Invariants: one report per partition; at most one proposal is under way.
 // Pure. Source: docs/protocol.md, "Moves".
@@ -23,25 +23,25 @@ namespace quoris::member {
 
 class MoveReports {
  public:
-  // Until a report is proposed again. Shorter: a move that waits for a new primary ends sooner.
-  // Longer: fewer entries that change nothing.
+  // The interval at which a report is proposed again. Shorter: a move that waits for a new primary
+  // ends sooner. Longer: fewer Raft entries that change nothing.
   static constexpr uint64_t kRepeatUs = 100'000;
 
-  // Reports that can wait are proposed so seldom.
+  // The batching interval for reports that can wait.
   static constexpr uint64_t kGatherUs = 250'000;
 
-  // All newcomers of the partition are in line in this epoch. `can_wait`: no request is held up
-  // until the move is over.
+  // Reports that all new replicas of the partition are in sync in this epoch. `can_wait` means that
+  // no request is waiting for the move to end.
   void add(PartitionIndex partition, Epoch epoch, bool can_wait = false);
 
-  // There is something that was never proposed, and has to be now.
+  // Returns true if a report that cannot wait is ready for its first proposal.
   [[nodiscard]] bool has_new() const;
 
-  // What is to be proposed now. The caller does so, and says with on_answer() that it is over.
+  // Returns the change to propose now, if any. The caller proposes it, then calls on_answer().
   [[nodiscard]] std::optional<topology::SwitchMoves> take_due(const topology::ClusterMap& map,
                                                               uint64_t now_us);
 
-  // Whatever became of it: the map knows.
+  // Ends the current proposal. Its result does not matter, because the map shows the outcome.
   void on_answer() { is_under_way_ = false; }
 
  private:
@@ -55,7 +55,7 @@ class MoveReports {
 
   std::map<PartitionIndex, Report> reports_;
   bool is_under_way_ = false;
-  uint64_t gathered_us_ = 0;  // when those that can wait are due
+  uint64_t gathered_us_ = 0;  // when the reports that can wait are due
 };
 
 }  // namespace quoris::member

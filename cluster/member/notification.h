@@ -1,5 +1,5 @@
-// Notification: what one node tells another in passing; it may get lost. Replication carries it,
-// and the server knows what it is for.
+// Notification: a best-effort message between nodes, which may be lost. Replication carries it, and
+// the server interprets it.
 #pragma once
 
 #include <cstdint>
@@ -10,16 +10,16 @@
 namespace quoris::member {
 
 struct Notification {
-  // Ordinals are on the wire: append only. A node closes the link on one that it doesn't know.
+  // Ordinals are on the wire: append only. A node closes the link if it receives an unknown kind.
   enum class Kind : uint8_t {
     message = 1,        // `text` was published on the channel `subject`
-    shard_message = 2,  // ... the shard channel
-    filled = 3,         // the key `subject` was filled
-    question = 4,       // what is there of the key `subject`? `text`: who asks
-    report = 5,         // `text` is the answer to a question
-    hot_keys = 6,       // which `subject` keys are used most? `text`: who asks
-    traced = 7,         // `text` tells of a request that ran here
-    fsync = 8,          // fsync the log and report the positions of the replicas. `text`: who asks
+    shard_message = 2,  // the same for a shard channel
+    filled = 3,         // the key `subject` is ready for blocked clients
+    question = 4,       // report the state of the key `subject`; `text` names the requester
+    report = 5,         // `text` is the answer to a query
+    hot_keys = 6,       // report the `subject` most used keys; `text` names the requester
+    traced = 7,         // `text` is the trace report of a request that the sender ran
+    fsync = 8,          // fsync the log and report replica positions; `text` names the requester
   };
 
   Kind kind = Kind::message;

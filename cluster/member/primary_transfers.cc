@@ -13,15 +13,14 @@ namespace quoris::member {
 
 namespace {
 
-// Between looks at who should lead what, and so many partitions that are given away for balance at
-// a time. More and sooner: balance comes earlier after a change, and more requests wait for it
-// together.
+// The interval between checks, and the most partitions that one check transfers for balance. Faster
+// and more: balance is restored sooner, but more requests wait at the same time.
 constexpr uint64_t kBetweenUs = 100'000;
 constexpr size_t kForBalanceAtOnce = 128;
 
-// Gossip has told of a node that takes no partitions after so long, and so much more for each
-// member; and one that has just started can serve. Less: partitions may come back to a node that
-// stops, which cuts requests off, or requests wait for one that starts. More: balance comes later.
+// The pause before balancing: a base time plus a time per member. It lets gossip report a node that
+// declines partitions, and lets a new process become able to serve. Shorter: partitions may return
+// to a stopping node, which aborts requests, or go to one that is starting. Longer: later balance.
 constexpr uint64_t kToldUs = 600'000;
 constexpr uint64_t kToldForEachUs = 20'000;
 
@@ -43,7 +42,7 @@ void PrimaryTransfers::note_map(uint64_t now_us) {
       map.partitions,
       [this](const topology::Partition& one) { return one.primary.node == member_.number(); }));
   const bool has_more = std::exchange(led_, led) < led;
-  // Whoever has just started can't serve before a lease's time.
+  // A node that has just started can't serve until one lease period has passed.
   const auto is_new = [before](const topology::Member& one) { return one.changed > before; };
   if (!has_more && std::ranges::none_of(map.members, is_new)) return;
   rests_until_us_ = now_us + kToldUs + map.members.size() * kToldForEachUs;
@@ -53,7 +52,7 @@ void PrimaryTransfers::look(data::Replicator& replicator, uint64_t now_us) {
   note_map(now_us);
   if (looked_us_ != 0 && now_us < looked_us_ + kBetweenUs) return;
   looked_us_ = now_us;
-  // Nobody could name the next primary: requests would wait in vain.
+  // Without a leader no new primary can be committed, so draining would only delay requests.
   if (member_.leader() == topology::kNoNode) return;
   wanted_.clear();
   if (gives_all_) {

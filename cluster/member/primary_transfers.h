@@ -1,13 +1,12 @@
-// PrimaryTransfers: partitions that this node leads and another one is to lead: which, to whom, and
-// when.
+// PrimaryTransfers: decides which partitions this node transfers to other primaries, and when.
 //
-// For balance, as the planner wants it, and where most copies hold another value than this node's.
-// Or all of them, while the node stops or its disk takes no writes: then each goes to a copy that
-// is in line on a node that is well, and stays where there is none. The primary lets new requests
-// wait and answers the others first, so none is cut off by it.
+// Some are transferred for balance, as the planner says, or because most replicas hold a different
+// value than this node. All are transferred while the node shuts down or its disk fails: each goes
+// to an in-sync replica on a healthy node, and stays if there is none. The primary first drains the
+// partition (it queues new requests and answers the others), so no request is aborted.
 //
-// Nothing comes back meanwhile: the node says by gossip that it takes none, and whoever has been
-// given some waits until he must have heard that before he balances anything.
+// Partitions do not come straight back: the node announces by gossip that it declines them, and a
+// node that has received some waits for that gossip to arrive before it rebalances.
 // Source: docs/protocol.md, "Moves".
 #pragma once
 
@@ -27,19 +26,19 @@ class PrimaryTransfers {
   // `member` outlives this.
   explicit PrimaryTransfers(Member& member) : member_(member) {}
 
-  // All that is led here is to go, or only what balance wants.
+  // Sets whether all partitions are transferred, or only those that balance or repair requires.
   void give_all(bool gives_all);
 
-  // Lets the partitions that are to go come to rest. Behind the replicator's on_map().
+  // Starts draining the partitions that are to be transferred. Call it after Replicator::on_map().
   void look(data::Replicator& replicator, uint64_t now_us);
 
-  // One of them has: from Replicator::Parts::report_drained.
+  // Records that a partition has drained. Called from Replicator::Parts::report_drained.
   void note_drained(PartitionIndex partition, Epoch epoch);
 
-  // Asks for their new primaries, for all that came since the last call together.
+  // Proposes new primaries for all partitions that have drained since the last call, in one change.
   void propose();
 
-  // This node leads nothing that a node which is well has a copy of.
+  // Returns true if this node leads no partition that a healthy replica could take over.
   [[nodiscard]] bool is_through() const;
 
  private:
@@ -51,12 +50,12 @@ class PrimaryTransfers {
   Member& member_;
   bool gives_all_ = false;
   uint64_t looked_us_ = 0;
-  LogIndex seen_{0};                            // the map of the last look
-  size_t led_ = 0;                              // partitions of this node in it
-  uint64_t rests_until_us_ = 0;                 // nothing is given for balance before
-  LogIndex balanced_{0};                        // the map in which primaries were well spread
-  std::vector<topology::PrimaryStep> wanted_;   // when that was last looked at
-  std::vector<topology::PrimaryStep> drained_;  // of them, to be proposed
+  LogIndex seen_{0};                            // the map version at the last check
+  size_t led_ = 0;                              // partitions led by this node in that map
+  uint64_t rests_until_us_ = 0;                 // no balancing before this time
+  LogIndex balanced_{0};                        // the last map version found to be balanced
+  std::vector<topology::PrimaryStep> wanted_;   // the transfers chosen at the last check
+  std::vector<topology::PrimaryStep> drained_;  // drained transfers, not yet proposed
 };
 
 }  // namespace quoris::member

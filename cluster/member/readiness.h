@@ -1,9 +1,9 @@
 // Readiness: whether this node holds the replicas that it should hold, in sync.
 //
-// Rolling updates take the next node away when this one is ready, and load balancers drop a node
-// that is not. So a node that starts is ready only once it has everything, but a node that was
-// ready stays so through short gaps (an epoch change, an election) and while rebalancing brings it
-// more replicas: these happen on all nodes at once. Time comes in as an argument.
+// Rolling updates stop the next node when this one is ready, and load balancers drop a node that is
+// not. So a starting node is ready only once it has all its replicas. A ready node stays ready
+// through short gaps (an epoch change, an election) and while rebalancing brings it more replicas,
+// because these affect all nodes at once. Time comes in as an argument.
 #pragma once
 
 #include <cstdint>
@@ -33,10 +33,10 @@ class Readiness {
   }
 
  private:
-  bool has_received_replicas_ = false;   // no move to this node was left, once in this process
+  bool has_received_replicas_ = false;   // stays true once no move to this node is pending
   LogIndex planned_{0};                  // the version of the map that was checked for such moves
-  std::vector<uint64_t> good_until_us_;  // by partition
-  uint64_t ready_until_us_ = 0;          // the earliest of them
+  std::vector<uint64_t> good_until_us_;  // when each partition's grace period ends
+  uint64_t ready_until_us_ = 0;          // the minimum of good_until_us_
 };
 
 }  // namespace quoris::member

@@ -1,6 +1,6 @@
-// RemoteEviction: what the server, which measures memory and evicts, has to know of other nodes:
-// the share that a full node evicts itself, and what it evicts for others
-// (cluster/data/remote_eviction.h).
+// RemoteEviction: the server's interface to eviction across nodes (cluster/data/remote_eviction.h).
+// The server measures memory and evicts keys. This class tells it how much a full node must evict
+// itself, and what to evict on behalf of other nodes.
 #pragma once
 
 #include <cstdint>
@@ -16,34 +16,34 @@ namespace quoris::member {
 
 class RemoteEviction {
  public:
-  // `relief` outlives this.
+  // `remote_eviction` outlives this.
   explicit RemoteEviction(data::RemoteEviction& remote_eviction)
       : remote_eviction_(remote_eviction) {}
 
   // --- this node is full ------------------------------------------------------------------------
-  // Its memory is so many bytes above the limit; 0: it is not. Costs little between two rounds.
+  // Records how many bytes this node is above its memory limit, or 0. Cheap between two rounds.
   void note_excess(uint64_t bytes);
-  // So many bytes of what this node leads are its own to evict. 0: others have to do the rest.
+  // Returns how many bytes to evict from partitions led here. At 0 the rest is up to other nodes.
   [[nodiscard]] uint64_t own_share() const;
-  // Others evict for this node.
+  // Returns true while other nodes are evicting for this one.
   [[nodiscard]] bool awaits_others() const;
-  // Tells the nodes that were not asked to evict that nothing may go here. Behind note_excess().
+  // Tells the nodes not asked to evict that this node can evict nothing. Call after note_excess().
   void tell_stuck();
 
-  // --- others are -------------------------------------------------------------------------------
-  // One for which a key is to go now.
+  // --- other nodes are full ----------------------------------------------------------------------
+  // Returns a full node for which a key should be evicted now, if any.
   [[nodiscard]] std::optional<NodeNumber> next_full() const;
-  // A node would gain from what goes in this partition.
+  // Returns true if evicting from the partition would free memory on `node`.
   [[nodiscard]] bool is_replicated_at(NodeNumber node, PartitionIndex partition) const;
-  // No key may go that would help it.
+  // Records that no key can be evicted that would help `node`.
   void note_stuck(NodeNumber node);
-  // Answers those that have what they asked for. Behind the batch that evicted.
+  // Replies to the nodes whose eviction requests are fulfilled. Call it after the evicting batch.
   void answer();
-  // False: a copy of the partition lies at a full node, and nothing can be evicted for it.
+  // Returns false if the partition has a replica on a full node and nothing can be evicted for it.
   [[nodiscard]] bool may_grow(PartitionIndex partition) const;
 
   // --- both -------------------------------------------------------------------------------------
-  // What was evicted from a partition here took so many bytes.
+  // Records how many bytes an eviction from a local partition has freed.
   void note_evicted(PartitionIndex partition, uint64_t bytes);
 
  private:

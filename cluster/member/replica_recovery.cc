@@ -23,7 +23,7 @@ RecoveredReplicas ReplicaRecovery::take(const persistence::DataDirectory& direct
   const bool is_first_life = boot <= BootNumber{1} || !directory.has_served();
   const bool is_clean = identity.clean_end.has_value();
   const bool was_unlogged = directory.was_unlogged();
-  // Whole epochs may be missing. An interrupted start has not logged what it found of that.
+  // Whole epochs may be missing. An interrupted start may not have logged that fact yet.
   const bool may_lack_epochs = was_unlogged || identity.awaited == Awaited::starting;
   const bool lost_power =
       !is_clean && !directory.is_same_boot() && identity.awaited != Awaited::synced;
@@ -31,7 +31,7 @@ RecoveredReplicas ReplicaRecovery::take(const persistence::DataDirectory& direct
   RecoveredReplicas found{.replica_states = state_scanner_.replica_states(),
                           .tombstones = std::move(tombstones_)};
   if (is_first_life) return found;
-  // What a repair left out may lie anywhere: such a copy is no prefix of anything.
+  // A log repair may drop changes anywhere, so the replica is no longer a prefix of the stream.
   found.is_forgotten = report.log.follows_repair || !state_scanner_.has_states();
   found.is_truncated = may_lack_epochs || lost_power || report.log.torn_bytes > 0;
   found.was_unlogged = was_unlogged;

@@ -1,10 +1,9 @@
-// ReplicaRecovery: what a start finds of this node's copies in a cluster that keeps its data
-// together.
+// ReplicaRecovery: determines the state of this node's replicas at startup.
 //
-// It reads the log along with recovery, which knows nothing of copies. A copy that may lack what it
-// has acknowledged must not be taken for whole: answered writes would be lost at the next takeover.
-// The other way round costs time only, so doubt counts as a loss.
-// docs/protocol.md, "Takeover" and "What is kept".
+// It observes the log during recovery, which knows nothing about replicas. A replica that may lack
+// changes it has acknowledged must not count as complete, or the next takeover would lose
+// acknowledged writes. The opposite mistake only costs time, so any doubt counts as a loss.
+// docs/protocol.md, "Takeover" and "What is stored".
 #pragma once
 
 #include <optional>
@@ -21,9 +20,9 @@ namespace quoris::member {
 struct RecoveredReplicas {
   std::vector<data::ReplicaState> replica_states;
   bool is_truncated = false;  // the end of the log may be lost
-  bool is_forgotten = false;  // there was data, and nothing is known of it
-  bool was_unlogged = false;  // changes came that no log has
-  std::optional<data::Tombstones> tombstones = std::nullopt;  // as they stand in the log
+  bool is_forgotten = false;  // the node had data, but its state is unknown
+  bool was_unlogged = false;  // the node applied changes without logging them
+  std::optional<data::Tombstones> tombstones = std::nullopt;  // as read from the log
 };
 
 class ReplicaRecovery {
@@ -31,14 +30,14 @@ class ReplicaRecovery {
   ReplicaRecovery(uint16_t partitions, HashSecret secret)
       : partitions_(partitions), state_scanner_(partitions), tombstones_(partitions, secret) {}
 
-  // Has recovery show what it reads. Called before it begins; this outlives it.
+  // Makes recovery pass each batch to this object, which must outlive it. Call it before recovery.
   void watch(persistence::Recovery::Options& recovery);
 
-  // The log knows of copies.
+  // Returns true if the log contains replica state records.
   [[nodiscard]] bool has_any() const { return state_scanner_.has_states(); }
 
-  // Returns what was found. Called once, behind recovery. `directory` tells of the time before,
-  // `boot` is the number of this life of the member.
+  // Returns the recovered state. Call it once, after recovery. `directory` describes how the
+  // previous process ended, and `boot` is the boot number of this one.
   [[nodiscard]] RecoveredReplicas take(const persistence::DataDirectory& directory,
                                        const persistence::Recovery::Report& report,
                                        BootNumber boot);

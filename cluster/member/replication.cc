@@ -24,32 +24,32 @@ namespace quoris::member {
 
 namespace {
 
-// Takeovers, walks and requests look after themselves so often. More: a failover ends sooner, and
-// an idle node with many partitions does more.
+// The timer interval for takeovers, resyncs and requests. Shorter: a failover ends sooner, but an
+// idle node with many partitions does more work.
 constexpr uint64_t kTickUs = 25'000;
 
-// Between looks at all partitions at once. Fewer: others see sooner how far this node is, and a
-// node at rest does more.
+// Ticks between scans of all partitions. Fewer: other nodes see this node's progress sooner, but an
+// idle node does more work.
 constexpr uint32_t kTicksBetweenLooks = 4;
 
-// A node that stops waits no longer for others to take over. Longer: more of them do where the
-// leader or a disk is slow. Shorter: a stop is quick where the leader is silent.
+// How long a stopping node waits for others to take over. Longer: more transfers complete when the
+// leader or a disk is slow. Shorter: a quicker shutdown when the leader is silent.
 constexpr uint64_t kLeaveUs = 1'000'000;
 
-// A disk has to take writes for so long before it counts as well again. Shorter: partitions come
-// back sooner. Longer: one that fails now and then doesn't make them wander.
+// How long a failed disk must accept writes before it counts as healthy. Shorter: partitions come
+// back sooner. Longer: intermittent failures don't move them back and forth.
 constexpr uint64_t kWellUs = 5'000'000;
 
-// Without a word from a majority requests are refused at once. Less: a change of leaders refuses
-// what it would only hold up. More: clients wait in vain.
+// After this time without hearing a majority, requests are refused at once. Shorter: a leader
+// election fails requests that it would only have delayed. Longer: clients wait in vain.
 constexpr uint64_t kSilentMaxUs = 1'000'000;
 
-// So much longer behind a link that came up: the lease comes by the leader's own link, for which it
-// may wait as long (bus_options.h, backoff_max_us).
+// Extra time allowed after a link comes up. The lease arrives over the link to the leader, which
+// may take this long to reconnect (bus_options.h, backoff_max_us).
 constexpr uint64_t kLeaderBackUs = 1'000'000;
 
-// Of frames that come before begin(), of all members together; more are dropped. Less: a node that
-// loads its data takes less memory. More: the others have less to send again behind that.
+// The limit on frames buffered before begin(), from all members together; the rest are dropped.
+// Smaller: a loading node uses less memory. Larger: other nodes have less to resend afterwards.
 constexpr size_t kEarlyBytesMax = size_t{16} << 20;
 
 // For the simulator: every resync takes many messages and turns.
@@ -63,7 +63,7 @@ void note_program(data::Frame& frame, uint16_t speaks) {
 
 }  // namespace
 
-// The replicator's way to other members.
+// The replicator's transport to other members.
 class Replication::Frames final : public data::Network {
  public:
   explicit Frames(Replication& replication) : replication_(replication) {}
@@ -90,7 +90,7 @@ Replication::Replication(const Parts& parts)
 
 Replication::~Replication() = default;
 
-// --- the start ----------------------------------------------------------------------------------
+// --- startup -------------------------------------------------------------------------------------
 
 size_t Replication::databases_of(size_t partitions) { return data::databases_of(partitions); }
 
@@ -109,9 +109,9 @@ void Replication::begin(const Loaded& loaded) {
   const bool is_first = parts_.member.map().is_merging() && !has_recovered_replicas();
   RecoveredReplicas found;
   if (is_first) {
-    // Before a word of copies stands in the log.
+    // This must happen before the first replica state record is logged.
     standalone_keys_.move_to_standalone_db(loaded.now_ms);
-    // Without all of its log nobody can tell whether it has had copies before.
+    // Without its complete log, the node cannot tell whether it has had replicas before.
     const bool is_sure =
         loaded.is_logged && loaded.recovered != nullptr && !loaded.recovered->log.follows_repair;
     found.is_forgotten = !is_sure && parts_.member.boot() > BootNumber{1};
@@ -122,7 +122,7 @@ void Replication::begin(const Loaded& loaded) {
   const bool skips_states =
       found.is_truncated && QUORIS_PLANTED("data: a lost end is not written down");
   start(std::move(found));
-  // The next start is to find them in any case, as they are taken now.
+  // Log the states as they were just determined, so that the next start always finds them.
   if (!skips_states) log_replica_states();
 }
 
@@ -130,7 +130,7 @@ void Replication::start(RecoveredReplicas found) {
   QUORIS_ASSERT(replicator_ == nullptr);
   const topology::ClusterMap& map = parts_.member.map();
   QUORIS_ASSERT(map.shares_data());
-  parts_.member.set_has_hints(true);  // until keeps_something() has looked
+  parts_.member.set_has_hints(true);  // until keeps_something() is first checked
   frames_ = std::make_unique<Frames>(*this);
   replicator_ = std::make_unique<data::Replicator>(
       data::Replicator::Parts{
@@ -186,7 +186,7 @@ void Replication::start(RecoveredReplicas found) {
 
 void Replication::log_replica_states() { replicator_->log_replica_states(); }
 
-// --- what is asked often ------------------------------------------------------------------------
+// --- frequent queries ----------------------------------------------------------------------------
 
 bool Replication::is_led_here(PartitionIndex partition) const {
   return raw(partition) < partitions_ && replicator_->partition(partition).is_led_here();
@@ -204,7 +204,7 @@ void Replication::set_backlog_max(size_t bytes) {
   if (replicator_ != nullptr) replicator_->set_backlog_max(bytes);
 }
 
-// Whoever hears a leader again gets a lease from it within two of its heartbeats.
+// A node that hears a leader again gets a lease within two heartbeats, so it is not cut off.
 bool Replication::is_cut_off() const {
   const NodeNumber leader = parts_.member.leader();
   const bool hears_leader = leader != topology::kNoNode && leader != parts_.member.number();
@@ -244,7 +244,7 @@ void Replication::receive() {
   replicator_->on_map(parts_.member.map());
   if (is_leased_) replicator_->open();
   follow_links();
-  // Requests that come now had better wait for another node than be refused here.
+  // Start the transfers first, so that new requests wait for another primary instead of failing.
   if (std::exchange(has_disk_failed_, false)) hand_over();
   for (auto& [from, frame] : std::exchange(arrived_, {})) {
     if (!replicator_->on_frame(from, std::move(frame))) malformed_from_.insert(from);
@@ -273,7 +273,7 @@ void Replication::receive() {
   hand_over();
 }
 
-// A way by a third node counts as a link.
+// A route through a relay counts as a link.
 void Replication::follow_links() {
   for (const LinkChange& link : std::exchange(links_, {})) {
     routes_->on_link(link.member, link.is_up);
@@ -286,9 +286,9 @@ void Replication::follow_links() {
   }
 }
 
-// A member that departs is removed when it has no copies, owes nothing, and its clients are
-// answered. Any other says that it keeps something: the leader may hear of the wish to depart, and
-// look, before the member does.
+// A departing member is removed once it has no replicas, no hints and no clients awaiting replies.
+// A member that is not departing always returns true, because the leader may learn of a departure,
+// and check this flag, before the member itself does.
 bool Replication::keeps_something() const {
   const topology::ClusterMap& map = parts_.member.map();
   const NodeNumber number = parts_.member.number();
@@ -346,7 +346,7 @@ void Replication::run() {
   if (replicator_ != nullptr) replicator_->run();
 }
 
-// --- words --------------------------------------------------------------------------------------
+// --- notifications -------------------------------------------------------------------------------
 
 void Replication::notify(NodeNumber node, const Notification& notification) {
   if (node == parts_.member.number()) {
@@ -417,7 +417,7 @@ Status Replication::on_message(const bus::Sender& from, bus::Words words) {
   return ok();
 }
 
-// Behind one that was dropped all are. They come again with the next link.
+// Once a sender's frame is dropped, so are its later ones. It resends them after reconnecting.
 bool Replication::keeps_early(NodeNumber from, const data::Frame& frame) {
   const size_t bytes = sizeof(frame) + frame.parts.size();
   if (early_bytes_ + bytes > kEarlyBytesMax) missed_.insert(from);
@@ -428,7 +428,7 @@ bool Replication::keeps_early(NodeNumber from, const data::Frame& frame) {
 
 void Replication::on_link_up(NodeNumber member, bus::LinkKind link) {
   if (link != bus::LinkKind::data) return;
-  // A cut may be over, and a lease on its way: requests wait for it as if it had just gone.
+  // A network partition may have healed, so let requests wait for a lease again.
   leased_us_ = parts_.env.clock.monotonic_ns() / kNsPerUs + kLeaderBackUs;
   is_silent_ = false;
   links_.push_back({.member = member, .is_up = true});

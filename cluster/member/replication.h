@@ -1,17 +1,17 @@
-// Replication: the data path of a member: cluster/data between the node's store and the bus.
+// Replication: a member's data path. It connects cluster/data to the node's store and the bus.
 //
-// It is there from the start of a node, and waits: for the node to be let in, for a map that says
-// that the cluster shares its data, and for what the disk holds (begin()). Frames that come earlier
-// are kept until then, as far as there is room; words are not.
+// It exists from startup, but is idle until begin(): the node must have joined, the map must say
+// that the cluster shares data, and the data must be loaded from disk. Frames that arrive earlier
+// are buffered up to a limit. Early notifications are dropped.
 //
-// Driven by the node: what the member tells is only noted. In the node's next turn receive() takes
-// it, which may run commands; run() executes those of this node's own clients, and the end of the
-// outbox's turn sends. So one frame per peer, and one write of the log, carry all of a turn.
+// The node drives it. Events from Member are only queued. In the node's next turn, receive()
+// handles them, which may run commands; run() executes the commands of local clients; and the end
+// of the outbox's turn sends. So a whole turn needs one frame per peer and one log write.
 //
-// The server sees of the data path what stands here and in contract/; no header of cluster/data
-// comes with it (tests/tidy/rooms.py).
+// The server sees the data path only through this header and contract/, which include no header of
+// cluster/data (tests/tidy/rooms.py).
 //
-// Invariants: outlives the turns of its Member, which tells it everything. `Parts` outlive it.
+// Invariants: this object outlives the turns of its Member, and `Parts` outlive this object.
 #pragma once
 
 #include <cstdint>
@@ -65,46 +65,46 @@ class Replication final : public DataPath, public store::BatchListener {
     store::Outbox& outbox;
     Journal& journal;
     Executor& executor;
-    // Called now and then while this node departs and holds nothing any more: it lets go of its
-    // clients. False: nobody is waited for. Empty: there are none.
+    // Called periodically to release the clients of a departing node that holds no more data.
+    // Returns true while it still waits for some. May be empty if there are no clients.
     std::function<bool()> let_go_of_clients = {};
   };
 
-  // Connects itself to the member. REQUIRES: the member was not started.
+  // Registers this object with the member. REQUIRES: the member has not been started.
   explicit Replication(const Parts& parts);
   ~Replication() override;
   Replication(const Replication&) = delete;
   Replication& operator=(const Replication&) = delete;
 
-  // --- the start --------------------------------------------------------------------------------
-  // So many databases a store needs for the partitions and what stands beside them.
+  // --- startup -----------------------------------------------------------------------------------
+  // Returns how many databases the store needs: one per partition, plus the internal ones.
   [[nodiscard]] static size_t databases_of(size_t partitions);
 
-  // Recovery is to tell where the copies stand. REQUIRES: the node is a member.
+  // Makes recovery collect the replica states. REQUIRES: the node is a member.
   void watch(persistence::Recovery::Options& recovery);
 
-  // Recovery has found copies, so the cluster keeps its data together, whatever the map here says:
-  // after a crash it may lack the last changes. False again from begin() on.
+  // Returns true if recovery found replicas. Then the cluster shares data, even if the local map,
+  // which may be outdated after a crash, says otherwise. Returns false from begin() on.
   [[nodiscard]] bool has_recovered_replicas() const;
 
   struct Loaded {
-    const persistence::DataDirectory* directory = nullptr;     // null: nothing is kept
+    const persistence::DataDirectory* directory = nullptr;     // null: no data directory
     const persistence::Recovery::Report* recovered = nullptr;  // null: nothing was read
     bool is_logged = false;                                    // the node keeps a log
     int64_t now_ms = 0;                                        // data_time.h
   };
 
-  // What the disk holds is in the store. REQUIRES: the map shares data, the store has all
-  // databases_of(), the log (if there is one) listens to the outbox already.
+  // Starts replication. REQUIRES: the data is loaded, the map shares data, the store has
+  // databases_of() databases, and the log (if there is one) already listens to the outbox.
   void begin(const Loaded& loaded);
 
   [[nodiscard]] bool has_begun() const { return replicator_ != nullptr; }
 
-  // Writes down again where the copies stand: a log that is read from here on has to say so.
+  // Logs all replica states again, so that a recovery that starts at this point finds them.
   // REQUIRES: has_begun(), no batch of the outbox is open.
   void log_replica_states();
 
-  // What the node had before there were copies, while members bring that together.
+  // Returns the keys from before the cluster shared data, which the key merge hands over.
   [[nodiscard]] StandaloneKeys& standalone_keys() { return standalone_keys_; }
 
   // --- clients ----------------------------------------------------------------------------------
@@ -119,97 +119,97 @@ class Replication final : public DataPath, public store::BatchListener {
     return *requests_;
   }
 
-  // Commands, expiry and eviction may change the partition here, and nowhere else. False as well
-  // if there is no such partition.
+  // Returns true if this node is the partition's primary: commands, expiry and eviction may change
+  // the partition only here. Returns false if the partition does not exist.
   [[nodiscard]] bool is_led_here(PartitionIndex partition) const;
 
   // --- memory -----------------------------------------------------------------------------------
-  // Bytes of changes that other nodes may ask for, of what waits to be sent, and of what has come
-  // for copies here and is not in them yet.
+  // Returns the bytes in the replication backlog, in send buffers, and in data received for local
+  // replicas but not yet applied.
   [[nodiscard]] size_t memory() const;
-  // Of recent changes, for copies that come back.
+  // Sets the size of the replication backlog.
   void set_backlog_max(size_t bytes);
-  // `replication-buffer-limit`.
+  // Sets `replication-buffer-limit`.
   void set_buffer_limit(size_t bytes);
 
   // REQUIRES: has_begun().
   [[nodiscard]] RemoteEviction& remote_eviction() { return *remote_eviction_; }
 
-  // --- what is known (replication_status.cc). All REQUIRE: has_begun() ---------------------------
+  // --- status (replication_status.cc). All REQUIRE: has_begun() ----------------------------------
   [[nodiscard]] LocalReplica replica(PartitionIndex partition) const;
-  // Changes that another copy has not acknowledged. Nothing: it isn't in line. REQUIRES: the
-  // partition is led here.
+  // Returns how many changes the replica on `node` has not acknowledged, or nothing if it is out of
+  // sync. REQUIRES: the partition is led here.
   [[nodiscard]] std::optional<uint64_t> lag_of(PartitionIndex partition, NodeNumber node) const;
-  // All copies are in line and can be reached. REQUIRES: the partition is led here.
+  // Returns true if all replicas are in sync and reachable. REQUIRES: the partition is led here.
   [[nodiscard]] bool are_all_replicas_in_sync(PartitionIndex partition) const;
-  // Other replicas that count for min-replicas-to-write. REQUIRES: the partition is led here.
+  // Counts the other replicas that satisfy min-replicas-to-write. REQUIRES: is_led_here().
   [[nodiscard]] size_t good_replicas(PartitionIndex partition, uint64_t lag_max_us) const;
-  // This node has a lease and its replicas are in sync, short gaps aside (readiness.h).
+  // Returns true if this node has a lease and its replicas are in sync, short gaps aside.
   [[nodiscard]] bool is_ready() const;
-  // A frame from the node's current process has arrived here.
+  // Returns true if a frame from the current process of `node` has arrived.
   [[nodiscard]] bool has_heard(NodeNumber node) const;
 
   [[nodiscard]] ReplicationStatus status() const;
   [[nodiscard]] std::vector<PeerProgress> peer_progress() const;
-  // Members without a link, each with the one by way of which it is reached.
+  // Returns each member that is reached through a relay, paired with that relay.
   [[nodiscard]] std::vector<std::pair<NodeNumber, NodeNumber>> routes() const;
 
   [[nodiscard]] Conflicts& conflicts();
 
-  // --- the comparison of copies with their primaries' -------------------------------------------
-  // 0: never.
+  // --- anti-entropy ------------------------------------------------------------------------------
+  // An interval of 0 disables periodic anti-entropy.
   void set_anti_entropy_interval(uint64_t us);
   // REQUIRES: has_begun().
   void pause_anti_entropy(bool is_paused);
-  // Has the copies of a partition that this node leads compared with its own. Returns how many
-  // there are in line. REQUIRES: has_begun().
+  // Starts anti-entropy for a partition that this node leads. Returns the number of in-sync
+  // replicas that are compared. REQUIRES: has_begun().
   size_t start_anti_entropy(PartitionIndex partition);
 
-  // --- the end, and a disk that fails -----------------------------------------------------------
-  // Other nodes take over what this one leads, which goes on serving all the while. `done` is
-  // called from within receive(): when they have, when nobody could, or after a second.
+  // --- shutdown and disk failure -----------------------------------------------------------------
+  // Transfers this node's partitions to other primaries while it keeps serving. `done` is called
+  // from receive() once all possible transfers are complete, or after a second.
   // REQUIRES: has_begun().
   void leave(std::function<void()> done);
-  // All goes on; `done` is not called.
+  // Cancels leave(). Its `done` is not called.
   void stay();
 
-  // This node's disk takes what is written, or not: then others take over as well, until it does
-  // again.
+  // Reports whether the disk accepts writes. If it does not, other nodes take over this node's
+  // partitions until it has recovered.
   void note_disk(bool is_well);
 
-  // --- words ------------------------------------------------------------------------------------
-  // Sent once if `node` can be reached. It may be this one.
+  // --- notifications -----------------------------------------------------------------------------
+  // Sends a notification once, if `node` is reachable. `node` may be this node.
   void notify(NodeNumber node, const Notification& notification);
-  // The same to every other member.
+  // Sends a notification to every other member.
   void notify_all(const Notification& notification);
 
-  // True if a data link has a long send queue, and its node may yet take it.
+  // Returns true if a data link has a long send queue and its peer does not count as stalled yet.
   [[nodiscard]] bool has_congested_link();
 
-  // True if notify_all() has added to such a queue since the last call.
+  // Returns true if notify_all() has added to such a queue since the last call.
   [[nodiscard]] bool take_congested_notification() {
     return std::exchange(has_congested_notification_, false);
   }
 
-  // Those that have come.
+  // Returns the notifications received since the last call.
   [[nodiscard]] std::vector<Notification> take_notifications() {
     return std::exchange(notifications_, {});
   }
 
   // --- the node's turn --------------------------------------------------------------------------
-  // Takes what has come since the last turn. REQUIRES: commands can be executed.
+  // Handles the events and frames received since the last turn. REQUIRES: commands can be executed.
   void receive();
-  // Executes what was submitted here. Before the end of the outbox's turn.
+  // Executes the locally submitted requests. Call it before the outbox's turn ends.
   void run();
 
-  // The leader knows of this life of the node. Before that the node may have been removed.
+  // Returns true once this process has been granted a lease. Until then it may be a removed node.
   [[nodiscard]] bool is_let_in() const { return is_leased_; }
 
-  // The node has had no lease for a second, because it hears no majority; and neither a leader nor
-  // a link has come back just now, by which it would get one.
+  // Returns true if the node has had no lease for a second because it hears no majority, unless a
+  // leader or a link has just come back and a lease may follow.
   [[nodiscard]] bool is_cut_off() const;
 
-  // The log has acknowledged more: what waits for it is looked at in the next turn.
+  // Called when the log has acknowledged more. The next turn handles whatever waited for that.
   void log_advanced() { has_events_ = true; }
 
   [[nodiscard]] bool has_work() const;
@@ -223,7 +223,7 @@ class Replication final : public DataPath, public store::BatchListener {
   void on_map(const topology::ClusterMap& map) override;
   void on_lease(LogIndex map_version) override;
 
-  // The node's turn follows, and does it all.
+  // Does nothing: the node's turn follows and does all the work.
   void run_turn() override {}
 
   [[nodiscard]] bool wants_turn() const override { return false; }
@@ -231,7 +231,7 @@ class Replication final : public DataPath, public store::BatchListener {
   // --- store::BatchListener ---------------------------------------------------------------------
   void on_batch(std::span<const store::Mutation> /*batch*/) override {}
 
-  // Behind the replicator's: what it gave to the links leaves.
+  // Flushes what the replicator has queued on the links. Runs after the replicator's on_turn_end().
   void on_turn_end() override;
 
   // --- for the simulator and tests. REQUIRES: has_begun() ---------------------------------------
@@ -240,24 +240,23 @@ class Replication final : public DataPath, public store::BatchListener {
  private:
   class Frames;
 
-  // A frame of another member.
+  // A frame received from another member.
   struct Arrived;
 
   void start(RecoveredReplicas found);
   [[nodiscard]] bool send(NodeNumber to, const data::Frame& frame);
-  // Over this node's own link.
+  // Sends over the direct link, never through a relay.
   [[nodiscard]] bool send_notification(NodeNumber to, const Notification& notification);
   void follow_links();
-  // Of a frame that comes before begin().
+  // Returns true if a frame that arrives before begin() should be buffered.
   [[nodiscard]] bool keeps_early(NodeNumber from, const data::Frame& frame);
   void tick();
   [[nodiscard]] bool keeps_something() const;
   [[nodiscard]] uint64_t lease_until_us() const;
-  // The partition has keys, and requests go on until the move is over.
+  // Returns true if the partition has keys and keeps serving requests until its move ends.
   [[nodiscard]] bool can_move_later(PartitionIndex partition) const;
   void hand_over();
 
-  // Of a link.
   struct LinkChange {
     NodeNumber member{0};
     bool is_up = false;
@@ -267,7 +266,7 @@ class Replication final : public DataPath, public store::BatchListener {
   StandaloneKeys standalone_keys_;
   std::unique_ptr<ReplicaRecovery> recovery_;  // from watch() until begin()
 
-  // From begin() on.
+  // These are created by begin().
   std::unique_ptr<data::Network> frames_;
   std::unique_ptr<data::Replicator> replicator_;
   std::unique_ptr<Routes> routes_;
@@ -282,33 +281,33 @@ class Replication final : public DataPath, public store::BatchListener {
   std::map<NodeNumber, uint64_t> congested_since_us_;
   bool has_congested_notification_ = false;
 
-  // Since the last receive().
+  // Whether anything has happened since the last receive().
   bool has_events_ = false;
-  LogIndex entered_map_{0};  // the version that the replicator goes by
+  LogIndex entered_map_{0};  // the map version that the replicator uses
   bool is_tick_due_ = false;
   uint32_t ticks_ = 0;
   bool is_leased_ = false;
   std::vector<LinkChange> links_;
   std::vector<Arrived> arrived_;
   std::vector<Notification> notifications_;
-  size_t early_bytes_ = 0;       // of the frames before begin()
-  std::set<NodeNumber> missed_;  // members of which some were dropped
+  size_t early_bytes_ = 0;       // size of the frames buffered before begin()
+  std::set<NodeNumber> missed_;  // members whose early frames were dropped
 
   Readiness readiness_;
   std::unique_ptr<PrimaryTransfers> primary_transfers_;
   bool is_leaving_ = false;
-  std::function<void()> left_;  // leave(), until it is called
+  std::function<void()> left_;  // the callback of leave(), until it is called
   uint64_t leave_by_us_ = 0;
-  bool is_disk_failing_ = false;  // its disk fails, or has not been well for long
+  bool is_disk_failing_ = false;  // the disk is failing, or has only just recovered
   bool has_disk_failed_ = false;
-  uint64_t well_from_us_ = 0;  // so long it has to be
+  uint64_t well_from_us_ = 0;  // when the disk counts as healthy again
 
-  // When it last had a lease, or was held back, or began; later than now if a link came up since.
+  // When the node last had a lease, was held back, or began. A new link moves this into the future.
   uint64_t leased_us_ = 0;
-  bool is_silent_ = false;  // at the last tick that was so long ago
+  bool is_silent_ = false;  // at the last tick, leased_us_ was more than kSilentMaxUs ago
 
-  std::set<NodeNumber> malformed_from_;  // whose last frame made no sense
-  bool has_sent_ = false;                // in this turn of the outbox
+  std::set<NodeNumber> malformed_from_;  // members whose last frame was malformed
+  bool has_sent_ = false;                // something was sent in this turn of the outbox
 };
 
 }  // namespace quoris::member

@@ -1,4 +1,4 @@
-// What Replication shows of the copies, here and at other nodes, and how they are compared.
+// The part of Replication that reports replica status and controls anti-entropy.
 #include "base/units.h"
 #include "cluster/data/replicator.h"
 #include "cluster/member/replication.h"

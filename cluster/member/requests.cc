@@ -31,7 +31,7 @@ bool Requests::is_silent(PartitionIndex partition) const {
   return replicator_.is_silent(partition);
 }
 
-// --- commands that run here at once -------------------------------------------------------------
+// --- the local fast path -------------------------------------------------------------------------
 
 std::optional<LocalRun> Requests::begin_run(PartitionIndex partition, uint64_t connection,
                                             Level read, Level write, bool is_read) {
@@ -47,7 +47,7 @@ void Requests::settle_later(Command command, const LocalRun& run, Ended ended) {
   replicator_.settle_later(std::move(command), run, std::move(ended));
 }
 
-// --- owed writes --------------------------------------------------------------------------------
+// --- hinted handoff ------------------------------------------------------------------------------
 
 bool Requests::may_store_hints() const { return replicator_.hint_delivery().may_take(); }
 
@@ -61,7 +61,7 @@ void Requests::add_delete_hint(std::string_view key, Removed ended) {
   replicator_.hint_delivery().remove(key, std::move(ended));
 }
 
-// --- values that clients keep -------------------------------------------------------------------
+// --- client-side caching -------------------------------------------------------------------------
 
 void Requests::subscribe_to_invalidations(bool is_on) {
   replicator_.invalidations().subscribe(is_on);

@@ -1,10 +1,10 @@
-// Requests: the way of this node's clients to the data of the cluster.
+// Requests: the interface through which this node's clients reach the cluster's data.
 //
-// A command that finds its partition led here runs at once, between begin_run() and is_settled();
-// all others are submitted, and the Executor of the primary runs them. While a primary can't be
-// reached, or isn't waited for, writes may be owed to it: they run on a database of their own.
-// The answers are cluster/data's, which the server doesn't see.
-// docs/protocol.md, "Replies" and "Owed writes".
+// If this node is the primary, a command runs at once, between begin_run() and is_settled(). Other
+// commands are submitted, and the primary's Executor runs them. While a primary is unreachable or
+// is not waited for, writes may be stored as hints, which go to a separate database.
+// All calls forward to cluster/data, which the server doesn't see.
+// docs/protocol.md, "Replies" and "Hints".
 #pragma once
 
 #include <cstdint>
@@ -28,50 +28,49 @@ class Requests {
   explicit Requests(data::Replicator& replicator) : replicator_(replicator) {}
 
   void submit(Command command, Ended ended);
-  // The connection has closed: its reads need not run any more.
+  // Drops the pending reads of a connection that has closed.
   void abandon_reads(uint64_t connection);
 
-  // The connection has requests under way that go to the partition's primary, probes aside.
+  // Returns true if the connection has open requests for the partition, not counting probes.
   [[nodiscard]] bool has_open_command(PartitionIndex partition, uint64_t connection) const;
-  // One of them may change something.
+  // Returns true if one of those open requests may write.
   [[nodiscard]] bool has_open_write(PartitionIndex partition, uint64_t connection) const;
-  // A write of the connection is about to be owed. What it asked before is not asked of a primary
-  // from now on, for it would stand behind the write. REQUIRES: !has_open_write().
+  // Call it before storing a hint for the connection. Its earlier reads are no longer sent to a
+  // primary, because they would run after the write. REQUIRES: !has_open_write().
   void note_hint(PartitionIndex partition, uint64_t connection);
-  // The partition's primary can't be reached, or has not answered for a while.
+  // Returns true if the partition's primary is unreachable or has not answered for a while.
   [[nodiscard]] bool is_silent(PartitionIndex partition) const;
 
-  // --- commands that run in place ---------------------------------------------------------------
+  // --- the local fast path -----------------------------------------------------------------------
   // Returns nothing if the command has to be submitted: this node doesn't lead the partition, or
   // the command would have to wait. Otherwise the caller runs it now.
   [[nodiscard]] std::optional<LocalRun> begin_run(PartitionIndex partition, uint64_t connection,
                                                   Level read, Level write, bool is_read);
 
-  // Call it after the command. Returns true if its reply may leave; otherwise settle_later() must
-  // be the next call. `now_us`: any time since it ran.
+  // Call it after the command. Returns true if the reply may be sent; otherwise settle_later() must
+  // be the next call. `now_us` may be any time since the command ran.
   [[nodiscard]] bool is_settled(PartitionIndex partition, const LocalRun& run, uint64_t now_us);
-  // Makes the command an open request. `ended` gets an empty reply if the one that the command has
-  // given is valid, or a new one if it had to run again after a failover. A command without content
-  // never runs again.
+  // Makes the command an open request. `ended` gets an empty reply if the original reply is valid,
+  // or a new one if the command ran again after a failover. A command without content never reruns.
   void settle_later(Command command, const LocalRun& run, Ended ended);
 
-  // --- owed writes ------------------------------------------------------------------------------
+  // --- hinted handoff ----------------------------------------------------------------------------
   [[nodiscard]] bool may_store_hints() const;
-  // A command that writes to this database makes an owed write.
+  // Returns the database in which a write is stored as a hint.
   [[nodiscard]] DbIndex hint_database() const;
   [[nodiscard]] bool has_hint(std::string_view key) const;
 
-  // Whether there was something at the key; nothing: the primary has not answered yet.
+  // Receives whether the key existed, or nothing if the primary has not answered yet.
   using Removed = std::function<void(std::optional<bool> was_there)>;
 
-  // Owes the removal of a key. `ended`, if there is one, is called in a later turn. REQUIRES: a
-  // batch of the outbox is open.
+  // Stores a hint that deletes the key. `ended`, if set, is called in a later turn.
+  // REQUIRES: a batch of the outbox is open.
   void add_delete_hint(std::string_view key, Removed ended);
 
-  // --- values that clients keep -----------------------------------------------------------------
-  // Tells other nodes whether clients of this one keep values.
+  // --- client-side caching -----------------------------------------------------------------------
+  // Tells other nodes whether this node needs invalidations for client-side caching.
   void subscribe_to_invalidations(bool is_on);
-  // The node tells what it changes. False: not all do, or it isn't known yet.
+  // Returns true if `node` is known to send invalidations to this node.
   [[nodiscard]] bool is_notified_by(NodeNumber node) const;
   [[nodiscard]] bool is_notified_by_all() const;
 

@@ -11,16 +11,15 @@ namespace quoris::member {
 
 namespace {
 
-// Before a parcel. No number is written so (base/field_codec.h), and a report begins with one:
-// nodes of earlier builds, which know no routes, take it for a report that makes no sense, and pass
-// over it.
+// The prefix of a routed payload. A real report begins with a number, and these bytes encode none
+// (base/field_codec.h), so older builds without routes ignore the payload as a malformed report.
 constexpr std::string_view kMark{"\x80\x00", 2};
 
-// Members that are asked at a time whether they reach another one. More: a route is found sooner
-// where few have one.
+// How many candidate relays are probed at a time. More: a route is found sooner when few members
+// can relay.
 constexpr size_t kAskedAtOnce = 3;
 
-// A passage of a later life of the node is a later one.
+// The boot number fills the high bits of a generation, so generations grow across restarts.
 constexpr unsigned kGenerationsPerBoot = 32;
 
 }  // namespace
@@ -78,7 +77,7 @@ void Routes::tick(uint64_t now_us) {
   }
 }
 
-// The members that have a link take turns.
+// Probes the directly linked members, round robin, for one that can relay to `to`.
 void Routes::search(NodeNumber to, Route& route) {
   route.probed_us = now_us_;
   for (size_t left = std::min(kAskedAtOnce, linked_.size()); left > 0; --left) {
@@ -139,7 +138,7 @@ void Routes::notify(NodeNumber to, const Notification& notification) {
   if (has(to)) static_cast<void>(post(routes_.at(to).relay, to, notification));
 }
 
-// --- what comes ---------------------------------------------------------------------------------
+// --- receiving -----------------------------------------------------------------------------------
 
 bool Routes::take(NodeNumber from, const Notification& notification) {
   if (notification.kind != Notification::Kind::report || !notification.text.starts_with(kMark))
@@ -147,7 +146,7 @@ bool Routes::take(NodeNumber from, const Notification& notification) {
   const auto address = decode_fields<Address>(notification.subject);
   if (!address || map_.find(address->from) == nullptr || address->from == self_.number) return true;
   if (address->to != self_.number) {
-    // Of who has sent it itself, to whom this node reaches itself.
+    // Relay only from the original sender and only over a direct link: one hop at most.
     const bool is_on_way = address->from == from && linked_.contains(address->to);
     if (is_on_way) static_cast<void>(send_(address->to, notification));
     return true;
@@ -178,7 +177,7 @@ void Routes::on_echo(NodeNumber from, const Echo& echo, NodeNumber by) {
   if (known == routes_.end()) return;
   Route& route = known->second;
   if (!route.is_up) {
-    // Whoever was the first to find a way.
+    // The first member that returns an echo becomes the relay.
     if (echo.generation != 0 || !linked_.contains(by)) return;
     route.relay = by;
     return begin_generation(from, route);
@@ -194,7 +193,7 @@ void Routes::on_echo(NodeNumber from, const Echo& echo, NodeNumber by) {
   route.probed_bytes = std::min(route.probed_bytes, route.on_way);
 }
 
-// Of an earlier passage nothing counts, and nothing behind what was lost.
+// Ignores frames of an earlier generation, and all frames after a lost one.
 void Routes::on_relayed_frame(NodeNumber from, RelayedFrame relayed) {
   Incoming& known = incoming_[from];
   if (relayed.generation > known.generation) known = {.generation = relayed.generation};

@@ -1,17 +1,17 @@
-// Routes: ways to members that this node has no link with, by way of a third one that reaches both.
+// Routes: reaches members without a direct link through a third node, the *relay*.
 //
-// Else one broken link between two nodes would make each key unreachable whose primary is the other
-// one. While it is away, frames of the data path go to a *relay*, which hands them on over its own
-// link: one node more, and never two. Not the requests travel on their own, but the frames of the
-// pipe between the two processes (data/pipe.h). So each request runs once and in order, whichever
-// way it came, and one whose time is over doesn't leave.
+// Without routes, one broken link would make all keys whose primary is at its other end
+// unreachable. While a link is down, data frames go to a relay, which forwards them over its own
+// link. There is never a second relay. The relay carries the frames of the pipe between the two
+// processes (data/pipe.h), not single requests. So each request runs once and in order on any path,
+// and a request that has timed out is not sent.
 //
-// A route counts as a link while probes over it are answered. Frames on it are numbered; a probe
-// says how many were sent, and its answer how many came. Where one was lost a new *passage* begins,
-// and the pipe sends again what was not acknowledged, as behind a link that broke.
+// A route counts as a link while its probes are answered. Frames are numbered: a probe says how
+// many were sent, and its echo how many arrived. If one was lost, a new *generation* begins, and
+// the pipe resends all unacknowledged frames, as after a reconnect.
 //
-// Limits: kWindowBytes are on their way to a member. A relay keeps nothing: it drops what its link
-// has no room for. Bytes from peers are checked, never asserted.
+// Limits: about kWindowBytes are in flight per member. A relay buffers nothing: it drops what its
+// link has no room for. Input from peers is validated, never asserted.
 #pragma once
 
 #include <cstdint>
@@ -33,13 +33,13 @@ namespace quoris::member {
 
 class Routes {
  public:
-  // Between a probe and the next one. Shorter: a broken link costs clients less, and a dead member
-  // a few more words.
+  // The probe interval. Shorter: a broken link delays clients less, but a dead member causes more
+  // probes.
   static constexpr uint64_t kProbeUs = 100'000;
-  // Without an answer for so long there is no route any more. Shorter: requests wait sooner for
-  // another one. Longer: a member may be busy.
+  // A route is closed after this time without an echo. Shorter: the search for another one starts
+  // sooner. Longer: a busy member keeps its route.
   static constexpr uint64_t kSilentUs = 1'000'000;
-  // Smaller: large values take longer. Larger: the relay's link is taken up for longer at a time.
+  // Smaller: large values take longer. Larger: they occupy the relay's link for longer at a time.
   static constexpr size_t kWindowBytes = size_t{1} << 20;
 
   struct Self {
@@ -47,30 +47,30 @@ class Routes {
     BootNumber boot{0};
   };
 
-  // Over this node's own link. False: it is not taken.
+  // Sends over a direct link. Returns false if the link does not accept the message.
   using Send = std::function<bool(NodeNumber to, const Notification& notification)>;
 
   // `map` outlives this.
   Routes(const Self& self, const topology::ClusterMap& map, Send send)
       : self_(self), map_(map), send_(std::move(send)) {}
 
-  // This node's own link to a member, over which it sends.
+  // Called when this node's direct link to a member goes up or down.
   void on_link(NodeNumber member, bool is_up);
   void tick(uint64_t now_us);
 
-  // A word that has come over a link. False: it is none of these.
+  // Handles a received notification. Returns false if it is not a routing message.
   [[nodiscard]] bool take(NodeNumber from, const Notification& notification);
 
-  // The member is reached by way of another one.
+  // Returns true if the member is reached through a relay.
   [[nodiscard]] bool has(NodeNumber to) const;
-  // All members that are reached so, each with the one by way of which.
+  // Returns each member that is reached through a relay, paired with that relay.
   [[nodiscard]] std::vector<std::pair<NodeNumber, NodeNumber>> all() const;
-  // REQUIRES: has(to). False: it surely does not arrive.
+  // Returns false if the frame was not sent. REQUIRES: has(to).
   [[nodiscard]] bool send(NodeNumber to, const data::Frame& frame);
   void notify(NodeNumber to, const Notification& notification);
 
-  // --- what has come of it since the last call --------------------------------------------------
-  // A route is there, or begins anew: `second` is true; or it is gone.
+  // --- events since the last call ----------------------------------------------------------------
+  // Returns (member, true) for a new route or generation, and (member, false) for a lost route.
   [[nodiscard]] std::vector<std::pair<NodeNumber, bool>> take_route_changes() {
     return std::exchange(route_changes_, {});
   }
@@ -87,11 +87,11 @@ class Routes {
     return std::exchange(notifications_, {});
   }
 
-  // The last turn of that member made no sense: it is to send again.
+  // Rejects a malformed frame, which makes its sender resend.
   void reject(NodeNumber from) { incoming_[from].received = 0; }
 
  private:
-  // Sender and receiver of what others pass on.
+  // The original sender and the final receiver of a relayed message.
   struct Address {
     NodeNumber from{0};
     NodeNumber to{0};
@@ -99,7 +99,7 @@ class Routes {
     static constexpr FieldList<&Address::from, &Address::to> kFields{};
   };
 
-  // Does this way lead there? So many frames were sent on it before.
+  // Tests a route. `sent` is the number of frames sent on it so far.
   struct Probe {
     uint64_t generation = 0;
     uint64_t sent = 0;
@@ -109,7 +109,7 @@ class Routes {
 
   struct Echo {
     uint64_t generation = 0;
-    uint64_t sent = 0;  // as the probe said
+    uint64_t sent = 0;  // copied from the probe
     uint64_t received = 0;
 
     static constexpr FieldList<&Echo::generation, &Echo::sent, &Echo::received> kFields{};
@@ -117,7 +117,7 @@ class Routes {
 
   struct RelayedFrame {
     uint64_t generation = 0;
-    uint64_t number = 0;  // from 1 on
+    uint64_t number = 0;  // starts at 1
     uint16_t speaks = 0;
     data::Frame frame;
 
@@ -132,13 +132,13 @@ class Routes {
   struct Route {
     bool is_up = false;
     NodeNumber relay{0};
-    NodeNumber asked{0};  // the last one, while a relay is looked for
+    NodeNumber asked{0};  // the last candidate probed in the search for a relay
     uint64_t generation = 0;
     uint64_t sent = 0;
-    uint64_t arrived = 0;             // of these, as far as is known
-    std::deque<size_t> bytes_on_way;  // of each frame behind them
-    size_t on_way = 0;                // all together
-    size_t probed_bytes = 0;          // of them, at the last probe
+    uint64_t arrived = 0;             // frames known to have arrived
+    std::deque<size_t> bytes_on_way;  // size of each frame in flight
+    size_t on_way = 0;                // total bytes in flight
+    size_t probed_bytes = 0;          // bytes in flight that the last probe covers
     uint64_t probed_us = 0;
     uint64_t heard_us = 0;
   };

@@ -12,10 +12,10 @@ namespace quoris::member {
 
 namespace {
 
-// Of all shares of a slice. More: fewer rounds, each of which waits for an fsync. Less: the node's
-// loop is held up for less, and requests stay small.
+// The total size of one slice. Larger: fewer rounds, each of which waits for an fsync. Smaller: the
+// node's loop is blocked for less time, and requests stay small.
 constexpr size_t kSliceBytes = size_t{2} << 20;
-// Entries between two looks at the size: more of large values would hold up the node.
+// Entries scanned between size checks. A larger step over large values would stall the node.
 constexpr size_t kScanStep = 16;
 
 }  // namespace
@@ -36,7 +36,7 @@ DbIndex StandaloneKeys::standalone_db() const { return data::standalone_db_of(pa
 uint64_t StandaloneKeys::size() const { return store_.db(standalone_db()).size(); }
 
 void StandaloneKeys::move_to_standalone_db(int64_t now_ms) {
-  // A crash may have come right behind the swap.
+  // The swap may already be done, if the node crashed right after it.
   if (store_.db(DbIndex{0}).size() == 0 || size() > 0) return;
   const auto change = [&](store::MutationKind kind, DbIndex db) {
     const store::Mutation mutation{
@@ -51,7 +51,7 @@ void StandaloneKeys::move_to_standalone_db(int64_t now_ms) {
     if (outbox_.sink() != nullptr) outbox_.emit(mutation);
   };
   outbox_.begin();
-  // A node that ran alone had several databases. What is left there has expired.
+  // A standalone node had several databases. Any keys left in the others have expired.
   const auto databases = static_cast<uint16_t>(store_.databases());
   for (uint16_t i = 1; i < databases; ++i) {
     if (store_.db(DbIndex{i}).size() > 0) change(store::MutationKind::flush, DbIndex{i});

@@ -1,8 +1,8 @@
-// StandaloneKeys: the keys that this node had of its own before the cluster kept its data together.
+// StandaloneKeys: the keys that this node held before the cluster began to share data.
 //
-// They lie aside in a database that no command sees. Slice by slice the server gives them to the
-// primaries of the cluster as whole writes (cluster/data/whole_writes.h) under their own versions,
-// and removes here what was taken (server/routing/key_merge.h). What is given twice is taken once.
+// They are kept in a database that no command sees. The server sends them to their primaries in
+// slices, as whole-value writes (cluster/data/whole_writes.h) with their original versions, and
+// deletes them here once accepted (server/routing/key_merge.h). Sending a key twice is harmless.
 #pragma once
 
 #include <cstddef>
@@ -20,19 +20,18 @@ namespace quoris::member {
 
 class Member;
 
-// A node that runs alone, and members of older builds, stamp writes without a number, so two of
-// them may have one version for two writes. Of these the lower node number's is to win, and each
-// needs a version of its own.
+// Returns a version that is unique in the cluster. Standalone nodes and older builds put no node
+// number in versions, so writes on two nodes may have the same one. The lower node number wins.
 [[nodiscard]] store::Version version_in_cluster(store::Version version, NodeNumber owner);
 
 class StandaloneKeys {
  public:
-  // All outlive this.
+  // All arguments outlive this.
   StandaloneKeys(const Member& member, store::Store& store, store::Outbox& outbox)
       : member_(member), store_(store), outbox_(outbox) {}
 
-  // Puts aside what stands in database 0: from now on that is a partition. `now_ms`: see
-  // data_time.h. REQUIRES: the map shares data, and the node has no copies yet.
+  // Moves the keys out of database 0, which becomes a partition. `now_ms`: see data_time.h.
+  // REQUIRES: the map shares data, and the node has no replicas yet.
   void move_to_standalone_db(int64_t now_ms);
 
   [[nodiscard]] uint64_t size() const;
@@ -40,16 +39,16 @@ class StandaloneKeys {
   // Keys of one partition.
   struct Share {
     PartitionIndex partition{0};
-    std::string writes;  // take() takes them there
+    std::string writes;  // encoded for take() at the primary
     std::vector<std::string> keys;
   };
 
-  // Returns the keys behind those of the last call; behind the last key it begins again.
+  // Returns the next slice of keys. After the last key it starts over.
   [[nodiscard]] std::vector<Share> next_slice();
-  // Removes keys here that their primary has taken.
+  // Deletes keys that their primary has accepted.
   void remove(const std::vector<std::string>& keys, int64_t now_ms);
 
-  // Takes what another member had of its own. False: it makes no sense.
+  // Applies another member's standalone keys. Returns false if `writes` is malformed.
   [[nodiscard]] bool take(PartitionIndex partition, std::string_view writes);
 
  private:
@@ -59,7 +58,7 @@ class StandaloneKeys {
   const Member& member_;
   store::Store& store_;
   store::Outbox& outbox_;
-  uint64_t cursor_ = 0;  // of the walk through them
+  uint64_t cursor_ = 0;  // the scan cursor of next_slice()
 };
 
 }  // namespace quoris::member

@@ -1,4 +1,4 @@
-// What Member shows of bus, Raft, gossip and leases.
+// The part of Member that reports the status of the bus, Raft, gossip and leases.
 #include "cluster/member/status.h"
 
 #include "base/units.h"

@@ -1,7 +1,7 @@
-// What commands and INFO show of the cluster: plain data that Member fills for one command.
+// Cluster status for commands and INFO: plain data that Member fills in for one command.
 //
-// Of the map they show topology's own structs; here stands what the map can't know. Nothing of it
-// is kept: while a long command breathes, the map may change under it.
+// Commands show the map through topology's own structs; these structs add what the map doesn't
+// hold. Do not keep them: the map may change during the breaths of a long command.
 #pragma once
 
 #include <cstddef>
@@ -18,29 +18,29 @@
 
 namespace quoris::member {
 
-// The map's state of a member, but for a suspicion of gossip.
+// A member's state in the map, or `suspect` if gossip suspects the member.
 enum class DisplayState : uint8_t { joining, alive, suspect, down, stale, leaving };
 
-// As NODES writes it: JOINING, ALIVE, SUSPECT, DOWN, STALE, LEAVING.
+// Returns the name that NODES prints: JOINING, ALIVE, SUSPECT, DOWN, STALE or LEAVING.
 [[nodiscard]] std::string_view name_of(DisplayState state);
 [[nodiscard]] DisplayState display_state(topology::MemberState state);
 
 struct MemberStatus {
   DisplayState state = DisplayState::alive;
-  bool is_linked = true;  // messages can be sent there; this node: always
+  bool is_linked = true;  // the member has a link; always true for this node
 
   bool operator==(const MemberStatus&) const = default;
 };
 
-// The cluster as one node sees it now. A node that nobody has let in yet sees itself alone, without
-// slots, and so does one that runs alone.
+// The cluster as one node currently sees it. A standalone node, or one that has not joined yet,
+// sees only itself, without slots.
 struct ClusterView {
-  const topology::ClusterMap* shared = nullptr;  // null: `lone` it is
-  topology::ClusterMap lone;                     // of a node that is no member: it alone
+  const topology::ClusterMap* shared = nullptr;  // null: use `lone`
+  topology::ClusterMap lone;                     // a non-member's map, with only itself
   NodeNumber self = topology::kNoNode;
-  NodeNumber leader = topology::kNoNode;  // none is known
-  std::vector<MemberStatus> statuses;     // of map().members, in their order
-  bool is_for_tls = false;  // the client that is to see it speaks TLS, and is told ports for that
+  NodeNumber leader = topology::kNoNode;  // kNoNode if none is known
+  std::vector<MemberStatus> statuses;     // one per entry of map().members, in order
+  bool is_for_tls = false;                // the client uses TLS, so it is shown the TLS ports
   // If set, the client sees one shard with this master, and all other members as its replicas.
   NodeNumber master = topology::kNoNode;
 
@@ -49,24 +49,24 @@ struct ClusterView {
   }
 };
 
-// How much a node has to do. Others hear it with each probe, so it is some seconds old.
+// A node's load. It spreads with gossip probes, so other nodes see values a few seconds old.
 struct NodeLoad {
   uint64_t memory = 0;     // bytes that count against `maxmemory`
   uint64_t maxmemory = 0;  // 0: no limit
-  uint64_t ops_per_s = 0;  // commands
+  uint64_t ops_per_s = 0;  // commands per second
 };
 
-// What NODES FULL shows of a member beside that. Nothing: not known here.
+// The extra fields that NODES FULL shows for a member. An empty value is unknown on this node.
 struct MemberDetails {
   std::optional<uint64_t> incarnation{};
-  std::optional<uint64_t> lease_left_ms{};   // its own; of others the leader knows it
-  std::optional<int64_t> clock_offset_us{};  // its wall clock less this node's
+  std::optional<uint64_t> lease_left_ms{};   // only the leader knows it for other members
+  std::optional<int64_t> clock_offset_us{};  // its wall clock minus this node's
   std::optional<uint64_t> round_trip_us{};
-  std::optional<uint64_t> map_version{};  // that it has applied
-  std::optional<uint64_t> keys{};         // that it holds
-  std::optional<uint32_t> behind{};       // partitions that it leads, with copies not in line
+  std::optional<uint64_t> map_version{};  // the version that the member has applied
+  std::optional<uint64_t> keys{};         // the member's key count
+  std::optional<uint32_t> behind{};       // partitions it leads with a replica out of sync
   std::optional<NodeLoad> load{};
-  std::string_view raft = "none";  // voter, learner
+  std::string_view raft = "none";  // "voter", "learner" or "none"
   // In-sync replicas beyond a majority, in the weakest partition that the member leads.
   std::optional<uint32_t> spare_replicas{};
   // A takeover there waits because replicas may have lost acknowledged writes (a power cut).
@@ -75,11 +75,11 @@ struct MemberDetails {
 
 // --- links --------------------------------------------------------------------------------------
 
-// All links together.
+// Totals over all links.
 struct BusStats {
   uint64_t sent = 0;
   uint64_t received = 0;
-  uint64_t queue_full = 0;  // messages that were not taken
+  uint64_t queue_full = 0;  // messages refused because a queue was full
   size_t connections = 0;
   size_t queued_bytes = 0;
   bus::LinkTroubles troubles;
@@ -87,18 +87,18 @@ struct BusStats {
 
 // One direction of an open link.
 struct OpenLinkStatus {
-  std::string identity;  // of the peer
+  std::string identity;  // the peer's identity
   bool began_here = false;
   uint64_t open_for_us = 0;
   size_t queued_bytes = 0;
 };
 
-// What became of messages with one peer over one kind of link, and what waits there now.
+// Message counters and current queue sizes for one peer and one kind of link.
 struct TrafficStats {
-  std::string node;  // by name if it has said one
+  std::string node;  // the peer's name, or else its number or identity
   NodeNumber number{0};
   std::string_view link;  // control, data, bulk
-  size_t open = 0;        // connections
+  size_t open = 0;        // open connections
   size_t queued_messages = 0;
   size_t queued_bytes = 0;
   bus::LinkCounters counters{};
@@ -107,17 +107,17 @@ struct TrafficStats {
 struct FaultStatus {
   bool is_enabled = false;
   bool is_failed = false;
-  std::vector<std::string> rules{};  // as FAULT takes them
+  std::vector<std::string> rules{};  // in FAULT syntax
   std::vector<TrafficStats> links{};
 };
 
-// --- copies -------------------------------------------------------------------------------------
+// --- replicas ------------------------------------------------------------------------------------
 
-// This node's part in a partition, until the next turn.
+// This node's replica of a partition. Valid until the next turn.
 struct LocalReplica {
-  const topology::Partition& entry;  // of the map, as far as the data path has followed it
-  bool is_led = false;               // commands run here
-  bool is_complete = false;          // it may lack the latest changes, and no others
+  const topology::Partition& entry;  // the map entry that the data path currently uses
+  bool is_led = false;               // this node is the primary
+  bool is_complete = false;          // the replica lacks at most the latest changes
   bool is_in_sync = false;
   Position position;
 };
@@ -125,13 +125,13 @@ struct LocalReplica {
 struct ReplicationStatus {
   ReplicationStats total;
   ResyncCounts resyncs;
-  uint64_t reads_agreed = 0;     // that copies have answered while the primary was silent
+  uint64_t reads_agreed = 0;     // reads that replicas answered while the primary was silent
   size_t memory = 0;             // Replication::memory()
   size_t backlog_bytes = 0;      // the part of it that is the replication backlog
-  bool may_store_hints = false;  // this node may take writes in the place of primaries
+  bool may_store_hints = false;  // this node may accept writes as hints
   size_t pending_hints = 0;
-  uint64_t lost_writes = 0;  // conflicts
-  size_t tombstones = 0;     // that are remembered
+  uint64_t lost_writes = 0;  // writes that lost a conflict
+  size_t tombstones = 0;
   bool is_anti_entropy_paused = false;
 };
 
@@ -167,7 +167,7 @@ struct GossipStats {
   uint64_t accusations = 0;
   uint64_t declared_down = 0;
   uint64_t refutations = 0;
-  uint32_t local_health = 0;  // 0: well
+  uint32_t local_health = 0;  // 0 means healthy
   size_t news = 0;
   uint64_t late = 0;
   uint64_t late_us_max = 0;

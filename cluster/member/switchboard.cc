@@ -35,7 +35,7 @@ void Switchboard::end_breath() {
   control_->end_breath();
 }
 
-// --- what the bus asks and tells ----------------------------------------------------------------
+// --- bus callbacks -------------------------------------------------------------------------------
 
 std::optional<bus::Notice> Switchboard::admit(const bus::PeerFacts& peer) {
   return control_->admit(peer);
@@ -80,7 +80,7 @@ Status Switchboard::on_message(const bus::Sender& from, bus::Words words) {
   return data_->on_message(from, words);
 }
 
-// --- what the data path has to hear -------------------------------------------------------------
+// --- events for the data path --------------------------------------------------------------------
 
 bool Switchboard::may_tell_lease() const {
   const std::optional<LogIndex> named = control_->first_lease_map();

@@ -1,9 +1,8 @@
-// Switchboard: owns the bus, and hands each frame and all news of links to the room that they
-// concern: control, or the data path.
+// Switchboard: owns the bus, and dispatches each frame and link event to control or the data path.
 //
-// A frame goes by the row of its name: the data path's own are checked for their link and handed
-// over, BusyNodes gets its own, all others are control's. The data path learns of links, of room on
-// them, of the map and of the lease within a turn only, never in a breath, however they came about.
+// Frames are dispatched by message name. The data path's frames are checked for the right link,
+// BusyNodes gets its own, and control gets the rest. The data path receives link, queue, map and
+// lease events only during a turn, never during a breath, regardless of when they occurred.
 #pragma once
 
 #include <map>
@@ -23,8 +22,8 @@ class Switchboard final : private bus::BusOwner {
   Switchboard(const bus::Bus::Environment& env, const bus::BusOptions& options)
       : bus_(env, options, bus::LocalNode{}, *this) {}
 
-  // REQUIRES: the bus was not started. `control` is there before it is, and as long as it runs;
-  // without a data path its messages are unknown.
+  // REQUIRES: the bus has not been started. `control` must be connected first and live as long as
+  // the bus runs. Without a data path, data messages are treated as unknown.
   void connect(control::Control& control) { control_ = &control; }
 
   void connect(DataPath& data) { data_ = &data; }
@@ -44,7 +43,7 @@ class Switchboard final : private bus::BusOwner {
   [[nodiscard]] bool is_breathing() const { return is_breathing_; }
 
  private:
-  // What the data path has to hear of a link.
+  // A link event that is queued for the data path.
   struct LinkEvent {
     enum class Kind : uint8_t { up, down, room };
 
@@ -71,8 +70,8 @@ class Switchboard final : private bus::BusOwner {
   BusyNodes* busy_ = nullptr;
   bool is_breathing_ = false;
 
-  // Links that the data path can send on, by the peer's id: when one goes down its number may be
-  // gone already.
+  // The links that the data path can send on. They are keyed by peer id, because the bus may have
+  // forgotten the node number by the time a link goes down.
   std::map<std::pair<bus::PeerId, bus::LinkKind>, NodeNumber> up_;
   std::vector<LinkEvent> link_events_;
   LogIndex told_map_{0};

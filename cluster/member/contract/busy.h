@@ -11,8 +11,8 @@ namespace quoris::member {
 
 enum class Activity : uint8_t {
   normal,   // or unknown
-  busy,     // the node is alive and working, but handles no data meanwhile
-  blocked,  // the same, by a script that has run past busy-reply-threshold
+  busy,     // the node is alive and working, but serves no data for now
+  blocked,  // busy with a script that has run past busy-reply-threshold
 };
 
 // A script that holds its node's loop.
@@ -41,14 +41,14 @@ struct Withdrawal {
       kFields{};
 };
 
-// The view of the data path.
+// The data path's view of busy nodes.
 class BusyPeers {
  public:
   virtual ~BusyPeers() = default;
 
   // A monotonic clock that stands still while this node is busy. Request timeouts use it.
   [[nodiscard]] virtual uint64_t working_us() const = 0;
-  // False: all other nodes are normal.
+  // Returns false if all other nodes are Activity::normal.
   [[nodiscard]] virtual bool is_any_busy() const = 0;
   [[nodiscard]] virtual Activity activity_of(NodeNumber node) const = 0;
   // Sends the request once. It may be lost.

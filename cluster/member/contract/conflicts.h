@@ -1,10 +1,10 @@
-// Conflicts: writes that were answered and lost against others, so that nothing goes in silence.
+// Conflicts: a log of acknowledged writes that lost to other writes, so that no loss is silent.
 //
-// Those that came late stand in the memory of the node that decided, the key's primary. After a
-// change of primaries a write may stand here that was there for a while and was overwritten in
-// order. What only a copy had that ran on alone, until a walk took it out, stands at that copy's
-// node: a former primary had answered it at ONE.
-// Limit: the last kMax of them; of a value the first kPreviewBytes.
+// A write that arrives too late is recorded in the memory of the key's primary. After a change of
+// primaries, the log may also list a write that was applied and then overwritten in normal order. A
+// write that a former primary acknowledged at ONE, and that a resync later discards from its
+// replica, is recorded on that replica's node.
+// Limits: the last kMax conflicts, and the first kPreviewBytes of each value.
 #pragma once
 
 #include <cstdint>
@@ -16,23 +16,23 @@
 
 namespace quoris::member {
 
-// One side of it: a value, or the removal of one.
+// One side of a conflict: a value or a deletion.
 struct ConflictSide {
   bool is_removal = false;
   store::Type type = store::Type::string;
   store::Version version = store::kNoVersion;
-  std::string begin;  // of a string
+  std::string begin;  // the first bytes of a string value
 };
 
 struct Conflict {
   uint64_t id = 0;
-  int64_t at_ms = 0;  // when it was decided
+  int64_t at_ms = 0;  // when the conflict was resolved
   std::string key;
   ConflictSide kept;
   ConflictSide lost;
 };
 
-// The node that stamped a write.
+// Returns the node that assigned a version.
 [[nodiscard]] constexpr NodeNumber node_of(store::Version version) {
   constexpr uint64_t kNodes = uint64_t{1} << kNodeNumberBits;
   return NodeNumber{static_cast<uint16_t>((raw(version) >> store::kVersionExpiredBits) % kNodes)};
@@ -45,10 +45,10 @@ class Conflicts {
 
   void add(Conflict conflict);
 
-  // Newest first.
+  // Returns the recorded conflicts, newest first.
   [[nodiscard]] const std::deque<Conflict>& last() const { return last_; }
 
-  // Since the start.
+  // Returns the number of conflicts since startup.
   [[nodiscard]] uint64_t total() const { return total_; }
 
   void reset() { last_.clear(); }
@@ -58,9 +58,9 @@ class Conflicts {
   uint64_t total_ = 0;
 };
 
-// `entry`: null if the key is not there, since `removed`.
+// Describes a key's current state. `entry` is null if the key is absent, as of version `removed`.
 [[nodiscard]] ConflictSide side_of(const store::Entry* entry, store::Version removed);
-// What a write puts in the place of all that was at a key.
+// Describes a write that replaces or deletes a key's whole value.
 [[nodiscard]] ConflictSide side_of(const store::Mutation& write);
 
 }  // namespace quoris::member

@@ -1,4 +1,4 @@
-// Executor: runs clients' requests on the data, at the primary of their keys. The server is one.
+// Executor: runs client requests at the primary of their keys. The server implements it.
 #pragma once
 
 #include <cstdint>
@@ -12,12 +12,12 @@
 
 namespace quoris::member {
 
-// --- values that clients keep (CLIENT TRACKING). All of these are sent between nodes. ------------
+// --- client-side caching (CLIENT TRACKING). These types are sent between nodes. ------------------
 
-// A client that wants to hear nothing of its own changes. Node 0: nobody.
+// A client that wants no invalidations for its own writes (NOLOOP). Node 0 means no such client.
 struct Requester {
   NodeNumber node{0};
-  uint64_t client = 0;  // the node's number for it
+  uint64_t client = 0;  // the client's id on that node
 
   bool operator==(const Requester&) const = default;
   static constexpr FieldList<&Requester::node, &Requester::client> kFields{};
@@ -30,8 +30,8 @@ struct ChangedKey {
   static constexpr FieldList<&ChangedKey::key, &ChangedKey::by> kFields{};
 };
 
-// Keys that a node has changed as their primary since it last said so. `is_all`: any may have
-// changed.
+// The keys that a primary has changed since its last invalidation message. `is_all` means that any
+// key may have changed.
 struct ChangedKeys {
   bool is_all = false;
   std::vector<ChangedKey> keys;
@@ -39,15 +39,15 @@ struct ChangedKeys {
   static constexpr FieldList<&ChangedKeys::is_all, &ChangedKeys::keys> kFields{};
 };
 
-// What commands change goes through the outbox.
+// Changes made by commands go through the outbox.
 class Executor {
  public:
   virtual ~Executor() = default;
-  // REQUIRES: this node leads the partition and all changes of it are told.
+  // REQUIRES: this node is the partition's primary, and all earlier changes to it are emitted.
   virtual void execute(PartitionIndex partition, std::string_view content, std::string& reply) = 0;
 
-  // Answers a command that can't change anything from this node's copy, and leaves that as it is.
-  // Returns false if only the primary can answer, because the reply depends on what has expired.
+  // Answers a read-only command from this node's replica, without modifying the replica. Returns
+  // false if only the primary can answer, because the reply depends on what has expired.
   [[nodiscard]] virtual bool read(PartitionIndex partition, std::string_view content,
                                   std::string& reply) = 0;
 
@@ -61,21 +61,21 @@ class Executor {
     return {};
   }
 
-  // --- values that clients keep
-  // Names the node whose client the next request to be executed comes from.
+  // --- client-side caching
+  // Records which node the next request comes from.
   virtual void note_origin(NodeNumber /*node*/) {}
 
-  // Returns the client whose command runs, if it wants to hear nothing of its own changes.
+  // Returns the client of the running command, if it wants no invalidations for its own writes.
   [[nodiscard]] virtual Requester requester() const { return {}; }
 
-  // Called when keys have changed elsewhere.
+  // Called when keys have changed on another node.
   virtual void on_changed(const ChangedKeys& /*changed*/) {}
 
-  // --- requests that are traced
-  // Returns the executor's number for the request that execute() has just run. 0: nobody traces it.
+  // --- tracing
+  // Returns the run number of the request that execute() has just run, or 0 if it is not traced.
   [[nodiscard]] virtual uint64_t take_traced() { return 0; }
 
-  // Called when the answer to the request of that number leaves.
+  // Called when the reply to that traced run is sent.
   virtual void on_answered(uint64_t /*run*/) {}
 };
 

@@ -1,5 +1,5 @@
-// Journal: the node's log, as far as replies and copies depend on it. The server is one: its
-// settings say how safe a change has to be.
+// Journal: the view of the node's log that replies and replicas depend on. The server implements
+// it, because its settings define how durable a change has to be.
 #pragma once
 
 #include <cstdint>
@@ -10,15 +10,15 @@ namespace quoris::member {
 class Journal {
  public:
   virtual ~Journal() = default;
-  // Positions in the log. Up to this one it has all changes of turns that are over.
+  // Returns the log position that covers all changes of completed turns.
   [[nodiscard]] virtual uint64_t appended() const = 0;
-  // Up to this one changes are as safe as `appendfsync` wants them.
+  // Returns the position up to which changes are as durable as `appendfsync` requires.
   [[nodiscard]] virtual uint64_t acknowledged() const = 0;
-  // Up to this one they are on the disk, whatever `appendfsync` says.
+  // Returns the position up to which changes are fsynced, regardless of `appendfsync`.
   [[nodiscard]] virtual uint64_t synced() const = 0;
   virtual void request_sync() = 0;
 
-  // Bytes that may still wait for the disk. At 0 copies take no more changes of other nodes.
+  // Returns how many more bytes may queue for the disk. At 0, replicas accept no more changes.
   [[nodiscard]] virtual uint64_t room() const { return std::numeric_limits<uint64_t>::max(); }
 };
 

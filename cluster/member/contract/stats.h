@@ -1,4 +1,4 @@
-// Where a copy of a partition stands, and what a node counts of its copies.
+// The position of a replica, and a node's replication statistics.
 // Pure.
 #pragma once
 
@@ -11,8 +11,8 @@
 
 namespace quoris::member {
 
-// What a copy has, in two numbers. Changes of a partition are numbered through all epochs: `count`
-// says how many a copy has seen. `synced` is the epoch in whose stream it last stood.
+// A replica's position. A partition's changes are numbered across all epochs: `count` is how many
+// the replica has applied, and `synced` is the last epoch whose change stream it followed.
 struct Position {
   Epoch synced{0};
   uint64_t count = 0;
@@ -21,34 +21,34 @@ struct Position {
   static constexpr FieldList<&Position::synced, &Position::count> kFields{};
 };
 
-// Since the start.
+// Counters since startup.
 struct ReplicationStats {
-  uint64_t losses = 0;            // takeovers that may have lost what was answered
-  uint64_t tail_changes = 0;      // that were sent again to copies that came back
-  uint64_t resync_keys_sent = 0;  // that walks have sent
+  uint64_t losses = 0;        // takeovers that may have lost acknowledged writes
+  uint64_t tail_changes = 0;  // changes resent from the backlog to returning replicas
+  uint64_t resync_keys_sent = 0;
   uint64_t resync_keys_received = 0;
-  uint64_t replicas_compared = 0;  // copies here, with their primaries'
-  uint64_t replicas_differed = 0;  // of these
-  uint64_t values_compared = 0;    // here, with their primaries'
-  uint64_t leaves_differed = 0;    // where one of these was another one
-  uint64_t repairs = 0;            // copies here that differed and are in line again
-  uint64_t read_repairs = 0;       // of these, by a value that was read again
-  uint64_t keys_repaired = 0;      // that they got and lost for it
+  uint64_t replicas_compared = 0;  // anti-entropy checks of local replicas
+  uint64_t replicas_differed = 0;  // checks that found a difference
+  uint64_t values_compared = 0;    // values that the scrub compared with the primary's
+  uint64_t leaves_differed = 0;    // leaves in which the scrub found a mismatch
+  uint64_t repairs = 0;            // local replicas that diverged and are in sync again
+  uint64_t read_repairs = 0;       // repairs that the scrub triggered
+  uint64_t keys_repaired = 0;      // keys that repairs wrote or deleted
 };
 
-// Copies at another node of what this one leads.
+// The progress of another node's replicas, over the partitions whose primary is this node.
 struct PeerProgress {
   NodeNumber node{0};
-  bool is_linked = false;  // it can be reached
-  bool is_full = false;    // its memory is above its limit
+  bool is_linked = false;  // the node is reachable
+  bool is_full = false;    // the node is above its memory limit
   uint32_t replicas = 0;
   uint32_t in_sync = 0;
-  uint64_t lag = 0;      // changes that it lacks, by what was heard of it last
-  size_t lag_bytes = 0;  // of changes that it has not taken
-  uint64_t lag_us = 0;   // since the oldest of those was made
+  uint64_t lag = 0;      // changes that the node lacks, as of its last report
+  size_t lag_bytes = 0;  // size of the changes that it has not acknowledged
+  uint64_t lag_us = 0;   // age of the oldest of those changes
 };
 
-// Walks under way: to copies elsewhere, and to copies here.
+// Counts of current resyncs: outgoing to remote replicas, and incoming to local ones.
 struct ResyncCounts {
   size_t outgoing = 0;
   size_t waiting = 0;

@@ -21,17 +21,17 @@ class Runtime;
 class SharedData;
 class Storage;
 
-// How many copies have a client's writes, in the partition that has the fewest.
+// How many replicas have a client's writes, in the partition that has the fewest.
 struct AckCount {
   int64_t primaries = 0;  // 0 or 1; WAIT does not use it
   int64_t replicas = 0;
 };
 
-// Counts the reports of one WAITAOF, over several rounds of questions. Pure.
+// Counts the reports for one WAITAOF, over several rounds of queries. Pure.
 class FsyncTally {
  public:
-  // REQUIRES: a quorum of each partition has confirmed the client's writes, and `map` is of a later
-  // moment than that.
+  // REQUIRES: a quorum of each partition has confirmed the client's writes, and `map` was read
+  // after that.
   FsyncTally(const topology::ClusterMap& map, const std::vector<PartitionIndex>& partitions);
 
   // `answers`: the reports of one round, one per node.
@@ -47,7 +47,7 @@ class FsyncTally {
   std::map<PartitionIndex, Target> targets_;
 };
 
-// Answers Word::Kind::fsync.
+// Answers Notification::Kind::fsync.
 void answer_fsync(Runtime& runtime, Storage& storage, SharedData& shared,
                   const member::Notification& question);
 

@@ -27,7 +27,7 @@ class Session;
 
 class Isolation {
  public:
-  // All three outlive this.
+  // All arguments outlive this.
   Isolation(Runtime& runtime, Connections& connections, member::Replication& replication,
             Router& router)
       : runtime_(runtime), connections_(connections), replication_(replication), router_(router) {}
@@ -54,8 +54,8 @@ class Isolation {
   Router& router_;
   uint64_t checked_ns_ = 0;
   uint32_t checks_ = 0;
-  uint32_t checks_without_lease_ = 0;  // consecutive
-  std::map<SessionId, Fail> waits_;    // the latest of each session
+  uint32_t checks_without_lease_ = 0;  // counts consecutive checks only
+  std::map<SessionId, Fail> waits_;    // the latest wait of each session
 };
 
 }  // namespace quoris::server

@@ -19,18 +19,18 @@ namespace quoris::server {
 
 namespace {
 
-// For one offer. A single value may be gigabytes: were it given up before it is there, it would be
-// offered again for ever.
+// The timeout for sending one slice. A single value may be gigabytes, and if it timed out before
+// arriving, it would be resent forever.
 constexpr uint64_t kSliceTimeoutUs = 120 * kUsPerSecond;
 
 constexpr uint64_t kLogProgressNs = 5 * kNsPerSecond;
 
-// Before a snapshot that failed is tried again: at first, and twice as long each time. Shorter: a
-// full disk has more work, and the log more lines. Longer: the cluster waits on when there is room.
+// The first and the longest delay before a failed snapshot is retried; it doubles each time.
+// Shorter: more work for a full disk, and more log lines. Longer: the merge resumes later.
 constexpr uint64_t kSaveAgainNs = kNsPerSecond / 10;
 constexpr uint64_t kSaveAgainMaxNs = 5 * kNsPerSecond;
 
-// No client's.
+// A connection id that no client has.
 constexpr uint64_t kConnection = 0;
 
 }  // namespace
@@ -62,7 +62,7 @@ void KeyMerge::end_turn() {
   if (log != nullptr && log->synced() < log->appended()) log->request_sync();
 }
 
-// --- offers -------------------------------------------------------------------------------------
+// --- sending slices ------------------------------------------------------------------------------
 
 void KeyMerge::send_slice() {
   const ForwardedCaller nobody{std::string(), std::string()};
@@ -77,23 +77,24 @@ void KeyMerge::send_slice() {
          .timeout_us = kSliceTimeoutUs},
         [this, keys = std::move(share.keys)](member::Outcome outcome, const std::string& reply) {
           --open_;
-          // Else they are offered again.
+          // Keys that were not accepted are sent again with a later slice.
           const bool are_taken = outcome == member::Outcome::done && reply.empty();
           if (are_taken) taken_.push_back(keys);
         });
   }
 }
 
-// The log has it behind what this node has taken itself.
+// The log has these deletions after any writes that this node accepted as the keys' primary.
 void KeyMerge::remove_taken() {
   for (const std::vector<std::string>& keys : std::exchange(taken_, {})) {
     replication_.standalone_keys().remove(keys, runtime_.data_time_ms());
   }
 }
 
-// --- the end ------------------------------------------------------------------------------------
+// --- completion ----------------------------------------------------------------------------------
 
-// What others gave this node, too. Where no log is kept that takes a snapshot.
+// Returns true if all data, including keys from other nodes, is durable. Without a log, this
+// requires a snapshot, which is started here.
 bool KeyMerge::is_safe() {
   Durability& durability = storage_.durability();
   if (durability.directory() == nullptr) return true;
@@ -158,7 +159,7 @@ void KeyMerge::log_progress() {
 
 void KeyMerge::end() {
   has_ended_ = true;
-  // What came since this node has said that it is through is in no snapshot yet.
+  // Keys that arrived after this node declared itself done are in no snapshot yet.
   if (storage_.durability().directory() != nullptr && !runtime_.values().appendonly) save({});
   const uint64_t took_ns = runtime_.env().clock.monotonic_ns() - began_ns_;
   runtime_.log().write(

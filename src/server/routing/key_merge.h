@@ -1,10 +1,10 @@
-// KeyMerge: gives the keys that this node had of its own to the primaries of the cluster, while the
-// map says that members do so (topology/merge.h).
+// KeyMerge: sends this node's standalone keys to their primaries while the map says that a merge is
+// in progress (topology/merge.h).
 //
-// They lie aside (cluster/member/standalone_keys.h). Slice by slice they go to their primaries;
-// what has been taken, and is safe there, is removed here. So a crash at any moment loses nothing.
-// When nothing is left, and what others gave this node is on its disk, it says so in the map.
-// Clients' commands wait until all members have.
+// The keys are in a separate database (cluster/member/standalone_keys.h) and are sent in slices. A
+// key is deleted here only once it is durable at its destination, so a crash loses nothing. When no
+// key is left, and the keys received from other nodes are on disk, the node records that in the
+// map. Data commands are answered with -LOADING until all members have done so.
 #pragma once
 
 #include <cstdint>
@@ -31,16 +31,16 @@ class KeyMerge {
            member::Replication& replication)
       : runtime_(runtime), storage_(storage), cluster_(cluster), replication_(replication) {}
 
-  // In each turn of a merge, before requests are executed.
+  // Advances the merge. Called in each turn of a merge, before requests are executed.
   void go_on();
 
-  // Behind the end of a turn: what the turn has written is to be safe soon.
+  // Requests an fsync of what the turn has written. Called after the end of a turn.
   void end_turn();
 
-  // Answers have come, and the next slice can go.
+  // Returns true if all replies have arrived and the next slice can be sent.
   [[nodiscard]] bool has_events() const { return !has_ended_ && open_ == 0 && !taken_.empty(); }
 
-  // All have handed over.
+  // Called when all members have handed over their keys.
   void end();
 
  private:
@@ -59,12 +59,12 @@ class KeyMerge {
   bool has_begun_ = false;
   bool has_ended_ = false;
   uint64_t began_ns_ = 0;
-  uint64_t keys_ = 0;                            // at the beginning
-  size_t open_ = 0;                              // offers without an answer
-  std::vector<std::vector<std::string>> taken_;  // the keys of each offer that was taken
+  uint64_t keys_ = 0;                            // the key count when the merge began
+  size_t open_ = 0;                              // requests without a reply
+  std::vector<std::vector<std::string>> taken_;  // the keys of each accepted request
   bool is_saving_ = false;
   bool is_saved_ = false;
-  uint64_t save_at_ns_ = 0;  // not before, as the last one failed
+  uint64_t save_at_ns_ = 0;  // the earliest retry of a failed snapshot
   uint64_t save_pause_ns_ = 0;
   bool is_declaring_ = false;
   uint64_t logged_ns_ = 0;

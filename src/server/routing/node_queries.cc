@@ -13,9 +13,9 @@ namespace {
 
 using member::Notification;
 
-// The text of a word that asks.
+// The `text` of a query notification.
 struct Question {
-  uint64_t number = 0;  // of those that the node has asked
+  uint64_t number = 0;  // identifies the query on the requesting node
   NodeNumber from{0};
 
   static constexpr FieldList<&Question::number, &Question::from> kFields{};
@@ -62,7 +62,7 @@ void NodeQueries::on_answer(const Notification& notification) {
   const auto found = open_.find(number);
   if (found == open_.end()) return;
   Open& open = found->second;
-  // A word may come twice.
+  // A notification may arrive twice.
   if (std::ranges::find(open.heard, from) != open.heard.end()) return;
   open.heard.push_back(from);
   open.answers.push_back(notification.text.substr(encode_fields(number).size()));

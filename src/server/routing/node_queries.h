@@ -1,8 +1,8 @@
-// NodeQueries: what several nodes are asked at once, until all have answered or the time is up.
+// NodeQueries: queries several nodes at once, and collects answers until all arrive or time is up.
 //
-// Nodes ask and answer in passing (member::Notification): so one answers as well that leads
-// nothing, or hears no majority. What is said may get lost, and a node may be gone.
-// An answer begins with the number of the node that gives it (base/field_codec.h).
+// Queries and answers are notifications (member::Notification), so even a node that leads no
+// partition or hears no majority can answer. Messages may be lost, and a node may be down.
+// An answer begins with the number of the answering node (base/field_codec.h).
 #pragma once
 
 #include <cstdint>
@@ -19,24 +19,24 @@ class Runtime;
 
 class NodeQueries {
  public:
-  // Gets the answers that came, each node's once.
+  // Receives the answers that arrived, at most one per node.
   using Ended = std::function<void(const std::vector<std::string>& answers)>;
 
   NodeQueries(Runtime& runtime, member::Replication& replication)
       : runtime_(runtime), replication_(replication) {}
 
-  // Longer: a slow node is shown with what it has. Shorter: less waiting for one that is gone.
+  // The default timeout. Longer: slow nodes are included. Shorter: less waiting for a dead node.
   static constexpr uint64_t kAnswerTimeUs = 500'000;
 
-  // The members that can answer: those that are not down and know of inquiries.
+  // Returns the members that are not down.
   [[nodiscard]] std::vector<NodeNumber> answering_nodes() const;
 
-  // `subject`: the word's. `ended` is never called from within this.
+  // Sends a query with the given `subject`. `ended` is never called from inside this call.
   void ask(member::Notification::Kind kind, std::string_view subject,
            const std::vector<NodeNumber>& nodes, Ended ended,
            uint64_t answer_time_us = kAnswerTimeUs);
 
-  // --- from other nodes, and from this one
+  // --- incoming queries and answers, including this node's own
   void answer(const member::Notification& question, const std::string& answer);
   void on_answer(const member::Notification& notification);
 

@@ -1,8 +1,8 @@
-// Notifier: what the nodes of a cluster tell each other in passing: messages of channels, that a
-// key was filled for which somebody waits, and what they have of a key.
+// Notifier: handles notifications between nodes: Pub/Sub messages, wake-ups for blocked clients,
+// node queries and trace reports.
 //
-// Each is sent once, to whoever can be reached, and may be lost with a link: as Redis promises of
-// PUBLISH.
+// Each is sent once, to reachable nodes only, and may be lost if a link fails. This is the same
+// at-most-once guarantee that Redis gives for PUBLISH.
 #pragma once
 
 #include <string_view>
@@ -16,8 +16,7 @@ class Runtime;
 class SharedData;
 class Storage;
 
-// Answers the questions of other nodes that serve commands for operators. The admin module
-// implements it.
+// Answers the queries that other nodes send for admin commands. The admin module implements it.
 class ClusterObserver {
  public:
   virtual ~ClusterObserver() = default;
@@ -25,7 +24,7 @@ class ClusterObserver {
   virtual void on_explain(const member::Notification& question) = 0;
   virtual void on_hot_keys(const member::Notification& question) = 0;
 
-  // Called each turn, after what other nodes have sent was taken in.
+  // Called in each turn, after the messages from other nodes have been handled.
   virtual void look() = 0;
 };
 
@@ -39,10 +38,10 @@ class Notifier {
         shared_(shared),
         replication_(replication) {}
 
-  // The key was filled, says its primary. `node` may be this one.
+  // Called at a key's primary to wake the clients blocked on the key at `node`, which may be local.
   void notify_key_ready(NodeNumber node, std::string_view key);
 
-  // Takes what has come since the last turn. REQUIRES: no command runs.
+  // Handles the notifications received since the last turn. REQUIRES: no command runs.
   void receive(ClusterObserver& observer);
 
  private:

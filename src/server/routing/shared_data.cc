@@ -55,10 +55,10 @@ void SharedData::receive(ClusterObserver& observer) {
 
 // --- the log ------------------------------------------------------------------------------------
 
-// Without a log everything is as safe as it will ever be.
+// Without a log, every change counts as durable at once.
 uint64_t SharedData::appended() const { return raw(storage_.durability().end_of_turn()); }
 
-// What members hand over was safe where it comes from, and goes there once it is taken.
+// During a key merge, only fsynced changes count: the sender deletes its durable copy on the reply.
 uint64_t SharedData::acknowledged() const {
   return runtime_.is_merging() ? synced() : raw(storage_.durability().acknowledged());
 }

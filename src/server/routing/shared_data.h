@@ -1,9 +1,9 @@
-// SharedData: a node's part in a cluster that keeps its data together: what the data path needs of
-// the node, and the way of clients' commands to it.
+// SharedData: a node's part in a cluster that shares data. It provides what the data path needs
+// from the node, and routes client commands to the data path.
 //
-// There is one in each node that runs in a cluster. It takes commands from begin() on: once the
-// node is let in, the map says that data is shared, and what the disk holds is loaded. A partition
-// is a database of the store then, and clients see one database, 0.
+// Every cluster node has one. It accepts commands from begin() on, when the node has joined, the
+// map says that data is shared, and the data is loaded from disk. From then on each partition is a
+// database of the store, and clients see only database 0.
 #pragma once
 
 #include <cstdint>
@@ -34,13 +34,13 @@ class SharedData final : private member::Journal {
   SharedData(const SharedData&) = delete;
   SharedData& operator=(const SharedData&) = delete;
 
-  // The cluster keeps its data together, as far as this node knows.
+  // Returns true if the cluster shares data, as far as this node knows.
   [[nodiscard]] bool is_wanted() const;
 
-  // Recovery is to tell where the copies stand. REQUIRES: the node is a member.
+  // Makes recovery collect the replica states. REQUIRES: the node is a member.
   void watch(persistence::Recovery::Options& recovery) { replication_.watch(recovery); }
 
-  // Replication::has_recovered_replicas().
+  // See Replication::has_recovered_replicas().
   [[nodiscard]] bool has_recovered_replicas() const {
     return replication_.has_recovered_replicas();
   }
@@ -50,20 +50,20 @@ class SharedData final : private member::Journal {
 
   [[nodiscard]] bool has_begun() const { return replication_.has_begun(); }
 
-  // Keys of this database may expire and be evicted here.
+  // Returns true if this node is the primary, so it may expire and evict this database's keys.
   [[nodiscard]] bool is_led_here(DbIndex db) const {
     return replication_.is_led_here(PartitionIndex{raw(db)});
   }
 
-  // The partition of a key.
+  // Returns the database of the key's partition.
   [[nodiscard]] DbIndex database_of(std::string_view key) const {
     return runtime_.database_of(key);
   }
 
-  // Databases that hold keys of clients: one for each partition. The marks stand behind them.
+  // Returns the number of client databases, one per partition. Internal databases follow them.
   [[nodiscard]] uint16_t partitions() const { return runtime_.partitions(); }
 
-  // The node's next turn has something to do.
+  // Returns true if the node's next turn has something to do.
   [[nodiscard]] bool has_work() const {
     return replication_.has_work() || router_.transactions().has_waiting() ||
            key_merge_.has_events();
@@ -85,7 +85,7 @@ class SharedData final : private member::Journal {
 
   [[nodiscard]] Isolation& isolation() { return isolation_; }
 
-  // Takes what has come from other nodes since the last turn. REQUIRES: no command runs.
+  // Handles the messages received since the last turn. REQUIRES: no command runs.
   void receive(ClusterObserver& observer);
 
  private:

@@ -11,7 +11,7 @@ namespace quoris::server {
 
 namespace {
 
-// More parts than that would bury what is slow about them.
+// Only the slowest parts are shown, because more would hide what is slow.
 constexpr size_t kShownParts = 3;
 
 struct TraceLine {
@@ -59,7 +59,7 @@ std::vector<std::string> trace_table(std::vector<TraceLine> lines, bool shows_no
   return align_columns(rows, rows.front().size());
 }
 
-// When the request was at the other node, by this one's clock.
+// Estimates when the request arrived at the other node, by this node's clock.
 uint64_t arrival_of(const TracePart& part) {
   uint64_t answered_us = 0;
   for (const TraceStep& step : part.steps) {

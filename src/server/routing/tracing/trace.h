@@ -1,9 +1,8 @@
-// What TRACE shows: what became of a request, and when.
+// The output of TRACE: the steps of a request, with their times.
 //
-// A request goes to the primaries of its keys, each of which runs its part of it. Each node tells
-// what it has seen by its own clock, as microseconds since the request came there. The way between
-// two nodes is what is left of the time that the asking node has measured; half of it is taken for
-// each direction.
+// A request goes to the primaries of its keys, and each runs its part. Each node reports its steps
+// by its own clock, in microseconds since the request arrived there. Network time is the round trip
+// that the requesting node measured, minus the time spent at the primary, half for each direction.
 // Pure.
 #pragma once
 
@@ -18,16 +17,16 @@
 
 namespace quoris::server {
 
-// Ordinals are on the wire: append only. One that is not known is not shown.
+// Ordinals are on the wire: append only. Unknown events are not shown.
 enum class TraceEvent : uint8_t {
   arrived = 1,
   began = 2,
   ended = 3,
   written = 4,   // the change is in the log
-  synced = 5,    // a power cut doesn't take it from there
-  copied = 6,    // the copy of `node` has the change
-  answered = 7,  // the reply leaves
-  awaited = 8,   // the copy of `node` has not got it by then
+  synced = 5,    // the change is fsynced
+  copied = 6,    // the replica on `node` has the change
+  answered = 7,  // the reply is sent
+  awaited = 8,   // the replica on `node` still lacked the change when the trace ended
 };
 
 struct TraceStep {
@@ -38,9 +37,9 @@ struct TraceStep {
   static constexpr FieldList<&TraceStep::event, &TraceStep::node, &TraceStep::at_us> kFields{};
 };
 
-// What the node that ran a request has seen of it. Sent between nodes.
+// The steps recorded by the node that ran a request. Sent between nodes.
 struct TraceReport {
-  uint64_t trace = 0;  // the asking node's number
+  uint64_t trace = 0;  // the trace number on the requesting node
   PartitionIndex partition{0};
   std::vector<TraceStep> steps;
 
@@ -48,22 +47,22 @@ struct TraceReport {
       kFields{};
 };
 
-// A part of a request, as the asking node sees it.
+// A part of a request, as the requesting node sees it.
 struct TracePart {
   PartitionIndex partition{0};
   NodeNumber to{0};
   uint64_t sent_us = 0;
   uint64_t back_us = 0;
-  std::vector<TraceStep> steps;  // of its report; none: there was no report
+  std::vector<TraceStep> steps;  // from the primary's report; empty if none arrived
 };
 
 using NameOfNode = std::function<std::string(NodeNumber)>;
 
-// A request that this node ran by itself.
+// Formats the trace of a request that ran on a standalone node.
 [[nodiscard]] std::vector<std::string> lines_of(const std::vector<TraceStep>& steps);
 
-// Of many parts those that took longest are shown. `self`: the asking node. A request without parts
-// was answered there, at `ended_us`.
+// Formats the trace of a cluster request, showing only the slowest parts if there are many. `self`
+// is the requesting node. A request without parts was answered there, at `ended_us`.
 [[nodiscard]] std::vector<std::string> lines_of(std::vector<TracePart> parts, NodeNumber self,
                                                 const NameOfNode& name_of, uint64_t ended_us);
 

@@ -12,11 +12,11 @@ namespace quoris::server {
 
 namespace {
 
-// So long copies are waited for behind the reply, or twice that. Longer: a slow one is shown.
-// Shorter: TRACE answers sooner while one is away.
+// After the reply, a run waits for replicas for one to two times this long. Longer: slow replicas
+// are shown. Shorter: TRACE answers sooner while a replica is down.
 constexpr uint64_t kPatienceUs = 250'000;
 
-// A reply that has not left by then (in kPatienceUs) is waited for no longer.
+// A run whose reply has not been sent after this many periods of kPatienceUs is ended.
 constexpr unsigned kPatienceMax = 60;
 
 }  // namespace
@@ -32,7 +32,7 @@ uint64_t TracedRuns::begin(NodeNumber requester, uint64_t trace,
   Run& run = runs_[number];
   run.requester = requester;
   run.partition = partition;
-  // What this node sent itself came in this very turn.
+  // A request that this node sent to itself arrived just now, not at the start of the turn.
   const bool is_own = partition && requester == self();
   run.came_ns = is_own ? runtime_.env().clock.monotonic_ns() : runtime_.turn_began_ns();
   run.report.trace = trace;
@@ -79,7 +79,7 @@ void TracedRuns::end(uint64_t number, bool has_changed) {
 void TracedRuns::note_answered(uint64_t number) {
   const auto found = runs_.find(number);
   if (found == runs_.end()) return;
-  // What has come with this turn has let it leave.
+  // Record the acknowledgements of this turn first, because they released the reply.
   look_at_copies(found->second);
   found->second.is_answered = true;
   add(found->second, TraceEvent::answered);

@@ -1,10 +1,10 @@
-// TracedRuns: what this node sees of traced requests that run here: its log, and the copies.
+// TracedRuns: records the log and replica progress of traced requests that run on this node.
 //
-// Nobody tells it of either: look() compares where they stand, in each turn while there is a run,
-// so that other requests cost nothing. A run ends when its reply has left, the log has what it
-// waited for, and all copies have the change; or when the time for them is up.
+// look() polls the log and the replicas in each turn while a run is open, so untraced requests cost
+// nothing. A run ends when its reply is sent, its change is as durable as required, and all
+// replicas have the change; or when it times out.
 //
-// Limit: kRunsMax runs; of others nothing is told.
+// Limit: kRunsMax runs at a time. Further requests are not reported.
 #pragma once
 
 #include <cstdint>
@@ -26,28 +26,28 @@ class TracedRuns {
  public:
   static constexpr size_t kRunsMax = 1024;
 
-  // Gets what was seen. `asker`: the node that has the client.
+  // Receives the finished report. `requester` is the node that the client is connected to.
   using Ended = std::function<void(NodeNumber requester, TraceReport&& report)>;
 
   TracedRuns(Runtime& runtime, Storage& storage, Ended ended)
       : runtime_(runtime), storage_(storage), ended_(std::move(ended)) {}
 
-  // A request begins to run. `partition`: nothing on a node that runs alone. Returns the run's
-  // number; 0: there are too many.
+  // Called when a request begins to run. `partition` is empty on a standalone node. Returns the
+  // run's number, or 0 if there are too many runs.
   [[nodiscard]] uint64_t begin(NodeNumber requester, uint64_t trace,
                                std::optional<PartitionIndex> partition);
-  // It has run. `has_changed`: data.
+  // Called when the request has run. `has_changed` says whether it changed data.
   void end(uint64_t run, bool has_changed);
 
-  // The number of the run that ended last, once. 0: none has since.
+  // Returns and clears the number of the run that ended last, or 0 if none has ended since.
   [[nodiscard]] uint64_t take_last() { return std::exchange(ended_last_, 0); }
 
-  // Its reply leaves for the asker. On a node that runs alone that follows from the log.
+  // Called when the reply is sent to the requester. A standalone node infers this from its log.
   void note_answered(uint64_t run);
 
   [[nodiscard]] bool empty() const { return runs_.empty(); }
 
-  // What was appended in the turn has its place in the log.
+  // Called at the end of a turn, when the turn's changes have their log positions.
   void end_turn();
   void look();
 
@@ -61,19 +61,19 @@ class TracedRuns {
     bool has_ended = false;
     bool has_changed = false;
     bool is_answered = false;
-    bool was_answered = false;  // kPatienceUs ago
+    bool was_answered = false;  // is_answered at the previous timer check
     bool is_written = false;
     bool is_synced = false;
-    unsigned patience = 0;  // in kPatienceUs
-    uint64_t change = 0;    // number of the last one of the partition
+    unsigned patience = 0;  // periods of kPatienceUs that have passed
+    uint64_t change = 0;    // the partition's change count after the request
     std::optional<Position> log_end;
-    std::vector<NodeNumber> replicas;  // that don't have the change
+    std::vector<NodeNumber> replicas;  // replicas that still lack the change
     TraceReport report;
   };
 
   using Runs = std::map<uint64_t, Run>;
 
-  // This node; 0 if it runs alone.
+  // Returns this node's number, or 0 on a standalone node.
   [[nodiscard]] NodeNumber self() const;
   void wait_for(uint64_t number);
   void add(Run& run, TraceEvent event, NodeNumber node);

@@ -18,7 +18,7 @@ namespace quoris::server {
 
 namespace {
 
-// Behind the reply. Longer than a primary waits for its copies (traced_runs.cc).
+// How long to wait for reports after the reply. It exceeds a primary's wait (traced_runs.cc).
 constexpr uint64_t kReportTimeUs = 750'000;
 
 }  // namespace
@@ -46,7 +46,7 @@ void Tracer::end(SlotId slot) {
   trace.ended_us = since(trace);
   if (trace.run != 0) return runs_.end(trace.run, !storage_.outbox().open_batch().empty());
   if (runtime_.replication() != nullptr) return answer_if_complete(number);
-  // There are too many.
+  // TracedRuns refused the run because too many are open.
   answer(trace, {});
   traces_.erase(number);
 }
@@ -88,7 +88,7 @@ void Tracer::tell(NodeNumber requester, TraceReport&& report) {
   replication.notify(
       requester,
       {.kind = member::Notification::Kind::traced, .subject = {}, .text = encode_fields(report)});
-  // What the turn has said may have left already.
+  // The turn's messages may have been flushed already, so flush again.
   replication.on_turn_end();
 }
 

@@ -1,8 +1,8 @@
-// Tracer: requests of this node's clients that TRACE runs, until it is known what became of them.
+// Tracer: tracks the requests that local clients run under TRACE, until their traces are complete.
 //
-// begin() and end() stand around the request. What it sends to primaries in between is noted by
-// sent(); each of them reports what it has seen (traced_runs.h), in a word that may get lost. The
-// lines fill their place in the connection's output when all have, or when the time for it is up.
+// begin() and end() bracket the request, and sent() records each part that goes to a primary. Each
+// primary reports its steps (traced_runs.h) in a notification, which may be lost. The trace fills
+// its reply slot when all reports have arrived or the wait for them times out.
 //
 // While nothing is traced it costs a comparison per turn, and one per request that is sent.
 #pragma once
@@ -36,22 +36,22 @@ class Tracer {
           tell(requester, std::move(report));
         }) {}
 
-  // --- the node that has the client
-  // The session's next request is traced. REQUIRES: no other one is between begin() and end().
+  // --- on the client's node
+  // Traces the session's next request. REQUIRES: no other request is between begin() and end().
   void begin(const Session& session);
-  // It has run or is on its way. `slot`: where the lines go.
+  // Called when the request has run or was sent. `slot` is the reply slot for the trace.
   void end(SlotId slot);
 
   [[nodiscard]] bool is_between() const { return current_ != 0; }
 
-  // The request, or a part of it, leaves for a partition's primary, which is told to report on it.
-  // Returns what is to be called instead of `ended`.
+  // Records that the request, or a part of it, goes to a primary, and marks it as traced. Returns
+  // the callback to use instead of `ended`.
   [[nodiscard]] member::Ended sent(member::Command& request, member::Ended ended);
 
-  // A report of a node, as it has travelled.
+  // Handles an encoded TraceReport from a primary.
   void on_report(std::string_view text);
 
-  // --- the node that runs it
+  // --- on the node that runs the request
   [[nodiscard]] TracedRuns& runs() { return runs_; }
 
  private:
@@ -59,10 +59,10 @@ class Tracer {
     SlotId slot;
     resp::Protocol protocol = resp::Protocol::resp2;
     uint64_t came_ns = 0;
-    uint64_t ended_us = 0;  // end()
-    uint64_t run = 0;       // of a node that runs alone
+    uint64_t ended_us = 0;  // when end() was called
+    uint64_t run = 0;       // the run number; only on a standalone node
     bool has_slot = false;
-    bool is_late = false;  // the time for reports is up
+    bool is_late = false;  // the wait for reports has timed out
     size_t open = 0;       // parts without a reply
     std::vector<TracePart> parts;
   };
@@ -80,7 +80,7 @@ class Tracer {
   TracedRuns runs_;
   std::map<uint64_t, Trace> traces_;
   uint64_t last_ = 0;
-  uint64_t current_ = 0;  // between begin() and end()
+  uint64_t current_ = 0;  // the trace between begin() and end(), or 0
 };
 
 }  // namespace quoris::server
