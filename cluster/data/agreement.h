@@ -1,11 +1,10 @@
-// Agreement: what the copies of a partition say of one key, while the primary is silent.
+// Agreement: collects the replicas' answers to a read while the primary is silent.
 //
-// A read is answered without the primary if a majority of the replicas (and of the newcomers, while
-// the partition moves) holds the same version of the key. Each is asked in the epoch that the
-// asking node knows, and answers only if it is in line there and the log has all of its copy. Since
-// an answered write is on a majority too, one of them would have it. Of a key that is not there no
-// version is left to compare, and of several keys there are many: the copies must stand at the same
-// place then.
+// A read is answered without the primary if a majority of the replicas (and of the new ones, during
+// a move) has the same version of the key. A replica answers only if it is in sync in the
+// coordinator's epoch and has logged all of its changes. An acknowledged write is on a majority
+// too, so one of them would have it. An absent key has no version, and several keys have many: in
+// these cases the replicas must be at the same position.
 #pragma once
 
 #include <map>
@@ -19,7 +18,7 @@ namespace quoris::data {
 
 class Agreement {
  public:
-  // What the replicas agree on with this answer; null: nothing yet.
+  // Adds an answer. Returns the reply that a majority agrees on, or null if there is none yet.
   [[nodiscard]] const std::string* add(NodeNumber from, ReplicaReadReply answer,
                                        const topology::Partition& entry);
 

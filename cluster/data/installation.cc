@@ -15,7 +15,8 @@ constexpr uint64_t kPromise = 0;
 
 }  // namespace
 
-// All pieces of a large value come together, and no note holds more than 4 GB.
+// Splits the mutations: all pieces of a large value may come at once, and a note holds at most 4
+// GB.
 void StagedBatches::add(std::span<const store::Mutation> mutations) {
   while (!mutations.empty()) {
     if (batches_.empty() || batches_.back().size() >= batch_bytes_) {

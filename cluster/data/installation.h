@@ -1,12 +1,12 @@
-// Aside and Installation: what a walk brings to a copy that has a place, and how it gets in.
+// StagedBatches and Installation: hold the data of a resync, and then apply it atomically.
 //
-// Until a walk is through, the old copy may be the last one that holds an answered write. So what
-// comes is kept aside, in batches of a bounded size. A single one goes into the copy as one batch
-// of the log. More of them would hold up the node, and go in by slices: first each is written into
-// the log, as a note beside the copy; then a last note promises the rest, and from that moment on
-// the copy counts as what it will be: a start that finds the promise keeps it (find()).
+// Until a resync ends, the old data may hold the last copy of an acknowledged write. So the new
+// data is staged, in batches of a bounded size. A single batch is applied as one batch of the log.
+// Several would stall the node, and are installed in slices. First each is logged as a note beside
+// the replica. Then a last note, the promise, commits the installation: from then on the replica
+// counts as having its target state, and a restart resumes the work (find()).
 //
-// Pure but for ReplicaStore.
+// It has no effects except through ReplicaStore.
 #pragma once
 
 #include <cstdint>
@@ -30,46 +30,44 @@ class StagedBatches {
 
   [[nodiscard]] std::vector<std::string> take() { return std::move(batches_); }
 
-  // Of all batches, in bytes.
+  // Returns the bytes of all batches.
   [[nodiscard]] size_t size() const { return bytes_; }
 
  private:
   size_t batch_bytes_;
   size_t bytes_ = 0;
   std::vector<std::string> batches_;
-  persistence::MutationEncoder encoder_;  // of the last one
+  persistence::MutationEncoder encoder_;  // of the last batch
 };
 
 class Installation {
  public:
-  // The copy is to have what `target` says once `batches` are in it.
+  // `target`: the replica's state once `batches` are applied.
   Installation(ReplicaStore& replica_store, PartitionIndex index, ReplicaState target,
                std::vector<std::string> batches);
 
   enum class State : uint8_t { going_on, through, failed };
 
-  // One batch further. `mark`: the copy's, which is kept with it. After a failure the copy is
-  // partial, or as it was if nothing was promised.
+  // Handles one batch, and persists `state`, the replica's, with it. After a failure the replica is
+  // partial, or unchanged if nothing was promised.
   [[nodiscard]] State step(ReplicaState& state, int64_t now_ms);
 
-  // The old copy is there no more: the next one has to come to its end.
+  // The old data is given up, so the installation has to finish.
   [[nodiscard]] bool is_promised() const { return is_promised_; }
 
-  // What the copy is to have.
   [[nodiscard]] const ReplicaState& target() const { return promise_.target; }
 
-  // The same values, but something else is known of them. REQUIRES: is_promised().
+  // Replaces the target state; the data stays the same. REQUIRES: is_promised().
   void promise(const ReplicaState& target, int64_t now_ms);
 
-  // Drops what is still to be put in. The old copy is as it was if nothing was promised; else what
-  // is there is of no use.
+  // Drops the remaining batches. The replica is unchanged if nothing was promised, else partial.
   void abandon();
 
-  // What is still to be put in, in bytes: here, or in notes.
+  // Returns the bytes that remain to be applied.
   [[nodiscard]] size_t size() const { return bytes_; }
 
-  // What a start has found half done, for step() to go on with. Null: nothing is promised, and what
-  // there was beside the copy is dropped.
+  // Returns the promised installation that a restart has interrupted. If there is none, it drops
+  // any notes and returns null.
   [[nodiscard]] static std::unique_ptr<Installation> find(ReplicaStore& replica_store,
                                                           PartitionIndex index);
 

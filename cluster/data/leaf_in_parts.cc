@@ -7,7 +7,7 @@ namespace quoris::data {
 
 namespace {
 
-// A value that was begun so often is changed in ways that can't be told, and goes out as a whole.
+// A value whose transfer has restarted more often than this is sent in one piece.
 constexpr size_t kStartsMax = 2;
 
 }  // namespace
@@ -20,7 +20,7 @@ store::ValueParts& LeafInParts::parts_of(const store::Entry& entry) {
 
 void LeafInParts::on_change(std::span<const store::Mutation> batch) {
   for (const store::Mutation& mutation : batch) {
-    // The other copy begins anew.
+    // After a flush the receiver starts a new resync.
     if (mutation.kind == store::MutationKind::flush) values_.clear();
     const auto value = std::ranges::find(values_, mutation.key, &store::ValueParts::key);
     if (value == values_.end() || value->change(mutation, writes_)) continue;
@@ -38,7 +38,7 @@ void LeafInParts::on_change(std::span<const store::Mutation> batch) {
 bool LeafInParts::fill(const Sizes& sizes, LeafValues& values) {
   const ReplicaStore::LeafDifference differing =
       replica_store_.difference(partition_, bits_, there_);
-  // Before the first part of what takes its place.
+  // A key's removal must precede the first part of the value that replaces it.
   for (const uint64_t key : differing.removed) {
     if (removed_.insert(key).second) values.removed.push_back(key);
   }
@@ -56,7 +56,7 @@ bool LeafInParts::fill(const Sizes& sizes, LeafValues& values) {
       continue;
     }
     if (!value.is_through(*entry)) {
-      // However much was changed meanwhile, it comes to an end.
+      // Every message makes progress, however many changes it also carries.
       const size_t room = sizes.bytes - std::min(sizes.bytes, batch_.size());
       const size_t before = value.elements();
       value.tell(*entry, std::max(room, sizes.bytes / 2), writes_);

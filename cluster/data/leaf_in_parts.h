@@ -1,8 +1,8 @@
-// LeafInParts: a leaf in which another copy lacks large values, on its way there in several
-// messages, so that neither side works on one of them for long.
+// LeafInParts: sends a leaf with large values in several messages, so that neither side spends long
+// on one.
 //
-// The other copy takes no changes of a leaf before all of it has come. So what is changed here
-// meanwhile in a value that has begun to go out goes along (store/value_parts.h).
+// The receiver skips the changes of a leaf until all of the leaf has arrived. So changes to a value
+// that is partly sent are included in these messages (store/value_parts.h).
 #pragma once
 
 #include <cstddef>
@@ -20,11 +20,11 @@ namespace quoris::data {
 class LeafInParts {
  public:
   struct Sizes {
-    size_t bytes = 0;  // of a message, about
-    size_t value = 0;  // a longer one comes in parts
+    size_t bytes = 0;  // the approximate size of a message
+    size_t value = 0;  // a longer value is sent in parts
   };
 
-  // `there`: the keys that the other copy has in this leaf.
+  // `there`: the keys that the receiver has in this leaf.
   LeafInParts(ReplicaStore& replica_store, PartitionIndex partition, unsigned bits,
               const KeysOfLeaf& there)
       : replica_store_(replica_store),
@@ -36,16 +36,16 @@ class LeafInParts {
   LeafInParts(const LeafInParts&) = delete;
   LeafInParts& operator=(const LeafInParts&) = delete;
 
-  // A change of the partition was made here.
+  // Called for each change of the partition.
   void on_change(std::span<const store::Mutation> batch);
 
-  // Fills `removed` and `batch` of the next message. True: with that all of the leaf has come.
+  // Fills `removed` and `batch` of the next message. Returns true if that completes the leaf.
   [[nodiscard]] bool fill(const Sizes& sizes, LeafValues& values);
 
-  // Keys that went out, when the leaf is through.
+  // Returns the number of keys that were sent, once the leaf is complete.
   [[nodiscard]] size_t keys() const { return keys_; }
 
-  // Elements of collections in the last message.
+  // Returns the number of collection elements in the last message.
   [[nodiscard]] size_t elements() const { return elements_; }
 
   // Bytes that wait for the next message.
@@ -58,7 +58,7 @@ class LeafInParts {
   PartitionIndex partition_;
   unsigned bits_;
   KeysOfLeaf there_;
-  std::set<uint64_t> removed_;  // of the other copy's keys, as they were told
+  std::set<uint64_t> removed_;  // the receiver's keys whose removal was sent
   std::vector<store::ValueParts> values_;
   std::string batch_;  // of the next message
   EncodedWrites writes_;

@@ -17,30 +17,30 @@ namespace quoris::data {
 
 namespace {
 
-// Until it is asked again: at first, and twice as long each time, up to 1.3 s. What comes may be
-// large.
+// The delay before a position report is repeated. It doubles each time, up to 1.3 s, because the
+// answer may be large.
 constexpr uint64_t kAskAgainUs = 20'000;
 constexpr unsigned kTriesMax = 7;
 
-// A walk of which nothing is heard for so long is given up.
+// A resync that is silent for this long is abandoned.
 constexpr uint64_t kResyncPatienceUs = 5'000'000;
 
-// Of changes that wait for the end of an installation. Past it they are asked for again.
+// The limit on changes that wait for an installation. Beyond it they are dropped and requested
+// again.
 constexpr size_t kLaterBytesMax = size_t{16} << 20;
 
-// Of those that are taken behind it in a slice.
+// The number of deferred changes that one slice applies.
 constexpr size_t kChangesAtOnce = 1'000;
 
-// A copy that was held up by its disk asks for what it lacks when the log has so much room again.
-// Less: where a disk is too slow for good, the copy comes into line and falls out of it again and
-// again. More: it comes later.
+// A replica that a slow disk has put out of sync catches up when the log has this much room again.
+// Less: with a disk that stays slow, the replica keeps falling out of sync. More: it returns later.
 constexpr uint64_t kRoomToReturn = uint64_t{64} << 20;
 
-// A primary that most copies contradict gives the partition away in this time. Shorter: it may come
-// too late, and their values are lost. Longer: one that has rotted here stays for longer.
+// The time that an outvoted primary gets to hand the partition over. Shorter: the majority may drop
+// its correct values first. Longer: a damaged value stays here for longer.
 constexpr uint64_t kMismatchGraceUs = 2'000'000;
 
-// Looks at a key that a batch of an installation costs.
+// The cost of installing one batch, in key lookups.
 constexpr size_t kLookupsPerBatch = 8'000;
 
 bool is_flush(const store::Mutation& mutation) {
@@ -61,12 +61,12 @@ void Replica::restore(const ReplicaState& state, bool is_truncated) {
   persist_state();
 }
 
-// By slices, as before the start.
+// Resumes an installation that a restart has interrupted.
 void Replica::go_on_installing(bool is_truncated) {
   QUORIS_REACHED("data: a start continues the installation of a resync");
   is_late_ = true;
   ReplicaState target = installation_->target();
-  // It may have acknowledged more than the log has by now.
+  // The replica may have acknowledged more than the log still has.
   if (state_.claim > target.position) {
     target.lose(Completeness::truncated, state_.claim);
     target.claim = std::max(target.claim, state_.claim);
@@ -115,7 +115,7 @@ void Replica::give_up_installation() {
   is_late_ = false;
 }
 
-// Something else comes in its place, or behind what is promised.
+// Abandons the resync. A promised installation still runs to its end.
 void Replica::leave_resync() {
   if (resync_ != nullptr) QUORIS_REACHED("data: a resync is abandoned");
   resync_.reset();
@@ -132,8 +132,8 @@ void Replica::report_position(NodeNumber primary) {
   leave_resync();
   is_in_sync_ = false;
   ++request_;
-  if (is_installing()) return;             // tick() says it behind that
-  if (primary == context_.self()) return;  // a takeover that fetched this copy: it chooses again
+  if (is_installing()) return;             // tick() reports afterwards
+  if (primary == context_.self()) return;  // a fetch has failed: the takeover chooses again
   context_.debug_log(LogTopic::repair,
                      "partition {}: node {} is told that the copy here is at change {}",
                      raw(index_), raw(primary), state_.position.count);
@@ -147,7 +147,7 @@ void Replica::report_position(NodeNumber primary) {
 
 void Replica::tick(NodeNumber primary) {
   resolve_mismatch(primary);
-  // Without a link it is said already: that waits for the link.
+  // Without a link the last report is still queued.
   if (is_in_sync_ || installation_ != nullptr || !context_.peers().is_linked(primary)) return;
   if (context_.peers().is_receiving(primary) || context_.log_progress().room() < kRoomToReturn)
     return;
@@ -159,8 +159,7 @@ void Replica::tick(NodeNumber primary) {
 void Replica::drop() {
   if (installation_ != nullptr) give_up_installation();
   ReplicaState none;
-  // After a start old entries are read again. What the copy may have acknowledged later stays
-  // known.
+  // A restart replays old map entries, so a claim from a later epoch must be kept.
   if (state_.claim.synced > epoch_) none.claim = state_.claim;
   if (state_ == none && context_.replica_store().is_empty(index_)) return;
   state_ = none;
@@ -176,7 +175,7 @@ void Replica::drop() {
 }
 
 void Replica::begin_epoch(Epoch epoch) {
-  // Of a fetch that was given up: it would put another copy in the place of the one that is led.
+  // An abandoned fetch must not replace the data that this epoch begins with.
   leave_resync();
   QUORIS_ASSERT(installation_ == nullptr);
   const bool was_partial = state_.completeness == Completeness::partial;
@@ -208,12 +207,12 @@ uint64_t Replica::add_own(Bytes batch) {
   return state_.position.count;
 }
 
-// The next change, of this epoch or an earlier one.
+// Applies the next change, which was made in epoch `of`. Returns false if that fails.
 bool Replica::take(Epoch of, uint64_t count, const std::string& batch) {
   QUORIS_INVARIANT(count == state_.position.count + 1);
   ReplicaStore& replica_store = context_.replica_store();
   replica_store.begin();
-  // Nothing would stand in the log for an empty one.
+  // An empty batch would leave no record in the log.
   const auto mutations = replica_store.read(index_, batch);
   const bool is_good = !batch.empty() && mutations && replica_store.apply(*mutations);
   const bool is_new_epoch = of != state_.position.synced;
@@ -223,7 +222,7 @@ bool Replica::take(Epoch of, uint64_t count, const std::string& batch) {
   } else {
     state_.lose(Completeness::partial, state_.position);
   }
-  // What is read back later counts changes from the last mark on, and takes its epoch from there.
+  // Recovery takes the epoch from the last state record, and counts the changes after it.
   if (is_new_epoch || !is_good) replica_store.keep(index_, state_, context_.now_ms());
   replica_store.end();
   if (context_.is_debug_logged(LogTopic::replication)) {
@@ -238,8 +237,8 @@ bool Replica::take(Epoch of, uint64_t count, const std::string& batch) {
   return true;
 }
 
-// The disk stands still, and no more may wait for it. The copy keeps its place, and leaves the
-// stream until there is room (tick()): the primary goes on with the others.
+// Returns true if the log is full because the disk has stalled. The replica then keeps its position
+// and leaves the stream until there is room (tick()). The primary goes on with the others.
 bool Replica::is_held_up() {
   if (installation_ != nullptr || context_.log_progress().room() > 0) return false;
   leave_resync();
@@ -271,7 +270,7 @@ void Replica::take_next(Change&& change, NodeNumber primary) {
 
 void Replica::on_changes_dropped(NodeNumber primary) {
   if (installation_ == nullptr) return report_position(primary);
-  // It comes to its end by slices. Behind that there is a gap.
+  // The installation continues. This placeholder makes the replica see a gap afterwards.
   deferred_changes_.clear();
   deferred_bytes_ = 0;
   deferred_changes_.push_back({.where = where(), .count = kMaxPosition.count, .batch = {}});
@@ -287,7 +286,7 @@ void Replica::defer_change(Change&& change) {
   deferred_bytes_ += change.batch.size();
   QUORIS_REACHED("data: a change waits for the installation of a resync");
   if (deferred_bytes_ > QUORIS_LIMIT("data: resyncs go in tiny slices", kLaterBytesMax, 100)) {
-    // Behind the gap it says where it stands.
+    // The resulting gap triggers a position report.
     deferred_changes_.clear();
     deferred_bytes_ = change.batch.size();
   }
@@ -300,13 +299,13 @@ void Replica::change_in_resync(const Change& change, NodeNumber primary) {
   if (change.count != resync_->count + 1) return report_position(primary);
   const auto covered = context_.replica_store().read(index_, change.batch, &resync_->covered);
   if (!covered) return fail(primary);
-  // Little is there behind it: that comes sooner by itself.
+  // Little data is left after a flush, so a new resync is faster.
   if (std::ranges::any_of(*covered, is_flush)) return report_position(primary);
   resync_->count = change.count;
   if (!apply_resync_batch(*covered)) fail(primary);
 }
 
-// --- into line ----------------------------------------------------------------------------------
+// --- resync --------------------------------------------------------------------------------------
 
 bool Replica::awaits(Epoch epoch, uint64_t request) const {
   return epoch == epoch_ && request == request_ && !is_in_sync_;
@@ -324,7 +323,7 @@ void Replica::on_tail(const TailChange& change) {
 
 void Replica::begin_resync(const LeafHashes& leaves) {
   resync_ = std::make_unique<Resync>(leaves.count, leaves.bits);
-  // A leaf has between that many keys and twice as many.
+  // A leaf holds between keys_of_leaf keys and twice as many.
   const size_t keys_of_leaf = size_t{context_.resync_sizes().keys_of_leaf} * 3 / 2;
   context_.replica_store().expect(index_, keys_of_leaf << leaves.bits);
   const bool is_kept = state_.completeness != Completeness::partial &&
@@ -369,7 +368,7 @@ void Replica::on_values(const LeafValues& values, NodeNumber primary) {
   }
   ReplicaStore& replica_store = context_.replica_store();
   const uint32_t from = std::exchange(resync_->until, values.until);
-  // The leaf at `until` may have begun to come.
+  // Parts of the leaf at `until` may have arrived too.
   const auto behind =
       static_cast<uint32_t>(std::min<size_t>(size_t{values.until} + 1, resync_->covered.leaves()));
   const std::string removal =
@@ -394,7 +393,7 @@ void Replica::on_results(ResyncResults&& message) {
 }
 
 void Replica::on_digest(const Digest& message, NodeNumber primary) {
-  // Behind a change that is still to come nothing can be said.
+  // Digests are comparable only at the same position.
   if (!is_at(message.count)) return;
   ++context_.stats().replicas_compared;
   if (context_.replica_store().digest(index_) == message.digest) return;
@@ -415,7 +414,7 @@ void Replica::on_contents(const ScrubHashes& message, NodeNumber primary) {
     own.hashes[i] = leaf.hash;
     if (leaf.hash != message.hashes[i]) differing.push_back(message.from + i);
   }
-  // What is found meanwhile is found again.
+  // While one mismatch is pending, others are left to the next pass.
   if (differing.empty() || mismatch_) return;
   mismatch_ = ScrubMismatch{
       .bits = message.bits, .leaves = std::move(differing), .since_us = context_.now_us()};
@@ -453,7 +452,7 @@ void Replica::drop_leaves(const std::vector<uint32_t>& leaves, unsigned bits) {
   replica_store.end();
 }
 
-// Kept beside the copy, or put into it at once.
+// Stages the batch, or applies it at once.
 bool Replica::apply_resync_batch(std::span<const store::Mutation> batch) {
   if (batch.empty()) return true;
   if (resync_->staged != nullptr) {
@@ -468,14 +467,13 @@ bool Replica::apply_resync_batch(std::span<const store::Mutation> batch) {
   return is_good;
 }
 
-// The copy is no prefix of anything any more.
+// Marks the replica as partial, and asks for a resync.
 void Replica::fail(NodeNumber primary) {
   state_.lose(Completeness::partial, state_.position);
   persist_state();
   report_position(primary);
 }
 
-// By a walk.
 void Replica::repair(NodeNumber primary, Divergence divergence) {
   context_.log(
       fmt::format("Partition {}: this node's copy differs from the primary's; it is brought into "
@@ -511,14 +509,14 @@ bool Replica::on_in_sync(const InSync& message, NodeNumber primary) {
   return true;
 }
 
-// False: it failed, or takes more than one slice.
+// Returns false if the installation has failed, or takes more than one slice.
 bool Replica::install(const InSync& message) {
   ReplicaStore& replica_store = context_.replica_store();
   if (!QUORIS_PLANTED("data: a resync keeps the old result table")) results_.lose();
   ReplicaState target = message.state;
   target.repair();
-  // A fetched copy may lack what this node has acknowledged, and its takeover may never finish.
-  // Only begin_epoch() gives that up.
+  // The fetched data may lack what this node has acknowledged, and the takeover may never finish.
+  // Only begin_epoch() gives up that claim.
   const bool is_fetched = target.position.synced != epoch_;
   if (is_fetched && state_.claim > target.position)
     target.lose(Completeness::truncated, state_.claim);
@@ -529,7 +527,7 @@ bool Replica::install(const InSync& message) {
   if (resync_ != nullptr || message.is_empty) resync_sender_.forget_changes();
   resync_.reset();
   const std::optional<TombstoneSet> tombstones = std::exchange(tombstones_, std::nullopt);
-  // As a primary that others had replaced, and that didn't know it yet.
+  // This happens to a primary that was replaced and did not know it yet.
   const bool ran_alone =
       state_.completeness != Completeness::partial && !target.passed(state_.position);
   if (ran_alone) {
@@ -538,7 +536,7 @@ bool Replica::install(const InSync& message) {
                                            tombstones.value_or(TombstoneSet()));
   }
   if (batches.size() > 1) {
-    // Both are needed: until it is promised the old copy counts.
+    // Both sets of tombstones are needed: the old data counts until the installation is promised.
     replica_store.begin();
     if (tombstones) context_.hint_delivery().add_tombstones(index_, *tombstones);
     replica_store.end();
@@ -562,7 +560,7 @@ bool Replica::install(const InSync& message) {
   return is_good;
 }
 
-// The copy has another place than by its last changes.
+// Records the position that a resync has brought the replica to.
 void Replica::arrive() {
   std::optional<ResultSnapshot> results = std::exchange(next_results_, std::nullopt);
   if (results && !QUORIS_PLANTED("data: a resync keeps the old result table")) {
@@ -580,7 +578,7 @@ Replica::Worked Replica::work(NodeNumber primary) {
     if (context_.log_progress().room() == 0) return {};
     const Installation::State progress = installation_->step(state_, context_.now_ms());
     if (tombstones_ && installation_->is_promised()) {
-      // The old copy is gone. A tombstone of one of its unreplicated deletes would stop a hint.
+      // The old data is gone. A tombstone of one of its unreplicated deletes would stop a hint.
       context_.replica_store().begin();
       context_.hint_delivery().replace_tombstones(index_, *tombstones_);
       context_.replica_store().end();
@@ -589,7 +587,7 @@ Replica::Worked Replica::work(NodeNumber primary) {
     if (progress == Installation::State::going_on) return {.lookups = kLookupsPerBatch};
     installation_.reset();
     if (progress == Installation::State::through) arrive();
-    // tick() says where the copy stands, or a takeover goes on.
+    // tick() reports the position, or a takeover continues.
     if (std::exchange(is_late_, false)) return {.lookups = kLookupsPerBatch};
     if (progress == Installation::State::failed) {
       report_position(primary);

@@ -1,15 +1,15 @@
-// Replica: this node's copy of a partition: where it stands, and how it comes into line.
+// Replica: this node's replica of a partition: its position, and how it gets back in sync.
 //
-// A copy takes changes only in the stream of its epoch, number n+1 behind n. One that is not in
-// line tells the primary where it stands and gets the changes that it missed (the tail), if its
-// state is one that the giver has passed and the changes are in memory; else a walk, which compares
-// leaves and brings what differs (resync_sender.h). What a walk brings to a copy that has a place
-// is kept beside it and takes its place at the end (installation.h): until then the old copy may be
-// the last one that holds what was answered.
+// A replica applies only the changes of its current epoch, in order and without gaps. When it is
+// out of sync, it reports its position to the primary. It gets the changes that it missed (the
+// tail) if its state is a prefix of the sender's and the backlog still has them. Otherwise a resync
+// compares leaves and transfers what differs (resync_sender.h). Unless the replica is partial, that
+// data is staged and installed at the end (installation.h), because the old data may hold the last
+// copy of an acknowledged write.
 //
-// Invariants: the kept mark and the data are of one moment, also after a crash. on_* functions
-// trust nothing that a peer says but its word on data, and pass over what belongs to another
-// request. docs/protocol.md, "Changes" and "Into line".
+// Invariants: the persisted state matches the data, also after a crash. The on_* functions validate
+// all that a peer sends except the data itself, and ignore messages of other requests.
+// docs/protocol.md, "Changes" and "Resync".
 #pragma once
 
 #include <cstdint>
@@ -36,27 +36,27 @@ class Replica {
   Replica(const Replica&) = delete;
   Replica& operator=(const Replica&) = delete;
 
-  // What the start found. `is_truncated`: the log's end may be lost.
+  // Restores the state that recovery found. `is_truncated`: the end of the log may be lost.
   void restore(const ReplicaState& state, bool is_truncated);
-  // There was data, and nothing is known of it.
+  // Records that the replica had data, and that nothing is known about it.
   void forget();
 
   [[nodiscard]] const ReplicaState& state() const { return state_; }
 
-  // What it has lies between two places. It says nothing of itself until it is at the second.
+  // The data is between two positions. The replica reports none until it reaches the second.
   [[nodiscard]] bool is_installing() const {
     return installation_ != nullptr && installation_->is_promised();
   }
 
-  // The epoch in whose stream it last stood, or will have when all that is promised is in it.
+  // Returns the last epoch in which the replica was in sync, counting a promised installation.
   [[nodiscard]] Epoch synced() const {
     return is_installing() ? installation_->target().position.synced : state_.position.synced;
   }
 
-  // It stands in the stream of the epoch that the map names.
+  // The replica follows the change stream of the current epoch.
   [[nodiscard]] bool is_in_sync() const { return is_in_sync_; }
 
-  // A walk with another copy is under way, to bring this one into line.
+  // The replica is receiving or installing a resync.
   [[nodiscard]] bool is_resyncing() const { return resync_ != nullptr || installation_ != nullptr; }
 
   // The primary's changes take effect here as they arrive: the replica is in sync, or a resync
@@ -68,44 +68,43 @@ class Replica {
 
   // --- epochs -----------------------------------------------------------------------------------
   void leave_stream(Epoch epoch);
-  // Tells `primary` where the copy stands.
   void report_position(NodeNumber primary);
-  // Tells it again if nothing has come of it.
+  // Repeats the position report if it has had no effect.
   void tick(NodeNumber primary);
-  // This node is no replica any more, says an entry of the map that is newer than the copy.
+  // Drops the data, because a newer map entry no longer lists this node as a replica.
   void drop();
-  // The primary's own: the epoch begins with this copy.
+  // Begins the epoch with this replica's data. Only the primary calls it.
   void begin_epoch(Epoch epoch);
-  // A request of the primary to the holder of a higher place. Returns its number.
+  // Prepares a takeover's fetch from a replica with a higher position. Returns the request number.
   uint64_t begin_fetch();
 
-  // When something came that brings it into line, or was asked for.
+  // Returns the time of the last resync request or message.
   [[nodiscard]] uint64_t heard_us() const {
     return installation_ != nullptr ? context_.now_us() : asked_us_;
   }
 
   // --- changes ----------------------------------------------------------------------------------
-  // Made here, by a command. Returns its number.
+  // Records a change that this node made as the primary. Returns its number.
   uint64_t add_own(Bytes batch);
   void on_change(Change&& change, NodeNumber primary);
-  // Changes that the primary had for it were dropped.
+  // The primary has dropped changes that were queued for this replica.
   void on_changes_dropped(NodeNumber primary);
 
-  // --- into line --------------------------------------------------------------------------------
+  // --- resync ------------------------------------------------------------------------------------
   void on_tail(const TailChange& change);
   void on_leaves(const LeafHashes& leaves, NodeNumber resync_sender, NodeNumber primary);
   void on_values(const LeafValues& values, NodeNumber primary);
   void on_tombstones(const ResyncTombstones& message);
   void on_results(ResyncResults&& message);
-  // The primary's, to be compared. A copy that differs comes into line by a walk.
+  // Compares the primary's digest with the local one, and starts a resync if they differ.
   void on_digest(const Digest& message, NodeNumber primary);
-  // The same value by value. The primary is told what is here instead: if most copies have the
-  // same, it gives the partition away. Else what differs is dropped a while later, and comes from
-  // the primary: a walk looks at versions alone.
+  // Compares the primary's value hashes, and sends the local ones back if they differ. If a
+  // majority sends the same, the primary hands the partition over. Otherwise the differing leaves
+  // are dropped after a grace period and resynced; a resync alone compares only versions.
   void on_contents(const ScrubHashes& message, NodeNumber primary);
-  // Most copies hold something else there: what is here is dropped as soon as it is in line.
+  // A majority has other values in these leaves. They are dropped once the replica is in sync.
   void note_mismatch(const ScrubHashes& others);
-  // True: it has come into line.
+  // Returns true if the resync is complete.
   [[nodiscard]] bool on_in_sync(const InSync& message, NodeNumber primary);
 
   // --- work in slices ---------------------------------------------------------------------------
@@ -116,40 +115,40 @@ class Replica {
 
   Worked work(NodeNumber primary);
 
-  // It is to drop something, unless a new epoch begins before.
+  // Leaves are due to be dropped, unless a new epoch begins first.
   [[nodiscard]] bool has_scrub_mismatch() const { return mismatch_.has_value(); }
 
   [[nodiscard]] bool has_work() const {
     return installation_ != nullptr || !deferred_changes_.empty() || resync_sender_.is_sending();
   }
 
-  // What has come for it and is not in it yet, in bytes.
+  // Returns the bytes that were received and are not applied yet.
   [[nodiscard]] size_t awaiting() const;
 
   [[nodiscard]] ResultTable& results() { return results_; }
 
-  // --- other copies -----------------------------------------------------------------------------
+  // --- other replicas ----------------------------------------------------------------------------
   [[nodiscard]] ResyncSender& resync_sender() { return resync_sender_; }
 
   [[nodiscard]] const ResyncSender& resync_sender() const { return resync_sender_; }
 
   // --- the log ----------------------------------------------------------------------------------
   void on_logged(uint64_t generation, uint64_t count, bool is_state_record);
-  // The count that may be acknowledged in this epoch. Nothing: none.
+  // Returns the count that may be acknowledged in this epoch, if there is one.
   [[nodiscard]] std::optional<uint64_t> acknowledged() const;
 
  private:
   struct Resync {
     Resync(uint64_t at, unsigned bits) : count(at), covered(bits) {}
 
-    uint64_t count;  // of the last change that was taken or passed over
+    uint64_t count;  // the last change that was applied or skipped
     Covered covered;
-    uint32_t compared = 0;                  // the leaves before it were
-    uint32_t until = 0;                     // the last values' end
-    std::unique_ptr<StagedBatches> staged;  // null: what comes is put in at once
+    uint32_t compared = 0;                  // all leaves before this one have been compared
+    uint32_t until = 0;                     // the end of the last LeafValues
+    std::unique_ptr<StagedBatches> staged;  // null: data is applied as it arrives
   };
 
-  // By what the copy was found to differ. It is mended when it is in line again.
+  // How the replica was found to differ. It counts as repaired when it is in sync again.
   enum class Divergence : uint8_t { none, versions, values };
 
   // Leaves that hold other values than the primary's.
@@ -167,12 +166,12 @@ class Replica {
   [[nodiscard]] bool take(Epoch of, uint64_t count, const std::string& batch);
   void take_next(Change&& change, NodeNumber primary);
   void defer_change(Change&& change);
-  // `drops_parts`: in the same batch, what a walk that came to no end has left of large values.
+  // `drops_parts`: the same batch removes the incomplete large values of an aborted resync.
   void persist_state(bool drops_parts = false);
   void begin_resync(const LeafHashes& leaves);
   void change_in_resync(const Change& change, NodeNumber primary);
 
-  // It stands there, and all that it was told of is in it.
+  // The replica is in sync, and has applied exactly `count` changes.
   [[nodiscard]] bool is_at(uint64_t count) const {
     return is_in_sync_ && deferred_changes_.empty() && count == state_.position.count;
   }
@@ -193,7 +192,7 @@ class Replica {
   PartitionIndex index_;
   Divergence divergence_ = Divergence::none;
   bool is_in_sync_ = false;
-  bool is_late_ = false;  // the epoch, or the life, that the installation was for is over
+  bool is_late_ = false;  // the installation belongs to an earlier epoch or process
   bool is_state_durable_ = false;
   unsigned tries_ = 0;
   Epoch epoch_{0};
@@ -203,15 +202,15 @@ class Replica {
   uint64_t request_ = 0;  // of the last PositionReport or Fetch
   uint64_t asked_us_ = 0;
   std::unique_ptr<Resync> resync_;
-  std::optional<TombstoneSet> tombstones_;      // as they came with it
+  std::optional<TombstoneSet> tombstones_;      // as the resync sent them
   std::optional<ResultSnapshot> next_results_;  // they replace results_ when the resync ends
   std::optional<ScrubMismatch> mismatch_;
   std::unique_ptr<Installation> installation_;
-  // Changes that came during the installation, and behind those.
+  // Changes that arrived during the installation, or before those were applied.
   std::deque<Change> deferred_changes_;
   size_t deferred_bytes_ = 0;
 
-  // Counts of different generations are not of one row.
+  // Counts of different generations are not comparable.
   uint64_t generation_ = 0;
   uint64_t logged_ = 0;
 };

@@ -19,17 +19,17 @@ using store::Entry;
 using store::Mutation;
 using store::MutationKind;
 
-// Where a leaf begins among the positions of Keyspace::scan().
+// The width of a cursor of Keyspace::scan().
 constexpr unsigned kPositionBits = 48;
 
 constexpr uint64_t position_of(uint32_t leaf, unsigned bits) {
   return uint64_t{leaf} << (kPositionBits - bits);
 }
 
-// Keys at a time of a walk over several leaves. What stands behind the last one is read in vain.
+// The keys per scan step over several leaves. Keys past the last leaf are read in vain.
 constexpr size_t kKeysOfScan = 32;
 
-// Of a key in a version. Sums of these tell leaves apart, so each bit has to depend on all.
+// Hashes a key with its version. The results are XORed, so each bit must depend on all input bits.
 uint64_t mix(uint64_t hash, uint64_t version) {
   return mix_bits((hash ^ (version * 0x9E3779B97F4A7C15ULL)) + version);
 }
@@ -65,7 +65,7 @@ void ReplicaStore::end() {
 }
 
 bool ReplicaStore::write(const Mutation& mutation) {
-  // What a flush leaves is freed in slices.
+  // The data of a flush is freed in slices.
   if (!store::apply(store_, mutation, true)) return false;
   if (outbox_.sink() != nullptr) outbox_.emit(mutation);
   return true;
@@ -144,7 +144,7 @@ void ReplicaStore::drop_parts(PartitionIndex partition) {
 }
 
 void ReplicaStore::expect(PartitionIndex partition, size_t keys) {
-  // Whoever says it may be wrong. Past that the table grows by itself.
+  // The estimate comes from a peer and may be wrong. Beyond this the table grows on demand.
   constexpr size_t kExpectedMax = size_t{1} << 20;
   if (is_empty(partition)) store_.db(db_of(partition)).reserve(std::min(keys, kExpectedMax));
 }

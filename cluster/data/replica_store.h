@@ -1,13 +1,13 @@
 // ReplicaStore: how the data path reads and changes the partitions that this node holds.
 //
-// A partition is a database of the store; one more database holds their marks (replica_state.h), so
-// that log, snapshot and recovery carry them in order with the data. All that happens between
-// begin() and end() is one batch of the log: it is there wholly after a crash, or not at all.
+// Each partition is a database of the store. One more database holds the replica states
+// (replica_state.h), so that log, snapshot and recovery keep them in order with the data.
+// Everything between begin() and end() is one batch of the log, and is atomic across a crash.
 //
-// Leaves are runs of a partition's keys by the top bits of their hash, the same on every node,
-// since all hash with the cluster's secret. A leaf's hash is the XOR over its keys of key and
-// version; a version names one write for ever, so equal hashes mean equal values. Each walk says
-// into how many leaves it cuts a partition: 2^bits.
+// A leaf is the range of a partition's keys that share the top bits of their hash. Leaves are the
+// same on every node, because all nodes hash with the cluster's secret. A leaf's hash is the XOR
+// over its keys and their versions. A version identifies one write, so equal hashes mean equal
+// values. Each resync chooses its number of leaves, 2^bits.
 //
 // Bytes from peers are checked, never asserted.
 #pragma once
@@ -33,32 +33,32 @@ inline constexpr unsigned kLeafBitsMax = 24;
   return bits == 0 ? 0 : static_cast<uint32_t>(hash >> (64 - bits));
 }
 
-// For leaves of about so many keys.
+// Returns the number of bits that gives leaves of about `keys_of_leaf` keys.
 [[nodiscard]] unsigned leaf_bits_for(uint64_t keys, uint32_t keys_of_leaf);
 
-// The database that holds the marks.
+// The database that holds the replica states.
 [[nodiscard]] constexpr DbIndex state_db_of(uint16_t partitions) {
   return static_cast<DbIndex>(partitions);
 }
 
-// The database of what this node owes (hint_store.h).
+// The database of this node's hints (hint_store.h).
 [[nodiscard]] constexpr DbIndex hint_db_of(uint16_t partitions) {
   return static_cast<DbIndex>(partitions + 1U);
 }
 
-// The database of what the node had of its own before the cluster kept its data together, until it
-// is handed over. No other node hears of changes of these two.
+// The database of the node's standalone keys, until they are merged into the cluster. This database
+// and that of the hints are not replicated.
 [[nodiscard]] constexpr DbIndex standalone_db_of(uint16_t partitions) {
   return static_cast<DbIndex>(partitions + 2U);
 }
 
-// All that a store needs.
+// Returns the number of databases that a store needs.
 [[nodiscard]] constexpr size_t databases_of(size_t partitions) { return partitions + 3; }
 
-// Which leaves of a copy are in line.
+// The leaves that a resync has brought in sync so far.
 class Covered {
  public:
-  // None is. REQUIRES: bits <= kLeafBitsMax.
+  // No leaf is covered at first. REQUIRES: bits <= kLeafBitsMax.
   explicit Covered(unsigned bits)
       : bits_(bits), is_covered_(size_t{1} << bits), open_(is_covered_.size()) {}
 
@@ -88,14 +88,15 @@ class ReplicaStore {
   // REQUIRES: the store has a database for each partition and one more; both outlive this.
   ReplicaStore(store::Store& store, store::Outbox& outbox, uint16_t partitions);
 
-  // Changes that come from here are no changes of a primary: who listens to the outbox asks.
+  // Lets listeners of the outbox tell this class's writes from the changes of a primary.
   [[nodiscard]] bool is_writing() const { return is_writing_; }
 
   void begin();
   void end();
 
   // --- between begin() and end() ----------------------------------------------------------------
-  // False: it can't be applied, and the copy is no prefix any more. `batch` is read()'s.
+  // Returns false if the batch can't be applied; the replica is then partial. `batch` is from
+  // read().
   [[nodiscard]] bool apply(std::span<const store::Mutation> batch);
 
   [[nodiscard]] bool apply(PartitionIndex partition, std::string_view batch) {
@@ -104,16 +105,17 @@ class ReplicaStore {
   }
 
   void clear(PartitionIndex partition);
-  // Removes values of which a walk has brought some parts (store/value_parts.h).
+  // Removes the values that a resync has delivered only in part (store/value_parts.h).
   void drop_parts(PartitionIndex partition);
   void keep(PartitionIndex partition, const ReplicaState& state, int64_t now_ms);
-  // Notes stand beside the marks, and are part of no copy. They have numbers. False: it is longer
-  // than a value may be.
+  // Notes are numbered records in the database of the replica states, outside any replica's data.
+  // Returns false if the note is longer than a value may be.
   [[nodiscard]] bool keep_note(PartitionIndex partition, uint64_t number, std::string_view note,
                                int64_t now_ms);
   void drop_note(PartitionIndex partition, uint64_t number);
 
-  // Room for about so many keys, which will come in the order of their hash. Only where none is.
+  // Reserves room for keys that will arrive in hash order. Does nothing unless the partition is
+  // empty.
   void expect(PartitionIndex partition, size_t keys);
 
   // --- reading ----------------------------------------------------------------------------------
@@ -123,44 +125,45 @@ class ReplicaStore {
 
   [[nodiscard]] bool is_empty(PartitionIndex partition) const { return size(partition) == 0; }
 
-  // Of keys and values, in bytes.
+  // Returns the bytes of keys and values.
   [[nodiscard]] size_t memory(PartitionIndex partition) const {
     return store_.db(db_of(partition)).memory();
   }
 
-  // The same for copies with the same writes.
+  // Replicas with the same writes have the same digest.
   [[nodiscard]] uint64_t digest(PartitionIndex partition) const {
     return store_.db(db_of(partition)).digest();
   }
 
-  // kNoVersion: it is not there.
+  // Returns kNoVersion if the key is absent.
   [[nodiscard]] store::Version version_of(PartitionIndex partition, std::string_view key);
 
   [[nodiscard]] std::optional<std::string> note(PartitionIndex partition, uint64_t number);
 
-  // The mutations of a batch, with views into it, until the next call. `covered`: only those of
-  // keys in these leaves, and flushes. Nothing: no primary says that of this partition.
+  // Decodes a batch. The result has views into it, and is valid until the next call. With
+  // `covered`, only flushes and the mutations in covered leaves are returned. Returns nothing if
+  // the batch is not a valid change of this partition.
   [[nodiscard]] std::optional<std::span<const store::Mutation>> read(
       PartitionIndex partition, std::string_view batch, const Covered* covered = nullptr);
 
-  // Of the leaves from `from` up to `until`.
+  // Returns the hashes of the leaves from `from` up to `until`.
   [[nodiscard]] std::vector<uint64_t> leaf_hashes(PartitionIndex partition, unsigned bits,
                                                   uint32_t from, uint32_t until);
   [[nodiscard]] KeysOfLeaf keys_of(PartitionIndex partition, unsigned bits, uint32_t leaf);
 
-  // A leaf with its values.
+  // The hash of a leaf, including its values.
   struct LeafContent {
     uint64_t hash = 0;
     size_t keys = 0;
-    size_t parts = 1;  // as the largest value has (store/content_hash.h)
+    size_t parts = 1;  // of the largest value (store/content_hash.h)
   };
 
-  // Of values that have so many parts this one is read.
+  // Hashes part number `part` of each value that has such a part.
   [[nodiscard]] LeafContent content_of(PartitionIndex partition, unsigned bits, uint32_t leaf,
                                        uint32_t part);
 
-  // What a copy lacks that has these keys in a leaf, and which of them have to go. Entries are
-  // valid until something is changed.
+  // The entries that another replica lacks in a leaf, and the keys that it must remove. The
+  // pointers are valid until the next write.
   struct LeafDifference {
     std::vector<const store::Entry*> lacking;
     std::vector<uint64_t> removed;
@@ -169,13 +172,13 @@ class ReplicaStore {
   [[nodiscard]] LeafDifference difference(PartitionIndex partition, unsigned bits,
                                           const KeysOfLeaf& other);
 
-  // What a copy lacks that has other.leaves[next] and those behind it: fills `removed`, `batch` and
-  // `until`, for as many leaves as come to about `bytes`, and moves `next` behind them, but not
-  // over a leaf with a value longer than `value_bytes`. Returns how many keys it sends.
+  // Fills `values` with what the other replica lacks from other.leaves[next] on, up to about
+  // `bytes`, and advances `next`. Stops before a leaf with a value longer than `value_bytes`.
+  // Returns the number of keys that it has added.
   size_t compare(PartitionIndex partition, unsigned bits, const DifferingLeaves& other,
                  size_t& next, size_t bytes, size_t value_bytes, LeafValues& values);
 
-  // A batch that removes these keys (KeysOfLeaf has them so) from leaves that are not covered.
+  // Returns a batch that removes these keys (hashed as in KeysOfLeaf) from uncovered leaves.
   [[nodiscard]] std::string removal_of(PartitionIndex partition, const Covered& covered,
                                        uint32_t from, uint32_t until, std::vector<uint64_t> keys);
 

@@ -12,23 +12,23 @@ namespace quoris::data {
 
 namespace {
 
-// A walk of which nothing is heard for so long is given up.
+// A resync whose receiver is silent for this long is abandoned.
 constexpr uint64_t kResyncSilenceUs = 5'000'000;
 
-// Stretches whose hashes were sent before the first of them is through. More: less waiting for the
-// other side, which has to look at as many in one turn.
+// The ranges of leaves in flight. More: the sender waits less, but the receiver may have to hash
+// that many in one turn.
 constexpr uint32_t kStretchesAhead = 4;
 
-// What a change that is remembered costs beside its bytes.
+// The memory of a backlog entry beyond its batch.
 constexpr size_t kBacklogEntryOverhead = 128;
 
-// Bytes that are sent count like a look at one key; and a value counts like so many, for whoever
-// takes it spends as much longer on it than a look takes here.
+// The cost of sending, in key lookups. A value counts for as long as its receiver needs to store
+// it.
 constexpr size_t kBytesPerLookup = 128;
 constexpr size_t kLookupsPerValue = 30;
 
-// Of changes that wait for the next part of a value. Past it the walk is given up: the other side
-// takes too little, and asks again.
+// The limit on changes that wait for the next part of a value. Beyond it the receiver is too slow:
+// the resync is abandoned, and the receiver asks again.
 constexpr size_t kLeafPendingMax = size_t{64} << 20;
 
 }  // namespace
@@ -41,7 +41,7 @@ void ResyncSender::begin_epoch(Epoch epoch) {
   installing_.clear();
 }
 
-// --- the last changes ----------------------------------------------------------------------------
+// --- the backlog ---------------------------------------------------------------------------------
 
 void ResyncSender::remember(Epoch epoch, Bytes batch) {
   QUORIS_INVARIANT(epoch == state_.position.synced);
@@ -77,7 +77,7 @@ bool ResyncSender::has_tail(NodeNumber to, uint64_t count) const {
   return bytes == 0 || context_.peers().fits(to, bytes);
 }
 
-// --- other copies --------------------------------------------------------------------------------
+// --- other replicas ------------------------------------------------------------------------------
 
 void ResyncSender::bring_in_sync(NodeNumber to, uint64_t request, const ReplicaState& state,
                                  uint64_t keys) {
@@ -129,7 +129,7 @@ void ResyncSender::begin_resync(NodeNumber to, const Asked& asked) {
 }
 
 void ResyncSender::tick() {
-  // A large value may be on its way for long.
+  // Sending a large value may take long.
   for (auto& [to, resync] : resyncs_) {
     if (!context_.peers().has_room(to)) resync.at_us = context_.now_us();
   }
@@ -158,13 +158,13 @@ size_t ResyncSender::work() {
       send_end(to, outgoing.request);
       tails_.erase(tail);
     } else if (done == 0) {
-      // What comes next is forgotten by now.
+      // The backlog has dropped the next change.
       tails_.erase(tail);
       request_resync(to, {.request = outgoing.request, .keys = outgoing.keys});
     }
     return done + 1;
   }
-  // Not where a new primary waits for what this copy has.
+  // A resync doesn't pause for clients if a new primary is waiting for it.
   const bool can_rest = state_.position.synced == epoch_;
   if (can_rest && !context_.scheduler().may_resync()) return 0;
   for (auto resync = resyncs_.begin(); resync != resyncs_.end(); ++resync) {
@@ -174,7 +174,7 @@ size_t ResyncSender::work() {
     if (resync->second.through == uint32_t{1} << resync->second.bits) {
       context_.hint_delivery().send_tombstones(resync->first, where(), resync->second.request);
       send_end(resync->first, resync->second.request);
-      // A primary hears when it is through; a takeover that fetches says nothing.
+      // A replica acknowledges the end of its installation; a fetching primary does not.
       const bool is_much = resync->second.bytes > context_.resync_sizes().bytes_at_once;
       if (is_much && state_.position.synced == epoch_) installing_.insert(resync->first);
       resyncs_.erase(resync);
@@ -201,7 +201,7 @@ size_t ResyncSender::continue_tail(NodeNumber to, Tail& tail) {
   return bytes / kBytesPerLookup;
 }
 
-// --- walks ---------------------------------------------------------------------------------------
+// --- resyncs -------------------------------------------------------------------------------------
 
 void ResyncSender::on_differing(NodeNumber from, const DifferingLeaves& message) {
   const auto found = resyncs_.find(from);
@@ -271,7 +271,7 @@ size_t ResyncSender::send_values(NodeNumber to, Resync& resync) {
   return lookups;
 }
 
-// As much of what is lacking there as goes into a message.
+// Fills one message with values that the receiver lacks.
 ResyncSender::Filled ResyncSender::fill_values(Resync& resync, LeafValues& values) {
   const DifferingLeaves& differing = resync.differing.front();
   const size_t bytes = context_.scheduler().slice_bytes();

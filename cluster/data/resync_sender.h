@@ -1,17 +1,17 @@
-// ResyncSender: brings other nodes' copies of a partition into line, from the copy that is here.
+// ResyncSender: brings other nodes' replicas of a partition in sync with the local one.
 //
-// One whose place this copy has passed gets the changes since (the tail), if they are remembered;
-// else a walk compares leaves and sends what differs. Both go in slices between the turns of the
-// node, while commands go on: what they change follows in the stream, and counts from the moment
-// when a leaf is equal, or its values were sent.
+// A replica whose state is a prefix of the local one gets the changes that it missed (the tail), if
+// the backlog has them. Otherwise a resync compares leaves and sends what differs. Both run in
+// slices while commands go on. New changes follow in the stream, and the receiver applies them to a
+// leaf once that leaf was found equal or its values have arrived.
 //
-// A walk, stretch by stretch, some of them on their way at a time:
-//   Leaves ------>                 hashes, as they are at a count
-//          <------ Differing       which of them differ, and the keys there
-//   Values ------>                 what is lacking there, as it is at a later count
-// and at the end InSync. Large values come in several of them (leaf_in_parts.h).
+// A resync handles one range of leaves after another, with several ranges in flight:
+//   LeafHashes ------>                   the hashes at one count
+//              <------ DifferingLeaves   the leaves that differ, with the receiver's keys
+//   LeafValues ------>                   what the receiver lacks, at a later count
+// InSync ends it. A large value takes several messages (leaf_in_parts.h).
 //
-// docs/protocol.md, "Into line".
+// docs/protocol.md, "Resync".
 #pragma once
 
 #include <cstdint>
@@ -27,27 +27,27 @@ namespace quoris::data {
 
 class ResyncSender {
  public:
-  // `mark` and `results` are the replica's, and outlive this.
+  // `state` and `results` are the replica's, and outlive this.
   ResyncSender(Context& context, PartitionIndex index, const ReplicaState& state,
                const ResultTable& results)
       : context_(context), index_(index), state_(state), results_(results) {}
 
-  // Whatever was asked for in another one is asked for again.
+  // Drops all requests. The replicas repeat them in the new epoch.
   void begin_epoch(Epoch epoch);
 
-  // --- the last changes -------------------------------------------------------------------------
-  // The one at the mark's count.
+  // --- the backlog -------------------------------------------------------------------------------
+  // Adds the newest change to the backlog.
   void remember(Epoch epoch, Bytes batch);
   void forget_oldest();
 
-  // The copy has come to its place in another way.
+  // Clears the backlog, because the replica has reached its position without these changes.
   void forget_changes() { backlog_.clear(); }
 
-  // --- other copies -----------------------------------------------------------------------------
-  // Brings one into line that stands at `mark` and has so many keys.
+  // --- other replicas ----------------------------------------------------------------------------
+  // Starts to bring a replica in sync that has this state and this many keys.
   void bring_in_sync(NodeNumber to, uint64_t request, const ReplicaState& state, uint64_t keys);
   void on_differing(NodeNumber from, const DifferingLeaves& message);
-  // A walk that was asked for, and had to wait for others.
+  // Starts a resync that had to wait for others.
   void begin_requested_resync(NodeNumber to);
 
   void forget(NodeNumber to) {
@@ -57,13 +57,12 @@ class ResyncSender {
     installing_.erase(to);
   }
 
-  // The other copy has come into line.
   void note_in_sync(NodeNumber node) { installing_.erase(node); }
 
-  // Gives up walks of which nothing is heard.
+  // Abandons resyncs whose receiver is silent.
   void tick();
 
-  // Or that one has still to install what it got.
+  // A resync to the node is running, or the node is still installing one.
   [[nodiscard]] bool resyncs_with(NodeNumber node) const {
     return resyncs_.contains(node) || installing_.contains(node);
   }
@@ -72,7 +71,7 @@ class ResyncSender {
 
   [[nodiscard]] bool is_sending() const { return !tails_.empty() || !resyncs_.empty(); }
 
-  // A slice. Returns how much was done, in looks at a key; 0: there is nothing to do now.
+  // Runs one slice. Returns its cost in key lookups; 0 if there is nothing to do now.
   size_t work();
 
  private:
@@ -96,19 +95,19 @@ class ResyncSender {
   struct Resync {
     uint64_t request = 0;
     unsigned bits = 0;
-    uint32_t hashed = 0;   // the leaves before it were sent
-    uint32_t told = 0;     // ... and compared there
-    uint32_t through = 0;  // ... and the other copy has what it lacked
+    uint32_t hashed = 0;   // the hashes of all leaves before this one were sent
+    uint32_t told = 0;     // ... and compared by the receiver
+    uint32_t through = 0;  // ... and the values that it lacked were sent
     std::deque<DifferingLeaves> differing;
-    size_t next = 0;                              // leaf of the first of these
-    std::unique_ptr<LeafInParts> leaf = nullptr;  // that one, if it takes several messages
+    size_t next = 0;                              // the next leaf of differing.front()
+    std::unique_ptr<LeafInParts> leaf = nullptr;  // that leaf, if it takes several messages
     size_t bytes = 0;                             // of the values that were sent
     uint64_t at_us = 0;
   };
 
   [[nodiscard]] PartitionEpoch where() const { return {.partition = index_, .epoch = epoch_}; }
 
-  // The changes since are remembered, and are not too many.
+  // The backlog has all changes after `count`, and they fit into the send queue.
   [[nodiscard]] bool has_tail(NodeNumber to, uint64_t count) const;
   void request_resync(NodeNumber to, const Asked& asked);
   void begin_resync(NodeNumber to, const Asked& asked);
@@ -118,7 +117,7 @@ class ResyncSender {
   size_t send_values(NodeNumber to, Resync& resync);
 
   struct Filled {
-    size_t keys = 0;      // that are through
+    size_t keys = 0;      // that were sent completely
     size_t elements = 0;  // of large values
   };
 
@@ -134,8 +133,8 @@ class ResyncSender {
   std::deque<BacklogEntry> backlog_;  // the last changes, without gaps
   std::map<NodeNumber, Tail> tails_;
   std::map<NodeNumber, Resync> resyncs_;
-  std::map<NodeNumber, Asked> asked_;  // walks that wait for their turn
-  // Copies that have much to install behind a walk: all of it is in their memory.
+  std::map<NodeNumber, Asked> asked_;  // resyncs that wait for their turn
+  // Replicas that are installing a large resync, all of which is in their memory.
   std::set<NodeNumber> installing_;
 };
 

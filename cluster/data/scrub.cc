@@ -6,11 +6,11 @@ namespace quoris::data {
 
 namespace {
 
-// Of a tick, in looks at a key, of which each takes some 0.2 us. Each copy does as much for its
-// primary. More: rot is found sooner; less: more is left to clients.
+// The key lookups per tick, at about 0.2 us each. Every replica does as many for its primary. More:
+// damage is found sooner. Less: more time is left for clients.
 constexpr size_t kLookupsPerTick = 100;
 
-// What is read of one large value in a leaf costs as much as so many keys.
+// The cost of one part of a large value, in key lookups.
 constexpr size_t kLookupsPerPart = 200;
 
 }  // namespace
@@ -64,7 +64,7 @@ size_t Scrub::read_some(PartitionIndex index) {
   size_t lookups = 1;
   size_t parts = 1;
   uint32_t next = contents.from;
-  // A leaf with a large value comes alone, until all parts of that are read.
+  // A leaf with a large value gets messages of its own, one for each part.
   while (lookups < kLookupsPerTick && next < uint32_t{1} << bits &&
          (part_ == 0 || next == contents.from)) {
     const ReplicaStore::LeafContent leaf = replica_store.content_of(index, bits, next, part_);

@@ -1,14 +1,12 @@
-// Scrub: has all that is in memory read again, slowly, so that a value that has rotted there is
-// found.
+// Scrub: slowly rereads all values in memory, to find those that have changed without a write.
 //
-// Copies are compared by their versions all the time (Digest), which costs nothing and doesn't see
-// a value that changed without a write. So a primary hashes its values as well, some leaves at a
-// time, and each copy in line does the same at the same number of the stream. No state is kept of
-// it anywhere but the place that the primary has come to. A copy whose leaf differs says so. If
-// most copies say the same, one of them leads from then on; else it drops that leaf and gets it
-// from the primary.
+// Anti-entropy compares versions (Digest), which is cheap but misses such damage. So the primary
+// also hashes its values, a few leaves at a time, and each replica that is in sync does the same at
+// the same position. The only state is the primary's cursor. A replica whose leaf differs reports
+// its own hash. If a majority reports the same hash, one of those replicas becomes the primary.
+// Otherwise the replica drops the leaf and resyncs it.
 //
-// Costs a few milliseconds a second on each node, whatever it holds: more data takes longer.
+// The scrub costs each node a few milliseconds a second; with more data a pass takes longer.
 #pragma once
 
 #include <cstdint>
@@ -26,22 +24,22 @@ class Scrub {
   Scrub(Context& context, const Partitions& partitions)
       : context_(context), partitions_(partitions) {}
 
-  // A slice, each tick. A pass over everything begins `every_us` after the last one did, or when
-  // that is through. 0: none does.
+  // Runs one slice; call it each tick. A pass begins `every_us` after the last one began, or when
+  // that one ends if it takes longer. 0 turns the scrub off.
   void go_on(uint64_t every_us);
 
  private:
-  // Returns how much it cost, in looks at a key.
+  // Returns the cost in key lookups.
   size_t read_some(PartitionIndex index);
   void next_partition();
 
   Context& context_;
   const Partitions& partitions_;
-  size_t partition_ = 0;   // behind the last one: the pass is through
+  size_t partition_ = 0;   // past the last partition when the pass is complete
   uint32_t position_ = 0;  // a leaf, if there were 2^kLeafBitsMax of them
   uint32_t part_ = 0;
   uint64_t began_us_ = 0;
-  size_t debt_ = 0;  // looks of ticks to come
+  size_t debt_ = 0;  // lookups that are charged to later ticks
 };
 
 }  // namespace quoris::data
