@@ -52,8 +52,8 @@ void Admission::pass_on(NodeNumber from, const Request& request) {
 
 bool Admission::can_run_in_place(PartitionIndex partition, Level write) const {
   Partition& led = *partitions_[raw(partition)];
-  const bool follows_hint = context_.mailbox().hint_delivery > 0 ||
-                            context_.hint_delivery().hints().waiting_for(partition) != 0;
+  const bool follows_hint =
+      context_.mailbox().hints > 0 || context_.hint_delivery().hints().waiting_for(partition) != 0;
   return led.is_led_here() && !follows_hint && deferred_.empty() &&
          has_room_for_reply(context_, led.leadership().gate(), context_.self()) &&
          led.leadership().queue().can_run(write);

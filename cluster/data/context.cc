@@ -65,7 +65,7 @@ void Context::answer_replica_read(NodeNumber to, ReplicaReadReply answer) {
 
 void Context::deliver_hint_locally(Hint hint) {
   mailbox_.requests.emplace_back(std::move(hint));
-  ++mailbox_.hint_delivery;
+  ++mailbox_.hints;
 }
 
 }  // namespace quoris::data

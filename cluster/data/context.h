@@ -31,7 +31,7 @@ class HintDelivery;
 struct Mailbox {
   // From this node to itself.
   std::deque<std::variant<Request, Hint, ReplicaReadRequest>> requests;
-  size_t hint_delivery = 0;  // how many of them are hints
+  size_t hints = 0;  // how many of them are hints
   // From any node to this node's coordinator.
   std::deque<Answer> answers;
   std::deque<std::pair<NodeNumber, ReplicaReadReply>> replica_read_replies;

@@ -193,7 +193,7 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
   // A refusal covers only the last attempt, unless the primary has looked up the others.
   if (outcome == Outcome::overtaken) {
     outcome = Outcome::refused;
-  } else if (outcome != Outcome::done && request.has_scrub_mismatch) {
+  } else if (outcome != Outcome::done && request.is_in_doubt) {
     outcome = Outcome::uncertain;
   }
   // A read has no effect, so it is never uncertain.
@@ -270,7 +270,7 @@ void Coordinator::retry(OpenRequest& request) {
   const Command& command = request.command;
   const bool may_have_changed = !request.waits_in_place() || request.has_changed;
   if (may_have_changed && !command.is_read) {
-    request.has_scrub_mismatch = true;
+    request.is_in_doubt = true;
     request.lane->written = std::max(request.lane->written, request.id);
   }
   // The request may be the endless script that has cost its node the partition. A retry would block
@@ -403,7 +403,7 @@ void Coordinator::give_up(const std::vector<uint64_t>& ids) {
     OpenRequest& request = *lanes_.find(id);
     request.is_given_up = true;
     if (take_back(request)) continue;
-    request.has_scrub_mismatch = true;
+    request.is_in_doubt = true;
     cancelled[{request.command.partition, request.executor.node}].push_back(id);
   }
   for (auto& [where, some] : cancelled) {
@@ -412,7 +412,7 @@ void Coordinator::give_up(const std::vector<uint64_t>& ids) {
   }
   for (const uint64_t id : ids) {
     OpenRequest& request = *lanes_.find(id);
-    const bool is_busy = !request.has_scrub_mismatch && is_blocked(request);
+    const bool is_busy = !request.is_in_doubt && is_blocked(request);
     end(request, is_busy ? Outcome::busy : Outcome::refused);
   }
 }

@@ -29,7 +29,7 @@ struct OpenRequest {
   Epoch first_epoch{0};                // of the first attempt that was sent
   bool has_changed = false;            // the run in place changed something
   bool is_recorded = true;             // every attempt went to a node that keeps results
-  bool has_scrub_mismatch = false;     // an attempt may have changed something
+  bool is_in_doubt = false;            // an attempt may have changed something
   bool is_given_up = false;
   topology::Primary awaited;  // the primary at the last tick
   uint8_t failovers = 0;      // how many have extended the deadline

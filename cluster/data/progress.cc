@@ -144,7 +144,7 @@ bool Progress::are_available(const std::vector<NodeNumber>& nodes) const {
   return std::ranges::all_of(nodes, [this](NodeNumber node) { return is_available(node); });
 }
 
-bool Progress::are_all_replicas_in_sync() const {
+bool Progress::are_all_replicas_available() const {
   return are_available(entry_.replicas) && are_available(entry_.future);
 }
 

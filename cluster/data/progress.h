@@ -66,7 +66,7 @@ class Progress {
   // All replicas are in sync, the new ones of a move too.
   [[nodiscard]] bool are_all_in_sync() const;
   // All replicas are in sync and reachable, and none has stopped acknowledging.
-  [[nodiscard]] bool are_all_replicas_in_sync() const;
+  [[nodiscard]] bool are_all_replicas_available() const;
   // The replicas that a write at ALL needs are in sync, reachable and acknowledging.
   [[nodiscard]] bool can_write_all() const;
   // Counts the replicas beyond a majority that are in sync and reachable.

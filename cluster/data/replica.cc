@@ -563,9 +563,10 @@ bool Replica::install(const InSync& message) {
 // Records the position that a resync has brought the replica to.
 void Replica::arrive() {
   std::optional<ResultSnapshot> results = std::exchange(next_results_, std::nullopt);
-  if (results && !QUORIS_PLANTED("data: a resync keeps the old result table")) {
-    results_.load(std::move(*results));
+  if (QUORIS_PLANTED("data: a resync keeps the old result table") && results_.snapshot()) {
+    results.reset();
   }
+  if (results) results_.load(std::move(*results));
   ++generation_;
   logged_ = 0;
   is_state_durable_ = false;

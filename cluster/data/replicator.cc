@@ -385,7 +385,7 @@ void Replicator::run() {
       if constexpr (std::is_same_v<Message, Request>) {
         admit(context_.self(), std::move(message));
       } else {
-        if (std::is_same_v<Message, Hint>) --mailbox.hint_delivery;
+        if (std::is_same_v<Message, Hint>) --mailbox.hints;
         const PartitionIndex partition = message.where.partition;
         Item item(std::move(message));
         at(partition).on_item(context_.self(), item);

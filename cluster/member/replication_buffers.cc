@@ -23,10 +23,10 @@ void Replication::set_buffer_limit(size_t bytes) {
 }
 
 bool Replication::has_congested_link() {
-  const size_t state = std::min(buffer_limit_, data::Pipe::kWaitingMax) / data::kPeerShare;
+  const size_t threshold = std::min(buffer_limit_, data::Pipe::kWaitingMax) / data::kPeerShare;
   bool is_congested = false;
   for (const topology::Member& member : parts_.member.map().members) {
-    if (parts_.member.links().queued_bytes(member.number, bus::LinkKind::data) < state) {
+    if (parts_.member.links().queued_bytes(member.number, bus::LinkKind::data) < threshold) {
       congested_since_us_.erase(member.number);
       continue;
     }

@@ -19,8 +19,8 @@ std::optional<uint64_t> Replication::lag_of(PartitionIndex partition, NodeNumber
   return replicator_->partition(partition).leadership().progress().lag_of(node);
 }
 
-bool Replication::are_all_replicas_in_sync(PartitionIndex partition) const {
-  return replicator_->partition(partition).leadership().progress().are_all_replicas_in_sync();
+bool Replication::are_all_replicas_available(PartitionIndex partition) const {
+  return replicator_->partition(partition).leadership().progress().are_all_replicas_available();
 }
 
 size_t Replication::good_replicas(PartitionIndex partition, uint64_t lag_max_us) const {
@@ -38,6 +38,7 @@ ReplicationStatus Replication::status() const {
   return {.total = replicator_->total(),
           .resyncs = replicator_->resync_counts(),
           .reads_agreed = replicator_->coordinator().agreed(),
+          .retries = replicator_->coordinator().retries(),
           .memory = replicator_->memory(),
           .backlog_bytes = replicator_->backlog_bytes(),
           .may_store_hints = hint_delivery.may_take(),

@@ -126,6 +126,7 @@ struct ReplicationStatus {
   ReplicationStats total;
   ResyncCounts resyncs;
   uint64_t reads_agreed = 0;     // reads that replicas answered while the primary was silent
+  uint64_t retries = 0;          // requests sent again after their primary was lost
   size_t memory = 0;             // Replication::memory()
   size_t backlog_bytes = 0;      // the part of it that is the replication backlog
   bool may_store_hints = false;  // this node may accept writes as hints

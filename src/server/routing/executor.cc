@@ -168,7 +168,7 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
     return run_transaction(request, caller, reply);
   if (request.kind() == RemoteRequestKind::blocking) return run_blocking(request, caller, reply);
   if (request.kind() == RemoteRequestKind::in_sync) {
-    if (runtime_.replication()->are_all_replicas_in_sync(partition)) reply = kInSyncReply;
+    if (runtime_.replication()->are_all_replicas_available(partition)) reply = kInSyncReply;
     return;
   }
   ByteChain bytes;

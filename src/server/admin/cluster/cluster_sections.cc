@@ -171,6 +171,7 @@ void write_replica_info(Modules& node, InfoWriter& out) {
   out.add("keys_repaired", total.keys_repaired);
   out.add(Aliased{"replica_quorum_reads", "copies_reads_agreed"}, shown.reads_agreed);
   out.add(Aliased{"replication_memory", "copies_memory"}, shown.memory);
+  out.add("request_retries", shown.retries);
 }
 
 void write_raft_section(Modules& node, InfoWriter& out) {
