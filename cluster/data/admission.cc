@@ -96,6 +96,11 @@ void Admission::drop_requests_of(NodeNumber node) {
   deferred_.take_if([node](NodeNumber from, const Request& /*request*/) { return from == node; });
 }
 
+void Admission::on_floor(NodeNumber from, const RequestFloor& floor) {
+  partitions_[raw(floor.partition)]->replica().results().raise_floor(
+      {.node = from, .boot = context_.boot_of(from)}, floor.floor);
+}
+
 size_t Admission::cancel(NodeNumber from, const Cancellation& cancellation) {
   const auto matches = [&](NodeNumber node, const Request& request) {
     return node == from && std::ranges::binary_search(cancellation.ids, request.id);

@@ -36,6 +36,8 @@ class Admission {
 
   // Drops these requests if they still wait, here or in their partition. Returns how many did.
   size_t cancel(NodeNumber from, const Cancellation& cancellation);
+  // Drops the results of that node's requests that have ended.
+  void on_floor(NodeNumber from, const RequestFloor& floor);
   // Called on a restart: the node's new process would mistake the answers for its own.
   void drop_requests_of(NodeNumber node);
   // Refuses the requests of past epochs, so that their coordinators send them to the new primary.

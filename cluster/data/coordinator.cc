@@ -37,6 +37,10 @@ constexpr uint64_t kPauseUs = 20'000;
 constexpr uint64_t kFailoverUs = 2'000'000;
 constexpr uint8_t kFailoversMax = 2;
 
+// The floor usually travels with the next request. After a reply of this size it is sent at once,
+// so that the result tables of many idle partitions don't fill up with replies that nobody needs.
+constexpr size_t kLargeReplyBytes = 2048;
+
 void set_sent(OpenRequest& request, bool is_sent) {
   if (std::exchange(request.is_sent, is_sent) == is_sent) return;
   request.lane->unsent = is_sent ? request.lane->unsent - 1 : request.lane->unsent + 1;
@@ -53,10 +57,11 @@ bool needs_lookup(const OpenRequest& request) {
   return request.attempt > 0 && (request.id <= request.lane->written || is_passed(request));
 }
 
+OpenRequest* first_of(const Lane* lane) { return lane == nullptr ? nullptr : lane->first; }
+
 template <class Predicate>
 bool has_any(const Lane* lane, const Predicate& matches) {
-  for (const OpenRequest* one = lane == nullptr ? nullptr : lane->first; one != nullptr;
-       one = one->next) {
+  for (const OpenRequest* one = first_of(lane); one != nullptr; one = one->next) {
     if (matches(*one)) return true;
   }
   return false;
@@ -144,7 +149,7 @@ bool Coordinator::try_send(OpenRequest& request, const topology::Partition& entr
 
 bool Coordinator::is_stranded(const OpenRequest& request, const topology::Partition* entry) const {
   if (request.is_sent || request.attempt == 0) return false;
-  if (is_passed(request) && !request.is_lost) {
+  if (is_passed(request) && !request.was_lost) {
     return !QUORIS_PLANTED("data: a request is asked again behind a later one");
   }
   if (!needs_lookup(request)) return false;
@@ -169,9 +174,13 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
     info.floor = lanes_.floor(command.partition);
     info.previous = request.previous == nullptr ? 0 : request.previous->id;
     if (needs_lookup(request)) {
+      // A lost write may run after later requests only if they have seen its lost change: at ONE.
+      const bool may_redo =
+          request.is_lost && !command.is_read && request.id > request.lane->confirmed;
+      if (is_passed(request) && !may_redo) request.may_run = false;
       info.lookup = Lookup{.in_place = request.in_place,
                            .first_epoch = request.first_epoch,
-                           .may_run = !command.is_read || !is_passed(request)};
+                           .may_run = request.may_run};
     }
   }
   if (request.attempt > 0) QUORIS_REACHED("data: a request is sent again");
@@ -183,7 +192,8 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
   request.executor = entry.primary;
   request.sent_us = delegate_.now_us();
   request.outdated_us = request.not_before_us = 0;
-  request.met_busy_executor = request.met_blocked_executor = request.awaits_link = false;
+  request.executor_busy_us = 0;
+  request.met_blocked_executor = request.awaits_link = false;
   set_sent(request, true);
   request.position = delegate_.send(entry.primary.node, std::move(message));
 }
@@ -206,8 +216,17 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
     Unsettled& unsettled = unsettled_[command.partition];
     unsettled = {.epoch = std::max(unsettled.epoch, request.epoch), .last_id = lanes_.last_id()};
   }
+  if (outcome == Outcome::done && level_of(command) >= Level::quorum) {
+    request.lane->confirmed = std::max(request.lane->confirmed, request.id);
+  }
+  const PartitionIndex partition = command.partition;
+  const bool is_read = command.is_read;
+  const uint64_t large_id = reply.size() >= kLargeReplyBytes ? request.id : 0;
   const Ended ended = std::move(request.ended);
   if (Lane* const lane = lanes_.remove(request)) pump(*lane);
+  if (large_id != 0 && lanes_.floor(partition) > large_id) {
+    delegate_.send_floor({.partition = partition, .floor = lanes_.floor(partition)}, !is_read);
+  }
   ended(outcome, std::move(reply));
 }
 
@@ -275,14 +294,16 @@ void Coordinator::retry(OpenRequest& request) {
   }
   // The request may be the endless script that has cost its node the partition. A retry would block
   // the next primary too.
-  const bool is_endless =
-      (request.met_blocked_executor && !command.is_read) ||
-      (request.met_busy_executor && delegate_.now_us() > request.sent_us + command.timeout_us);
+  const bool is_endless = (request.met_blocked_executor && !command.is_read) ||
+                          request.executor_busy_us > request.sent_us + command.timeout_us;
   const bool is_unsafe =
       !command.is_read && !request.is_recorded && !QUORIS_PLANTED("data: a write is sent twice");
-  if (is_endless || is_unsafe || command.content.empty()) return end(request, Outcome::refused);
+  // Nobody would get the reply of an abandoned one, which may be an element that it has popped.
+  if (is_endless || is_unsafe || request.is_abandoned || command.content.empty()) {
+    return end(request, Outcome::refused);
+  }
   set_sent(request, false);
-  request.is_lost = true;
+  request.is_lost = request.was_lost = true;
   ++request.attempt;  // a late answer to the old attempt is ignored
   pump(*request.lane);
 }
@@ -300,7 +321,7 @@ bool Coordinator::take_back(OpenRequest& request) {
 bool Coordinator::is_lost(OpenRequest& request, const topology::Partition& entry,
                           uint64_t working_us) {
   if (!request.is_sent) return false;
-  if (delegate_.is_busy(request.executor.node)) request.met_busy_executor = true;
+  if (delegate_.is_busy(request.executor.node)) request.executor_busy_us = delegate_.now_us();
   if (entry.epoch == request.epoch || entry.primary == request.executor) {
     if (delegate_.is_blocked(request.command.partition, Level::one))
       request.met_blocked_executor = true;
@@ -312,7 +333,7 @@ bool Coordinator::is_lost(OpenRequest& request, const topology::Partition& entry
   const bool is_there =
       delegate_.is_current(request.executor) || delegate_.is_busy(request.executor.node);
   const bool was_busy_here = now_us > working_us + request.held_us + kSilenceUs;
-  if (!is_there && (was_busy_here || request.met_busy_executor)) request.awaits_link = true;
+  if (!is_there && (was_busy_here || request.executor_busy_us != 0)) request.awaits_link = true;
   if (request.awaits_link) return now_us > request.outdated_us + kReconnectUs;
   if (is_there) return now_us > request.outdated_us + kLinkedSilenceUs;
   return now_us > request.sent_us + kSilenceUs;
@@ -368,6 +389,8 @@ void Coordinator::extend(OpenRequest& request, const topology::Partition& entry,
       is_queued
           ? latest_us
           : std::min(latest_us, request.due_us + delegate_.paused_us(request.command.partition));
+  // The wait for the link ends by itself, and the retry after it needs time too.
+  if (request.is_sent && request.awaits_link) request.due_us = latest_us;
   const topology::Primary before = std::exchange(request.awaited, entry.primary);
   if (before == entry.primary || before.node == NodeNumber{0}) return;
   if (request.failovers == kFailoversMax) return;
@@ -431,15 +454,18 @@ bool Coordinator::has_open_write(PartitionIndex partition, uint64_t connection) 
 
 void Coordinator::give_up_reads(PartitionIndex partition, uint64_t connection) {
   const Lane* const lane = lanes_.find(partition, connection);
-  for (OpenRequest* one = lane == nullptr ? nullptr : lane->first; one != nullptr;
-       one = one->next) {
+  for (OpenRequest* one = first_of(lane); one != nullptr; one = one->next) {
     if (one->command.is_read) one->is_given_up = true;
   }
 }
 
 void Coordinator::abandon_reads(uint64_t connection) {
   for (size_t i = 0; i < lanes_.partitions(); ++i) {
-    give_up_reads(static_cast<PartitionIndex>(i), connection);
+    const Lane* const lane = lanes_.find(static_cast<PartitionIndex>(i), connection);
+    for (OpenRequest* one = first_of(lane); one != nullptr; one = one->next) {
+      one->is_abandoned = true;
+      if (one->command.is_read) one->is_given_up = true;
+    }
   }
 }
 

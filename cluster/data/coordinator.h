@@ -57,6 +57,8 @@ class Coordinator {
     virtual bool take_back(PartitionIndex partition, const topology::Primary& executor,
                            uint64_t position) = 0;
     virtual void cancel(NodeNumber at, Cancellation cancellation) = 0;
+    // Sends the floor to the primary, or to all replicas.
+    virtual void send_floor(const RequestFloor& floor, bool to_all) = 0;
     // Sends the read to all replicas of its partition.
     virtual void ask_replicas(ReplicaReadRequest question) = 0;
   };
@@ -96,7 +98,7 @@ class Coordinator {
   // The lane's reads are not sent again, and end with the next tick. They must not see a hint that
   // the connection is about to write.
   void give_up_reads(PartitionIndex partition, uint64_t connection);
-  // Calls give_up_reads() in all partitions, for a connection that has closed.
+  // The connection has closed. Its reads are given up in all partitions, and no write is retried.
   void abandon_reads(uint64_t connection);
 
   [[nodiscard]] size_t open() const { return lanes_.size(); }

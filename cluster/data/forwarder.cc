@@ -74,6 +74,19 @@ void Forwarder::cancel(NodeNumber at, Cancellation cancellation) {
     context_.peers().send(at, std::move(cancellation));
 }
 
+void Forwarder::send_floor(const RequestFloor& floor, bool to_all) {
+  const topology::Partition* entry = context_.entry(floor.partition);
+  if (entry == nullptr) return;
+  for (const NodeNumber node : entry->replicas) {
+    if (!to_all && node != entry->primary.node) continue;
+    if (node == context_.self()) {
+      admission_.on_floor(node, floor);
+    } else if (context_.peers().is_linked(node) && context_.peers().is_after_first_release(node)) {
+      context_.peers().send(node, floor);
+    }
+  }
+}
+
 void Forwarder::ask_replicas(ReplicaReadRequest question) {
   const topology::Partition& asked = context_.map().partitions[raw(question.where.partition)];
   const bool is_early = QUORIS_LIMIT(kEarlyAgreementPoint, false, true) || is_slow_move(asked);

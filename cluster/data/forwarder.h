@@ -42,6 +42,7 @@ class Forwarder final : public Coordinator::Delegate {
   bool take_back(PartitionIndex partition, const topology::Primary& executor,
                  uint64_t position) override;
   void cancel(NodeNumber at, Cancellation cancellation) override;
+  void send_floor(const RequestFloor& floor, bool to_all) override;
   void ask_replicas(ReplicaReadRequest question) override;
 
  private:

@@ -31,20 +31,23 @@ struct OpenRequest {
   bool is_recorded = true;             // every attempt went to a node that keeps results
   bool is_in_doubt = false;            // an attempt may have changed something
   bool is_given_up = false;
+  bool was_lost = false;      // some attempt's fate is unknown
+  bool may_run = true;        // false: it may only get the result of an earlier attempt
+  bool is_abandoned = false;  // its connection has closed
   topology::Primary awaited;  // the primary at the last tick
   uint8_t failovers = 0;      // how many have extended the deadline
 
   // --- the last attempt
   bool is_sent = false;
   bool is_lost = false;  // its outcome is unknown, as opposed to refused
-  bool met_busy_executor = false;
   bool met_blocked_executor = false;
   bool awaits_link = false;  // a long command has timed out the link to its executor
   Epoch epoch{0};
   topology::Primary executor;
   uint64_t position = 0;  // returned by Coordinator::Delegate::send()
   uint64_t sent_us = 0;
-  uint64_t outdated_us = 0;  // when a tick first saw a later epoch; 0: none has
+  uint64_t executor_busy_us = 0;  // when its executor was last seen busy; 0: never
+  uint64_t outdated_us = 0;       // when a tick first saw a later epoch; 0: none has
 
   // --- time
   uint64_t held_us = 0;  // how long this node had been busy in total when the request came
@@ -70,6 +73,7 @@ struct Lane {
   // write that has ended that way or is in doubt.
   uint64_t executed = 0;
   uint64_t written = 0;
+  uint64_t confirmed = 0;  // the highest id that has ended as done, at QUORUM or above
 };
 
 class Lanes {
@@ -82,9 +86,10 @@ class Lanes {
   [[nodiscard]] OpenRequest* find(uint64_t id);
   [[nodiscard]] const Lane* find(PartitionIndex partition, uint64_t connection) const;
 
-  // The lowest open id. REQUIRES: the partition has an open request.
+  // Returns the lowest id of the partition that has not ended. REQUIRES: it has had a request.
   [[nodiscard]] uint64_t floor(PartitionIndex partition) const {
-    return by_partition_[raw(partition)].front().id;
+    const std::list<OpenRequest>& requests = by_partition_[raw(partition)];
+    return requests.empty() ? last_id_ + 1 : requests.front().id;
   }
 
   [[nodiscard]] uint64_t last_id() const { return last_id_; }

@@ -476,13 +476,21 @@ struct Cancellation {
   static constexpr FieldList<&Cancellation::partition, &Cancellation::ids> kFields{};
 };
 
+// All of the sender's requests to the partition below this id have ended. Valid in every epoch.
+struct RequestFloor {
+  PartitionIndex partition{0};
+  uint64_t floor = 0;
+
+  static constexpr FieldList<&RequestFloor::partition, &RequestFloor::floor> kFields{};
+};
+
 using Item =
     std::variant<Change, Acknowledged, ChangesDropped, PositionReport, Fetch, TailChange, InSync,
                  LeafHashes, DifferingLeaves, LeafValues, Request, Answer, MapCheckRequest,
                  MapCheckReply, Hint, ResyncTombstones, Floor, ReplicaReadRequest, ReplicaReadReply,
                  Digest, NewestVersion, EvictionRequest, EvictionReply, ScrubHashes,
                  InvalidationSubscription, ChangedKeys, AccessClocks, Cancellation,
-                 ChangeWithResults, ResyncResults, RetryableRequest>;
+                 ChangeWithResults, ResyncResults, RetryableRequest, RequestFloor>;
 
 // The ordinal of a message on the wire.
 template <class Message, size_t kFrom = 0>

@@ -234,6 +234,9 @@ bool Replicator::on(NodeNumber from, Message& message, Item& item) {
   } else if constexpr (std::is_same_v<Message, Cancellation>) {
     if (raw(message.partition) >= count() || !std::ranges::is_sorted(message.ids)) return false;
     admission_.cancel(from, message);
+  } else if constexpr (std::is_same_v<Message, RequestFloor>) {
+    if (raw(message.partition) >= count()) return false;
+    admission_.on_floor(from, message);
   } else if constexpr (std::is_same_v<Message, MapCheckRequest>) {
     context_.peers().send(from,
                           MapCheckReply{.round = message.round, .map = context_.map().version});

@@ -45,7 +45,7 @@ ResultTable::Shelf* ResultTable::shelf_of(const Origin& origin) {
   if (origin.boot > shelf.origin.boot) {
     drop_below(shelf, kAboveAllIds);
     shelf.origin = origin;
-    shelf.forgotten = 0;
+    shelf.forgotten = shelf.floor = 0;
   }
   shelf.idle_seconds = 0;
   return &shelf;
@@ -98,11 +98,11 @@ void ResultTable::lose() {
 void ResultTable::add(Results results, const Limits& limits) {
   Shelf* const shelf = complete_from_ ? shelf_of(results.origin) : nullptr;
   if (shelf == nullptr) return;
-  drop_below(*shelf, results.floor);
   for (RequestResult& result : results.results) {
     bytes_ += memory_of(result);
     shelf->appended.push_back(std::move(result));
   }
+  drop_below(*shelf, std::max(shelf->floor, results.floor));
   const auto is_over_limit = [&] {
     return (*node_bytes_ > limits.node_bytes && bytes_.value() > limits.share_bytes) ||
            QUORIS_FAULT_POINT("data: the result table is full");
@@ -110,6 +110,13 @@ void ResultTable::add(Results results, const Limits& limits) {
   while ((!shelf->indexed.empty() || !shelf->appended.empty()) && is_over_limit()) {
     drop_oldest(*shelf);
   }
+}
+
+void ResultTable::raise_floor(const Origin& origin, uint64_t floor) {
+  Shelf* const shelf = shelf_of(origin);
+  if (shelf == nullptr) return;
+  shelf->floor = floor;
+  drop_below(*shelf, floor);
 }
 
 std::optional<ResultSnapshot> ResultTable::snapshot() const {

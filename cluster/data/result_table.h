@@ -56,6 +56,8 @@ class ResultTable {
   // --- every replica ----------------------------------------------------------------------------
   // The replica has applied the change that carried these results.
   void add(Results results, const Limits& limits);
+  // The coordinator's requests below `floor` have ended.
+  void raise_floor(const Origin& origin, uint64_t floor);
   // The replica has changed in another way. The table knows nothing until load() or begin_epoch().
   void lose();
   // Returns nothing if the table is lost.
@@ -86,6 +88,7 @@ class ResultTable {
   struct Shelf {
     Origin origin;
     uint64_t forgotten = 0;
+    uint64_t floor = 0;  // from raise_floor(), which may overtake a change
     unsigned idle_seconds = 0;
     std::deque<RequestResult>
         appended;  // in the order of the changes; find() moves them to `indexed`

@@ -55,6 +55,10 @@ struct Desk : Coordinator::Delegate {
     cancelled.insert(cancelled.end(), cancellation.ids.begin(), cancellation.ids.end());
   }
 
+  void send_floor(const RequestFloor& floor, bool /*to_all*/) override {
+    floors.push_back(floor.floor);
+  }
+
   void ask_replicas(ReplicaReadRequest question) override {
     questions.push_back(std::move(question));
   }
@@ -85,6 +89,7 @@ struct Desk : Coordinator::Delegate {
   NodeNumber busy{0};
   std::optional<bool> has_result_tables = false;  // as in release 0.1.0
   std::vector<uint64_t> cancelled;
+  std::vector<uint64_t> floors;
   uint64_t last_left = UINT64_MAX;  // later requests are still on this node
   topology::Partition entry_;
   topology::Primary reachable{.node = NodeNumber{1}, .boot = BootNumber{1}};
@@ -318,6 +323,62 @@ TEST_CASE("coordinator: lost requests are retried in order, under their ids", "[
   CHECK(desk.ends.empty());
   for (const size_t retry : {3, 4, 5}) desk.answer(retry, Outcome::done);
   CHECK(desk.ends == Ends{"GET a: done", "INCR a: done", "GET b: done"});
+}
+
+TEST_CASE("coordinator: a lost write does not run after a confirmed later read", "[data]") {
+  Failover desk;
+  desk.ask("SETNX a");
+  desk.ask("GET a", true);
+  desk.answer(1, Outcome::done);
+  desk.lose_primary();
+  CHECK_FALSE(desk.lookup_of(2).value_or(Lookup()).may_run);
+}
+
+TEST_CASE("coordinator: a retry that was refused still asks for its result", "[data]") {
+  Failover desk;
+  desk.ask("INCR a");
+  desk.ask("INCR b");
+  desk.lose_primary();
+  desk.answer(2, Outcome::refused);
+  desk.answer(3, Outcome::done);
+  desk.now += 50'000;
+  desk.coordinator.tick();
+  CHECK_FALSE(desk.lookup_of(4).value_or(Lookup()).may_run);
+  desk.answer(4, Outcome::done);
+  CHECK(desk.ends == Ends{"INCR b: done", "INCR a: done"});
+}
+
+TEST_CASE("coordinator: a request is retried if its busy primary dies", "[data]") {
+  Failover desk;
+  desk.ask("INCR a");
+  desk.busy = NodeNumber{1};
+  desk.coordinator.tick();
+  desk.busy = NodeNumber{0};
+  desk.now += 550'000;
+  desk.reachable = desk.entry_.primary = {.node = NodeNumber{2}, .boot = BootNumber{1}};
+  desk.begin_epoch(2);
+  for (int tick = 0; tick < 100; ++tick, desk.now += 25'000) desk.coordinator.tick();
+  CHECK(desk.ends.empty());
+  CHECK(desk.sent.size() == 2);
+}
+
+TEST_CASE("coordinator: the write of a closed connection is not retried", "[data]") {
+  Failover desk;
+  desk.ask("BLPOP a 0");
+  desk.coordinator.abandon_reads(1);
+  desk.lose_primary();
+  CHECK(desk.sent.size() == 1);
+  CHECK(desk.coordinator.open() == 0);
+}
+
+TEST_CASE("coordinator: the floor follows a large reply at once", "[data]") {
+  Failover desk;
+  for (const size_t bytes : {10, 10'000}) {
+    desk.ask("LPOP a");
+    desk.coordinator.on_answer(
+        {.id = desk.sent.back().id, .attempt = 1, .reply = std::string(bytes, 'r')});
+  }
+  CHECK(desk.floors == std::vector<uint64_t>{3});
 }
 
 TEST_CASE("coordinator: only a lookup can tell that a lost write did not happen", "[data]") {

@@ -154,6 +154,10 @@ TEST_CASE("exactly once: results below the floor are dropped", "[data]") {
   const size_t before = bench.replicator->memory() - bench.replicator->backlog_bytes();
   for (uint64_t id = 1; id <= 100; ++id) replicate(bench, id, id, std::string(10'000, 'r'), id);
   CHECK(bench.replicator->memory() - bench.replicator->backlog_bytes() < before + 30'000);
+  // A floor may overtake the change that it is about.
+  bench.say(kThird, RequestFloor{.floor = 102});
+  replicate(bench, 101, 101, std::string(10'000, 'r'), 101);
+  CHECK(bench.replicator->memory() - bench.replicator->backlog_bytes() < before + 10'000);
 }
 
 TEST_CASE("exactly once: the table stays within its limit if the floor is stuck", "[data]") {
