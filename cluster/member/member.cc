@@ -84,6 +84,10 @@ uint64_t Member::map_hash() const { return control_->map_hash(); }
 
 NodeNumber Member::leader() const { return control_->leader(); }
 
+Term Member::term() const {
+  return control_->raft() == nullptr ? Term{0} : control_->raft()->term();
+}
+
 bool Member::has_lease() const { return control_->lease_left_us() > 0; }
 
 uint64_t Member::lease_until_us() const { return control_->lease_until_us(); }

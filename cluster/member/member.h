@@ -111,6 +111,8 @@ class Member final : public TurnHandler {
   [[nodiscard]] uint64_t map_hash() const;
   // Returns the Raft leader, or kNoNode if none is known.
   [[nodiscard]] NodeNumber leader() const;
+  // Returns the Raft term, or 0 before this node is a member.
+  [[nodiscard]] Term term() const;
   // Returns true if this node's lease is valid now, so it may act on its map. Reads the clock.
   [[nodiscard]] bool has_lease() const;
   // Returns the expiry time of this node's lease, or 0 if it has none.

@@ -225,7 +225,10 @@ bool Replication::can_move_later(PartitionIndex partition) const {
 
 void Replication::tick() {
   const uint64_t now_us = parts_.env.clock.monotonic_ns() / kNsPerUs;
-  const bool is_heard = parts_.member.has_lease() || parts_.member.is_held_back();
+  // A term begins only when a majority has granted pre-votes. Its election may take several rounds.
+  const Term term = parts_.member.term();
+  const bool is_electing = std::exchange(term_, term) != term;
+  const bool is_heard = is_electing || parts_.member.has_lease() || parts_.member.is_held_back();
   if (is_heard || leased_us_ == 0) leased_us_ = now_us;
   is_silent_ = now_us > leased_us_ + kSilentMaxUs;
   is_tick_due_ = true;

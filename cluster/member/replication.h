@@ -304,6 +304,7 @@ class Replication final : public DataPath, public store::BatchListener {
 
   // When the node last had a lease, was held back, or began. A new link moves this into the future.
   uint64_t leased_us_ = 0;
+  Term term_{0};            // at the last tick
   bool is_silent_ = false;  // at the last tick, leased_us_ was more than kSilentMaxUs ago
 
   std::set<NodeNumber> malformed_from_;  // members whose last frame was malformed
