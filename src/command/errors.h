@@ -543,6 +543,8 @@ inline constexpr std::string_view kFaultNotAllowed =
     "allow it to clients of this machine only";
 inline constexpr std::string_view kNoLinks =
     "ERR this node runs alone: there are no links to disturb";
+inline constexpr std::string_view kNothingToCorrupt =
+    "ERR this node has no replica of that key. RING KEY shows the nodes that do";
 
 inline constexpr std::string_view kNoSuchMaster = "ERR No such master with that name";
 

@@ -608,8 +608,9 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable,
      .kind = choice<&V::enable_fault_command>(kAccessLevels),
-     .help = "Who may use FAULT: nobody, clients of this machine (`local`), everybody. FAULT makes "
-             "the links to other nodes drop, delay and double what they carry."},
+     .help =
+         "Who may use FAULT: nobody, clients of this machine (`local`), everybody. FAULT makes "
+         "the links to other nodes drop, delay and double what they carry, and damages values."},
     {.name = "cluster-client-mode",
      .group = SettingGroup::cluster,
      .kind = choice<&V::cluster_client_mode>(kClientModes),
