@@ -484,13 +484,62 @@ struct RequestFloor {
   static constexpr FieldList<&RequestFloor::partition, &RequestFloor::floor> kFields{};
 };
 
-using Item =
-    std::variant<Change, Acknowledged, ChangesDropped, PositionReport, Fetch, TailChange, InSync,
-                 LeafHashes, DifferingLeaves, LeafValues, Request, Answer, MapCheckRequest,
-                 MapCheckReply, Hint, ResyncTombstones, Floor, ReplicaReadRequest, ReplicaReadReply,
-                 Digest, NewestVersion, EvictionRequest, EvictionReply, ScrubHashes,
-                 InvalidationSubscription, ChangedKeys, AccessClocks, Cancellation,
-                 ChangeWithResults, ResyncResults, RetryableRequest, RequestFloor>;
+// --- Merkle descent (merkle_tree.h) --------------------------------------------------------------
+// Sent only to nodes that know them (bus::kVersionAfterFirstRelease).
+
+// Starts a resync that descends a Merkle tree of 2^bits leaves. The sender has hashed nothing
+// before change `count`.
+struct DescentStart {
+  PartitionEpoch where;
+  uint64_t request = 0;
+  uint64_t count = 0;
+  uint8_t bits = 0;
+  uint8_t segment_height = 0;
+
+  static constexpr FieldList<&DescentStart::where, &DescentStart::request, &DescentStart::count,
+                             &DescentStart::bits, &DescentStart::segment_height>
+      kFields{};
+};
+
+// All nodes at `height` below the `parents`. Node n at height h has the leaves from n * 2^h on.
+struct TreeNodes {
+  uint8_t parent_height = 0;
+  std::vector<uint32_t> parents;  // ascending, and in one segment
+  uint8_t height = 0;
+
+  static constexpr FieldList<&TreeNodes::parent_height, &TreeNodes::parents, &TreeNodes::height>
+      kFields{};
+};
+
+// The receiver of a resync asks for the hashes below nodes that differ.
+struct TreeQuery {
+  PartitionEpoch where;
+  uint64_t request = 0;
+  TreeNodes nodes;
+
+  static constexpr FieldList<&TreeQuery::where, &TreeQuery::request, &TreeQuery::nodes> kFields{};
+};
+
+// The top of a segment, or the answer to a TreeQuery. No hash includes a change after `count`.
+struct TreeHashes {
+  PartitionEpoch where;
+  uint64_t request = 0;
+  uint64_t count = 0;
+  TreeNodes nodes;
+  std::vector<uint64_t> hashes;
+
+  static constexpr FieldList<&TreeHashes::where, &TreeHashes::request, &TreeHashes::count,
+                             &TreeHashes::nodes, &TreeHashes::hashes>
+      kFields{};
+};
+
+using Item = std::variant<Change, Acknowledged, ChangesDropped, PositionReport, Fetch, TailChange,
+                          InSync, LeafHashes, DifferingLeaves, LeafValues, Request, Answer,
+                          MapCheckRequest, MapCheckReply, Hint, ResyncTombstones, Floor,
+                          ReplicaReadRequest, ReplicaReadReply, Digest, NewestVersion,
+                          EvictionRequest, EvictionReply, ScrubHashes, InvalidationSubscription,
+                          ChangedKeys, AccessClocks, Cancellation, ChangeWithResults, ResyncResults,
+                          RetryableRequest, RequestFloor, DescentStart, TreeQuery, TreeHashes>;
 
 // The ordinal of a message on the wire.
 template <class Message, size_t kFrom = 0>

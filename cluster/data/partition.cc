@@ -227,6 +227,21 @@ void Partition::on(NodeNumber from, LeafHashes& message) {
 }
 
 template <>
+void Partition::on(NodeNumber from, DescentStart& message) {
+  replica_.on_descent_start(message, from);
+}
+
+template <>
+void Partition::on(NodeNumber from, TreeQuery& message) {
+  replica_.resync_sender().on_tree_query(from, message);
+}
+
+template <>
+void Partition::on(NodeNumber /*from*/, TreeHashes& message) {
+  replica_.on_tree_hashes(std::move(message), entry_.primary.node);
+}
+
+template <>
 void Partition::on(NodeNumber from, DifferingLeaves& message) {
   replica_.resync_sender().on_differing(from, message);
 }

@@ -321,11 +321,11 @@ void Replica::on_tail(const TailChange& change) {
   if (!take(change.of, change.count, change.batch)) ++request_;  // tick() asks anew
 }
 
-void Replica::begin_resync(const LeafHashes& leaves) {
-  resync_ = std::make_unique<Resync>(leaves.count, leaves.bits);
+void Replica::begin_resync(uint64_t count, unsigned bits) {
+  resync_ = std::make_unique<Resync>(count, bits);
   // A leaf holds between keys_of_leaf keys and twice as many.
   const size_t keys_of_leaf = size_t{context_.resync_sizes().keys_of_leaf} * 3 / 2;
-  context_.replica_store().expect(index_, keys_of_leaf << leaves.bits);
+  context_.replica_store().expect(index_, keys_of_leaf << bits);
   const bool is_kept = state_.completeness != Completeness::partial &&
                        !QUORIS_PLANTED("data: a walk changes the old copy");
   if (is_kept)
@@ -337,9 +337,9 @@ void Replica::on_leaves(const LeafHashes& leaves, NodeNumber resync_sender, Node
                       leaves.hashes.size() > (size_t{1} << leaves.bits) - leaves.from;
   if (!awaits(leaves.where.epoch, leaves.request) || is_odd || installation_ != nullptr) return;
   asked_us_ = context_.now_us();
-  if (leaves.from == 0) begin_resync(leaves);
-  if (resync_ == nullptr || leaves.from != resync_->compared || leaves.count != resync_->count ||
-      leaves.bits != resync_->covered.bits()) {
+  if (leaves.from == 0) begin_resync(leaves.count, leaves.bits);
+  if (resync_ == nullptr || resync_->descent != nullptr || leaves.from != resync_->compared ||
+      leaves.count != resync_->count || leaves.bits != resync_->covered.bits()) {
     return report_position(primary);
   }
   ReplicaStore& replica_store = context_.replica_store();
@@ -357,6 +357,28 @@ void Replica::on_leaves(const LeafHashes& leaves, NodeNumber resync_sender, Node
     }
   }
   context_.peers().send(resync_sender, answer);
+}
+
+void Replica::on_descent_start(const DescentStart& start, NodeNumber resync_sender) {
+  const bool is_odd = start.bits > kLeafBitsMax || start.segment_height > start.bits ||
+                      start.segment_height > kSegmentHeightMax;
+  if (!awaits(start.where.epoch, start.request) || is_odd || installation_ != nullptr) return;
+  asked_us_ = context_.now_us();
+  begin_resync(start.count, start.bits);
+  resync_->descent =
+      std::make_unique<MerkleDescent>(context_, resync_sender, start, resync_->covered);
+  context_.scheduler().note_work(index_);
+}
+
+void Replica::on_tree_hashes(TreeHashes&& message, NodeNumber primary) {
+  if (!awaits(message.where.epoch, message.request) || resync_ == nullptr) return;
+  asked_us_ = context_.now_us();
+  // The descent must know of every change that these hashes may include.
+  if (resync_->descent == nullptr || message.count != resync_->count) {
+    return report_position(primary);
+  }
+  resync_->descent->on_hashes(std::move(message));
+  context_.scheduler().note_work(index_);
 }
 
 void Replica::on_values(const LeafValues& values, NodeNumber primary) {
@@ -597,6 +619,12 @@ Replica::Worked Replica::work(NodeNumber primary) {
     is_in_sync_ = state_.position.synced == epoch_;
     note_repaired();
     return {.lookups = kLookupsPerBatch, .has_become_in_sync = true};
+  }
+  if (has_descent_work()) {
+    const size_t lookups = resync_->descent->work();
+    resync_->compared = resync_->descent->compared();
+    asked_us_ = context_.now_us();
+    return {.lookups = lookups};
   }
   if (deferred_changes_.empty()) return {.lookups = resync_sender_.work()};
   size_t taken = 0;

@@ -21,6 +21,7 @@
 
 #include "cluster/data/context.h"
 #include "cluster/data/installation.h"
+#include "cluster/data/merkle_tree.h"
 #include "cluster/data/resync_sender.h"
 
 namespace quoris::data {
@@ -93,6 +94,8 @@ class Replica {
   // --- resync ------------------------------------------------------------------------------------
   void on_tail(const TailChange& change);
   void on_leaves(const LeafHashes& leaves, NodeNumber resync_sender, NodeNumber primary);
+  void on_descent_start(const DescentStart& start, NodeNumber resync_sender);
+  void on_tree_hashes(TreeHashes&& message, NodeNumber primary);
   void on_values(const LeafValues& values, NodeNumber primary);
   void on_tombstones(const ResyncTombstones& message);
   void on_results(ResyncResults&& message);
@@ -119,7 +122,8 @@ class Replica {
   [[nodiscard]] bool has_scrub_mismatch() const { return mismatch_.has_value(); }
 
   [[nodiscard]] bool has_work() const {
-    return installation_ != nullptr || !deferred_changes_.empty() || resync_sender_.is_sending();
+    return installation_ != nullptr || !deferred_changes_.empty() || resync_sender_.is_sending() ||
+           has_descent_work();
   }
 
   // Returns the bytes that were received and are not applied yet.
@@ -143,9 +147,10 @@ class Replica {
 
     uint64_t count;  // the last change that was applied or skipped
     Covered covered;
-    uint32_t compared = 0;                  // all leaves before this one have been compared
-    uint32_t until = 0;                     // the end of the last LeafValues
-    std::unique_ptr<StagedBatches> staged;  // null: data is applied as it arrives
+    uint32_t compared = 0;                   // all leaves before this one have been compared
+    uint32_t until = 0;                      // the end of the last LeafValues
+    std::unique_ptr<StagedBatches> staged;   // null: data is applied as it arrives
+    std::unique_ptr<MerkleDescent> descent;  // null: the sender lists all leaf hashes
   };
 
   // How the replica was found to differ. It counts as repaired when it is in sync again.
@@ -159,6 +164,11 @@ class Replica {
   };
 
   [[nodiscard]] bool awaits(Epoch epoch, uint64_t request) const;
+
+  [[nodiscard]] bool has_descent_work() const {
+    return resync_ != nullptr && resync_->descent != nullptr && resync_->descent->has_work();
+  }
+
   [[nodiscard]] bool is_held_up();
 
   [[nodiscard]] PartitionEpoch where() const { return {.partition = index_, .epoch = epoch_}; }
@@ -168,7 +178,7 @@ class Replica {
   void defer_change(Change&& change);
   // `drops_parts`: the same batch removes the incomplete large values of an aborted resync.
   void persist_state(bool drops_parts = false);
-  void begin_resync(const LeafHashes& leaves);
+  void begin_resync(uint64_t count, unsigned bits);
   void change_in_resync(const Change& change, NodeNumber primary);
 
   // The replica is in sync, and has applied exactly `count` changes.

@@ -153,7 +153,7 @@ void ReplicaStore::expect(PartitionIndex partition, size_t keys) {
 
 std::optional<std::span<const Mutation>> ReplicaStore::read(PartitionIndex partition,
                                                             std::string_view batch,
-                                                            const Covered* covered) {
+                                                            Covered* covered) {
   mutations_.clear();
   if (!persistence::decode_batches(batch, mutations_)) return std::nullopt;
   const auto is_odd = [partition](const Mutation& mutation) {
@@ -165,7 +165,7 @@ std::optional<std::span<const Mutation>> ReplicaStore::read(PartitionIndex parti
     const store::Keyspace& keyspace = store_.db(db_of(partition));
     std::erase_if(mutations_, [&](const Mutation& mutation) {
       return mutation.kind != MutationKind::flush &&
-             !covered->has_key(keyspace.hashed(mutation.key).hash);
+             !covered->admit_change(keyspace.hashed(mutation.key).hash);
     });
   }
   return mutations_;

@@ -60,7 +60,10 @@ class Covered {
  public:
   // No leaf is covered at first. REQUIRES: bits <= kLeafBitsMax.
   explicit Covered(unsigned bits)
-      : bits_(bits), is_covered_(size_t{1} << bits), open_(is_covered_.size()) {}
+      : bits_(bits),
+        is_covered_(size_t{1} << bits),
+        has_skipped_(is_covered_.size()),
+        open_(is_covered_.size()) {}
 
   [[nodiscard]] unsigned bits() const { return bits_; }
 
@@ -70,7 +73,15 @@ class Covered {
 
   [[nodiscard]] bool has(uint32_t leaf) const { return is_covered_[leaf]; }
 
-  [[nodiscard]] bool has_key(uint64_t hash) const { return is_covered_[leaf_of(hash, bits_)]; }
+  // Returns true if a change of the key with this hash applies. Otherwise records that its leaf has
+  // skipped a change.
+  [[nodiscard]] bool admit_change(uint64_t hash) {
+    const uint32_t leaf = leaf_of(hash, bits_);
+    if (!is_covered_[leaf]) has_skipped_[leaf] = true;
+    return is_covered_[leaf];
+  }
+
+  [[nodiscard]] bool has_skipped(uint32_t leaf) const { return has_skipped_[leaf]; }
 
   void add(uint32_t leaf) {
     if (!is_covered_[leaf]) --open_;
@@ -80,6 +91,7 @@ class Covered {
  private:
   unsigned bits_;
   std::vector<bool> is_covered_;
+  std::vector<bool> has_skipped_;
   size_t open_;
 };
 
@@ -143,8 +155,9 @@ class ReplicaStore {
   // Decodes a batch. The result has views into it, and is valid until the next call. With
   // `covered`, only flushes and the mutations in covered leaves are returned. Returns nothing if
   // the batch is not a valid change of this partition.
-  [[nodiscard]] std::optional<std::span<const store::Mutation>> read(
-      PartitionIndex partition, std::string_view batch, const Covered* covered = nullptr);
+  [[nodiscard]] std::optional<std::span<const store::Mutation>> read(PartitionIndex partition,
+                                                                     std::string_view batch,
+                                                                     Covered* covered = nullptr);
 
   // Returns the hashes of the leaves from `from` up to `until`.
   [[nodiscard]] std::vector<uint64_t> leaf_hashes(PartitionIndex partition, unsigned bits,

@@ -36,6 +36,11 @@ struct ResyncSizes {
   // Key lookups per turn, about a millisecond. More brings replicas in sync sooner, but delays
   // clients for longer.
   size_t lookups_per_turn = 8'000;
+  // A node of the Merkle tree has 2^fan_out_bits children. More: fewer round trips, more bytes.
+  uint8_t fan_out_bits = 4;
+  // A segment has 2^segment_height leaves. More: fewer messages where little differs, but a longer
+  // wait for the first value.
+  uint8_t segment_height = 12;
 };
 
 struct ReplicatorParts {

@@ -19,6 +19,10 @@ constexpr uint64_t kResyncSilenceUs = 5'000'000;
 // that many in one turn.
 constexpr uint32_t kStretchesAhead = 4;
 
+// The same for the segments of a descent: one whose values are sent, one that the receiver
+// compares, and one that is hashed.
+constexpr uint32_t kSegmentsAhead = 3;
+
 // The memory of a backlog entry beyond its batch.
 constexpr size_t kBacklogEntryOverhead = 128;
 
@@ -119,11 +123,24 @@ void ResyncSender::begin_requested_resync(NodeNumber to) {
 }
 
 void ResyncSender::begin_resync(NodeNumber to, const Asked& asked) {
-  const uint64_t keys = std::max<uint64_t>(context_.replica_store().size(index_), asked.keys);
-  resyncs_[to] = {.request = asked.request,
-                  .bits = leaf_bits_for(keys, context_.resync_sizes().keys_of_leaf),
-                  .differing = {},
-                  .at_us = context_.now_us()};
+  const uint64_t own_keys = context_.replica_store().size(index_);
+  const uint64_t keys = std::max(own_keys, asked.keys);
+  Resync& resync =
+      resyncs_[to] = {.request = asked.request,
+                      .bits = leaf_bits_for(keys, context_.resync_sizes().keys_of_leaf),
+                      .differing = {},
+                      .at_us = context_.now_us()};
+  // If one side has at most half the keys of the other, nearly every leaf differs.
+  resync.descends = std::min(own_keys, asked.keys) > keys / 2 &&
+                    resync.bits >= context_.resync_sizes().fan_out_bits &&
+                    context_.peers().is_after_first_release(to);
+  if (resync.descends) {
+    context_.peers().send(to, DescentStart{.where = where(),
+                                           .request = resync.request,
+                                           .count = state_.position.count,
+                                           .bits = static_cast<uint8_t>(resync.bits),
+                                           .segment_height = segment_height(resync)});
+  }
   context_.scheduler().note_resync(index_, to);
   context_.scheduler().note_work(index_);
 }
@@ -210,6 +227,9 @@ void ResyncSender::on_differing(NodeNumber from, const DifferingLeaves& message)
   if (message.until <= resync.told || message.until > resync.hashed) return;
   const uint32_t told = std::exchange(resync.told, message.until);
   resync.differing.push_back(message);
+  while (!resync.segments.empty() && resync.segments.front().end() <= resync.told) {
+    resync.segments.pop_front();
+  }
   uint32_t next = told;
   std::erase_if(resync.differing.back().leaves, [&](const KeysOfLeaf& one) {
     const bool is_odd = one.leaf < next || one.leaf >= message.until;
@@ -222,7 +242,13 @@ void ResyncSender::on_differing(NodeNumber from, const DifferingLeaves& message)
 
 size_t ResyncSender::continue_resync(NodeNumber to, Resync& resync) {
   if (!context_.peers().has_room(to)) return 0;
+  // Hashing comes first, so that the round trips of a descent overlap with the values before it.
+  if (resync.descends && resync.hashed < uint32_t{1} << resync.bits &&
+      resync.hashed - resync.through < kSegmentsAhead << segment_height(resync)) {
+    return hash_segment(to, resync);
+  }
   if (!resync.differing.empty()) return send_values(to, resync);
+  if (resync.descends) return 0;
   const uint32_t ahead = kStretchesAhead * context_.resync_sizes().leaves_at_once;
   const bool is_due =
       resync.hashed < uint32_t{1} << resync.bits && resync.hashed - resync.through < ahead;
@@ -243,6 +269,44 @@ size_t ResyncSender::send_leaves(NodeNumber to, Resync& resync) {
   resync.at_us = context_.now_us();
   const size_t keys = context_.replica_store().size(index_);
   return (keys >> resync.bits) * (resync.hashed - from) + 1;
+}
+
+uint8_t ResyncSender::segment_height(const Resync& resync) const {
+  return std::min(static_cast<uint8_t>(resync.bits), context_.resync_sizes().segment_height);
+}
+
+size_t ResyncSender::hash_segment(NodeNumber to, Resync& resync) {
+  if (resync.segments.empty() || resync.segments.back().is_hashed()) {
+    const unsigned height = segment_height(resync);
+    resync.segments.emplace_back(resync.bits, height, resync.hashed >> height);
+  }
+  MerkleSegment& segment = resync.segments.back();
+  const size_t lookups = segment.hash_slice(context_, index_);
+  resync.at_us = context_.now_us();
+  if (segment.is_hashed()) {
+    resync.hashed = segment.end();
+    send_tree_hashes(to, resync, segment.top(context_.resync_sizes().fan_out_bits));
+  }
+  return lookups;
+}
+
+void ResyncSender::on_tree_query(NodeNumber from, const TreeQuery& query) {
+  const auto found = resyncs_.find(from);
+  if (found == resyncs_.end() || found->second.request != query.request) return;
+  send_tree_hashes(from, found->second, query.nodes);
+}
+
+void ResyncSender::send_tree_hashes(NodeNumber to, Resync& resync, const TreeNodes& nodes) {
+  for (const MerkleSegment& segment : resync.segments) {
+    std::optional<std::vector<uint64_t>> hashes = segment.hashes_of(nodes);
+    if (!hashes) continue;
+    resync.at_us = context_.now_us();
+    return context_.peers().send(to, TreeHashes{.where = where(),
+                                                .request = resync.request,
+                                                .count = state_.position.count,
+                                                .nodes = nodes,
+                                                .hashes = std::move(*hashes)});
+  }
 }
 
 size_t ResyncSender::send_values(NodeNumber to, Resync& resync) {

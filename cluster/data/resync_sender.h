@@ -11,6 +11,9 @@
 //   LeafValues ------>                   what the receiver lacks, at a later count
 // InSync ends it. A large value takes several messages (leaf_in_parts.h).
 //
+// A Merkle descent (merkle_tree.h) replaces the LeafHashes, unless most leaves must differ anyway
+// or the receiver runs release 0.1.0.
+//
 // docs/protocol.md, "Resync".
 #pragma once
 
@@ -22,6 +25,7 @@
 
 #include "cluster/data/context.h"
 #include "cluster/data/leaf_in_parts.h"
+#include "cluster/data/merkle_tree.h"
 
 namespace quoris::data {
 
@@ -47,6 +51,7 @@ class ResyncSender {
   // Starts to bring a replica in sync that has this state and this many keys.
   void bring_in_sync(NodeNumber to, uint64_t request, const ReplicaState& state, uint64_t keys);
   void on_differing(NodeNumber from, const DifferingLeaves& message);
+  void on_tree_query(NodeNumber from, const TreeQuery& query);
   // Starts a resync that had to wait for others.
   void begin_requested_resync(NodeNumber to);
 
@@ -103,6 +108,8 @@ class ResyncSender {
     std::unique_ptr<LeafInParts> leaf = nullptr;  // that leaf, if it takes several messages
     size_t bytes = 0;                             // of the values that were sent
     uint64_t at_us = 0;
+    bool descends = false;
+    std::deque<MerkleSegment> segments = {};  // those that the receiver may still ask about
   };
 
   [[nodiscard]] PartitionEpoch where() const { return {.partition = index_, .epoch = epoch_}; }
@@ -114,6 +121,9 @@ class ResyncSender {
   size_t continue_tail(NodeNumber to, Tail& tail);
   size_t continue_resync(NodeNumber to, Resync& resync);
   size_t send_leaves(NodeNumber to, Resync& resync);
+  [[nodiscard]] uint8_t segment_height(const Resync& resync) const;
+  size_t hash_segment(NodeNumber to, Resync& resync);
+  void send_tree_hashes(NodeNumber to, Resync& resync, const TreeNodes& nodes);
   size_t send_values(NodeNumber to, Resync& resync);
 
   struct Filled {

@@ -53,8 +53,12 @@ constexpr uint64_t kLeaderBackUs = 1'000'000;
 constexpr size_t kEarlyBytesMax = size_t{16} << 20;
 
 // For the simulator: every resync takes many messages and turns.
-constexpr data::ResyncSizes kTinySlices = {
-    .keys_of_leaf = 2, .leaves_at_once = 4, .bytes_at_once = 256, .lookups_per_turn = 100};
+constexpr data::ResyncSizes kTinySlices = {.keys_of_leaf = 2,
+                                           .leaves_at_once = 4,
+                                           .bytes_at_once = 256,
+                                           .lookups_per_turn = 100,
+                                           .fan_out_bits = 1,
+                                           .segment_height = 2};
 
 // `speaks`: the newest protocol version that the sender and this node know.
 void note_program(data::Frame& frame, uint16_t speaks) {

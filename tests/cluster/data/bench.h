@@ -98,6 +98,7 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
   BootNumber addressed{1};                 // this node's process that others speak to
   size_t drained = 0;                      // partitions that came to rest to be given away
   size_t moved = 0;                        // ... whose newcomers may take over
+  bool are_others_first_release = false;
   store::Store store;
   store::Outbox outbox;
   std::optional<Replicator> replicator;

@@ -276,7 +276,9 @@ void DataWorld::start(size_t node) {
                                             : ResyncSizes{.keys_of_leaf = 1,
                                                           .leaves_at_once = 1,
                                                           .bytes_at_once = 1,
-                                                          .lookups_per_turn = 1},
+                                                          .lookups_per_turn = 1,
+                                                          .fan_out_bits = 1,
+                                                          .segment_height = 2},
           .anti_entropy_interval_us = 40'000,
           .partition_of = partition_of_name},
       kPartitions);
