@@ -48,3 +48,27 @@ class Repair(ClusterTest):
                      and stat(replica, "repairs") > 0, "the scrub repairs them", REPAIR_S)
         self.assertEqual(primary.ask("GET", "{a}text"), "good")
         self.assertEqual([stat(node, "repairs") for node in cluster.others(replica)], [0, 0])
+
+    def test_a_read_at_all_answers_the_majority_and_repairs_the_rest(self):
+        cluster = self.settled_cluster()
+        reads = [(("GET", "{%s}"), "good"), (("MGET", "{%s}other", "{%s}"), [None, "good"]),
+                 (("EVAL_RO", "return redis.call('GET', KEYS[1])", "1", "{%s}"), "good")]
+        cases = [(read, at_primary, asks_damaged) for read in reads
+                 for at_primary, asks_damaged in ((False, True), (True, True), (True, False))]
+        for number, ((words, expected), at_primary, asks_damaged) in enumerate(cases):
+            with self.subTest(read=words[0], at_primary=at_primary, asks_damaged=asks_damaged):
+                key = f"{{{number}}}"
+                primary = cluster.primary_of(key)
+                damaged = primary if at_primary else cluster.others(primary)[0]
+                asked = damaged if asks_damaged else cluster.others(damaged)[0]
+                before = stat(damaged, "read_repairs")
+                self.assertEqual(primary.ask("CONSISTENCY", "ALL", "SET", key, "good"), "OK")
+                self.assertEqual(damaged.ask("FAULT", "CORRUPT", key), "OK")
+                self.assertEqual(asked.ask("GET", key), "hood" if at_primary else "good")
+
+                read = [word.replace("%s", str(number)) for word in words]
+                self.assertEqual(asked.ask("CONSISTENCY", "ALL", *read), expected)
+                cluster.wait(lambda: stat(damaged, "read_repairs") == before + 1,
+                             "the read has repaired it", REPAIR_S)
+                self.assertEqual(asked.ask("GET", key), "good")
+        self.assertEqual(sum(stat(node, "read_repairs") for node in cluster.nodes), len(cases))

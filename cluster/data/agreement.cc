@@ -9,9 +9,16 @@ namespace quoris::data {
 
 namespace {
 
-bool say_the_same(const ReplicaReadReply& one, const ReplicaReadReply& other) {
+bool have_same_writes(const ReplicaReadReply& one, const ReplicaReadReply& other) {
   return one.version == other.version && (one.version != 0 || one.position == other.position ||
                                           QUORIS_PLANTED("data: absent keys agree anywhere"));
+}
+
+bool say_the_same(const ReplicaReadReply& one, const ReplicaReadReply& other) {
+  // Release 0.1.0 sends no hash.
+  const bool do_values_differ =
+      one.value_hash && other.value_hash && one.value_hash != other.value_hash;
+  return have_same_writes(one, other) && !do_values_differ;
 }
 
 }  // namespace
@@ -19,6 +26,9 @@ bool say_the_same(const ReplicaReadReply& one, const ReplicaReadReply& other) {
 const std::string* Agreement::add(NodeNumber from, ReplicaReadReply answer,
                                   const topology::Partition& entry) {
   const ReplicaReadReply& last = answers_.insert_or_assign(from, std::move(answer)).first->second;
+  for (const auto& [node, other] : answers_) {
+    if (have_same_writes(other, last) && !say_the_same(other, last)) has_seen_difference_ = true;
+  }
   const auto agrees = [&](NodeNumber node) {
     const auto found = answers_.find(node);
     return found != answers_.end() && say_the_same(found->second, last);

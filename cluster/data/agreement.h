@@ -27,8 +27,12 @@ class Agreement {
 
   void clear() { answers_.clear(); }
 
+  // Two replicas had different values under the same version. clear() doesn't reset this.
+  [[nodiscard]] bool has_seen_difference() const { return has_seen_difference_; }
+
  private:
   std::map<NodeNumber, ReplicaReadReply> answers_;
+  bool has_seen_difference_ = false;
 };
 
 }  // namespace quoris::data

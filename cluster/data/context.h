@@ -30,7 +30,7 @@ class HintDelivery;
 // Messages that wait for a later step of the turn, in the order of their arrival.
 struct Mailbox {
   // From this node to itself.
-  std::deque<std::variant<Request, Hint, ReplicaReadRequest>> requests;
+  std::deque<std::variant<Request, Hint, ReplicaReadRequest, ReadDifference>> requests;
   size_t hints = 0;  // how many of them are hints
   // From any node to this node's coordinator.
   std::deque<Answer> answers;

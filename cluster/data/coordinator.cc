@@ -222,6 +222,10 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
   const PartitionIndex partition = command.partition;
   const bool is_read = command.is_read;
   const uint64_t large_id = reply.size() >= kLargeReplyBytes ? request.id : 0;
+  // The report has waited until now, because the primary was silent during the agreement read.
+  if (request.agreement.has_seen_difference()) [[unlikely]] {
+    delegate_.report_difference(command.partition, command.content);
+  }
   const Ended ended = std::move(request.ended);
   if (Lane* const lane = lanes_.remove(request)) pump(*lane);
   if (large_id != 0 && lanes_.floor(partition) > large_id) {

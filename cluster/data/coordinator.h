@@ -61,6 +61,9 @@ class Coordinator {
     virtual void send_floor(const RequestFloor& floor, bool to_all) = 0;
     // Sends the read to all replicas of its partition.
     virtual void ask_replicas(ReplicaReadRequest question) = 0;
+
+    // Asks the partition's primary to compare the keys of this read.
+    virtual void report_difference(PartitionIndex /*partition*/, std::string_view /*content*/) {}
   };
 
   explicit Coordinator(Delegate& delegate) : delegate_(delegate) {}

@@ -104,4 +104,17 @@ void Forwarder::ask_replicas(ReplicaReadRequest question) {
   }
 }
 
+void Forwarder::report_difference(PartitionIndex partition, std::string_view content) {
+  const topology::Partition* known = context_.entry(partition);
+  if (known == nullptr) return;
+  const NodeNumber primary = known->primary.node;
+  ReadDifference report{.where = {.partition = partition, .epoch = known->epoch},
+                        .content = std::string(content)};
+  if (primary == context_.self()) {
+    context_.mailbox().requests.emplace_back(std::move(report));
+  } else if (context_.peers().is_after_first_release(primary)) {
+    context_.peers().send(primary, std::move(report));
+  }
+}
+
 }  // namespace quoris::data

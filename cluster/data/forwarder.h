@@ -44,6 +44,7 @@ class Forwarder final : public Coordinator::Delegate {
   void cancel(NodeNumber at, Cancellation cancellation) override;
   void send_floor(const RequestFloor& floor, bool to_all) override;
   void ask_replicas(ReplicaReadRequest question) override;
+  void report_difference(PartitionIndex partition, std::string_view content) override;
 
  private:
   Context& context_;

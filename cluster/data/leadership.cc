@@ -34,6 +34,7 @@ void Leadership::start() {
 }
 
 void Leadership::end() {
+  read_repair_.end();
   gate_.give_up_all();
   queue_.refuse_all();
 }
@@ -111,6 +112,7 @@ void Leadership::tick() {
   advance();
   if (transfer_.end_expired_pause()) queue_.set_open(true);
   queue_.tick();
+  read_repair_.tick();
   gate_.tick();
   release();
 }

@@ -39,7 +39,8 @@ class Leadership {
 
   // Nothing is open, and tick() has nothing to do.
   [[nodiscard]] bool is_at_rest() const {
-    return queue_.is_open() && queue_.is_idle() && gate_.empty() && !entry_.is_moving();
+    return queue_.is_open() && queue_.is_idle() && gate_.empty() && read_repair_.is_idle() &&
+           !entry_.is_moving();
   }
 
   // Requests are served, and all replicas are in sync.
@@ -58,6 +59,8 @@ class Leadership {
   [[nodiscard]] RequestQueue& queue() { return queue_; }
 
   [[nodiscard]] RequestRunner& runner() { return runner_; }
+
+  [[nodiscard]] ReadRepair& read_repair() { return read_repair_; }
 
   void on_position_report(NodeNumber from, const PositionReport& message);
   void on_acknowledged(NodeNumber from, uint64_t count);
@@ -79,9 +82,11 @@ class Leadership {
   void on_contents(NodeNumber from, const ScrubHashes& held);
 
   // Returns a node that should lead instead, because a majority has its values and not this node's.
-  [[nodiscard]] std::optional<NodeNumber> outvoted_by() const { return outvoted_by_; }
+  [[nodiscard]] std::optional<NodeNumber> outvoted_by() const {
+    return outvoted_by_ ? outvoted_by_ : read_repair_.outvoted_by();
+  }
 
-  // The leaves that differ, with the majority's hashes. Null unless outvoted_by().
+  // The leaves that differ, with the hashes of the majority. Null unless the scrub found them.
   [[nodiscard]] const ScrubHashes* contradicted() const {
     return outvoted_by_ ? &contradictions_.at(*outvoted_by_) : nullptr;
   }
@@ -101,7 +106,8 @@ class Leadership {
   Takeover takeover_{context_, index_, replica_, entry_};
   Progress progress_{context_, replica_, entry_};
   ReplyGate gate_{context_, index_, entry_, progress_};
-  RequestRunner runner_{context_, index_, replica_, entry_, progress_, gate_};
+  ReadRepair read_repair_{context_, index_, replica_, entry_, progress_};
+  RequestRunner runner_{context_, index_, replica_, entry_, progress_, gate_, read_repair_};
   RequestQueue queue_{context_, progress_, gate_, runner_};
   Transfer transfer_{context_, index_, entry_, progress_, gate_};
 

@@ -371,6 +371,7 @@ struct ReplicaReadReply {
   Position position;
   uint64_t version = 0;
   std::string reply;
+  std::optional<uint64_t> value_hash = {};  // of all keys of the read
 
   static constexpr FieldList<&ReplicaReadReply::where, &ReplicaReadReply::id,
                              &ReplicaReadReply::position, &ReplicaReadReply::version,
@@ -533,13 +534,67 @@ struct TreeHashes {
       kFields{};
 };
 
+// --- read repair (read_repair.h) -----------------------------------------------------------------
+// Sent only to nodes that know them (bus::kVersionAfterFirstRelease).
+
+// The primary's hashes of the keys of a read, after change `count`.
+struct ReadCheck {
+  PartitionEpoch where;
+  uint64_t id = 0;
+  uint64_t count = 0;
+  uint32_t parts = 0;  // of each value, at most so many are hashed
+  std::vector<std::string> keys;
+  std::vector<uint64_t> hashes;
+  std::string content;  // the read, for a replica that differs to answer; empty if it can't
+
+  static constexpr FieldList<&ReadCheck::where, &ReadCheck::id, &ReadCheck::count,
+                             &ReadCheck::parts, &ReadCheck::keys, &ReadCheck::hashes,
+                             &ReadCheck::content>
+      kFields{};
+};
+
+struct ReadVote {
+  PartitionEpoch where;
+  uint64_t id = 0;
+  std::vector<uint64_t> hashes;      // empty: the replica is not at that count
+  std::optional<std::string> reply;  // only if the hashes differ from the primary's
+
+  static constexpr FieldList<&ReadVote::where, &ReadVote::id, &ReadVote::hashes, &ReadVote::reply>
+      kFields{};
+};
+
+// The receiver's values of these keys were outvoted. It drops them and resyncs.
+struct RepairKeys {
+  PartitionEpoch where;
+  std::vector<std::string> keys;
+
+  static constexpr FieldList<&RepairKeys::where, &RepairKeys::keys> kFields{};
+};
+
+// A ReplicaReadReply with its value hash on the wire.
+struct HashedReplicaReadReply : ReplicaReadReply {
+  static constexpr FieldList<&ReplicaReadReply::where, &ReplicaReadReply::id,
+                             &ReplicaReadReply::position, &ReplicaReadReply::version,
+                             &ReplicaReadReply::reply, &ReplicaReadReply::value_hash>
+      kFields{};
+};
+
+// Tells the primary that an agreement read has seen different values under the same version.
+struct ReadDifference {
+  PartitionEpoch where;
+  std::string content;  // the read
+
+  static constexpr FieldList<&ReadDifference::where, &ReadDifference::content> kFields{};
+};
+
 using Item = std::variant<Change, Acknowledged, ChangesDropped, PositionReport, Fetch, TailChange,
                           InSync, LeafHashes, DifferingLeaves, LeafValues, Request, Answer,
                           MapCheckRequest, MapCheckReply, Hint, ResyncTombstones, Floor,
                           ReplicaReadRequest, ReplicaReadReply, Digest, NewestVersion,
                           EvictionRequest, EvictionReply, ScrubHashes, InvalidationSubscription,
                           ChangedKeys, AccessClocks, Cancellation, ChangeWithResults, ResyncResults,
-                          RetryableRequest, RequestFloor, DescentStart, TreeQuery, TreeHashes>;
+                          RetryableRequest, RequestFloor, DescentStart, TreeQuery, TreeHashes,
+                          ReadCheck, ReadVote, RepairKeys, HashedReplicaReadReply, ReadDifference>;
 
 // The ordinal of a message on the wire.
 template <class Message, size_t kFrom = 0>

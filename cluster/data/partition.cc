@@ -47,6 +47,7 @@ void Partition::enter(const topology::Partition& entry, BootNumber boot) {
   if (last == nullptr) return;
   if (last->contradicted() != nullptr && !is_primary_)
     replica_.note_mismatch(*last->contradicted());
+  if (!is_primary_ && is_replica()) replica_.note_damaged(last->read_repair().damaged_keys());
   last->end();
 }
 
@@ -277,6 +278,28 @@ void Partition::on(NodeNumber from, ScrubHashes& message) {
 }
 
 template <>
+void Partition::on(NodeNumber from, ReadCheck& message) {
+  if (leadership_ != nullptr || from != entry_.primary.node) return;
+  context_.peers().send(from, vote_on(context_, message, replica_.is_at(message.count)));
+}
+
+template <>
+void Partition::on(NodeNumber from, ReadVote& message) {
+  if (leadership_ != nullptr) leadership_->read_repair().on_vote(from, std::move(message));
+}
+
+template <>
+void Partition::on(NodeNumber from, RepairKeys& message) {
+  if (leadership_ != nullptr || from != entry_.primary.node || !replica_.is_in_sync()) return;
+  replica_.note_damaged(message.keys);
+}
+
+template <>
+void Partition::on(NodeNumber /*from*/, ReadDifference& message) {
+  if (is_led_here()) leadership_->read_repair().check(message.content, 0);
+}
+
+template <>
 void Partition::on(NodeNumber from, Hint& message) {
   if (leadership_ == nullptr) return;
   const Request hint{.where = message.where,
@@ -301,6 +324,7 @@ void Partition::on(NodeNumber from, ReplicaReadRequest& message) {
                           .version = raw(context_.replica_store().version_of(index_, message.key)),
                           .reply = {}};
   if (!context_.executor().read(index_, message.content, answer.reply)) return;
+  answer.value_hash = hash_of_read(context_, index_, message.content);
   context_.answer_replica_read(from, std::move(answer));
 }
 
@@ -320,7 +344,7 @@ void Partition::on_item(NodeNumber from, Item& item) {
   std::visit(
       [&]<class Message>(Message& message) {
         constexpr bool kGoesElsewhere =
-            std::is_base_of_v<Request, Message> || std::is_same_v<Message, ReplicaReadReply>;
+            std::is_base_of_v<Request, Message> || std::is_base_of_v<ReplicaReadReply, Message>;
         if constexpr (!kGoesElsewhere && requires { message.where; }) {
           if (is_current(message.where.epoch)) on(from, message);
         }

@@ -450,9 +450,24 @@ void Replica::note_mismatch(const ScrubHashes& others) {
   }
 }
 
+void Replica::note_damaged(const std::vector<std::string>& keys) {
+  if (keys.empty()) return;
+  // This replaces a mismatch that the scrub has found; its next pass finds that one again.
+  if (!mismatch_ || mismatch_->bits != kLeafBitsMax || mismatch_->since_us != 0) {
+    mismatch_ = ScrubMismatch{.bits = kLeafBitsMax, .leaves = {}, .since_us = 0};
+  }
+  std::vector<uint32_t>& leaves = mismatch_->leaves;
+  for (const std::string& key : keys) {
+    leaves.push_back(context_.replica_store().smallest_leaf_of(index_, key));
+  }
+  std::ranges::sort(leaves);
+  leaves.erase(std::unique(leaves.begin(), leaves.end()), leaves.end());
+}
+
 void Replica::resolve_mismatch(NodeNumber primary) {
   if (!mismatch_ || !is_in_sync_ || !deferred_changes_.empty()) return;
-  if (context_.now_us() < mismatch_->since_us + kMismatchGraceUs) return;
+  const bool has_grace = mismatch_->since_us != 0;
+  if (has_grace && context_.now_us() < mismatch_->since_us + kMismatchGraceUs) return;
   const ScrubMismatch mismatch = *std::exchange(mismatch_, std::nullopt);
   context_.stats().leaves_differed += mismatch.leaves.size();
   drop_leaves(mismatch.leaves, mismatch.bits);

@@ -57,6 +57,11 @@ class Replica {
   // The replica follows the change stream of the current epoch.
   [[nodiscard]] bool is_in_sync() const { return is_in_sync_; }
 
+  // The replica is in sync, and has applied exactly `count` changes.
+  [[nodiscard]] bool is_at(uint64_t count) const {
+    return is_in_sync_ && deferred_changes_.empty() && count == state_.position.count;
+  }
+
   // The replica is receiving or installing a resync.
   [[nodiscard]] bool is_resyncing() const { return resync_ != nullptr || installation_ != nullptr; }
 
@@ -107,6 +112,8 @@ class Replica {
   void on_contents(const ScrubHashes& message, NodeNumber primary);
   // A majority has other values in these leaves. They are dropped once the replica is in sync.
   void note_mismatch(const ScrubHashes& others);
+  // The same for keys in which a read has outvoted this replica.
+  void note_damaged(const std::vector<std::string>& keys);
   // Returns true if the resync is complete.
   [[nodiscard]] bool on_in_sync(const InSync& message, NodeNumber primary);
 
@@ -160,7 +167,7 @@ class Replica {
   struct ScrubMismatch {
     unsigned bits = 0;
     std::vector<uint32_t> leaves;
-    uint64_t since_us = 0;
+    uint64_t since_us = 0;  // 0: a majority has decided, so there is no grace period
   };
 
   [[nodiscard]] bool awaits(Epoch epoch, uint64_t request) const;
@@ -180,11 +187,6 @@ class Replica {
   void persist_state(bool drops_parts = false);
   void begin_resync(uint64_t count, unsigned bits);
   void change_in_resync(const Change& change, NodeNumber primary);
-
-  // The replica is in sync, and has applied exactly `count` changes.
-  [[nodiscard]] bool is_at(uint64_t count) const {
-    return is_in_sync_ && deferred_changes_.empty() && count == state_.position.count;
-  }
 
   void resolve_mismatch(NodeNumber primary);
   void drop_leaves(const std::vector<uint32_t>& leaves, unsigned bits);

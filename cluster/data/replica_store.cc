@@ -224,6 +224,19 @@ ReplicaStore::LeafContent ReplicaStore::content_of(PartitionIndex partition, uns
   return content;
 }
 
+uint64_t ReplicaStore::value_hash(PartitionIndex partition, std::string_view key, size_t parts) {
+  store::Keyspace& keyspace = store_.db(db_of(partition));
+  const store::HashedKey hashed = keyspace.hashed(key);
+  const Entry* const entry = keyspace.find(hashed);
+  if (entry == nullptr) return 0;
+  const size_t all = store::content_parts(*entry);
+  uint64_t hash = mix(hashed.hash + all, raw(entry->version()));
+  for (size_t part = 0; part < std::min(all, parts); ++part) {
+    hash = mix(hash, store::content_hash(*entry, keyspace.secret(), part));
+  }
+  return hash;
+}
+
 ReplicaStore::LeafDifference ReplicaStore::difference(PartitionIndex partition, unsigned bits,
                                                       const KeysOfLeaf& other) {
   LeafDifference differing;

@@ -175,6 +175,14 @@ class ReplicaStore {
   [[nodiscard]] LeafContent content_of(PartitionIndex partition, unsigned bits, uint32_t leaf,
                                        uint32_t part);
 
+  // Hashes a key with its version and up to `parts` parts of its value. Returns 0 if it is absent.
+  [[nodiscard]] uint64_t value_hash(PartitionIndex partition, std::string_view key, size_t parts);
+
+  // Returns the key's leaf among 2^kLeafBitsMax.
+  [[nodiscard]] uint32_t smallest_leaf_of(PartitionIndex partition, std::string_view key) const {
+    return leaf_of(store_.db(db_of(partition)).hashed(key).hash, kLeafBitsMax);
+  }
+
   // The entries that another replica lacks in a leaf, and the keys that it must remove. The
   // pointers are valid until the next write.
   struct LeafDifference {

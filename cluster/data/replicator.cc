@@ -73,6 +73,8 @@ void Replicator::log_replica_states() {
 
 std::optional<LocalRun> Replicator::begin_run(PartitionIndex partition, uint64_t connection,
                                               Level read, Level write, bool is_read) {
+  // Read repair may replace the reply, or have the read sent again.
+  if (is_read && read == Level::all) return std::nullopt;
   if (!admission_.can_run_in_place(partition, is_read ? Level::one : write)) return std::nullopt;
   const Coordinator::Order order =
       coordinator_.order_of(partition, connection, at(partition).entry().epoch);
@@ -229,7 +231,7 @@ bool Replicator::on(NodeNumber from, Message& message, Item& item) {
   } else if constexpr (std::is_same_v<Message, Answer>) {
     if (!is_valid(message.outcome)) return false;
     context_.mailbox().answers.push_back(std::move(message));
-  } else if constexpr (std::is_same_v<Message, ReplicaReadReply>) {
+  } else if constexpr (std::is_base_of_v<ReplicaReadReply, Message>) {
     context_.mailbox().replica_read_replies.emplace_back(from, std::move(message));
   } else if constexpr (std::is_same_v<Message, Cancellation>) {
     if (raw(message.partition) >= count() || !std::ranges::is_sorted(message.ids)) return false;

@@ -121,9 +121,14 @@ void ReplyGate::release() {
       awaits_round = awaits_round || reply.round != 0;
       return false;
     }
+    if (reply.verdict && reply.verdict->kind == ReadVerdict::Kind::disputed &&
+        !QUORIS_PLANTED("data: a disputed read is answered")) {
+      return false;
+    }
     if (&reply == oldest) has_progressed_ = true;
     note_passed(condition);
     bytes_ -= reply.bytes();
+    if (reply.verdict) reply.verdict->apply_to(reply.answer);
     send(reply, true);
     return true;
   });

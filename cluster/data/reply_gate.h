@@ -11,11 +11,13 @@
 
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 
 #include "base/tally.h"
 #include "cluster/data/progress.h"
+#include "cluster/data/read_repair.h"
 
 namespace quoris::data {
 
@@ -34,10 +36,11 @@ class ReplyGate {
     Answer answer;
     Condition condition;
     bool is_retryable = false;
-    size_t change_bytes = 0;  // what its change holds in the send queues
-    uint64_t traced = 0;      // Executor::take_traced()
-    uint64_t round = 0;       // of ReadRounds; 0: none
-    uint64_t since_us = 0;    // by BusyWatch::working_us()
+    size_t change_bytes = 0;                    // what its change holds in the send queues
+    uint64_t traced = 0;                        // Executor::take_traced()
+    uint64_t round = 0;                         // of ReadRounds; 0: none
+    uint64_t since_us = 0;                      // by BusyWatch::working_us()
+    std::shared_ptr<ReadVerdict> verdict = {};  // only for a read at ALL
 
     [[nodiscard]] size_t bytes() const { return answer.reply.size() + change_bytes; }
   };

@@ -56,6 +56,11 @@ void RequestRunner::run(NodeNumber from, const Request& request) {
   ReplyGate::Reply reply = reply_to(from, run, std::move(answer));
   reply.is_retryable = request.retry.has_value();
   reply.traced = context_.executor().take_traced();
+  if (request.is_read && request.read == Level::all) [[unlikely]] {
+    reply.verdict = read_repair_.check(request.content, reply.answer.reply.size());
+    // The votes arrive with the confirmation, so a read that has expired a key needs one too.
+    if (reply.verdict) reply.condition.is_read = true;
+  }
   if (!request.is_read && QUORIS_PLANTED("data: a write without effect is answered as a write")) {
     reply.condition.is_read = false;
   }

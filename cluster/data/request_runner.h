@@ -18,13 +18,15 @@ using member::LocalRun;
 class RequestRunner {
  public:
   RequestRunner(Context& context, PartitionIndex index, Replica& replica,
-                const topology::Partition& entry, Progress& progress, ReplyGate& gate)
+                const topology::Partition& entry, Progress& progress, ReplyGate& gate,
+                ReadRepair& read_repair)
       : context_(context),
         index_(index),
         replica_(replica),
         entry_(entry),
         progress_(progress),
-        gate_(gate) {}
+        gate_(gate),
+        read_repair_(read_repair) {}
 
   void run(NodeNumber from, const Request& request);
   // `hint`: the id is the hint's version, and the content its batch.
@@ -56,6 +58,7 @@ class RequestRunner {
   const topology::Partition& entry_;
   Progress& progress_;
   ReplyGate& gate_;
+  ReadRepair& read_repair_;
   bool holds_changes_ = false;  // while a retryable request runs
   std::vector<Bytes> held_;
   size_t last_change_bytes_ = 0;

@@ -51,6 +51,14 @@ class Executor {
   [[nodiscard]] virtual bool read(PartitionIndex partition, std::string_view content,
                                   std::string& reply) = 0;
 
+  struct ReadKeys {
+    std::vector<std::string> keys;
+    bool can_replica_answer = false;  // by read()
+  };
+
+  // Returns the keys that a read names, so that their values can be compared between replicas.
+  [[nodiscard]] virtual ReadKeys keys_of(std::string_view /*content*/) const { return {}; }
+
   // Returns true if the request that has just run called no write command. It may still have
   // changed the partition, by expiry or eviction.
   [[nodiscard]] virtual bool has_only_read() const { return false; }

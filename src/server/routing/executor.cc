@@ -201,6 +201,36 @@ bool Executor::read(PartitionIndex partition, std::string_view content, std::str
   return QUORIS_PLANTED("server: a replica answers a read by its own view of expiry");
 }
 
+Executor::ReadKeys Executor::keys_of(std::string_view content) const {
+  RemoteRequestReader request(content);
+  if (request.kind() == RemoteRequestKind::transaction) {
+    for (uint64_t watched = request.number(); watched > 0 && request.is_good(); --watched) {
+      static_cast<void>(request.word());
+      static_cast<void>(request.number());
+    }
+  } else if (request.kind() == RemoteRequestKind::blocking) {
+    static_cast<void>(request.number());
+    if (request.number() != 0) static_cast<void>(request.word());
+  } else if (request.kind() != RemoteRequestKind::command) {
+    return {};
+  }
+  ReadKeys found;
+  std::vector<std::string_view> words;
+  while (request.is_good() && !request.at_end()) {
+    request.words(words);
+    const command::Command* const command =
+        words.empty() ? nullptr : runtime_.commands().find_original_request(words);
+    if (command == nullptr || !command->arity_fits(words.size())) break;
+    // Scripts have the flag `noscript`, and may read keys that they don't name.
+    found.can_replica_answer = request.kind() == RemoteRequestKind::command &&
+                               command->has(command::readonly) && !command->has(command::noscript);
+    const auto keys = command::find_keys(*command, words);
+    if (!keys) continue;
+    for (const command::FoundKey& key : *keys) found.keys.emplace_back(words[key.position]);
+  }
+  return found;
+}
+
 void Executor::run_command(RemoteRequestReader& request, ForwardedCaller& caller,
                            resp::ReplyWriter& reply, uint32_t needs) {
   request.words(arguments_);

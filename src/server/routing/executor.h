@@ -27,6 +27,7 @@ class Executor final : public member::Executor {
   [[nodiscard]] bool read(PartitionIndex partition, std::string_view content,
                           std::string& reply) override;
 
+  [[nodiscard]] ReadKeys keys_of(std::string_view content) const override;
   [[nodiscard]] bool has_only_read() const override;
 
   [[nodiscard]] std::string_view client_of(std::string_view content) const override {

@@ -237,6 +237,16 @@ void Bench::execute(PartitionIndex partition, std::string_view content, std::str
   outbox.end();
 }
 
+member::Executor::ReadKeys Bench::keys_of(std::string_view content) const {
+  ReadKeys found{.keys = {}, .can_replica_answer = true};
+  for (size_t at = content.find(' '); names_keys && at != std::string_view::npos;) {
+    const size_t begin = at + 1;
+    at = content.find(' ', begin);
+    found.keys.emplace_back(content.substr(begin, at - begin));
+  }
+  return found;
+}
+
 // --- where tests begin ---------------------------------------------------------------------------
 
 ReplicaState state_at(Epoch epoch, uint64_t count) {

@@ -99,6 +99,7 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
   size_t drained = 0;                      // partitions that came to rest to be given away
   size_t moved = 0;                        // ... whose newcomers may take over
   bool are_others_first_release = false;
+  bool names_keys = false;  // keys_of() knows the keys of "GET key..."
   store::Store store;
   store::Outbox outbox;
   std::optional<Replicator> replicator;
@@ -133,6 +134,8 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
     execute(partition, content, reply);
     return true;
   }
+
+  [[nodiscard]] ReadKeys keys_of(std::string_view content) const override;
 
   [[nodiscard]] Requester requester() const override { return running; }
 

@@ -1,0 +1,204 @@
+#include "cluster/data/read_repair.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/fault_point.h"
+#include "base/planted.h"
+
+namespace quoris::data {
+
+namespace {
+
+// A read hashes this many parts of each value (1 MiB, or 2,048 elements), and one more for so many
+// bytes of its reply. So a value that is read whole is hashed whole, and HGET stays fast on a huge
+// hash. The scrub covers the rest.
+constexpr size_t kPartsPerRead = 4;
+constexpr size_t kReplyBytesPerPart = 1'024;
+
+std::vector<uint64_t> value_hashes(Context& context, PartitionIndex index,
+                                   const std::vector<std::string>& keys, size_t parts) {
+  std::vector<uint64_t> hashes;
+  hashes.reserve(keys.size());
+  for (const std::string& key : keys) {
+    hashes.push_back(context.replica_store().value_hash(index, key, parts));
+  }
+  return hashes;
+}
+
+std::vector<std::string> keys_that_lost(const std::vector<std::string>& keys, const ReadVote& vote,
+                                        const std::vector<uint64_t>& winners) {
+  std::vector<std::string> lost;
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (vote.hashes[i] != winners[i]) lost.push_back(keys[i]);
+  }
+  return lost;
+}
+
+}  // namespace
+
+void ReadVerdict::apply_to(Answer& answer) {
+  if (kind == Kind::stands || kind == Kind::disputed) return;
+  answer.reply = std::move(reply);
+  if (kind == Kind::refused) answer.outcome = Outcome::refused;
+}
+
+// --- at a replica -------------------------------------------------------------------------------
+
+ReadVote vote_on(Context& context, const ReadCheck& check, bool is_comparable) {
+  ReadVote vote{.where = check.where, .id = check.id, .hashes = {}, .reply = {}};
+  if (!is_comparable && !QUORIS_PLANTED("data: a replica votes at another position")) return vote;
+  const PartitionIndex index = check.where.partition;
+  vote.hashes = value_hashes(context, index, check.keys, check.parts);
+  if (vote.hashes == check.hashes || check.content.empty()) return vote;
+  std::string reply;
+  if (context.executor().read(index, check.content, reply)) vote.reply = std::move(reply);
+  return vote;
+}
+
+std::optional<uint64_t> hash_of_read(Context& context, PartitionIndex index,
+                                     std::string_view content) {
+  const std::vector<std::string> keys = context.executor().keys_of(content).keys;
+  if (keys.empty()) return std::nullopt;
+  uint64_t sum = 0;
+  for (const uint64_t hash : value_hashes(context, index, keys, kPartsPerRead)) sum += hash;
+  return sum;
+}
+
+// --- at the primary -----------------------------------------------------------------------------
+
+std::shared_ptr<ReadVerdict> ReadRepair::check(std::string_view content, size_t reply_bytes) {
+  Peers& peers = context_.peers();
+  std::vector<NodeNumber> voters = progress_.in_sync_replicas();
+  std::erase_if(voters, [&](NodeNumber node) {
+    return !peers.is_after_first_release(node) || !peers.fits(node, content.size());
+  });
+  if (voters.empty()) return nullptr;
+  Executor::ReadKeys read = context_.executor().keys_of(content);
+  if (read.keys.empty()) return nullptr;
+  const size_t parts = kPartsPerRead + reply_bytes / kReplyBytesPerPart;
+  std::vector<uint64_t> hashes = value_hashes(context_, index_, read.keys, parts);
+  const Item message = ReadCheck{.where = {.partition = index_, .epoch = entry_.epoch},
+                                 .id = ++last_id_,
+                                 .count = replica_.state().position.count,
+                                 .parts = static_cast<uint32_t>(parts),
+                                 .keys = read.keys,
+                                 .hashes = hashes,
+                                 .content = read.can_replica_answer ? std::string(content) : ""};
+  for (const NodeNumber node : voters) peers.send(node, message);
+  Check& open = checks_[last_id_];
+  open.keys = std::move(read.keys);
+  open.votes[context_.self()].hashes = std::move(hashes);
+  open.awaited = std::move(voters);
+  open.verdict = std::make_shared<ReadVerdict>();
+  open.since_us = context_.busy().working_us();
+  return open.verdict;
+}
+
+void ReadRepair::on_vote(NodeNumber from, ReadVote&& vote) {
+  const auto found = checks_.find(vote.id);
+  if (found == checks_.end() || std::erase(found->second.awaited, from) == 0) return;
+  Check& open = found->second;
+  if (vote.hashes.size() == open.keys.size()) open.votes[from] = std::move(vote);
+  count_votes(open);
+  if (open.awaited.empty()) checks_.erase(found);
+}
+
+void ReadRepair::tick() {
+  if (checks_.empty()) return;
+  const uint64_t now_us = context_.busy().working_us();
+  for (auto& [id, open] : checks_) {
+    const bool is_overdue = now_us > open.since_us + member::kRequestUs;
+    const auto is_lost = [&](NodeNumber node) {
+      return is_overdue || !context_.peers().is_linked(node);
+    };
+    if (std::erase_if(open.awaited, is_lost) > 0) count_votes(open);
+  }
+  std::erase_if(checks_, [](const auto& one) { return one.second.awaited.empty(); });
+}
+
+void ReadRepair::end() {
+  for (const auto& [id, open] : std::exchange(checks_, {})) {
+    ReadVerdict::Kind& kind = open.verdict->kind;
+    if (kind == ReadVerdict::Kind::disputed) kind = ReadVerdict::Kind::refused;
+  }
+}
+
+std::optional<std::vector<uint64_t>> ReadRepair::winners_of(const Check& check) const {
+  const bool have_all_voted = std::ranges::all_of(
+      entry_.replicas, [&](NodeNumber node) { return check.votes.contains(node); });
+  std::vector<uint64_t> winners = check.votes.at(context_.self()).hashes;
+  for (size_t i = 0; i < winners.size(); ++i) {
+    const auto has_majority = [&](const auto& candidate) {
+      return is_majority(entry_.replicas, [&](NodeNumber node) {
+        const auto vote = check.votes.find(node);
+        return vote != check.votes.end() && vote->second.hashes[i] == candidate.second.hashes[i];
+      });
+    };
+    const auto winner = std::ranges::find_if(check.votes, has_majority);
+    if (winner != check.votes.end()) {
+      winners[i] = winner->second.hashes[i];
+    } else if (!have_all_voted && !QUORIS_PLANTED("data: the primary wins without a majority")) {
+      return std::nullopt;
+    }
+  }
+  return winners;
+}
+
+void ReadRepair::count_votes(Check& check) {
+  const std::vector<uint64_t>& own = check.votes.at(context_.self()).hashes;
+  const auto agrees = [&own](const auto& vote) { return vote.second.hashes == own; };
+  if (std::ranges::all_of(check.votes, agrees)) return;
+  QUORIS_REACHED("data: a read finds replicas that differ");
+  const std::optional<std::vector<uint64_t>> winners = winners_of(check);
+  if (winners) decide(check, *winners);
+  if (!check.is_decided) {
+    check.verdict->kind =
+        check.awaited.empty() ? ReadVerdict::Kind::refused : ReadVerdict::Kind::disputed;
+  }
+  if (!winners) return;
+  if (*winners != own) return step_down(check, *winners);
+  // The replica that is to lead next must stay in sync.
+  if (outvoted_by_) return;
+  for (const auto& [node, vote] : check.votes) {
+    if (vote.hashes == own) continue;
+    context_.peers().send(
+        node, RepairKeys{.where = vote.where, .keys = keys_that_lost(check.keys, vote, own)});
+  }
+}
+
+void ReadRepair::decide(Check& check, const std::vector<uint64_t>& winners) {
+  if (check.is_decided) return;
+  for (auto& [node, vote] : check.votes) {
+    const bool is_own = node == context_.self();
+    if (vote.hashes != winners || (!is_own && !vote.reply)) continue;
+    check.is_decided = true;
+    check.verdict->kind = is_own ? ReadVerdict::Kind::stands : ReadVerdict::Kind::replaced;
+    if (!is_own) check.verdict->reply = std::move(*vote.reply);
+    return;
+  }
+}
+
+void ReadRepair::step_down(const Check& check, const std::vector<uint64_t>& winners) {
+  const std::vector<std::string> lost =
+      keys_that_lost(check.keys, check.votes.at(context_.self()), winners);
+  damaged_keys_.insert(lost.begin(), lost.end());
+  if (outvoted_by_) return;
+  // The successor is the replica that lost in the fewest keys.
+  size_t fewest = check.keys.size() + 1;
+  for (const auto& [node, vote] : check.votes) {
+    if (node == context_.self() || !topology::contains(entry_.replicas, node)) continue;
+    const size_t count = keys_that_lost(check.keys, vote, winners).size();
+    if (count >= fewest) continue;
+    fewest = count;
+    outvoted_by_ = node;
+  }
+  context_.log(fmt::format(
+      "Partition {}: a read found that a value in this node's memory differs from that of most "
+      "replicas; another node is to lead",
+      raw(index_)));
+}
+
+}  // namespace quoris::data

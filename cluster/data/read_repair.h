@@ -1,0 +1,101 @@
+// ReadRepair: compares the keys of a read at ALL on all replicas, and repairs those that differ.
+//
+// Right after the read the primary sends the hashes of its keys, in order with the changes, and
+// each replica votes with its own hashes at the same count. For each key the majority wins; if all
+// replicas have voted and there is none, the primary does. A replica that lost drops the key and
+// resyncs. A primary that lost hands the partition over first, and the client gets the reply of a
+// replica that won.
+//
+// A reply doesn't wait for votes unless one has differed. The votes precede the map check that
+// confirms the read, so a quorum has voted by then, and the rest can't outvote the primary.
+// docs/protocol.md, "Anti-entropy".
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cluster/data/progress.h"
+
+namespace quoris::data {
+
+// What the votes so far mean for the reply of a read.
+struct ReadVerdict {
+  enum class Kind : uint8_t {
+    stands,    // the primary's reply may leave
+    disputed,  // it waits for more votes
+    replaced,  // `reply` leaves in its place
+    refused,   // nobody has a reply that is known to be right; the coordinator asks again
+  };
+
+  // Makes the answer follow the verdict.
+  void apply_to(Answer& answer);
+
+  Kind kind = Kind::stands;
+  std::string reply;
+};
+
+class ReadRepair {
+ public:
+  ReadRepair(Context& context, PartitionIndex index, const Replica& replica,
+             const topology::Partition& entry, const Progress& progress)
+      : context_(context), index_(index), replica_(replica), entry_(entry), progress_(progress) {}
+
+  // Starts to compare the keys of a read, whose reply has this size. Returns null if there is
+  // nothing to compare.
+  std::shared_ptr<ReadVerdict> check(std::string_view content, size_t reply_bytes);
+  void on_vote(NodeNumber from, ReadVote&& vote);
+  // Stops waiting for replicas that are unreachable or silent.
+  void tick();
+  // The epoch is over. Disputed replies are refused.
+  void end();
+
+  [[nodiscard]] bool is_idle() const { return checks_.empty(); }
+
+  // A replica that should lead instead, because a majority has outvoted this node.
+  [[nodiscard]] std::optional<NodeNumber> outvoted_by() const { return outvoted_by_; }
+
+  // The keys in which this node was outvoted.
+  [[nodiscard]] std::vector<std::string> damaged_keys() const {
+    return {damaged_keys_.begin(), damaged_keys_.end()};
+  }
+
+ private:
+  struct Check {
+    std::vector<std::string> keys;
+    std::map<NodeNumber, ReadVote> votes;  // this node's too
+    std::vector<NodeNumber> awaited;
+    std::shared_ptr<ReadVerdict> verdict;
+    uint64_t since_us = 0;
+    bool is_decided = false;
+  };
+
+  // Returns the winning hash of each key, or nothing if more votes are needed.
+  [[nodiscard]] std::optional<std::vector<uint64_t>> winners_of(const Check& check) const;
+  void count_votes(Check& check);
+  void decide(Check& check, const std::vector<uint64_t>& winners);
+  void step_down(const Check& check, const std::vector<uint64_t>& winners);
+
+  Context& context_;
+  PartitionIndex index_;
+  const Replica& replica_;
+  const topology::Partition& entry_;
+  const Progress& progress_;
+  std::map<uint64_t, Check> checks_;  // those that await a vote
+  uint64_t last_id_ = 0;
+  std::optional<NodeNumber> outvoted_by_;
+  std::set<std::string> damaged_keys_;
+};
+
+// Returns a replica's answer to a check. `is_comparable`: it is in sync at the check's count.
+[[nodiscard]] ReadVote vote_on(Context& context, const ReadCheck& check, bool is_comparable);
+
+// Returns one hash of all keys of an agreement read; nothing if it names no key.
+[[nodiscard]] std::optional<uint64_t> hash_of_read(Context& context, PartitionIndex index,
+                                                   std::string_view content);
+
+}  // namespace quoris::data
