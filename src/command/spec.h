@@ -115,6 +115,31 @@ enum class Routing : uint8_t {
   refused,     // makes no sense in a cluster, which has one database (MOVE, SWAPDB)
 };
 
+// How a command with Routing::scattered is divided among the partitions.
+enum class Split : uint8_t {
+  none,
+  by_key,          // each partition gets its own keys, which start at the first argument
+  all_partitions,  // each partition gets the whole command
+  scan,            // partition after partition, behind one cursor
+  random_key,      // one partition, drawn by its number of keys
+};
+
+// How the replies to Split::by_key and Split::all_partitions become one.
+enum class Merge : uint8_t {
+  ok,           // each part replies OK
+  sum,          // integers are added up
+  concatenate,  // arrays are joined; with Split::by_key, in the order of the keys
+};
+
+// A blind write does not depend on what its keys hold, so a node may store it as a hint.
+enum class BlindWrite : uint8_t {
+  none,
+  put,
+  put_with_ttl,
+  put_with_options,  // blind only if all options behind the value set a TTL (SET)
+  remove,
+};
+
 // The setting that says who may use a command.
 enum class Guard : uint8_t {
   none,
@@ -219,6 +244,9 @@ struct CommandSpec {
   std::span<const std::string_view> tips = {};
   CommandGroup group = CommandGroup::generic;
   Routing routing = Routing::node_local;
+  Split split = Split::none;
+  Merge merge = Merge::ok;
+  BlindWrite blind_write = BlindWrite::none;
   std::string_view since = {};
   std::string_view complexity = {};  // empty: DOCS leaves it out
   std::string_view summary = {};

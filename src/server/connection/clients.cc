@@ -100,6 +100,17 @@ void Clients::wake(Session& session) {
   mark_ready(session);                   // commands that came meanwhile
 }
 
+void Clients::note_write_ended(SessionId id) {
+  Session* const session = find(id);
+  if (session == nullptr || --session->open_writes > 0) return;
+  if (!std::exchange(session->awaits_writes, false)) return;
+  wake(*session);
+  if (!session->drops_output()) return;
+  // reap() has spared the session for the sake of its remaining commands.
+  session->progress.is_behind = true;
+  note_closed(*session);
+}
+
 void Clients::reap() {
   std::vector<SessionId> closed;
   closed.swap(closed_);
@@ -107,7 +118,9 @@ void Clients::reap() {
     Session* session = find(id);
     if (session == nullptr) continue;
     // What a client sent before it hung up is executed, be it in later turns.
-    if (session->progress.is_behind && !session->closing() && !runtime_.is_sealed()) {
+    const bool may_run = !session->closing() && !runtime_.is_sealed();
+    if (may_run && session->awaits_writes) continue;
+    if (may_run && session->progress.is_behind) {
       closed_.push_back(id);
     } else {
       destroy(*session);

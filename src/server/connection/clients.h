@@ -63,6 +63,9 @@ class Clients final : public StreamAcceptor {
   // end, or when all that a client sent before it hung up has run.
   void note_closed(Session& session) { closed_.push_back(session.id()); }
 
+  // One of the session's open writes has ended. The last one releases a PUBLISH that waits.
+  void note_write_ended(SessionId id);
+
   [[nodiscard]] bool has_closed() const { return !closed_.empty(); }
 
   // Destroys the sessions whose connections are closed. REQUIRES: no command runs.

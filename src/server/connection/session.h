@@ -207,6 +207,11 @@ class Session final : public StreamHandler, public Caller {
   // Limits of rates have counted its next command already, which had to wait since.
   bool has_counted_next = false;
 
+  // In a cluster: its writes that are not yet answered at their level. Counted by the Driver.
+  uint32_t open_writes = 0;
+  // Its next command publishes a message, and waits until open_writes is 0.
+  bool awaits_writes = false;
+
   Progress progress;
 
   // --- output ---------------------------------------------------------------------------------
@@ -273,7 +278,9 @@ class Session final : public StreamHandler, public Caller {
   [[nodiscard]] bool drops_output() const { return peer_gone_ || close_dropping_; }
 
   // The session's commands have to wait.
-  [[nodiscard]] bool is_waiting() const { return postponed_ || output_.is_full || is_blocked(); }
+  [[nodiscard]] bool is_waiting() const {
+    return postponed_ || awaits_writes || output_.is_full || is_blocked();
+  }
 
   // --- subscriptions (kept by PubSub) -----------------------------------------------------------
   // Null until the first one.

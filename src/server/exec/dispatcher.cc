@@ -115,6 +115,16 @@ bool has_write(Session& session, const command::Command& command) {
   return (flags & command::write) != 0;
 }
 
+// Returns true for PUBLISH, SPUBLISH, and an EXEC that contains one of them.
+bool publishes_now(Session& session, const command::Command& command) {
+  const auto publishes = [](const command::Command* one) {
+    return one->spec->channels == command::ChannelUse::publish;
+  };
+  if (!session.in_multi()) return publishes(&command);
+  return is_exec(command) &&
+         std::ranges::any_of(session.transaction()->queue, publishes, &QueuedCommand::command);
+}
+
 // A session's own command runs: messages to the session come before its reply, never within it.
 class ReplyBehindMessages {
  public:
@@ -209,8 +219,13 @@ bool Dispatcher::run(const Planned& planned) {
   if (!refused(planned, reply)) {
     const command::Command& command = *planned.command;
 
+    // A subscriber who is told of a change must be able to read it. The REPLICAOF link does not
+    // wait: it would fall behind its source.
+    session.awaits_writes =
+        session.open_writes > 0 && !session.is_source && publishes_now(session, command);
     const FormationGate& gate = runtime_.formation_gate();
-    if ((runtime_.is_paused() && connections_.client_pause().holds_back(
+    if (session.awaits_writes ||
+        (runtime_.is_paused() && connections_.client_pause().holds_back(
                                      flags_to_run(session, command, planned.arguments))) ||
         (gate.is_closed() && gate.holds_back(command, planned.arguments))) {
       session.has_counted_next = true;

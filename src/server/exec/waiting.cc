@@ -29,12 +29,11 @@ void Waiting::add(Session& session, const command::Command& command,
   // The views of a request are of the command's arguments, never copies.
   QUORIS_ASSERT(waiter.key_arguments.size() >= request.keys.size());
   for (const std::string_view key : request.keys) {
-    Key name{.db = session.db, .name = std::string(key), .type = request.type};
-    queues_[std::move(name)].emplace(waiter.ticket, session.id());
+    index_.add({session.db, key, request.type}, {.ticket = waiter.ticket, .session = session.id()});
   }
   const size_t bytes =
       sizeof(Waiter) - sizeof(QueuedCommand) + waiter.request.memory() + waiter.again.memory() +
-      request.keys.size() * (sizeof(Key) + sizeof(Queue) + sizeof(Queue::value_type));
+      request.keys.size() * (sizeof(WaitIndex::Queues::value_type) + sizeof(WaitIndex::Waiter));
   const SessionId id = session.id();
   if (!waiter.again.claim().empty()) claimers_.insert(id);
   waiters_.emplace(id, std::move(waiter));
@@ -59,11 +58,7 @@ void Waiting::drop(Waiters::iterator found) {
   std::vector<std::string_view> arguments;
   waiter.request.arguments(arguments);
   for (const uint32_t index : waiter.key_arguments) {
-    const auto queue =
-        queues_.find(KeyLooked{.db = waiter.db, .name = arguments[index], .type = waiter.type});
-    if (queue == queues_.end()) continue;  // the same key twice
-    queue->second.erase(waiter.ticket);
-    if (queue->second.empty()) queues_.erase(queue);
+    index_.remove({waiter.db, arguments[index], waiter.type}, waiter.ticket);
   }
   claimers_.erase(found->first);
   waiters_.erase(found);
@@ -89,22 +84,23 @@ void Waiting::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason) 
 
 // --- filled keys --------------------------------------------------------------------------------
 
+void Waiting::mark_ready(const WaitKey& key) {
+  if (is_ready_.insert(key).second) ready_.push_back(key);
+}
+
 void Waiting::key_filled(DbIndex db, std::string_view key) {
-  auto queue = queues_.lower_bound(KeyLooked{.db = db, .name = key});
-  for (; queue != queues_.end() && queue->first.db == db && queue->first.name == key; ++queue) {
-    if (is_ready_.insert(queue->first).second) ready_.push_back(queue->first);
-  }
+  index_.for_each_queue(
+      db, key, [this](const WaitKey& awaited, const auto& /*queue*/) { mark_ready(awaited); });
 }
 
 void Waiting::dbs_swapped(DbIndex a, DbIndex b) {
-  for (const auto& [key, queue] : queues_) {
+  for (const auto& [key, queue] : index_.queues()) {
     if (key.db != a && key.db != b) continue;
-    if ((is_filled(key) || key.type == store::Type::stream) && is_ready_.insert(key).second)
-      ready_.push_back(key);
+    if (is_filled(key) || key.type == store::Type::stream) mark_ready(key);
   }
 }
 
-bool Waiting::is_filled(const Key& key) const {
+bool Waiting::is_filled(const WaitKey& key) const {
   store::Keyspace& keyspace = storage_.store().db(key.db);
   const store::Entry* entry = keyspace.find(keyspace.hashed(key.name));
   return entry != nullptr && entry->type() == key.type && !entry->is_expired(runtime_.now_ms());
@@ -112,7 +108,7 @@ bool Waiting::is_filled(const Key& key) const {
 
 void Waiting::serve() {
   while (!ready_.empty()) {
-    const Key key = std::move(ready_.front());
+    const WaitKey key = std::move(ready_.front());
     ready_.pop_front();
     is_ready_.erase(key);
     serve_key(key);
@@ -124,24 +120,21 @@ void Waiting::retry_claims() {
   for (const SessionId id : claimers_) {
     const Waiter& waiter = waiters_.at(id);
     for (const std::string& name : waiter.again.keys) {
-      Key key{.db = waiter.db, .name = name, .type = waiter.type};
-      if (is_ready_.insert(key).second) ready_.push_back(std::move(key));
+      mark_ready({.db = waiter.db, .name = name, .type = waiter.type});
     }
   }
   serve();
 }
 
-void Waiting::serve_key(const Key& key) {
+void Waiting::serve_key(const WaitKey& key) {
   uint64_t last = 0;
   // Groups that have nothing to read, each with the CLAIM time for which that holds.
   std::set<std::pair<std::string, std::string>> idle;
   while (is_filled(key) || key.type == store::Type::stream) {
-    const auto queue = queues_.find(key);
-    if (queue == queues_.end()) return;
-    const auto next = queue->second.upper_bound(last);
-    if (next == queue->second.end()) return;
-    last = next->first;
-    const SessionId id = next->second;
+    const auto next = index_.next({key.db, key.name, key.type}, last);
+    if (!next) return;
+    last = next->ticket;
+    const SessionId id = next->session;
     const WaitAgain& again = waiters_.at(id).again;
     const std::pair<std::string, std::string> line(again.group(), again.claim());
     if (idle.contains(line)) continue;

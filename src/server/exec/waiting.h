@@ -17,7 +17,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <tuple>
 #include <vector>
 
 #include "base/ids.h"
@@ -25,6 +24,7 @@
 #include "command/table.h"
 #include "server/connection/session.h"
 #include "server/exec/wait_again.h"
+#include "server/exec/wait_index.h"
 #include "store/writer.h"
 
 namespace quoris::server {
@@ -66,28 +66,6 @@ class Waiting final : public store::KeyWaiters {
   void dbs_swapped(DbIndex a, DbIndex b) override;
 
  private:
-  struct Key {
-    DbIndex db{0};
-    std::string name;
-    store::Type type = store::Type::list;
-  };
-
-  struct KeyLooked {
-    DbIndex db{0};
-    std::string_view name;
-    store::Type type = store::Type::string;  // string: any, it comes first
-  };
-
-  struct KeyOrder {
-    using is_transparent = void;
-
-    template <class A, class B>
-    bool operator()(const A& a, const B& b) const {
-      return std::tuple(a.db, std::string_view(a.name), a.type) <
-             std::tuple(b.db, std::string_view(b.name), b.type);
-    }
-  };
-
   struct Waiter {
     uint64_t ticket = 0;  // order of arrival
     DbIndex db{0};
@@ -98,13 +76,13 @@ class Waiting final : public store::KeyWaiters {
     uint64_t spent_ns = 0;
   };
 
-  using Queue = std::map<uint64_t, SessionId>;  // by ticket
   using Waiters = std::map<SessionId, Waiter>;
 
-  void serve_key(const Key& key);
+  void mark_ready(const WaitKey& key);
+  void serve_key(const WaitKey& key);
   // False: it goes on waiting.
   bool serve_waiter(SessionId id, const std::string& ready_key);
-  [[nodiscard]] bool is_filled(const Key& key) const;
+  [[nodiscard]] bool is_filled(const WaitKey& key) const;
   void end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason);
   void drop(Waiters::iterator found);
 
@@ -114,9 +92,9 @@ class Waiting final : public store::KeyWaiters {
   Exec& exec_;
   Waiters waiters_;
   std::set<SessionId> claimers_;  // the waiters with CLAIM
-  std::map<Key, Queue, KeyOrder> queues_;
-  std::deque<Key> ready_;  // filled and not served yet; each key once
-  std::set<Key, KeyOrder> is_ready_;
+  WaitIndex index_;
+  std::deque<WaitKey> ready_;  // filled and not served yet; each key once
+  std::set<WaitKey, WaitKeyOrder> is_ready_;
   uint64_t next_ticket_ = 1;
 };
 

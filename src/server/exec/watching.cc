@@ -42,6 +42,7 @@ void run_transaction(Runtime& runtime, Storage& storage, Exec& exec, Caller& cal
     return reply.null_array();
   }
   reply.array(transaction.queue.size());
+  if (ends != nullptr) ends->push_back(reply.out().size());
   caller.set_in_exec(true);
   transaction.for_each([&](const command::Command& command, auto arguments) {
     // Whether its user may do this was looked at where the client is.

@@ -29,8 +29,8 @@ void await_change(Storage& storage, Exec& exec, Caller& caller, const WatchedKey
 
 // Runs the queue of a caller without a session and replies with an array, or with a null array if a
 // watched key has changed. REQUIRES: a batch of the outbox is open; all commands are on data; the
-// transaction is not broken. `ends`, if it is given: where the reply of each command ends in
-// reply.out().
+// transaction is not broken. If the queue runs, `ends` (optional) receives the offsets in
+// reply.out() at which the array's header and each command's reply end.
 void run_transaction(Runtime& runtime, Storage& storage, Exec& exec, Caller& caller,
                      const Transaction& transaction, const WatchedKeys& watched,
                      resp::ReplyWriter& reply, std::vector<size_t>* ends = nullptr);

@@ -1,4 +1,4 @@
-// Where clients find a member of the cluster.
+// The address at which clients reach a member of the cluster.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 
 namespace quoris::server {
 
-// "host:port", "[v6]:port".
+// Returns "host:port" or "[v6]:port".
 [[nodiscard]] inline std::string client_address(const topology::Member& member, uint16_t port) {
   return format_host_port({.host = topology::client_host(member), .port = port});
 }

@@ -24,10 +24,10 @@ namespace quoris::server {
 
 namespace {
 
-// Notes that a command has to wait. Whoever asked for it waits, not this node.
+// Records that a command would block. Its client blocks on the node that sent the request.
 class NotingBlocker final : public command::Blocker {
  public:
-  // `words`: of the command, once it runs.
+  // `words` holds the command's words by the time it runs.
   NotingBlocker(RemoteWaits& waits, NodeNumber node, DbIndex db,
                 const std::vector<std::string_view>& words, BlockingAnswer& answer, bool has_waited)
       : waits_(waits),
@@ -54,7 +54,7 @@ class NotingBlocker final : public command::Blocker {
     waits_.note_interest(node_, db_, request.keys);
   }
 
-  // What the answer ends with.
+  // Returns the BlockingAnswer, followed by the WaitAgain if there is one.
   [[nodiscard]] std::string encoded() const {
     std::string bytes = encode_fields(answer_);
     if (again_.is_set()) append_fields(bytes, again_);
@@ -71,7 +71,7 @@ class NotingBlocker final : public command::Blocker {
   WaitAgain again_;
 };
 
-// Changes are those of this client meanwhile, if it has a number.
+// While it lives, changes are attributed to a remote client (CLIENT TRACKING NOLOOP).
 class RemoteClientRuns {
  public:
   RemoteClientRuns(Tracking& tracking, const member::Requester& client)
@@ -190,9 +190,8 @@ bool Executor::read(PartitionIndex partition, std::string_view content, std::str
   resp::ReplyWriter writer(bytes, caller.protocol);
   run_command(request, caller, writer, command::readonly);
   bytes.copy_to(reply);
-  const command::Command* const command =
-      arguments_.empty() ? nullptr : runtime_.commands().find_original_request(arguments_);
-  if (command == nullptr || !command->arity_fits(arguments_.size())) return true;
+  const command::Command* const command = find_command();
+  if (command == nullptr) return true;
   if (!meets_expired(storage_.store().db(caller.db), *command, arguments_,
                      runtime_.data_time_ms())) {
     return true;
@@ -231,14 +230,19 @@ Executor::ReadKeys Executor::keys_of(std::string_view content) const {
   return found;
 }
 
+// Only a node of another version sends a command that this one lacks.
+const command::Command* Executor::find_command() const {
+  if (arguments_.empty()) return nullptr;
+  const command::Command* const command = runtime_.commands().find_original_request(arguments_);
+  if (command == nullptr || command->spec->handler == nullptr) return nullptr;
+  return command->arity_fits(arguments_.size()) ? command : nullptr;
+}
+
 void Executor::run_command(RemoteRequestReader& request, ForwardedCaller& caller,
                            resp::ReplyWriter& reply, uint32_t needs) {
   request.words(arguments_);
-  const command::Command* command =
-      arguments_.empty() ? nullptr : runtime_.commands().find_original_request(arguments_);
-  // Only a node with another version asks for what this one doesn't have.
-  if (command == nullptr || command->spec->handler == nullptr ||
-      !command->arity_fits(arguments_.size()) || (command->flags & needs) != needs) {
+  const command::Command* const command = find_command();
+  if (command == nullptr || (command->flags & needs) != needs) {
     return reply.error(command::errors::kNotKnownThere);
   }
   exec_.dispatcher().run_for(caller, *command, arguments_, reply);
@@ -255,7 +259,7 @@ void Executor::run_blocking(RemoteRequestReader& request, ForwardedCaller& calle
   ByteChain bytes;
   resp::ReplyWriter writer(bytes, caller.protocol);
   if (awaited != 0) {
-    // As on a node alone: a key that holds something else lets it wait on, but for a stream.
+    // As on a single node, a key of another type keeps the client waiting, except for a stream.
     arguments_.clear();
     const std::string_view key = request.word();
     const bool is_stream = awaited == raw(store::Type::stream) + uint64_t{1};
@@ -285,12 +289,8 @@ void Executor::run_transaction(RemoteRequestReader& request, ForwardedCaller& ca
   Transaction transaction;
   while (request.is_good() && !request.at_end()) {
     request.words(arguments_);
-    const command::Command* command =
-        arguments_.empty() ? nullptr : runtime_.commands().find_original_request(arguments_);
-    if (command == nullptr || command->spec->handler == nullptr ||
-        !command->arity_fits(arguments_.size())) {
-      break;
-    }
+    const command::Command* const command = find_command();
+    if (command == nullptr) break;
     transaction.add(*command, arguments_, exec_.scripts().flags_of(*command, arguments_));
   }
   ByteChain bytes;
@@ -303,18 +303,11 @@ void Executor::run_transaction(RemoteRequestReader& request, ForwardedCaller& ca
   }
   std::string text;
   bytes.copy_to(text);
-  // Of a transaction without commands on data: it may still have watched what has changed.
-  TransactionAnswer answer{.ran = !ends.empty() || text == "*0\r\n", .replies = {}};
-  if (answer.ran) {
-    // Behind the array's head.
-    size_t begin = text.find('\n') + 1;
-    for (const size_t end : ends) {
-      answer.replies.push_back(text.substr(begin, end - begin));
-      begin = end;
-    }
-  } else {
-    answer.replies.push_back(std::move(text));
+  TransactionAnswer answer{.ran = !ends.empty(), .replies = {}};
+  for (size_t i = 1; i < ends.size(); ++i) {
+    answer.replies.push_back(text.substr(ends[i - 1], ends[i] - ends[i - 1]));
   }
+  if (!answer.ran) answer.replies.push_back(std::move(text));
   reply = encode_fields(answer);
 }
 

@@ -1,7 +1,7 @@
 // Executor: runs clients' requests at the primary of their keys, for the data path.
 //
-// A request comes from this node's Router or from another's. It passes the gates of the data here
-// (memory, disk), and counts here in figures, slow log and MONITOR, with its client's address.
+// A request comes from the Driver of this or another node. It passes this node's memory and disk
+// checks, and appears in its statistics, slow log and MONITOR under the client's address.
 #pragma once
 
 #include <string>
@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "cluster/member/contract/executor.h"
+#include "command/table.h"
+#include "resp/reply_writer.h"
 #include "server/routing/remote_request.h"
 
 namespace quoris::server {
@@ -43,11 +45,12 @@ class Executor final : public member::Executor {
 
  private:
   void begin(RemoteRequestReader& request, PartitionIndex partition, ForwardedCaller& caller);
-  // `needs`: flags that the command has to have.
+  // Returns the data command in arguments_, or null if it is unknown or its arity is wrong.
+  [[nodiscard]] const command::Command* find_command() const;
+  // `needs`: flags that the command must have.
   void run_command(RemoteRequestReader& request, ForwardedCaller& caller, resp::ReplyWriter& reply,
                    uint32_t needs = 0);
   void run_blocking(RemoteRequestReader& request, ForwardedCaller& caller, std::string& reply);
-  // The replies as words behind their number; nothing if a watched key has changed.
   void run_transaction(RemoteRequestReader& request, ForwardedCaller& caller, std::string& reply);
   void tell_versions(RemoteRequestReader& request, DbIndex db, std::string& reply);
   void take_writes(RemoteRequestReader& request, PartitionIndex partition, std::string& reply);
@@ -56,14 +59,13 @@ class Executor final : public member::Executor {
 
   void run(RemoteRequestReader& request, PartitionIndex partition, std::string& reply,
            bool is_from_link = false);
-  // The same for a request that is traced.
   void run_traced(RemoteRequestReader& request, PartitionIndex partition, std::string& reply);
 
   Runtime& runtime_;
   Storage& storage_;
   Exec& exec_;
   SharedData& shared_;
-  NodeNumber origin_{0};  // of the request that runs
+  NodeNumber origin_{0};  // the sender of the running request
   uint64_t breathed_ns_ = 0;
   std::vector<std::string_view> arguments_;
 };

@@ -11,7 +11,6 @@
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/exec/min_replicas.h"
-#include "server/routing/gathering.h"
 #include "server/routing/merging.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
@@ -20,12 +19,14 @@ namespace quoris::server {
 
 namespace {
 
+using command::BlindWrite;
 using command::is;
 
-// What it writes doesn't depend on what is there.
-bool is_blind_put(std::string_view name, std::span<const std::string_view> arguments) {
-  if (name == "SETEX" || name == "PSETEX" || name == "MSET") return true;
-  if (name != "SET") return false;
+// Returns true if the command stores values that don't depend on what the keys hold.
+bool is_blind_put(BlindWrite kind, std::span<const std::string_view> arguments) {
+  if (kind != BlindWrite::put_with_options) {
+    return kind == BlindWrite::put || kind == BlindWrite::put_with_ttl;
+  }
   for (size_t i = 3; i < arguments.size(); i += 2) {
     const std::string_view option = arguments[i];
     const bool is_expiry =
@@ -35,23 +36,17 @@ bool is_blind_put(std::string_view name, std::span<const std::string_view> argum
   return true;
 }
 
-// REQUIRES: a blind put or a removal.
-bool sets_expiry(std::string_view name, std::span<const std::string_view> arguments) {
-  return name == "SETEX" || name == "PSETEX" || (name == "SET" && arguments.size() > 3);
+// REQUIRES: the command is a blind write.
+bool sets_expiry(BlindWrite kind, std::span<const std::string_view> arguments) {
+  return kind == BlindWrite::put_with_ttl ||
+         (kind == BlindWrite::put_with_options && arguments.size() > 3);
 }
 
-// Returns true if the key, or a field of it, has a TTL. An owed removal has none.
+// Returns true if the key, or a field of it, has a TTL. A hinted delete has none.
 bool has_expiry(store::Keyspace& keyspace, std::string_view key, int64_t now_ms) {
   const store::Entry* const entry = keyspace.find(keyspace.hashed(key));
   if (entry == nullptr || entry->is_expired(now_ms)) return false;
   return entry->expire_at_ms() != store::kNoExpiry || entry->has_field_times();
-}
-
-bool is_removal(std::string_view name) { return name == "DEL" || name == "UNLINK"; }
-
-// Reads of several keys whose answers this node can put together.
-bool is_read_of_many(std::string_view name) {
-  return name == "MGET" || name == "EXISTS" || name == "TOUCH";
 }
 
 std::vector<std::string_view> keys_in(const command::Command& command,
@@ -63,7 +58,7 @@ std::vector<std::string_view> keys_in(const command::Command& command,
   return keys;
 }
 
-// Keys that are being removed, until it is known of each whether it was there.
+// The progress of a hinted DEL, until it is known for each key whether it existed.
 struct Removing {
   size_t left = 0;
   int64_t removed = 0;
@@ -92,7 +87,6 @@ bool HintedHandoff::is_any_away(const std::vector<std::string_view>& keys) const
          });
 }
 
-// What is asked behind them would overtake them.
 bool HintedHandoff::is_any_open(const Session& session,
                                 const std::vector<std::string_view>& keys) const {
   return std::ranges::any_of(keys, [&](std::string_view key) {
@@ -100,8 +94,8 @@ bool HintedHandoff::is_any_open(const Session& session,
   });
 }
 
-// On a node that is cut off reads are given up for the write. Writes may be on their way, and run
-// if the cut ends in time.
+// On a node that is cut off, open reads are abandoned in favour of the hint. Open writes are not:
+// they may be in flight, and run if the network partition ends in time.
 bool HintedHandoff::would_pass(const Session& session,
                                const std::vector<std::string_view>& keys) const {
   if (!replication_.is_cut_off()) return is_any_open(session, keys);
@@ -128,22 +122,22 @@ void HintedHandoff::run_in(DbIndex db, Session& session, const command::Command&
 
 bool HintedHandoff::write(Session& session, const command::Command& command, Arguments arguments,
                           resp::ReplyWriter& reply) {
-  const std::string_view name = command.spec->name;
-  const bool is_put = is_blind_put(name, arguments);
-  if (!is_put && !is_removal(name)) return false;
+  const BlindWrite kind = command.spec->blind_write;
+  const bool is_put = is_blind_put(kind, arguments);
+  if (!is_put && kind != BlindWrite::remove) return false;
   // Only the primary can count its replicas.
   if (!replication_.requests().may_store_hints() || requires_replicas(runtime_.values()))
     return false;
   if (!runtime_.knows_time()) [[unlikely]] {
     // No expiry time can be computed. The stamp would lose against all that was written while this
     // node was away, so the write goes to its primary if there is any way to it.
-    if (sets_expiry(name, arguments) || !replication_.is_cut_off()) return false;
+    if (sets_expiry(kind, arguments) || !replication_.is_cut_off()) return false;
   }
   const std::vector<std::string_view> keys = keys_in(command, arguments);
   if (would_pass(session, keys)) return false;
   const bool waits_for_primary = session.consistency.write == Level::one;
   if (waits_for_primary && !is_any_away(keys)) return false;
-  // A primary refuses nothing that is owed.
+  // A primary never refuses a hint, so memory is checked here.
   if (is_put && is_any_full(keys)) {
     reply.error(command::errors::kOutOfMemory);
     return true;
@@ -166,7 +160,7 @@ void HintedHandoff::put(Session& session, const command::Command& command, Argum
   storage_.outbox().begin();
   run_in(requests.hint_database(), session, command, arguments, reply);
   if (reply.errors() == errors) {
-    // A time that is over already leaves no key.
+    // An expiry time in the past leaves no key.
     store::Keyspace& hints = storage_.store().db(requests.hint_database());
     for (const std::string_view key : keys_in(command, arguments)) {
       if (hints.find(hints.hashed(key)) == nullptr) requests.add_delete_hint(key, {});
@@ -179,7 +173,7 @@ void HintedHandoff::put(Session& session, const command::Command& command, Argum
 void HintedHandoff::remove(Session& session, const command::Command& command, Arguments arguments,
                            resp::ReplyWriter& reply) {
   member::Requests& requests = replication_.requests();
-  // Each counts once.
+  // A repeated key counts once.
   std::vector<std::string_view> keys(arguments.begin() + 1, arguments.end());
   std::ranges::sort(keys);
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
@@ -205,7 +199,7 @@ void HintedHandoff::remove(Session& session, const command::Command& command, Ar
     for (size_t i = 0; i < keys.size(); ++i) {
       const bool was_seen = were_seen[i];
       if (is_any_away({keys[i]})) {
-        // Nobody would tell.
+        // No primary would answer, so this node's view decides.
         requests.add_delete_hint(keys[i], {});
         note(was_seen);
       } else {
@@ -238,12 +232,11 @@ bool HintedHandoff::is_seen(std::string_view key) const {
 
 bool HintedHandoff::read(Session& session, const command::Command& command, Arguments arguments,
                          resp::ReplyWriter& reply) {
-  const std::string_view name = command.spec->name;
   const std::vector<std::string_view> keys = keys_in(command, arguments);
-  const bool is_of_many = keys.size() > 1 && is_read_of_many(name);
+  const bool is_of_many = keys.size() > 1 && command.spec->split == command::Split::by_key;
   if (keys.empty() || (keys.size() > 1 && !is_of_many) || !is_any_away(keys)) return false;
-  // Its patterns may name keys of other partitions.
-  if (name == "SORT_RO") return false;
+  // The patterns of SORT_RO may name keys of other partitions.
+  if (reads_unnamed_keys(command)) return false;
   // On a node that is cut off the answer may be stale in any case.
   if (!replication_.is_cut_off() && is_any_open(session, keys)) return false;
   std::vector<DbIndex> databases;
@@ -260,17 +253,14 @@ bool HintedHandoff::read(Session& session, const command::Command& command, Argu
     run_in(databases.front(), session, command, arguments, reply);
     return true;
   }
-  std::vector<Gathering::Part> parts(keys.size());
-  std::vector<std::vector<uint32_t>> places;
-  for (uint32_t i = 0; i < keys.size(); ++i) {
+  std::vector<Response> parts(keys.size());
+  for (size_t i = 0; i < keys.size(); ++i) {
     ByteChain bytes;
     resp::ReplyWriter writer(bytes, session.protocol);
     run_in(databases[i], session, command, std::array{arguments.front(), keys[i]}, writer);
     bytes.copy_to(parts[i].reply);
-    places.push_back({i});
   }
-  const std::optional<std::string> error = error_of(parts, false);
-  reply.raw(error ? *error : name == "MGET" ? in_order(parts, places, keys.size()) : sum_of(parts));
+  reply.raw(merge_replies(command.spec->merge, parts, false));
   return true;
 }
 

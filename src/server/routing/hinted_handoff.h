@@ -1,13 +1,10 @@
-// HintedHandoff: what this node does for clients at ANY and ONE in the place of primaries.
+// HintedHandoff: serves clients at ANY and ONE without the primary (docs/protocol.md, "Hints").
 //
-// At ANY a node takes blind writes itself: SET without conditions, SETEX, PSETEX, MSET, DEL,
-// UNLINK. At ONE it does so once the primary can't be reached. They run on a database of their own,
-// from which cluster/data gives them to the primaries (hint_delivery.h). Removals wait for a moment
-// to learn from the primary how many keys there were. While a primary can't be reached, reads at
-// ANY and ONE are answered from what this node owes and from its copies. All that has to see what
-// it changes takes the usual way, and so does what this node can't know. Writes that need memory
-// are refused where a copy's node has said that it is full.
-// docs/protocol.md, "Owed writes".
+// A blind write (command::BlindWrite) becomes a hint: always at ANY, and at ONE while the primary
+// is unreachable. It runs on the hint database, from which cluster/data delivers it. A delete waits
+// briefly for the primary to report how many keys existed. A write that needs memory is refused if
+// a replica's node has reported that it is full. While the primary is unreachable, reads at ANY and
+// ONE are answered from this node's hints and replicas. Everything else goes to the primary.
 #pragma once
 
 #include <optional>
@@ -44,8 +41,8 @@ class HintedHandoff {
         exec_(exec),
         replication_(replication) {}
 
-  // False: the command is none for this node alone, and nothing was done. Else its reply is
-  // written, or comes later. REQUIRES: it is about data.
+  // Returns false, having done nothing, if the command needs its primary. Otherwise its reply is
+  // written or comes later. REQUIRES: it is a data command.
   [[nodiscard]] bool run(Session& session, const command::Command& command, Arguments arguments,
                          resp::ReplyWriter& reply);
 
@@ -61,18 +58,18 @@ class HintedHandoff {
 
   [[nodiscard]] PartitionIndex partition_of(std::string_view key) const;
   [[nodiscard]] bool is_any_away(const std::vector<std::string_view>& keys) const;
-  // The connection has requests about one of them under way.
+  // True if the connection has an open request in the partition of one of the keys.
   [[nodiscard]] bool is_any_open(const Session& session,
                                  const std::vector<std::string_view>& keys) const;
-  // An owed write of one of them would pass such a request.
+  // True if a hint for one of the keys would overtake such a request.
   [[nodiscard]] bool would_pass(const Session& session,
                                 const std::vector<std::string_view>& keys) const;
-  // One of them has a copy on a node whose memory is full.
+  // True if one of the keys has a replica on a node whose memory is full.
   [[nodiscard]] bool is_any_full(const std::vector<std::string_view>& keys) const;
-  // Where this node sees the key. Nothing: it has no copy that could tell.
+  // Returns the database with this node's view of the key, if it has a hint or a complete replica.
   [[nodiscard]] std::optional<DbIndex> seen_in(std::string_view key) const;
   [[nodiscard]] bool is_seen(std::string_view key) const;
-  // Runs the command on that database, as one of the session's.
+  // Runs the command on that database on behalf of the session.
   void run_in(DbIndex db, Session& session, const command::Command& command, Arguments arguments,
               resp::ReplyWriter& reply);
 

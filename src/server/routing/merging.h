@@ -1,7 +1,7 @@
-// Merging: one reply from those that several partitions gave to the parts of a command.
+// Merges the responses of several partitions into one reply. Pure.
 //
-// Replies are RESP as the executor wrote it, so their forms are known: numbers, OK, arrays of bulk
-// strings and nulls. Pure.
+// Primaries answer in RESP, and the row of a command determines the form: an integer, OK, or an
+// array of bulk strings and nulls.
 #pragma once
 
 #include <cstdint>
@@ -11,34 +11,29 @@
 #include <string_view>
 #include <vector>
 
-#include "server/routing/gathering.h"
+#include "command/spec.h"
+#include "server/routing/plan.h"
 
 namespace quoris::server {
 
-using Parts = std::span<const Gathering::Part>;
-
-// The error that stands for all of them; nothing if there is none. A write is uncertain as a whole
+// Returns the error that stands for all parts, if any has failed. A write is uncertain as a whole
 // if any part is uncertain, or if only some parts were done.
-[[nodiscard]] std::optional<std::string> error_of(Parts parts, bool is_write);
+[[nodiscard]] std::optional<std::string> error_of(Responses parts, bool is_write);
 
-// Of ":12\r\n"; 0 for anything else.
+// Returns the reply, or the error, of a command that was split. If `positions` is given, the n-th
+// element of the concatenated arrays moves to positions[n].
+[[nodiscard]] std::string merge_replies(command::Merge merge, Responses parts, bool is_write,
+                                        std::span<const uint32_t> positions = {});
+
+// Returns the value of an integer reply, or 0 for any other reply.
 [[nodiscard]] int64_t number_of(std::string_view reply);
-[[nodiscard]] std::string sum_of(Parts parts);
 
-// The elements of "*2\r\n$1\r\na\r\n$-1\r\n", each as it stands there.
-[[nodiscard]] std::vector<std::string_view> elements_of(std::string_view array);
+[[nodiscard]] std::string array_header(size_t count);
 
-// All elements of all arrays in one.
-[[nodiscard]] std::string joined(Parts parts);
-
-// As MGET wants it: places[i] says where the elements of parts[i] belong.
-[[nodiscard]] std::string in_order(Parts parts, std::span<const std::vector<uint32_t>> places,
-                                   size_t count);
-
-// SCAN's reply: where it goes on, and the keys.
 struct ScanReply {
-  uint64_t next = 0;
-  std::vector<std::string_view> keys;
+  uint64_t cursor = 0;
+  size_t count = 0;
+  std::string_view keys;  // `count` bulk strings
 };
 
 [[nodiscard]] ScanReply scan_reply_of(std::string_view reply);

@@ -46,6 +46,13 @@ void RemoteRequestWriter::word(std::string_view bytes) {
   bytes_ += bytes;
 }
 
+std::string encode_command(const Caller& caller, std::span<const std::string_view> words,
+                           const access::User* user) {
+  RemoteRequestWriter request(RemoteRequestKind::command, caller, user);
+  request.words(words);
+  return request.take();
+}
+
 RemoteRequestReader::RemoteRequestReader(std::string_view bytes)
     : at_(bytes.data()), end_(bytes.data() + bytes.size()) {
   if (bytes.size() < 2) {
@@ -63,7 +70,7 @@ RemoteRequestReader::RemoteRequestReader(std::string_view bytes)
   if ((flags & kBound) != 0) user_ = word();
 }
 
-// It stands at the end.
+// The trace number is the last eight bytes.
 void RemoteRequestReader::read_trace() {
   if (static_cast<size_t>(end_ - at_) < sizeof(trace_)) {
     is_good_ = false;

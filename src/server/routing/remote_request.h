@@ -1,10 +1,10 @@
-// RemoteRequest: what a client asked, as it travels from the node that the client has reached to
-// the primary of the keys, and the same within one node.
+// RemoteRequest: the encoding of a client's request on its way to the primary, which may be the
+// client's own node. Pure.
 //
-// Written from views and read as views: a request is copied once, into the message that carries it.
-// Layout: kind, flags, the client's address and name, its number and its user if the flags say so,
-// then numbers and words, each a varint or a varint and as many bytes. What TRACE runs ends with
-// eight bytes more. Both ends are of one cluster, but a reader trusts no length. Pure.
+// It is written from views and read as views, so a request is copied once. Layout: kind, flags, the
+// client's address and name, its number and its user if the flags say so, then numbers (varints)
+// and words (a varint length and the bytes). A traced request ends with eight more bytes. The
+// reader trusts no length.
 #pragma once
 
 #include <cstdint>
@@ -22,18 +22,18 @@ namespace quoris::server {
 
 // Ordinals are on the wire: append only.
 enum class RemoteRequestKind : uint8_t {
-  command = 1,      // words of one command
-  transaction = 2,  // number of watched keys: each key and version; then commands, each its words
-  versions = 3,     // number of keys, keys: as WATCH remembers them
-  // Of one that may wait: number of the node that asks; 0, or the number behind the type of the
-  // values that it waits for, if it waited and stands for its first key only; then as `command`.
-  // One that waited and has no words only looks: it runs nothing, and `waits` if the key is empty.
+  command = 1,      // the words of one command
+  transaction = 2,  // the number of watched keys, each key and version, then each command's words
+  versions = 3,     // the keys whose versions WATCH needs
+  // The number of the asking node; 0 for a first attempt, or for a retry the awaited type plus 1
+  // and the key to try; then the command's words. A retry without words is a poll: it runs
+  // nothing, and its answer `waits` if the key is empty.
   blocking = 4,
   // One word: writes that were made elsewhere (cluster/member/standalone_keys.h). The reply is
-  // empty; if they made no sense it says so.
+  // empty unless they are malformed.
   writes = 5,
   debug_object = 6,  // a key
-  in_sync = 8,       // nothing. The reply is kInSyncReply if all copies of the partition are
+  in_sync = 8,       // no content; the reply is kInSyncReply if all replicas are in sync
   // Two words: a LinkStamp, and a request of the REPLICAOF link. The reply is a LinkAnswer
   // (server/exec/link_protocol.h).
   from_link = 9,
@@ -43,19 +43,19 @@ inline constexpr std::string_view kInSyncReply = "1";
 
 // The answer to RemoteRequestKind::transaction.
 struct TransactionAnswer {
-  bool ran = false;                  // one reply for each command; else one for all: null, an error
+  bool ran = false;                  // true: one reply per command; false: one null or error
   std::vector<std::string> replies;  // in the client's protocol
 
   static constexpr FieldList<&TransactionAnswer::ran, &TransactionAnswer::replies> kFields{};
 };
 
-// The answer to RemoteRequestKind::blocking. Behind it stands a WaitAgain
-// (server/exec/wait_again.h) if the command is not run again as it was sent.
+// The answer to RemoteRequestKind::blocking. A WaitAgain (server/exec/wait_again.h) follows it
+// if retries differ from the command as it was sent.
 struct BlockingAnswer {
-  bool waits = false;          // there was nothing: no reply
-  int64_t timeout_ms = 0;      // as it asked for; 0: for ever
-  uint8_t type = 0;            // of the values that it waits for
-  std::vector<uint32_t> keys;  // which words of the command name them
+  bool waits = false;          // the command found nothing, and has no reply yet
+  int64_t timeout_ms = 0;      // the command's timeout; 0: none
+  uint8_t type = 0;            // the awaited store::Type
+  std::vector<uint32_t> keys;  // the indexes of the awaited keys among the command's words
   std::string reply;
 
   static constexpr FieldList<&BlockingAnswer::waits, &BlockingAnswer::timeout_ms,
@@ -65,15 +65,15 @@ struct BlockingAnswer {
 
 class RemoteRequestWriter {
  public:
-  // `user`: whose rules count where it runs. Null: it needs none (server/exec/rights/rights.h), and
-  // releases that know no users can read it.
+  // The ACL rules of `user` apply at the primary. It is null unless the command needs_rules(), so
+  // that releases without users can read the request.
   RemoteRequestWriter(RemoteRequestKind kind, const Caller& caller,
                       const access::User* user = nullptr);
 
   void number(uint64_t value);
   void word(std::string_view bytes);
 
-  // Their number and each of them.
+  // Writes the number of words, then each word.
   void words(std::span<const std::string_view> all) {
     number(all.size());
     for (const std::string_view one : all) word(one);
@@ -85,11 +85,16 @@ class RemoteRequestWriter {
   std::string bytes_;
 };
 
+// Returns a request of RemoteRequestKind::command.
+[[nodiscard]] std::string encode_command(const Caller& caller,
+                                         std::span<const std::string_view> words,
+                                         const access::User* user = nullptr);
+
 class RemoteRequestReader {
  public:
   explicit RemoteRequestReader(std::string_view bytes);
 
-  // Once something was wrong all further numbers are 0, and words and lists empty.
+  // False after malformed input. All further numbers are 0 then, and words and lists are empty.
   [[nodiscard]] bool is_good() const { return is_good_; }
 
   [[nodiscard]] bool at_end() const { return at_ == end_; }
@@ -107,10 +112,10 @@ class RemoteRequestReader {
   // Caller::number_for_others().
   [[nodiscard]] uint64_t client() const { return client_; }
 
-  // Whose rules count while it runs, if the client may not do everything.
+  // The user whose ACL rules apply while the request runs, if the client is restricted.
   [[nodiscard]] const std::optional<std::string_view>& user() const { return user_; }
 
-  // The number that add_trace() has given it; 0: nobody traces it.
+  // The number from add_trace(), or 0 if the request is not traced.
   [[nodiscard]] uint64_t trace() const { return trace_; }
 
   [[nodiscard]] uint64_t number();
@@ -134,8 +139,8 @@ class RemoteRequestReader {
   uint64_t trace_ = 0;
 };
 
-// The node that runs the request is to tell what it sees of it (server/tracing). REQUIRES: it is
-// whole and has no such number; trace > 0; its reader knows of them.
+// Asks the node that runs the request to report on it (tracing/). REQUIRES: the request is complete
+// and not traced yet; trace > 0; its reader supports tracing.
 void add_trace(std::string& request, uint64_t trace);
 
 }  // namespace quoris::server

@@ -3,8 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
-#include <utility>
 
 #include "base/field_codec.h"
 #include "base/planted.h"
@@ -13,7 +11,6 @@
 #include "command/errors.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
-#include "server/routing/router.h"
 #include "server/routing/shared_data.h"
 #include "server/runtime/runtime.h"
 
@@ -21,13 +18,13 @@ namespace quoris::server {
 
 namespace {
 
-// Less: a lost word is made good for sooner; more: many who wait for long ask less.
-constexpr uint64_t kAskAgainUs = 1'000'000;
+// Less: a lost notification is made up for sooner. More: long waits cause fewer requests.
+constexpr uint64_t kPollWaitsUs = 1'000'000;
 
 // The delay of XREADGROUP CLAIM, as in Redis with the default `hz`. Less: more requests.
 constexpr uint64_t kRetryClaimsUs = 100'000;
 
-// The error for a client whose user may no longer do what it waits for. Empty: he may.
+// Returns the error for a client whose user may no longer run the command, or an empty string.
 std::string refusal_of_waiter(Runtime& runtime, Exec& exec, const Session& session,
                               const std::vector<std::string>& words) {
   if (session.bound_by == nullptr) return {};
@@ -40,89 +37,118 @@ std::string refusal_of_waiter(Runtime& runtime, Exec& exec, const Session& sessi
 
 }  // namespace
 
-// --- where the client is ------------------------------------------------------------------------
+// --- on the client's node -----------------------------------------------------------------------
 
-void RemoteWaits::ask(Session& session, PartitionIndex partition, const command::Command& command,
-                      std::span<const std::string_view> arguments) {
-  RemoteRequestWriter request(RemoteRequestKind::blocking, session);
-  request.number(raw(runtime_.cluster()->number()));
-  request.number(0);
-  request.words(arguments);
-  Wait wait{.ticket = ++last_ticket_,
-            .partition = partition,
-            .words = {arguments.begin(), arguments.end()},
-            .keys = {},
-            .again = {},
-            .filled = {},
-            .is_read = !command.may_change_data(),
-            .is_muted = session.muted(),
-            .reply = {}};
-  const SlotId slot = connections_.replies().open_slot(session);
-  connections_.replies().hold(session);
-  const bool is_read = wait.is_read;
-  beginning_.emplace(last_ticket_, std::move(wait));
-  router_.ask(session, partition, is_read, request.take(),
-              [this, slot, ticket = last_ticket_](member::Outcome outcome, std::string&& reply) {
-                Wait begun = std::move(beginning_.extract(ticket).mapped());
-                BlockingAnswer answer;
-                FieldReader reader(reply);
-                if (outcome != member::Outcome::done || !reader.get(answer)) {
-                  answer = BlockingAnswer();
-                  answer.reply = std::move(reply);
-                } else if (!reader.at_end() && !reader.get(begun.again)) {
-                  begun.again = {};
-                }
-                begin(slot, std::move(begun), answer);
-              });
+// Its reply is empty if the client blocks: the wait writes the real one.
+class RemoteWaits::FirstAttempt final : public Plan {
+ public:
+  FirstAttempt(RemoteWaits& waits, Session& session, uint64_t ticket)
+      : waits_(waits), session_(session), ticket_(ticket), is_muted_(session.muted()) {}
+
+  Step start(const PlanContext& context) override {
+    const Wait& wait = waits_.starting_.at(ticket_);
+    RemoteRequestWriter content(RemoteRequestKind::blocking, session_);
+    content.number(raw(waits_.runtime_.cluster()->number()));
+    content.number(0);
+    content.number(wait.words.size());
+    for (const std::string& word : wait.words) {
+      content.word(word);
+      waits_.starting_index_.add({.name = word}, {.ticket = ticket_, .session = session_.id()});
+    }
+    return send_one(Request::of(context.levels, wait.partition, wait.is_read, content.take()));
+  }
+
+  Step next(const PlanContext& /*context*/, Responses responses) override {
+    Wait wait = take_wait();
+    BlockingAnswer answer;
+    FieldReader reader(responses.front().reply);
+    if (responses.front().outcome != member::Outcome::done || !reader.get(answer)) {
+      return step::Reply{responses.front().reply};
+    }
+    if (!reader.at_end() && !reader.get(wait.again)) wait.again = {};
+    if (answer.waits && !session_.is_leaving() && !session_.is_blocked()) {
+      waits_.block(session_, std::move(wait), answer, is_muted_);
+    }
+    return step::Reply{std::move(answer.reply)};
+  }
+
+  void cancel() override { take_wait(); }
+
+ private:
+  Wait take_wait() {
+    Wait wait = std::move(waits_.starting_.extract(ticket_).mapped());
+    for (const std::string& word : wait.words) {
+      waits_.starting_index_.remove({.name = word}, ticket_);
+    }
+    return wait;
+  }
+
+  RemoteWaits& waits_;
+  Session& session_;
+  uint64_t ticket_;
+  bool is_muted_;
+};
+
+std::unique_ptr<Plan> RemoteWaits::plan(Session& session, PartitionIndex partition,
+                                        const command::Command& command,
+                                        std::span<const std::string_view> arguments) {
+  const uint64_t ticket = ++last_ticket_;
+  starting_.emplace(ticket, Wait{.ticket = ticket,
+                                 .partition = partition,
+                                 .words = {arguments.begin(), arguments.end()},
+                                 .is_read = !command.may_change_data()});
+  return std::make_unique<FirstAttempt>(*this, session, ticket);
 }
 
-void RemoteWaits::begin(SlotId slot, Wait wait, const BlockingAnswer& answer) {
-  connections_.replies().fill(slot, std::string_view(answer.reply));
-  Session* const session = connections_.clients().find(slot.session);
-  if (!answer.waits || session == nullptr || session->is_leaving() || session->is_blocked()) return;
-  const SessionId id = slot.session;
+void RemoteWaits::block(Session& session, Wait wait, const BlockingAnswer& answer, bool is_muted) {
+  const SessionId id = session.id();
   const uint64_t ticket = wait.ticket;
-  const bool is_muted = wait.is_muted;
-  size_t bytes = sizeof(Wait);
+  size_t bytes = sizeof(Wait) + wait.again.memory();
   for (const std::string& word : wait.words) bytes += sizeof(std::string) + word.capacity();
-  bytes += wait.again.memory();
-  wait.type = answer.type;
+  const QueueId queue{.type = static_cast<store::Type>(answer.type),
+                      .group = std::string(wait.again.group()),
+                      .claim = std::string(wait.again.claim())};
+  wait.queue = queue;
   for (const uint32_t key : answer.keys) {
-    if (key < wait.words.size()) wait.keys.push_back(key);
+    if (key >= wait.words.size()) continue;
+    wait.keys.push_back(key);
+    index_.add({.name = wait.words[key], .type = queue.type}, {.ticket = ticket, .session = id});
   }
-  std::erase_if(wait.filled, [&](const std::string& word) { return !wait.awaits(word); });
-  const WaitQueue queue = wait.queue();
-  std::deque<std::string> for_line;
-  if (!wait.is_reader()) for_line.swap(wait.filled);
-  waits_.insert_or_assign(id, std::move(wait));
+  std::erase_if(wait.filled, [&](const std::string& word) {
+    return std::ranges::none_of(wait.keys, [&](size_t key) { return wait.words[key] == word; });
+  });
+  std::deque<std::string> for_queue;
+  if (!wait.is_reader()) for_queue.swap(wait.filled);
+  waits_.emplace(id, std::move(wait));
   connections_.clients().block(
-      *session, 0,
+      session, 0,
       [this, id](resp::ReplyWriter& reply, UnblockReason reason) { end(id, reply, reason); },
       bytes);
-  session->blocked().muted = is_muted;
-  look_again_later();
-  if (!queue.claim.empty()) retry_claims_later();
+  session.blocked().muted = is_muted;
+  schedule_poll();
+  if (!queue.claim.empty()) schedule_claims();
   if (answer.timeout_ms > 0) {
-    end_after(static_cast<uint64_t>(answer.timeout_ms) * kUsPerMs, id, ticket);
+    const auto expire = [this, id, ticket] {
+      const auto found = waits_.find(id);
+      if (found == waits_.end() || found->second.ticket != ticket) return;
+      runtime_.refresh_time();
+      if (!end_when_answered(id, UnblockReason::timeout)) unblock(id, UnblockReason::timeout);
+    };
+    static_cast<void>(runtime_.env().timers.schedule(
+        static_cast<uint64_t>(answer.timeout_ms) * kUsPerMs, expire));
   }
-  ask_again(id);
-  for (const std::string& key : for_line) wake_queue(key, queue);
+  retry(id);
+  for (const std::string& key : for_queue) wake_queue(key, queue);
 }
 
-void RemoteWaits::end_after(uint64_t timeout_us, SessionId id, uint64_t ticket) {
-  static_cast<void>(runtime_.env().timers.schedule(timeout_us, [this, id, ticket] {
-    const auto found = waits_.find(id);
-    if (found == waits_.end() || found->second.ticket != ticket) return;
-    runtime_.refresh_time();
-    if (end_when_answered(id, UnblockReason::timeout)) return;
-    connections_.clients().unblock(*connections_.clients().find(id), UnblockReason::timeout);
-  }));
+void RemoteWaits::unblock(SessionId id, UnblockReason reason) {
+  connections_.clients().unblock(*connections_.clients().find(id), reason);
 }
 
 bool RemoteWaits::end_when_answered(SessionId id, UnblockReason reason) {
   const auto found = waits_.find(id);
   if (found == waits_.end() || !found->second.may_take()) return false;
-  if (!found->second.over) found->second.over = reason;
+  if (!found->second.ending) found->second.ending = reason;
   return true;
 }
 
@@ -131,187 +157,170 @@ void RemoteWaits::fail_all() {
   for (const auto& [id, wait] : waits_) {
     if (wait.is_read || !end_when_answered(id, UnblockReason::isolated)) failed.push_back(id);
   }
-  for (const SessionId id : failed) {
-    connections_.clients().unblock(*connections_.clients().find(id), UnblockReason::isolated);
-  }
+  for (const SessionId id : failed) unblock(id, UnblockReason::isolated);
 }
 
-void RemoteWaits::look_again_later() {
-  if (waits_.empty() || std::exchange(looks_again_, true)) return;
-  static_cast<void>(runtime_.env().timers.schedule(kAskAgainUs, [this] {
-    looks_again_ = false;
-    if (!QUORIS_PLANTED("server: a blocked client relies on notifications")) look_again();
-    look_again_later();
+void RemoteWaits::schedule_poll() {
+  if (waits_.empty() || std::exchange(is_poll_scheduled_, true)) return;
+  static_cast<void>(runtime_.env().timers.schedule(kPollWaitsUs, [this] {
+    is_poll_scheduled_ = false;
+    if (!QUORIS_PLANTED("server: a blocked client relies on notifications")) poll(false);
+    schedule_poll();
   }));
 }
 
-void RemoteWaits::retry_claims_later() {
-  if (std::exchange(retries_claims_, true)) return;
+void RemoteWaits::schedule_claims() {
+  if (std::exchange(are_claims_scheduled_, true)) return;
   static_cast<void>(runtime_.env().timers.schedule(kRetryClaimsUs, [this] {
-    retries_claims_ = false;
-    const auto claims = [](const auto& each) { return !each.second.again.claim().empty(); };
+    are_claims_scheduled_ = false;
+    const auto claims = [](const auto& each) { return !each.second.queue.claim.empty(); };
     if (std::ranges::none_of(waits_, claims)) return;
-    look_again(true);
-    retry_claims_later();
+    poll(true);
+    schedule_claims();
   }));
 }
 
-void RemoteWaits::look_again(bool claims_only) {
-  std::map<std::pair<std::string_view, WaitQueue>, Waits::iterator> first;
-  std::map<uint64_t, SessionId> asking;  // by ticket
-  for (auto at = waits_.begin(); at != waits_.end(); ++at) {
-    Wait& wait = at->second;
-    if (connections_.clients().find(at->first)->is_leaving()) continue;
-    const bool claims = !wait.again.claim().empty();
-    if (claims ? runtime_.is_paused() : claims_only) continue;
-    for (const size_t key : wait.keys) {
-      if (wait.is_reader()) {
-        wait.note_filled(wait.words[key]);
-        asking.emplace(wait.ticket, at->first);
-        continue;
-      }
-      Waits::iterator& longest =
-          first.try_emplace({wait.words[key], wait.queue()}, at).first->second;
-      if (wait.ticket < longest->second.ticket) longest = at;
+// Every reader polls, and the head of every queue.
+void RemoteWaits::poll(bool claims_only) {
+  WaitIndex::Queue polling;
+  for (const auto& [key, waiters] : index_.queues()) {
+    std::set<QueueId> polled;
+    for (const auto& [ticket, id] : waiters) {
+      Wait& wait = waits_.at(id);
+      if (wait.queue.claim.empty() ? claims_only : runtime_.is_paused()) continue;
+      if (connections_.clients().find(id)->is_leaving()) continue;
+      if (!wait.is_reader() && !polled.insert(wait.queue).second) continue;
+      wait.note_poll(key.name);
+      polling.emplace(ticket, id);
     }
   }
-  for (const auto& [of, longest] : first) {
-    longest->second.note_unseen(of.first);
-    asking.emplace(longest->second.ticket, longest->first);
-  }
-  for (const auto& [ticket, id] : asking) ask_again(id);
-}
-
-bool RemoteWaits::Wait::awaits(std::string_view key) const {
-  return std::ranges::any_of(keys, [&](size_t index) { return words[index] == key; });
+  for (const auto& [ticket, id] : polling) retry(id);
 }
 
 void RemoteWaits::Wait::note_filled(std::string_view key) {
   if (std::ranges::find(filled, key) == filled.end()) filled.emplace_back(key);
 }
 
-void RemoteWaits::Wait::note_unseen(std::string_view key) {
-  // Whether a stream has something for it, only its command can tell.
-  if (is_for_stream()) return note_filled(key);
-  if (std::ranges::find(unseen, key) == unseen.end()) unseen.emplace_back(key);
+void RemoteWaits::Wait::note_poll(std::string_view key) {
+  // Only the command itself can tell whether a stream has something for it.
+  if (queue.type == store::Type::stream) return note_filled(key);
+  if (std::ranges::find(to_poll, key) == to_poll.end()) to_poll.emplace_back(key);
 }
 
-// A first one that is asking already keeps its place, and asks again when it has its answer.
-void RemoteWaits::wake_queue(std::string_view key, const WaitQueue& queue, uint64_t behind) {
-  auto first = waits_.end();
-  for (auto at = waits_.begin(); at != waits_.end(); ++at) {
-    const Wait& wait = at->second;
-    if (wait.ticket <= behind || wait.type != queue.type) continue;
-    if (first != waits_.end() && wait.ticket > first->second.ticket) continue;
-    if (wait.again.group() != queue.group || wait.again.claim() != queue.claim) continue;
-    if (!wait.awaits(key)) continue;
-    if (wait.may_take() || !connections_.clients().find(at->first)->is_leaving()) first = at;
+// A head whose request is in flight keeps its place, and retries when it has the response.
+void RemoteWaits::wake_queue(std::string_view key, const QueueId& queue, uint64_t after) {
+  while (const auto next = index_.next({.name = key, .type = queue.type}, after)) {
+    after = next->ticket;
+    Wait& wait = waits_.at(next->session);
+    if (wait.queue != queue) continue;
+    if (!wait.may_take() && connections_.clients().find(next->session)->is_leaving()) continue;
+    wait.note_filled(key);
+    return retry(next->session);
   }
-  if (first == waits_.end()) return;
-  first->second.note_filled(key);
-  ask_again(first->first);
 }
 
-// Wakes the lines of all types, since the primary doesn't say what the key holds.
+// Wakes the queues of all types, since the primary doesn't say what the key holds.
 void RemoteWaits::wake(std::string_view key) {
-  for (auto& [ticket, wait] : beginning_) {
-    if (std::ranges::find(wait.words, key) != wait.words.end()) wait.note_filled(key);
+  for (uint64_t after = 0; const auto next = starting_index_.next({.name = key}, after);) {
+    after = next->ticket;
+    starting_.at(after).note_filled(key);
   }
-  std::map<uint64_t, SessionId> readers;  // by ticket
-  std::set<WaitQueue> lines;
-  for (auto& [id, wait] : waits_) {
-    if (!wait.awaits(key)) continue;
-    if (wait.is_reader()) {
-      wait.note_filled(key);
-      readers.emplace(wait.ticket, id);
-    } else {
-      lines.insert(wait.queue());
+  std::set<QueueId> queues;
+  index_.for_each_queue({}, key, [&](const WaitKey& awaited, const WaitIndex::Queue& waiters) {
+    // Only a stream has readers, or more than one queue.
+    if (awaited.type != store::Type::stream) {
+      queues.insert({.type = awaited.type});
+      return;
     }
-  }
-  for (const auto& [ticket, id] : readers) ask_again(id);
-  for (const WaitQueue& queue : lines) wake_queue(key, queue);
+    for (const auto& [ticket, id] : waiters) {
+      Wait& wait = waits_.at(id);
+      if (wait.is_reader()) {
+        wait.note_filled(key);
+        retry(id);
+      } else {
+        queues.insert(wait.queue);
+      }
+    }
+  });
+  for (const QueueId& queue : queues) wake_queue(key, queue);
 }
 
-std::vector<std::string_view> RemoteWaits::words_for(const Wait& wait, const std::string& key) {
-  if (wait.again.is_set()) return wait.again.arguments(key);
-  std::vector<std::string_view> words(wait.words.begin(), wait.words.end());
-  for (const size_t index : wait.keys) words[index] = key;
-  return words;
-}
-
-// Asks for the key that was filled first, which stands in place of all. One question at a time.
-void RemoteWaits::ask_again(SessionId id) {
-  Session* const session = connections_.clients().find(id);
-  const auto found = waits_.find(id);
-  if (session == nullptr || found == waits_.end()) return;
-  Wait& wait = found->second;
-  if (wait.asks || (wait.filled.empty() && wait.unseen.empty())) return;
-  if (session->is_leaving()) return;  // an element would be lost with it
-  if (!wait.is_read && runtime_.refuses_writes_of(*session)) return;
-  wait.asks = true;
-  wait.only_looks = wait.filled.empty();
-  std::deque<std::string>& keys = wait.only_looks ? wait.unseen : wait.filled;
+// The key that was filled first replaces all keys of the command. Never ends a wait by itself.
+void RemoteWaits::retry(SessionId id) {
+  Session& session = *connections_.clients().find(id);
+  Wait& wait = waits_.at(id);
+  if (wait.is_in_flight || (wait.filled.empty() && wait.to_poll.empty())) return;
+  if (session.is_leaving()) return;  // an element would be lost with it
+  if (!wait.is_read && runtime_.refuses_writes_of(session)) return;
+  wait.is_in_flight = true;
+  wait.is_poll = wait.filled.empty();
+  std::deque<std::string>& keys = wait.is_poll ? wait.to_poll : wait.filled;
   wait.asked = std::move(keys.front());
   keys.pop_front();
-  std::string refusal = refusal_of_waiter(runtime_, exec_, *session, wait.words);
-  if (!refusal.empty()) {  // later: whoever waits behind him asks then, and may be refused as well
+  const auto ended = [this, id, ticket = wait.ticket](member::Outcome outcome,
+                                                      std::string&& reply) {
+    on_response(id, ticket, outcome, std::move(reply));
+  };
+  const std::string refusal = refusal_of_waiter(runtime_, exec_, session, wait.words);
+  if (!refusal.empty()) {  // deferred: the next client retries then, and may be refused as well
     static_cast<void>(runtime_.env().timers.schedule(
-        0, [this, id, ticket = wait.ticket, refusal = std::move(refusal)]() mutable {
-          on_answer(id, ticket, member::Outcome::uncertain, std::move(refusal));
-        }));
+        0, [ended, refusal] { ended(member::Outcome::uncertain, std::string(refusal)); }));
     return;
   }
-  RemoteRequestWriter request(RemoteRequestKind::blocking, *session);
-  request.number(raw(runtime_.cluster()->number()));
-  request.number(wait.type + uint64_t{1});
-  request.word(wait.asked);
-  auto ended = [this, id, ticket = wait.ticket](member::Outcome outcome, std::string&& reply) {
-    on_answer(id, ticket, outcome, std::move(reply));
-  };
-  if (wait.only_looks) {
-    request.words({});
-    router_.look(*session, wait.partition, request.take(), ended);
-  } else {
-    request.words(words_for(wait, wait.asked));
-    router_.ask(*session, wait.partition, wait.is_read, request.take(), ended);
+  std::vector<std::string_view> words;
+  if (!wait.is_poll && wait.again.is_set()) {
+    words = wait.again.arguments(wait.asked);
+  } else if (!wait.is_poll) {
+    words.assign(wait.words.begin(), wait.words.end());
+    for (const size_t index : wait.keys) words[index] = wait.asked;
   }
+  RemoteRequestWriter content(RemoteRequestKind::blocking, session);
+  content.number(raw(runtime_.cluster()->number()));
+  content.number(raw(wait.queue.type) + uint64_t{1});
+  content.word(wait.asked);
+  content.words(words);
+  constexpr Consistency kPollLevels{.read = Level::one, .write = Level::one};
+  Request request = Request::of(wait.is_poll ? kPollLevels : session.consistency, wait.partition,
+                                wait.is_poll || wait.is_read, content.take());
+  request.is_ordered = !wait.is_poll;
+  if (wait.is_poll) request.counted.reset();
+  router_.driver().send(session, std::move(request), ended);
 }
 
-void RemoteWaits::on_answer(SessionId id, uint64_t ticket, member::Outcome outcome,
-                            std::string&& reply) {
+void RemoteWaits::on_response(SessionId id, uint64_t ticket, member::Outcome outcome,
+                              std::string&& reply) {
   const auto found = waits_.find(id);
   if (found == waits_.end() || found->second.ticket != ticket) return;
   Wait& wait = found->second;
-  wait.asks = false;
+  wait.is_in_flight = false;
   if (outcome == member::Outcome::uncertain) return serve(id, std::move(reply));
   BlockingAnswer answer;
   answer.waits = true;
   FieldReader reader(reply);
   if (outcome == member::Outcome::done && !reader.get(answer)) return;
   if (!answer.waits) {
-    if (!wait.only_looks) return serve(id, std::move(answer.reply));
+    if (!wait.is_poll) return serve(id, std::move(answer.reply));
     wait.note_filled(wait.asked);
   }
   if (outcome == member::Outcome::unavailable && !wait.is_reader()) {
-    // Its level lacks a copy, which those behind it may not need.
-    wake_queue(wait.asked, wait.queue(), ticket);
+    // Its level lacks a replica, which the clients behind it may not need.
+    wake_queue(wait.asked, wait.queue, ticket);
   }
-  if (wait.over)
-    return connections_.clients().unblock(*connections_.clients().find(id), *wait.over);
-  ask_again(id);
+  if (wait.ending) return unblock(id, *wait.ending);
+  retry(id);
 }
 
 void RemoteWaits::serve(SessionId id, std::string&& reply) {
   Wait& wait = waits_.at(id);
   wait.reply = std::move(reply);
   wait.filled.clear();
-  const WaitQueue queue = wait.queue();
+  const QueueId queue = wait.queue;
   std::vector<std::string> keys;
   if (!wait.is_reader()) {
     for (const size_t index : wait.keys) keys.push_back(wait.words[index]);
   }
-  connections_.clients().unblock(*connections_.clients().find(id), UnblockReason::ready);
-  // There may be more than it took.
+  unblock(id, UnblockReason::ready);
+  // The keys may hold more than this client took.
   for (const std::string& key : keys) wake_queue(key, queue);
 }
 
@@ -319,12 +328,14 @@ void RemoteWaits::forget(SessionId id) {
   const auto left = waits_.extract(id);
   if (left.empty()) return;
   const Wait& wait = left.mapped();
+  for (const size_t key : wait.keys) {
+    index_.remove({.name = wait.words[key], .type = wait.queue.type}, wait.ticket);
+  }
   if (wait.is_reader()) return;
-  // Where it was to ask, the next of the line does in the node's next turn.
-  Notifier& notifier = shared_.notifier();
-  if (wait.may_take()) notifier.notify_key_ready(runtime_.cluster()->number(), wait.asked);
-  for (const std::string& key : wait.filled)
-    notifier.notify_key_ready(runtime_.cluster()->number(), key);
+  // The next client of the queue takes over its retries in the node's next turn.
+  const NodeNumber self = runtime_.cluster()->number();
+  if (wait.may_take()) shared_.notifier().notify_key_ready(self, wait.asked);
+  for (const std::string& key : wait.filled) shared_.notifier().notify_key_ready(self, key);
 }
 
 void RemoteWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason) {
@@ -341,7 +352,7 @@ void RemoteWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reas
   forget(id);
 }
 
-// --- where the keys are -------------------------------------------------------------------------
+// --- on the primary -----------------------------------------------------------------------------
 
 void RemoteWaits::note_interest(NodeNumber node, DbIndex db,
                                 std::span<const std::string_view> keys) {

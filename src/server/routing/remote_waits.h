@@ -1,26 +1,23 @@
-// RemoteWaits: blocking commands (BLPOP and its like) on keys that are a partition's, be it of
-// another node.
+// RemoteWaits: blocking commands (BLPOP and its like) in a cluster.
 //
-// Such a command is asked at the primary. If it finds nothing there, the client waits here, and the
-// primary remembers for which node a key is waited for; when the key is filled it says so.
+// The first attempt runs at the primary. If it finds nothing, the client blocks on its own node.
+// The primary remembers which nodes wait for a key, and notifies them when the key is filled.
 //
-// Clients that would take the same elements stand in one line. Only the first of a line asks again,
-// and the next one when the first has left it: so they are served in the order of their arrival at
-// this node. A client whose time is up while it asks is answered when the answer has come, or an
-// element that was taken for it would be lost.
+// Clients that would take the same elements form a queue. Only its head retries, so they are served
+// in the order of their arrival at this node. If a client times out while its retry is in flight,
+// it waits for the response: an element that was taken for it would be lost otherwise.
 //
-// A primary's word can get lost with a link or with the primary, so each line looks at its key now
-// and then. A look takes nothing, so it can't end as uncertain. Consumers of a stream's group have
-// to run their command for it. Lines with CLAIM do so more often, because no primary reports that
-// an entry has become idle.
+// A notification can be lost with a link or a primary, so each queue also polls its key. A poll
+// takes nothing, so it cannot end as uncertain. Consumers of a stream poll by running their
+// command, and with CLAIM they do so more often: no primary reports that an entry has become idle.
 //
-// Limits: one command per session. A primary remembers kInterestsMax keys; others are found filled
-// by the next look.
+// Limits: one command per session. A primary remembers kInterestsMax keys; polling covers the rest.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -29,15 +26,12 @@
 #include <utility>
 #include <vector>
 
-#include "base/ids.h"
-#include "cluster/member/contract/request.h"
 #include "command/table.h"
-#include "resp/reply_writer.h"
-#include "server/connection/replies.h"
 #include "server/connection/session.h"
 #include "server/exec/wait_again.h"
+#include "server/exec/wait_index.h"
+#include "server/routing/plan.h"
 #include "server/routing/remote_request.h"
-#include "store/writer.h"
 
 namespace quoris::server {
 
@@ -57,114 +51,106 @@ class RemoteWaits final : public store::KeyWaiters {
         shared_(shared),
         router_(router) {}
 
-  // --- where the client is ----------------------------------------------------------------------
-  // REQUIRES: the session is not blocked.
-  void ask(Session& session, PartitionIndex partition, const command::Command& command,
-           std::span<const std::string_view> arguments);
+  // --- on the client's node ---------------------------------------------------------------------
+  // Returns the plan of the first attempt. REQUIRES: the session is not blocked.
+  [[nodiscard]] std::unique_ptr<Plan> plan(Session& session, PartitionIndex partition,
+                                           const command::Command& command,
+                                           std::span<const std::string_view> arguments);
 
-  // A primary says that the key was filled.
+  // Handles a primary's notification that the key was filled.
   void wake(std::string_view key);
 
-  // The session waits, and a primary may be taking an element for it at this moment.
+  // Returns true if a primary may be taking an element for the blocked session right now.
   [[nodiscard]] bool asks(SessionId id) const {
     const auto found = waits_.find(id);
     return found != waits_.end() && found->second.may_take();
   }
 
-  // Ends the session's wait when the primary has answered, unless it gives an element: that would
-  // be lost. False: nothing was asked, and the wait can end at once.
+  // Ends the wait when the retry in flight is answered, unless that brings an element. Returns
+  // false if there is no such retry: the caller can end the wait at once.
   [[nodiscard]] bool end_when_answered(SessionId id, UnblockReason reason);
 
   // Ends all waits with an error, because this node is isolated. A wait for which a primary may be
   // taking an element ends when that request does.
   void fail_all();
 
-  // The session is going away.
+  // Drops the session's wait without a reply.
   void forget(SessionId id);
 
-  // --- where the keys are -----------------------------------------------------------------------
+  // --- on the primary ---------------------------------------------------------------------------
   void note_interest(NodeNumber node, DbIndex db, std::span<const std::string_view> keys);
-
-  // --- KeyWaiters
   void key_filled(DbIndex db, std::string_view key) override;
 
-  void dbs_swapped(DbIndex /*a*/, DbIndex /*b*/) override {}  // not in a cluster
+  void dbs_swapped(DbIndex /*a*/, DbIndex /*b*/) override {}  // a cluster refuses SWAPDB
 
  private:
+  class FirstAttempt;
+
   static constexpr size_t kInterestsMax = 100'000;
 
-  // What the clients of one line have in common, beside a key.
-  struct WaitQueue {
-    uint8_t type = 0;
-    std::string group;  // of a stream's consumers
-    std::string claim;  // their min-idle-time, see WaitAgain::claim()
+  // What the clients of one queue have in common, besides a key.
+  struct QueueId {
+    store::Type type = store::Type::string;
+    std::string group{};  // the consumer group of a stream
+    std::string claim{};  // see WaitAgain::claim()
 
-    auto operator<=>(const WaitQueue&) const = default;
+    auto operator<=>(const QueueId&) const = default;
   };
 
   struct Wait {
     uint64_t ticket = 0;  // order of arrival
     PartitionIndex partition{0};
     std::vector<std::string> words;  // of the command
-    std::vector<size_t> keys;        // which of them
-    WaitAgain again;
-    uint8_t type = 0;                  // of the values that it waits for
-    std::deque<std::string> filled;    // keys that it is to ask for, in the order of filling
-    std::deque<std::string> unseen{};  // keys that it is to look at, behind those
     bool is_read = false;
-    bool is_muted = false;
-    bool asks = false;
-    bool only_looks = false;
-    std::string asked{};                  // the key that it asks for, or did last
-    std::optional<UnblockReason> over{};  // it ends so when what it asks is answered
-    std::string reply;                    // what it waited for
+    std::vector<size_t> keys{};  // the words that it waits for
+    WaitAgain again{};
+    QueueId queue{};
+    std::deque<std::string> filled{};   // keys to retry, in the order in which they were filled
+    std::deque<std::string> to_poll{};  // keys to poll after those
+    bool is_in_flight = false;
+    bool is_poll = false;                   // the latest request only polls
+    std::string asked{};                    // the key of the latest request
+    std::optional<UnblockReason> ending{};  // applies when that request is answered
+    std::string reply{};
 
-    [[nodiscard]] bool awaits(std::string_view key) const;
+    [[nodiscard]] bool may_take() const { return is_in_flight && !is_poll; }
 
-    [[nodiscard]] bool may_take() const { return asks && !only_looks; }
-
-    [[nodiscard]] bool is_for_stream() const { return type == raw(store::Type::stream); }
-
-    // True if it reads a stream without a group. It takes nothing from others, so it has no line.
-    [[nodiscard]] bool is_reader() const { return is_for_stream() && again.group().empty(); }
-
-    [[nodiscard]] WaitQueue queue() const {
-      return {
-          .type = type, .group = std::string(again.group()), .claim = std::string(again.claim())};
+    // True if it reads a stream without a group. It takes nothing from others, so it has no queue.
+    [[nodiscard]] bool is_reader() const {
+      return queue.type == store::Type::stream && queue.group.empty();
     }
 
     void note_filled(std::string_view key);
-    void note_unseen(std::string_view key);
+    void note_poll(std::string_view key);
   };
 
-  using Waits = std::map<SessionId, Wait>;
-
-  void begin(SlotId slot, Wait wait, const BlockingAnswer& answer);
-  [[nodiscard]] static std::vector<std::string_view> words_for(const Wait& wait,
-                                                               const std::string& key);
-  void ask_again(SessionId id);
-  void on_answer(SessionId id, uint64_t ticket, member::Outcome outcome, std::string&& reply);
+  void block(Session& session, Wait wait, const BlockingAnswer& answer, bool is_muted);
+  // Sends the session's next retry or poll, unless one is in flight.
+  void retry(SessionId id);
+  void on_response(SessionId id, uint64_t ticket, member::Outcome outcome, std::string&& reply);
   void serve(SessionId id, std::string&& reply);
+  void unblock(SessionId id, UnblockReason reason);
   void end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason);
-  void look_again_later();
-  void retry_claims_later();
-  void look_again(bool claims_only = false);
-  // Lets the first of the line ask for the key. Tickets up to `behind` are passed over.
-  void wake_queue(std::string_view key, const WaitQueue& queue, uint64_t behind = 0);
-  void end_after(uint64_t timeout_us, SessionId id, uint64_t ticket);
+  void schedule_poll();
+  void schedule_claims();
+  void poll(bool claims_only);
+  // Lets the head of the queue retry the key. Tickets up to `after` are skipped.
+  void wake_queue(std::string_view key, const QueueId& queue, uint64_t after = 0);
 
   Runtime& runtime_;
   Connections& connections_;
   Exec& exec_;
   SharedData& shared_;
   Router& router_;
-  Waits waits_;
+  std::map<SessionId, Wait> waits_;
+  WaitIndex index_;  // of waits_
+  // The commands whose first attempt is in flight, by ticket, and indexed by all of their words.
+  // They note which of those were filled, because a notification may overtake their response.
+  std::map<uint64_t, Wait> starting_;
+  WaitIndex starting_index_;
   uint64_t last_ticket_ = 0;
-  bool looks_again_ = false;
-  bool retries_claims_ = false;
-  // Commands whose first answer is under way, by ticket. They note which of their words were
-  // filled meanwhile, because what a primary says of a key may overtake its answer.
-  std::map<uint64_t, Wait> beginning_;
+  bool is_poll_scheduled_ = false;
+  bool are_claims_scheduled_ = false;
   std::map<std::pair<DbIndex, std::string>, std::set<NodeNumber>> interests_;
 };
 

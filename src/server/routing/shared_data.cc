@@ -25,7 +25,7 @@ SharedData::SharedData(Runtime& runtime, Storage& storage, Connections& connecti
                     .journal = *this,
                     .executor = executor_,
                     .let_go_of_clients = [this] { return connections_.clients().let_go(); }}),
-      router_(runtime, storage, connections, exec, *this, cluster, replication_),
+      router_(runtime, storage, connections, exec, *this, replication_),
       notifier_(runtime, storage, exec, *this, replication_),
       backpressure_(connections.replies(), replication_),
       node_queries_(runtime, replication_),
@@ -49,7 +49,7 @@ void SharedData::receive(ClusterObserver& observer) {
   notifier_.receive(observer);
   observer.look();
   isolation_.check();
-  router_.transactions().run_waiting();
+  router_.driver().begin_turn();
   backpressure_.begin_commands();
 }
 

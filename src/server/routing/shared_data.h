@@ -65,8 +65,7 @@ class SharedData final : private member::Journal {
 
   // Returns true if the node's next turn has something to do.
   [[nodiscard]] bool has_work() const {
-    return replication_.has_work() || router_.transactions().has_waiting() ||
-           key_merge_.has_events();
+    return replication_.has_work() || router_.driver().has_work() || key_merge_.has_events();
   }
 
   [[nodiscard]] Tracer& tracer() { return tracer_; }

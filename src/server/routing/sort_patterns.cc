@@ -7,7 +7,7 @@ namespace {
 
 bool pattern_stays_in(Slot slot, std::string_view pattern) {
   const size_t star = pattern.find('*');
-  if (star == std::string_view::npos) return true;  // no element gets into it: no key is read
+  if (star == std::string_view::npos) return true;  // a pattern without '*' reads no key
   const size_t open = pattern.find('{');
   if (open == std::string_view::npos) return false;
   const size_t close = pattern.find('}', open);

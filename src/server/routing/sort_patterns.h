@@ -1,7 +1,5 @@
-// SORT and SORT_RO read keys that no key spec can name: those that the patterns of BY and GET make
-// of the sorted elements.
-//
-// Pure.
+// SORT and SORT_RO read keys that no key spec can name: their BY and GET patterns build key names
+// from the sorted elements. Pure.
 #pragma once
 
 #include <span>
@@ -12,8 +10,8 @@
 
 namespace quoris::server {
 
-// All such keys are in this slot, whatever the elements are: each pattern has a hash tag of it
-// before its first '*'. Also true of any other command. REQUIRES: the arity fits.
+// Returns true if all such keys are in the slot: each pattern has a hash tag of that slot before
+// its first '*'. Returns true for all other commands. REQUIRES: the arity fits.
 [[nodiscard]] bool patterns_stay_in(Slot slot, const command::Command& command,
                                     std::span<const std::string_view> arguments);
 

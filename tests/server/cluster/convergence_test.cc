@@ -1,6 +1,4 @@
 // WAITCONVERGED on three nodes, and on one that runs alone.
-#include "server/routing/convergence.h"
-
 #include <catch2/catch.hpp>
 
 #include "tests/server/cluster/three_members.h"

@@ -37,11 +37,11 @@ struct IsolatedClient {
 
 TEST_CASE("honest replies: a split write is refused only if all parts are", "[server]") {
   using member::Outcome;
-  const Gathering::Part done{.outcome = Outcome::done, .reply = "+OK\r\n"};
-  const Gathering::Part refused{.outcome = Outcome::refused,
-                                .reply = "-NOPRIMARY nothing was done: why\r\n"};
-  const Gathering::Part uncertain{.outcome = Outcome::uncertain, .reply = "-UNCERTAIN lost\r\n"};
-  const auto of_write = [](std::vector<Gathering::Part> parts) {
+  const Response done{.outcome = Outcome::done, .reply = "+OK\r\n"};
+  const Response refused{.outcome = Outcome::refused,
+                         .reply = "-NOPRIMARY nothing was done: why\r\n"};
+  const Response uncertain{.outcome = Outcome::uncertain, .reply = "-UNCERTAIN lost\r\n"};
+  const auto of_write = [](std::vector<Response> parts) {
     return error_of(parts, true).value_or("none");
   };
   CHECK(of_write({done, done}) == "none");

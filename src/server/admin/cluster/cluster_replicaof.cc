@@ -13,7 +13,6 @@
 #include "server/admin/modules.h"
 #include "server/exec/node_context.h"
 #include "server/interop/replicaof/replicaof.h"
-#include "server/routing/gathering.h"
 #include "server/routing/merging.h"
 #include "server/routing/shared_data.h"
 
@@ -24,18 +23,18 @@ namespace {
 // Reads from every partition at QUORUM. The requests carry this node's map, so afterwards every
 // primary that can still commit rejects writes from an earlier replication link.
 void fence_partitions(Modules& node, SessionId client, const ChangeDone& done) {
-  const Session* const session = node.connections.clients().find(client);
+  Session* const session = node.connections.clients().find(client);
   if (session == nullptr) return;
   Router& router = node.shared_data->router();
-  const auto gathering =
-      Gathering::of(router.partitions(), [done](std::vector<Gathering::Part>& parts) {
-        done(std::string(error_of(parts, false) ? command::errors::kLinkEndUncertain : ""));
-      });
-  const std::string request = RemoteRequestWriter(RemoteRequestKind::in_sync, *session).take();
+  const std::string content = RemoteRequestWriter(RemoteRequestKind::in_sync, *session).take();
+  std::vector<Request> probes;
+  probes.reserve(router.partitions());
   for (uint32_t i = 0; i < router.partitions(); ++i) {
-    router.probe(*session, static_cast<PartitionIndex>(i), Level::quorum, request,
-                 gathering->part(i));
+    probes.push_back(Request::probe(Level::quorum, static_cast<PartitionIndex>(i), content));
   }
+  router.driver().send_all(*session, std::move(probes), [done](Responses responses) {
+    done(std::string(error_of(responses, false) ? command::errors::kLinkEndUncertain : ""));
+  });
 }
 
 // The change is proposed even if this node's map names no source: the map may be stale.

@@ -9,6 +9,7 @@
 #include "server/exec/node_context.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/routing/shared_data.h"
+#include "server/routing/wait_plans.h"
 
 namespace quoris::server {
 namespace {
@@ -109,8 +110,8 @@ void wait_for_copies(NodeContext& context, const ReplicaWait& request) {
   if (request.is_met_by(known) || !context.may_block()) {
     return request.write_reply(context.reply(), known);
   }
-  if (shared != nullptr) return shared->router().replica_waits().wait(context.session(), request);
-  wait_on_single_node(context, request);
+  if (shared == nullptr) return wait_on_single_node(context, request);
+  shared->router().driver().run(context.session(), plan_replica_wait(request), request.timeout_ms);
 }
 
 }  // namespace
@@ -162,7 +163,7 @@ void handle_waitconverged(NodeContext& context) {
   if (!timeout_ms) return;
   SharedData* const shared = context.node().shared_data;
   if (shared == nullptr) return context.reply().integer(1);
-  shared->router().convergence().wait(context.session(), *timeout_ms);
+  shared->router().driver().run(context.session(), plan_convergence(), timeout_ms);
 }
 
 // Answers nothing: the connection's end is the answer.

@@ -1,0 +1,223 @@
+#include "server/routing/driver.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/units.h"
+#include "cluster/member/busy_nodes.h"
+#include "cluster/member/member.h"
+#include "command/errors.h"
+#include "server/connection/connections.h"
+#include "server/routing/shared_data.h"
+#include "server/routing/tracing/tracer.h"
+#include "server/runtime/runtime.h"
+
+namespace quoris::server {
+
+namespace errors = command::errors;
+using member::Outcome;
+
+namespace {
+
+constexpr std::string_view kReplicaMissing =
+    "-UNAVAILABLE nothing was done: ALL needs every copy of these keys, and one is missing\r\n";
+
+// The error names the command that kills what blocks the other node.
+std::string_view busy_reply(const member::BusyNodes& busy) {
+  static const std::string script_reply = '-' + std::string(errors::kBusy) + "\r\n";
+  static const std::string function_reply = '-' + std::string(errors::kBusyFunction) + "\r\n";
+  const bool is_function = std::ranges::any_of(busy.scripts(), [](const auto& one) {
+    return one.script.is_past_threshold && one.script.is_function;
+  });
+  return is_function ? function_reply : script_reply;
+}
+
+}  // namespace
+
+// --- requests -----------------------------------------------------------------------------------
+
+// The callback is a template parameter so that both closures share one allocation.
+template <class Callback>
+member::Ended Driver::track(Session& session, std::optional<AskedAt> counted, uint64_t began_ns,
+                            Callback callback) {
+  if (counted && counted->is_write) ++session.open_writes;
+  return [this, id = session.id(), counted, began_ns, callback = std::move(callback)](
+             Outcome outcome, std::string&& reply) {
+    if (counted) count(*counted, outcome, runtime_.env().clock.monotonic_ns() - began_ns);
+    if (counted && counted->is_write) connections_.clients().note_write_ended(id);
+    if (outcome != Outcome::done) reply = error_reply(outcome);
+    callback(outcome, std::move(reply));
+  };
+}
+
+template <class Callback>
+void Driver::submit(Session& session, Request request, Callback callback) {
+  member::Command& command = request.command;
+  // The complement of a session's id is a lane that no session uses.
+  command.connection = request.is_ordered ? raw(session.id()) : ~raw(session.id());
+  const uint64_t began_ns = runtime_.env().clock.monotonic_ns();
+  LinkStamper* const link = runtime_.upstream().link;
+  member::Ended ended;
+  if (link == nullptr && !shared_.tracer().is_between()) [[likely]] {
+    ended = track(session, request.counted, began_ns, std::move(callback));
+  } else {
+    ended = std::move(callback);
+    if (link != nullptr) ended = link->stamp(command, std::move(ended));
+    if (shared_.tracer().is_between()) ended = shared_.tracer().sent(command, std::move(ended));
+    ended = track(session, request.counted, began_ns, std::move(ended));
+  }
+  shared_.replication().requests().submit(std::move(command), std::move(ended));
+}
+
+void Driver::send(Session& session, Request request, member::Ended ended) {
+  submit(session, std::move(request), std::move(ended));
+}
+
+void Driver::send_all(Session& session, std::vector<Request> requests,
+                      std::function<void(Responses)> ended) {
+  struct Round {
+    std::vector<Response> responses;
+    size_t missing;
+    std::function<void(Responses)> ended;
+  };
+
+  // Shared by the callbacks of all requests.
+  const auto round = std::make_shared<Round>(
+      Round{std::vector<Response>(requests.size()), requests.size(), std::move(ended)});
+  for (size_t i = 0; i < requests.size(); ++i) {
+    submit(session, std::move(requests[i]), [round, i](Outcome outcome, std::string&& reply) {
+      round->responses[i] = {.outcome = outcome, .reply = std::move(reply)};
+      if (--round->missing == 0) round->ended(round->responses);
+    });
+  }
+}
+
+void Driver::forward(Session& session, Request request) {
+  const SlotId slot = connections_.replies().open_slot(session);
+  submit(session, std::move(request), [this, slot](Outcome /*outcome*/, std::string&& reply) {
+    connections_.replies().fill(slot, std::string_view(reply));
+  });
+}
+
+void Driver::settle(Session& session, Request request, const member::LocalRun& run,
+                    ByteChain&& reply, uint64_t began_ns) {
+  const SlotId slot = connections_.replies().open_slot(session);
+  connections_.replies().put(slot, std::move(reply));
+  const auto release = [this, slot](Outcome /*outcome*/, std::string&& new_reply) {
+    if (!new_reply.empty()) connections_.replies().retract(slot);
+    connections_.replies().fill(slot, std::string_view(new_reply));
+  };
+  request.command.connection = raw(session.id());
+  shared_.replication().requests().settle_later(std::move(request.command), run,
+                                                track(session, request.counted, began_ns, release));
+}
+
+std::string_view Driver::error_reply(Outcome outcome) const {
+  if (outcome == Outcome::uncertain) return errors::kUncertain;
+  if (outcome == Outcome::busy) return busy_reply(runtime_.cluster()->busy());
+  if (runtime_.values().cluster_client_mode == ClusterClientMode::slots) {
+    return errors::kClusterDown;
+  }
+  if (outcome == Outcome::unavailable) return kReplicaMissing;
+  return shared_.replication().is_cut_off() ? errors::kCutOffReply : errors::kNoPrimary;
+}
+
+void Driver::count(const AskedAt& asked, Outcome outcome, uint64_t took_ns) {
+  LevelCounts::Ends& ends = runtime_.stats().levels.at(asked);
+  if (outcome == Outcome::done) {
+    ++ends.answered;
+    if (runtime_.values().latency_tracking) ends.note_latency(took_ns);
+  } else if (outcome == Outcome::uncertain || outcome == Outcome::unknown) {
+    ++ends.uncertain;
+  } else {
+    ++ends.refused;
+  }
+}
+
+bool Driver::routes_itself(const Session& session) const {
+  return runtime_.values().cluster_client_mode == ClusterClientMode::slots && !session.is_asking;
+}
+
+// --- plans --------------------------------------------------------------------------------------
+
+struct Driver::Run {
+  std::unique_ptr<Plan> plan;  // null once it has replied or is cancelled
+  SlotId slot;
+  Consistency levels;
+  TimerId timeout{0};
+};
+
+void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms) {
+  const auto run = std::make_shared<Run>(Run{.plan = std::move(plan),
+                                             .slot = connections_.replies().open_slot(session),
+                                             .levels = session.consistency});
+  if (run->plan->holds_connection()) connections_.replies().hold(session);
+  if (timeout_ms > 0) {
+    run->timeout =
+        runtime_.env().timers.schedule(static_cast<uint64_t>(*timeout_ms) * kUsPerMs,
+                                       [this, run] { finish(*run, run->plan->timeout_reply()); });
+  } else if (timeout_ms) {
+    shared_.isolation().watch_wait(session,
+                                   [this, run](std::string_view error) { finish(*run, error); });
+  }
+  take_step(run, session, run->plan->start(context_of(*run, session)));
+}
+
+PlanContext Driver::context_of(const Run& run, const Session& session) const {
+  const member::Member& cluster = *runtime_.cluster();
+  return {.client = session,
+          .levels = run.levels,
+          .map = cluster.map(),
+          .rng = runtime_.env().rng,
+          .only_primary = routes_itself(session) ? std::optional(cluster.number()) : std::nullopt};
+}
+
+void Driver::take_step(const RunPtr& run, Session& session, Step next) {
+  if (auto* const sent = std::get_if<step::Send>(&next)) {
+    send_all(session, std::move(sent->requests),
+             [this, run](Responses responses) { resume(run, responses); });
+  } else if (const auto* const fsync = std::get_if<step::AskFsync>(&next)) {
+    ask_fsync(run, fsync->timeout_us);
+  } else if (const auto* const pause = std::get_if<step::Pause>(&next)) {
+    static_cast<void>(runtime_.env().timers.schedule(pause->us, [this, run] { resume(run, {}); }));
+  } else if (const auto* const reply = std::get_if<step::Reply>(&next)) {
+    finish(*run, reply->bytes);
+  } else {
+    next_turn_.push_back(run);
+  }
+}
+
+void Driver::ask_fsync(const RunPtr& run, uint64_t timeout_us) {
+  // Release 0.1.0 treats this question as a malformed message and closes the link.
+  std::vector<NodeNumber> nodes = shared_.node_queries().answering_nodes();
+  for (const NodeNumber older : runtime_.cluster()->members_of_first_release()) {
+    std::erase(nodes, older);
+  }
+  const auto on_reports = [this, run](const std::vector<std::string>& reports) {
+    std::vector<Response> responses(reports.size());
+    for (size_t i = 0; i < reports.size(); ++i) responses[i].reply = reports[i];
+    resume(run, responses);
+  };
+  shared_.node_queries().ask(member::Notification::Kind::fsync, {}, nodes, on_reports, timeout_us);
+}
+
+void Driver::begin_turn() {
+  for (const RunPtr& run : std::exchange(next_turn_, {})) resume(run, {});
+}
+
+void Driver::resume(const RunPtr& run, Responses responses) {
+  if (run->plan == nullptr) return;
+  if (Session* const session = connections_.clients().find(run->slot.session)) {
+    return take_step(run, *session, run->plan->next(context_of(*run, *session), responses));
+  }
+  run->plan->cancel();
+  finish(*run, {});
+}
+
+void Driver::finish(Run& run, std::string_view reply) {
+  if (std::exchange(run.plan, nullptr) == nullptr) return;
+  if (run.timeout != TimerId{0}) runtime_.env().timers.cancel(run.timeout);
+  connections_.replies().fill(run.slot, reply);
+}
+
+}  // namespace quoris::server

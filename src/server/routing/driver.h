@@ -1,0 +1,84 @@
+// Driver: carries out plans (plan.h), and is the only sender of clients' requests.
+//
+// It owns what all commands have in common: the reply slot, holding the connection, timeouts,
+// cancellation when the client has gone, the errors of the cluster, statistics and tracing. Order
+// and retries within a partition belong to the lanes of cluster/data.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "base/byte_chain.h"
+#include "server/routing/plan.h"
+
+namespace quoris::server {
+
+class Connections;
+class Runtime;
+class Session;
+class SharedData;
+
+class Driver {
+ public:
+  Driver(Runtime& runtime, Connections& connections, SharedData& shared)
+      : runtime_(runtime), connections_(connections), shared_(shared) {}
+
+  // --- commands: each takes its place in the connection's output, and is answered there
+  // `timeout_ms` is for commands that wait for replicas. With 0 they wait until they succeed or the
+  // node is isolated.
+  void run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms = {});
+
+  // The plan of most commands, without a Plan object: one request, whose response is the reply.
+  void forward(Session& session, Request request);
+
+  // Withholds the reply of a command that has run in place until its level is satisfied. `request`
+  // runs it again after a failover.
+  void settle(Session& session, Request request, const member::LocalRun& run, ByteChain&& reply,
+              uint64_t began_ns);
+
+  // --- requests without a reply slot. The callback is never called from within the call.
+  void send(Session& session, Request request, member::Ended ended);
+  void send_all(Session& session, std::vector<Request> requests,
+                std::function<void(Responses)> ended);
+
+  // Continues the plans that wait for a turn. REQUIRES: no command runs.
+  void begin_turn();
+
+  [[nodiscard]] bool has_work() const { return !next_turn_.empty(); }
+
+  // Adds a request to the statistics. `took_ns`: until its reply could leave.
+  void count(const AskedAt& asked, member::Outcome outcome, uint64_t took_ns);
+
+  // True if the client sends each command to its primary itself (cluster-client-mode slots).
+  [[nodiscard]] bool routes_itself(const Session& session) const;
+
+ private:
+  struct Run;
+  // Shared by the callbacks of the current step, the timeout and Isolation.
+  using RunPtr = std::shared_ptr<Run>;
+
+  [[nodiscard]] PlanContext context_of(const Run& run, const Session& session) const;
+  void take_step(const RunPtr& run, Session& session, Step next);
+  void ask_fsync(const RunPtr& run, uint64_t timeout_us);
+  void resume(const RunPtr& run, Responses responses);
+  void finish(Run& run, std::string_view reply);
+
+  template <class Callback>
+  void submit(Session& session, Request request, Callback callback);
+  // Counts a write as open, and wraps `callback` in the bookkeeping for the response.
+  template <class Callback>
+  [[nodiscard]] member::Ended track(Session& session, std::optional<AskedAt> counted,
+                                    uint64_t began_ns, Callback callback);
+  [[nodiscard]] std::string_view error_reply(member::Outcome outcome) const;
+
+  Runtime& runtime_;
+  Connections& connections_;
+  SharedData& shared_;
+  std::vector<RunPtr> next_turn_;
+};
+
+}  // namespace quoris::server

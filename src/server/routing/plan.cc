@@ -1,0 +1,44 @@
+#include "server/routing/plan.h"
+
+#include <utility>
+
+namespace quoris::server {
+
+Request Request::of(const Consistency& levels, PartitionIndex partition, bool is_read,
+                    std::string content) {
+  return {.command = {.partition = partition,
+                      .read = levels.read,
+                      .write = write_level(levels),
+                      .is_read = is_read,
+                      .content = std::move(content)},
+          .counted = asked_at(levels, !is_read)};
+}
+
+Request Request::probe(Level level, PartitionIndex partition, std::string content) {
+  Request request = of({.read = level, .write = level}, partition, true, std::move(content));
+  request.command.is_probe = true;
+  request.counted.reset();
+  return request;
+}
+
+void Request::allow_replicas(std::string_view first_key, size_t key_count) {
+  command.has_keys = key_count > 1;
+  if (key_count == 1) command.key = first_key;
+}
+
+Step send_one(Request request) {
+  step::Send send;
+  send.requests.push_back(std::move(request));
+  return send;
+}
+
+std::vector<PartitionIndex> PlanContext::scope() const {
+  std::vector<PartitionIndex> partitions;
+  for (uint32_t i = 0; i < partition_count(); ++i) {
+    if (only_primary && map.partitions[i].primary.node != *only_primary) continue;
+    partitions.push_back(static_cast<PartitionIndex>(i));
+  }
+  return partitions;
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,129 @@
+// Plan: how one command becomes requests to primaries, and how their responses become its reply.
+//
+// A plan is a state machine without I/O. Each call returns the next Step, which the Driver
+// (driver.h) carries out. A plan is never called again after it has replied or its client has gone.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "base/env.h"
+#include "cluster/member/contract/request.h"
+#include "cluster/topology/cluster_map.h"
+#include "server/runtime/caller.h"
+#include "server/stats/level_counts.h"
+
+namespace quoris::server {
+
+// A request for the primary of one partition.
+struct Request {
+  member::Command command;              // the Driver fills in its connection
+  std::optional<AskedAt> counted = {};  // its place in the statistics; empty for internal requests
+  bool is_ordered = true;               // false: the connection's other requests don't wait for it
+
+  // A request on behalf of a client. `content` is a RemoteRequest (remote_request.h).
+  [[nodiscard]] static Request of(const Consistency& levels, PartitionIndex partition, bool is_read,
+                                  std::string content);
+
+  // An internal read that finds out how far the replicas are. Hints don't wait for it.
+  [[nodiscard]] static Request probe(Level level, PartitionIndex partition, std::string content);
+
+  // Lets replicas answer this read while the primary is silent.
+  void allow_replicas(std::string_view first_key, size_t key_count);
+};
+
+// A write at ANY that does not become a hint runs at QUORUM, so that it is never lost.
+[[nodiscard]] inline Level write_level(const Consistency& levels) {
+  return levels.write == Level::any ? Level::quorum : levels.write;
+}
+
+[[nodiscard]] inline AskedAt asked_at(const Consistency& levels, bool is_write) {
+  return {.level = is_write ? levels.write : levels.read, .is_write = is_write};
+}
+
+struct Response {
+  member::Outcome outcome = member::Outcome::done;
+  std::string reply;  // the executor's answer if the outcome is `done`, otherwise a RESP error
+
+  // REQUIRES: the answer is RESP. A binary answer may begin like an error.
+  [[nodiscard]] bool is_error() const { return reply.starts_with('-'); }
+};
+
+using Responses = std::span<const Response>;
+
+namespace step {
+
+// Sends requests. The plan gets all responses at once, in the order of the requests.
+struct Send {
+  std::vector<Request> requests;  // none: the plan waits for its timeout
+};
+
+// Asks all nodes for an fsync. The plan gets the reports that arrive in time (fsync_reports.h).
+struct AskFsync {
+  uint64_t timeout_us = 0;
+};
+
+struct Pause {
+  uint64_t us = 0;
+};
+
+// Calls the plan again before the commands of the next turn, when it may run commands itself.
+struct NextTurn {};
+
+struct Reply {
+  std::string bytes;
+};
+
+}  // namespace step
+
+using Step = std::variant<step::Send, step::AskFsync, step::Pause, step::NextTurn, step::Reply>;
+
+// Returns the step that sends one request.
+[[nodiscard]] Step send_one(Request request);
+
+// What a plan may look at during one call.
+struct PlanContext {
+  const Caller& client;
+  Consistency levels;  // when the command arrived; the connection may have others by now
+  const topology::ClusterMap& map;
+  Rng& rng;
+  // This node, if the client visits each node by itself (cluster-client-mode slots).
+  std::optional<NodeNumber> only_primary = {};
+
+  [[nodiscard]] uint32_t partition_count() const {
+    return static_cast<uint32_t>(map.partitions.size());
+  }
+
+  // Returns the partitions that a command without keys is about, in ascending order.
+  [[nodiscard]] std::vector<PartitionIndex> scope() const;
+};
+
+class Plan {
+ public:
+  Plan() = default;
+  Plan(const Plan&) = delete;
+  Plan& operator=(const Plan&) = delete;
+  // A plan may outlive the node: its destructor must not use references to it.
+  virtual ~Plan() = default;
+
+  // Called while the command's arguments are still valid.
+  [[nodiscard]] virtual Step start(const PlanContext& context) = 0;
+  [[nodiscard]] virtual Step next(const PlanContext& context, Responses responses) = 0;
+
+  // True if the connection's next command waits for the reply. A plan that sends in several rounds
+  // needs this, or later commands would overtake it.
+  [[nodiscard]] virtual bool holds_connection() const { return true; }
+
+  // The reply when the timeout given to Driver::run() expires.
+  [[nodiscard]] virtual std::string timeout_reply() const { return {}; }
+
+  // Called instead of next() if the client has gone.
+  virtual void cancel() {}
+};
+
+}  // namespace quoris::server

@@ -1,0 +1,240 @@
+#include "server/routing/scatter_plans.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <utility>
+
+#include "cluster/topology/slot.h"
+#include "command/errors.h"
+#include "command/scan_options.h"
+#include "server/routing/merging.h"
+#include "server/routing/remote_request.h"
+
+namespace quoris::server {
+
+namespace {
+
+using Words = std::span<const std::string_view>;
+
+step::Send send_to_each(const PlanContext& context, std::span<const PartitionIndex> partitions,
+                        bool is_read, Words words) {
+  const std::string content = encode_command(context.client, words);
+  step::Send send;
+  for (const PartitionIndex partition : partitions) {
+    send.requests.push_back(Request::of(context.levels, partition, is_read, content));
+  }
+  return send;
+}
+
+// Split::by_key and Split::all_partitions: one round of requests, merged as the row says.
+class SplitPlan final : public Plan {
+ public:
+  SplitPlan(const command::Command& command, Words arguments, ReplicaFilter filter)
+      : command_(command), arguments_(arguments), filter_(std::move(filter)) {}
+
+  Step start(const PlanContext& context) override {
+    if (command_.spec->split == command::Split::by_key) return split_keys(context);
+    const std::vector<PartitionIndex> scope = context.scope();
+    if (scope.empty()) return next(context, {});
+    return send_to_each(context, scope, !command_.may_change_data(), arguments_);
+  }
+
+  Step next(const PlanContext& /*context*/, Responses responses) override {
+    return step::Reply{
+        merge_replies(command_.spec->merge, responses, command_.may_change_data(), positions_)};
+  }
+
+  [[nodiscard]] bool holds_connection() const override { return false; }
+
+ private:
+  step::Send split_keys(const PlanContext& context) {
+    const auto stride = static_cast<size_t>(command_.key_step);
+    KeyGroups split = KeyGroups::of(arguments_.subspan(1), stride, context.partition_count());
+    step::Send send;
+    send.requests.reserve(split.groups.size());
+    std::vector<std::string_view> words;
+    auto key = split.keys.begin();
+    for (const KeyGroups::Group& group : split.groups) {
+      words.assign(1, arguments_.front());
+      bool allows_replicas = filter_ != nullptr;
+      for (const auto end = key + group.size; key != end; ++key) {
+        const Words own = arguments_.subspan(1 + *key * stride, stride);
+        words.insert(words.end(), own.begin(), own.end());
+        allows_replicas = allows_replicas && filter_(own.front());
+      }
+      send.requests.push_back(Request::of(context.levels, group.partition,
+                                          !command_.may_change_data(),
+                                          encode_command(context.client, words)));
+      if (allows_replicas) send.requests.back().allow_replicas(words[1], group.size);
+    }
+    positions_ = std::move(split.keys);
+    return send;
+  }
+
+  const command::Command& command_;
+  Words arguments_;  // valid during start() only
+  ReplicaFilter filter_;
+  std::vector<uint32_t> positions_;
+};
+
+// SCAN. The client's cursor holds the partition above that partition's own cursor. It stays below
+// 2^53, because some clients keep numbers as doubles.
+class ScanPlan final : public Plan {
+ public:
+  ScanPlan(Words arguments, uint64_t cursor, size_t wanted)
+      : words_(arguments.begin(), arguments.end()), cursor_(cursor), wanted_(wanted) {}
+
+  Step start(const PlanContext& context) override {
+    const int dropped = dropped_bits(context);
+    const uint64_t range = uint64_t{1} << (kInnerBits - dropped);
+    partition_ = std::min<uint64_t>(cursor_ / range, context.partition_count());
+    cursor_ = (cursor_ % range) << dropped;
+    return ask(context);
+  }
+
+  Step next(const PlanContext& context, Responses responses) override {
+    if (auto error = error_of(responses, false)) return step::Reply{std::move(*error)};
+    for (size_t i = 0; i < responses.size(); ++i) {
+      const ScanReply part = scan_reply_of(responses[i].reply);
+      keys_ += part.keys;
+      found_ += part.count;
+      partition_ = raw(asked_[i]) + (part.cursor == 0 ? 1U : 0U);
+      cursor_ = part.cursor;
+      if (cursor_ != 0 || found_ >= wanted_) return reply(context);
+    }
+    return ask(context);
+  }
+
+ private:
+  static constexpr int kInnerBits = 48;  // of a keyspace's cursor
+  static constexpr int kCursorBits = 53;
+
+  // The low bits of the inner cursor that do not fit. Dropping them repeats some keys.
+  static int dropped_bits(const PlanContext& context) {
+    return std::max(0, std::countr_zero(context.partition_count()) + kInnerBits - kCursorBits);
+  }
+
+  Step ask(const PlanContext& context) {
+    asked_ = context.scope();
+    std::erase_if(asked_, [this](PartitionIndex each) { return raw(each) < partition_; });
+    if (asked_.empty()) {
+      partition_ = context.partition_count();
+      return reply(context);
+    }
+    asked_.resize(std::min(asked_.size(), batch_));
+    batch_ *= 2;
+    step::Send send;
+    std::vector<std::string_view> words(words_.begin(), words_.end());
+    for (const PartitionIndex partition : asked_) {
+      const std::string cursor = std::to_string(raw(partition) == partition_ ? cursor_ : 0);
+      words[1] = cursor;
+      send.requests.push_back(
+          Request::of(context.levels, partition, true, encode_command(context.client, words)));
+    }
+    return send;
+  }
+
+  [[nodiscard]] Step reply(const PlanContext& context) const {
+    const int dropped = dropped_bits(context);
+    const uint64_t outer = (partition_ << (kInnerBits - dropped)) | (cursor_ >> dropped);
+    const std::string cursor = std::to_string(partition_ < context.partition_count() ? outer : 0);
+    return step::Reply{
+        fmt::format("*2\r\n${}\r\n{}\r\n*{}\r\n{}", cursor.size(), cursor, found_, keys_)};
+  }
+
+  std::vector<std::string> words_;
+  uint64_t cursor_;  // the client's until start(), then within partition_
+  size_t wanted_;
+  uint64_t partition_ = 0;
+  // Partitions per round; doubles each round. More: a sparse database answers sooner. Fewer: less
+  // is read in vain if the first partitions have enough keys.
+  size_t batch_ = 32;
+  std::vector<PartitionIndex> asked_;
+  size_t found_ = 0;
+  std::string keys_;  // in RESP
+};
+
+// RANDOMKEY: draws a partition by its number of keys, then asks that partition for a key.
+class RandomKeyPlan final : public Plan {
+ public:
+  Step start(const PlanContext& context) override {
+    counted_ = context.scope();
+    if (counted_.empty()) return step::Reply{null_reply(context)};
+    return send_to_each(context, counted_, true, std::array<std::string_view, 1>{"DBSIZE"});
+  }
+
+  Step next(const PlanContext& context, Responses responses) override {
+    if (auto error = error_of(responses, false)) return step::Reply{std::move(*error)};
+    if (!counted_.empty()) return draw(context, responses);
+    if (responses.front().reply != null_reply(context)) return step::Reply{responses.front().reply};
+    --tries_left_;  // the partition was emptied meanwhile
+    return start(context);
+  }
+
+ private:
+  static std::string null_reply(const PlanContext& context) {
+    return context.client.protocol == resp::Protocol::resp2 ? "$-1\r\n" : "_\r\n";
+  }
+
+  Step draw(const PlanContext& context, Responses sizes) {
+    const auto size = [&](size_t i) { return static_cast<uint64_t>(number_of(sizes[i].reply)); };
+    uint64_t total = 0;
+    for (size_t i = 0; i < sizes.size(); ++i) total += size(i);
+    if (total == 0 || tries_left_ == 0) return step::Reply{null_reply(context)};
+    size_t index = 0;
+    for (uint64_t key = context.rng.below(total); key >= size(index); ++index) key -= size(index);
+    const PartitionIndex chosen = std::exchange(counted_, {})[index];
+    return send_to_each(context, {&chosen, 1}, true, std::array<std::string_view, 1>{"RANDOMKEY"});
+  }
+
+  std::vector<PartitionIndex> counted_;  // empty while the drawn partition is asked
+  unsigned tries_left_ = 5;
+};
+
+}  // namespace
+
+KeyGroups KeyGroups::of(Words words, size_t stride, uint32_t partition_count) {
+  std::vector<std::pair<PartitionIndex, uint32_t>> sorted(words.size() / stride);
+  for (uint32_t i = 0; i < sorted.size(); ++i) {
+    sorted[i] = {topology::partition_of(topology::slot_of(words[i * stride]), partition_count), i};
+  }
+  std::ranges::sort(sorted);
+  KeyGroups split;
+  split.keys.reserve(sorted.size());
+  split.groups.reserve(std::min<size_t>(sorted.size(), partition_count));
+  for (const auto& [partition, key] : sorted) {
+    if (split.groups.empty() || split.groups.back().partition != partition) {
+      split.groups.push_back({.partition = partition});
+    }
+    ++split.groups.back().size;
+    split.keys.push_back(key);
+  }
+  return split;
+}
+
+std::unique_ptr<Plan> plan_scatter(const command::Command& command, Words arguments,
+                                   ReplicaFilter filter, resp::ReplyWriter& reply) {
+  const auto refuse = [&reply](std::string_view error) {
+    reply.error(error);
+    return nullptr;
+  };
+  const command::Split split = command.spec->split;
+  if (split == command::Split::random_key) return std::make_unique<RandomKeyPlan>();
+  if (split == command::Split::scan) {
+    const auto cursor = command::parse_cursor(arguments[1]);
+    if (!cursor) return refuse(cursor.error());
+    const auto options = command::parse_scan_options(arguments.subspan(2), command::ScanKind::keys);
+    if (!options) return refuse(options.error());
+    return std::make_unique<ScanPlan>(arguments, *cursor, options->count);
+  }
+  if (split == command::Split::by_key &&
+      (arguments.size() - 1) % static_cast<size_t>(command.key_step) != 0) {
+    return refuse(command::errors::wrong_arity(command.full_name));
+  }
+  return std::make_unique<SplitPlan>(command, arguments, std::move(filter));
+}
+
+}  // namespace quoris::server

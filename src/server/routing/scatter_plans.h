@@ -1,0 +1,44 @@
+// The plans of commands that concern several partitions, chosen by CommandSpec::split. Pure.
+//
+// Each partition runs its part as one command: a part is atomic, the whole is not. If a part fails,
+// the reply is an error, never a result with keys missing.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "command/table.h"
+#include "resp/reply_writer.h"
+#include "server/routing/plan.h"
+
+namespace quoris::server {
+
+// The keys of a command, grouped by partition in ascending order.
+struct KeyGroups {
+  struct Group {
+    PartitionIndex partition{0};
+    uint32_t size = 0;
+  };
+
+  std::vector<Group> groups;
+  std::vector<uint32_t> keys;  // the index of each key among all keys, group after group
+
+  // Every `stride`-th of the words is a key, starting with the first.
+  [[nodiscard]] static KeyGroups of(std::span<const std::string_view> words, size_t stride,
+                                    uint32_t partition_count);
+};
+
+// Returns true if replicas may answer a read of the key.
+using ReplicaFilter = std::function<bool(std::string_view key)>;
+
+// Returns null, and writes an error, if the arguments are invalid. Without a filter only primaries
+// answer. REQUIRES: the row has a Split, and the cluster has more than one partition.
+[[nodiscard]] std::unique_ptr<Plan> plan_scatter(const command::Command& command,
+                                                 std::span<const std::string_view> arguments,
+                                                 ReplicaFilter filter, resp::ReplyWriter& reply);
+
+}  // namespace quoris::server

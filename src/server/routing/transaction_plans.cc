@@ -1,0 +1,217 @@
+#include "server/routing/transaction_plans.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "base/field_codec.h"
+#include "server/connection/session.h"
+#include "server/exec/exec.h"
+#include "server/routing/merging.h"
+#include "server/routing/remote_request.h"
+#include "server/routing/scatter_plans.h"
+#include "server/routing/sort_patterns.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+
+namespace {
+
+bool is_about_data(const command::Command& command) { return command.spec->handler != nullptr; }
+
+class WatchPlan final : public Plan {
+ public:
+  WatchPlan(Storage& storage, Session& session, std::span<const std::string_view> keys)
+      : storage_(storage), session_(session), arguments_(keys) {}
+
+  Step start(const PlanContext& context) override {
+    const KeyGroups split = KeyGroups::of(arguments_, 1, context.partition_count());
+    step::Send send;
+    auto key = split.keys.begin();
+    for (const KeyGroups::Group& group : split.groups) {
+      RemoteRequestWriter content(RemoteRequestKind::versions, context.client);
+      content.number(group.size);
+      std::vector<std::string>& keys = keys_.emplace_back();
+      while (keys.size() < group.size) content.word(keys.emplace_back(arguments_[*key++]));
+      send.requests.push_back(Request::of(context.levels, group.partition, true, content.take()));
+    }
+    return send;
+  }
+
+  Step next(const PlanContext& /*context*/, Responses responses) override {
+    for (size_t i = 0; i < responses.size(); ++i) watch(keys_[i], responses[i]);
+    const auto failed = std::ranges::find_if(responses, [](const Response& response) {
+      return response.outcome != member::Outcome::done;
+    });
+    return step::Reply{failed == responses.end() ? "+OK\r\n" : failed->reply};
+  }
+
+ private:
+  void watch(std::span<const std::string> keys, const Response& response) {
+    WatchedKeys& watched = session_.watched();
+    std::vector<uint64_t> versions;
+    FieldReader reader(response.reply);
+    const bool is_answer = response.outcome == member::Outcome::done && reader.get(versions);
+    if (!is_answer || versions.size() != keys.size()) return watched.spoil();
+    for (size_t i = 0; i < keys.size(); ++i) {
+      const store::HashedKey key = storage_.store().db(DbIndex{0}).hashed(keys[i]);
+      if (watched.contains(DbIndex{0}, key)) continue;
+      watched.add(DbIndex{0}, key, store::Version{versions[i]});
+    }
+  }
+
+  Storage& storage_;
+  Session& session_;
+  std::span<const std::string_view> arguments_;  // valid during start() only
+  std::vector<std::vector<std::string>> keys_;   // of each request
+};
+
+class ExecPlan final : public Plan {
+ public:
+  ExecPlan(Runtime& runtime, Storage& storage, Exec& exec, Session& session,
+           PartitionIndex partition)
+      : runtime_(runtime),
+        storage_(storage),
+        exec_(exec),
+        session_(session),
+        partition_(partition) {}
+
+  Step start(const PlanContext& context) override {
+    transaction_ = std::move(*session_.transaction());
+    const bool has_rules = std::ranges::any_of(
+        transaction_.queue, [](const QueuedCommand& one) { return needs_rules(*one.command); });
+    RemoteRequestWriter content(RemoteRequestKind::transaction, session_,
+                                has_rules ? session_.bound_by : nullptr);
+    content.number(session_.is_watching() ? session_.watched().size() : 0);
+    if (session_.is_watching()) {
+      session_.watched().for_each([&](const WatchedKey& key) {
+        content.word(key.key);
+        content.number(raw(key.version));
+      });
+    }
+    const bool is_read = !add_commands(content);
+    session_.end_transaction();
+    session_.unwatch();
+    Request request = Request::of(context.levels, partition_, is_read, content.take());
+    // A transaction that reads and writes has to satisfy both levels.
+    if (!is_read && (transaction_.flags_of_all & command::readonly) != 0) {
+      request.command.write = stricter(request.command.read, request.command.write);
+    }
+    return send_one(std::move(request));
+  }
+
+  Step next(const PlanContext& /*context*/, Responses responses) override {
+    if (responses.empty()) return run_local_commands();
+    FieldReader reader(responses.front().reply);
+    if (responses.front().outcome != member::Outcome::done || !reader.get(answer_)) {
+      return step::Reply{responses.front().reply};
+    }
+    if (!answer_.ran) return step::Reply{std::move(answer_.replies.front())};
+    if (answer_.replies.size() != transaction_.queue.size()) return step::NextTurn{};
+    step::Reply reply{array_header(answer_.replies.size())};
+    for (const std::string& one : answer_.replies) reply.bytes += one;
+    return reply;
+  }
+
+ private:
+  // Encodes the data commands that the user may still run. Returns true if one of them may write.
+  bool add_commands(RemoteRequestWriter& content) {
+    bool may_write = false;
+    std::vector<std::string_view> scratch;
+    size_t next_position = 0;
+    transaction_.for_each([&](const command::Command& command, auto arguments) {
+      const size_t position = next_position++;
+      if (!is_about_data(command)) return;
+      std::string error =
+          exec_.rights().refusal(session_, Rights::Way::in_exec, command, arguments);
+      if (!error.empty()) {
+        refused_.emplace(position, std::move(error));
+        return;
+      }
+      content.words(exec_.scripts().for_others(command, arguments, scratch));
+      may_write = may_write || command.may_change_data();
+    });
+    return may_write;
+  }
+
+  step::Reply run_local_commands() {
+    ByteChain bytes;
+    resp::ReplyWriter writer(bytes, session_.protocol);
+    writer.array(transaction_.queue.size());
+    storage_.outbox().begin();
+    session_.set_in_exec(true);
+    auto remote = answer_.replies.begin();
+    size_t position = 0;
+    transaction_.for_each([&](const command::Command& command, auto arguments) {
+      const auto refused = refused_.find(position++);
+      if (refused != refused_.end()) {
+        writer.error(refused->second);
+        runtime_.count_error(writer.last_error_code());
+      } else if (!is_about_data(command)) {
+        exec_.dispatcher().call_queued(session_, command, arguments, writer);
+      } else if (remote != answer_.replies.end()) {
+        writer.raw(*remote++);
+      }
+    });
+    session_.set_in_exec(false);
+    storage_.outbox().end();
+    step::Reply reply;
+    bytes.copy_to(reply.bytes);
+    return reply;
+  }
+
+  Runtime& runtime_;
+  Storage& storage_;
+  Exec& exec_;
+  Session& session_;
+  PartitionIndex partition_;
+  Transaction transaction_;
+  std::map<size_t, std::string> refused_;  // ACL errors, by position in the queue
+  TransactionAnswer answer_;
+};
+
+}  // namespace
+
+bool has_data_command(const Transaction& transaction, bool writes_only) {
+  return std::ranges::any_of(transaction.queue, [writes_only](const QueuedCommand& queued) {
+    return is_about_data(*queued.command) && (!writes_only || queued.command->may_change_data());
+  });
+}
+
+std::optional<PartitionIndex> transaction_partition(Session& session, uint32_t partition_count) {
+  if (partition_count == 1) return PartitionIndex{0};
+  std::optional<Slot> slot;
+  bool is_one = true;
+  const auto note = [&](std::string_view key) {
+    const Slot of_key = topology::slot_of(key);
+    is_one = is_one && (!slot || *slot == of_key);
+    slot = of_key;
+  };
+  session.transaction()->for_each([&](const command::Command& command, auto arguments) {
+    if (!is_about_data(command)) return;
+    const auto keys = command::find_keys(command, arguments);
+    // A data command without keys is about the whole database.
+    is_one = is_one && keys && !keys->empty();
+    if (!keys) return;
+    for (const command::FoundKey& key : *keys) note(arguments[key.position]);
+    is_one = is_one && patterns_stay_in(*slot, command, arguments);
+  });
+  if (session.is_watching()) {
+    session.watched().for_each([&](const WatchedKey& key) { note(key.key); });
+  }
+  if (!is_one || !slot) return std::nullopt;
+  return topology::partition_of(*slot, partition_count);
+}
+
+std::unique_ptr<Plan> plan_watch(Storage& storage, Session& session,
+                                 std::span<const std::string_view> keys) {
+  return std::make_unique<WatchPlan>(storage, session, keys);
+}
+
+std::unique_ptr<Plan> plan_exec(Runtime& runtime, Storage& storage, Exec& exec, Session& session,
+                                PartitionIndex partition) {
+  return std::make_unique<ExecPlan>(runtime, storage, exec, session, partition);
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,38 @@
+// The plans of WATCH and EXEC in a cluster.
+//
+// EXEC is one request: the queue, with the watched versions as preconditions. The primary runs all
+// of it or nothing. Queued commands that are not about data (PUBLISH, CLIENT) run on this node
+// afterwards, and only if the transaction ran. Their replies keep their positions.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include "server/routing/plan.h"
+
+namespace quoris::server {
+
+class Exec;
+class Runtime;
+class Session;
+class Storage;
+struct Transaction;
+
+// Returns true if the queue has a data command; with `writes_only`, one that may write.
+[[nodiscard]] bool has_data_command(const Transaction& transaction, bool writes_only = false);
+
+// Returns the partition of the session's queued and watched keys, or nothing if they span slots.
+[[nodiscard]] std::optional<PartitionIndex> transaction_partition(Session& session,
+                                                                  uint32_t partition_count);
+
+// Fetches the keys' versions from their primaries, and adds them to the session's watched keys.
+[[nodiscard]] std::unique_ptr<Plan> plan_watch(Storage& storage, Session& session,
+                                               std::span<const std::string_view> keys);
+
+// The plan takes over the session's transaction and watched keys when it starts.
+[[nodiscard]] std::unique_ptr<Plan> plan_exec(Runtime& runtime, Storage& storage, Exec& exec,
+                                              Session& session, PartitionIndex partition);
+
+}  // namespace quoris::server

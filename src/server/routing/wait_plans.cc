@@ -1,0 +1,153 @@
+#include "server/routing/wait_plans.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/units.h"
+#include "server/routing/merging.h"
+#include "server/routing/node_queries.h"
+#include "server/routing/remote_request.h"
+
+namespace quoris::server {
+
+namespace {
+
+step::Send probe_each(std::span<const PartitionIndex> partitions, Level level,
+                      const std::string& content) {
+  step::Send send;
+  for (const PartitionIndex partition : partitions) {
+    send.requests.push_back(Request::probe(level, partition, content));
+  }
+  return send;
+}
+
+class ReplicaWaitPlan final : public Plan {
+ public:
+  explicit ReplicaWaitPlan(const ReplicaWait& wait) : wait_(wait) {}
+
+  Step start(const PlanContext& context) override {
+    probed_ = context.scope();
+    return probe_each(probed_, level_,
+                      encode_command(context.client, std::array<std::string_view, 1>{"DBSIZE"}));
+  }
+
+  Step next(const PlanContext& context, Responses responses) override {
+    if (tally_) return std::exchange(is_paused_, false) ? ask_fsync() : count(*tally_, responses);
+    if (error_of(responses, false)) return start(context);
+    if (wait_.needs_fsync) {
+      tally_.emplace(context.map, probed_);
+      return ask_fsync();
+    }
+    size_t replicas = topology::kReplicationFactorMax;
+    for (const topology::Partition& partition : context.map.partitions) {
+      replicas = std::min(replicas, partition.replicas.size());
+    }
+    known_.replicas = static_cast<int64_t>(level_ == Level::all ? replicas : replicas / 2 + 1) - 1;
+    if (wait_.is_met_by(known_)) return step::Reply{timeout_reply()};
+    // The client wants more replicas than there are.
+    if (std::exchange(level_, Level::all) == Level::all) return step::Send{};
+    return start(context);
+  }
+
+  [[nodiscard]] std::string timeout_reply() const override {
+    ByteChain bytes;
+    resp::ReplyWriter reply(bytes, resp::Protocol::resp2);  // RESP3 has the same bytes
+    wait_.write_reply(reply, known_);
+    std::string text;
+    bytes.copy_to(text);
+    return text;
+  }
+
+ private:
+  // Each round doubles the time for an answer, so that a slow disk counts eventually, and the pause
+  // before the next round, so that a wait for more replicas than there are costs little.
+  static constexpr unsigned kDoublingsMax = 5;
+  static constexpr uint64_t kFirstPauseUs = 10 * kUsPerMs;
+
+  [[nodiscard]] Step ask_fsync() const {
+    return step::AskFsync{NodeQueries::kAnswerTimeUs << doublings_};
+  }
+
+  Step count(FsyncTally& tally, Responses responses) {
+    std::vector<std::string> reports;
+    for (const Response& response : responses) reports.push_back(response.reply);
+    known_ = tally.count(reports);
+    if (wait_.is_met_by(known_)) return step::Reply{timeout_reply()};
+    is_paused_ = true;
+    const unsigned doublings = std::exchange(doublings_, std::min(doublings_ + 1, kDoublingsMax));
+    return step::Pause{kFirstPauseUs << doublings};
+  }
+
+  ReplicaWait wait_;
+  Level level_ = Level::quorum;
+  std::vector<PartitionIndex> probed_;
+  AckCount known_;
+  std::optional<FsyncTally> tally_;  // set once WAITAOF has its quorum
+  unsigned doublings_ = 0;
+  bool is_paused_ = false;
+};
+
+// Probes all partitions. If some are not in sync, it polls one of them until that one is, and then
+// probes the rest again.
+class ConvergencePlan final : public Plan {
+ public:
+  Step start(const PlanContext& context) override {
+    for (uint32_t i = 0; i < context.partition_count(); ++i) {
+      left_.push_back(static_cast<PartitionIndex>(i));
+    }
+    return probe(context, left_.size());
+  }
+
+  Step next(const PlanContext& context, Responses responses) override {
+    if (responses.empty()) return probe(context, 1);  // after a pause
+    std::vector<PartitionIndex> left;
+    for (size_t i = 0; i < left_.size(); ++i) {
+      if (i < responses.size() && cannot_tell(responses[i])) return step::Reply{kCannotTell};
+      if (i >= responses.size() || responses[i].reply != kInSyncReply) left.push_back(left_[i]);
+    }
+    const bool were_in_sync = left.size() + responses.size() == left_.size();
+    left_ = std::move(left);
+    if (left_.empty()) return step::Reply{":1\r\n"};
+    return were_in_sync ? probe(context, left_.size()) : step::Pause{kPollUs};
+  }
+
+  [[nodiscard]] std::string timeout_reply() const override { return ":0\r\n"; }
+
+ private:
+  // Shorter: the reply comes sooner, at the cost of more probes.
+  static constexpr uint64_t kPollUs = 20'000;
+
+  static constexpr const char* kCannotTell =
+      "-ERR a primary runs an earlier version of Quoris and can't tell whether its copies have "
+      "everything\r\n";
+
+  static bool cannot_tell(const Response& response) {
+    return response.outcome == member::Outcome::done && response.is_error();
+  }
+
+  [[nodiscard]] Step probe(const PlanContext& context, size_t count) const {
+    return probe_each({left_.data(), count}, Level::all,
+                      RemoteRequestWriter(RemoteRequestKind::in_sync, context.client).take());
+  }
+
+  std::vector<PartitionIndex> left_;  // not known to have converged
+};
+
+}  // namespace
+
+void ReplicaWait::write_reply(resp::ReplyWriter& reply, const AckCount& count) const {
+  if (needs_fsync) {
+    reply.array(2);
+    reply.integer(count.primaries);
+  }
+  reply.integer(count.replicas);
+}
+
+std::unique_ptr<Plan> plan_replica_wait(const ReplicaWait& wait) {
+  return std::make_unique<ReplicaWaitPlan>(wait);
+}
+
+std::unique_ptr<Plan> plan_convergence() { return std::make_unique<ConvergencePlan>(); }
+
+}  // namespace quoris::server
