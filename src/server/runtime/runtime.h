@@ -53,7 +53,7 @@ enum class Pause : uint8_t { none, write, all };
 class Runtime {
  public:
   // All of these outlive the runtime.
-  struct Parts {
+  struct Parts {  // NOLINT(cppcoreguidelines-pro-type-member-init): Env has no default
     Env env;
     Host& host;
     LogSink& log_sink;

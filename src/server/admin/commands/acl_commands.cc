@@ -178,7 +178,7 @@ void handle_acl_load(NodeContext& context) {
     std::erase_if(present, [&users](const std::string& name) {
       return std::ranges::find(*users, name, &access::User::name) != users->end();
     });
-    return node.map_watch->users.change(context, std::move(users).value(), std::move(present));
+    return node.map_watch->users.change(context, std::move(users).value(), present);
   }
   // As in Redis whoever is logged in has to do so again.
   for (const std::string& name : present) {

@@ -197,7 +197,7 @@ void MapUsers::apply(NodeContext& context, std::string_view name,
 }
 
 void MapUsers::change(NodeContext& context, std::vector<User> changed,
-                      std::vector<std::string> removed,
+                      const std::vector<std::string>& removed,
                       std::function<void(resp::ReplyWriter&)> reply) {
   if (!may_change(context)) return;
   std::vector<std::string> named = removed;

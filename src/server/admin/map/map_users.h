@@ -46,7 +46,8 @@ class MapUsers {
   // Stores the `changed` users in the map and deletes the `removed` ones. Once this node has
   // applied that, the client gets OK or what `reply` writes.
   void change(NodeContext& context, std::vector<access::User> changed,
-              std::vector<std::string> removed, std::function<void(resp::ReplyWriter&)> reply = {});
+              const std::vector<std::string>& removed,
+              std::function<void(resp::ReplyWriter&)> reply = {});
 
  private:
   struct Draft;
