@@ -67,6 +67,18 @@ bool has_any(const Lane* lane, const Predicate& matches) {
   return false;
 }
 
+// The request has ended, and may have run.
+void note_executed(const OpenRequest& request) {
+  Lane& lane = *request.lane;
+  lane.executed = std::max(lane.executed, request.id);
+  if (!request.command.is_read) lane.written = std::max(lane.written, request.id);
+  if (lane.unsent == 0) return;
+  // It has run without the earlier requests that were refused.
+  for (OpenRequest* earlier = request.previous; earlier != nullptr; earlier = earlier->previous) {
+    if (!earlier->is_sent && !earlier->is_lost && earlier->attempt > 0) earlier->may_run = false;
+  }
+}
+
 Level level_of(const Command& command) { return command.is_read ? command.read : command.write; }
 
 }  // namespace
@@ -175,8 +187,7 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
     info.previous = request.previous == nullptr ? 0 : request.previous->id;
     if (needs_lookup(request)) {
       // A lost write may run after later requests only if they have seen its lost change: at ONE.
-      const bool may_redo =
-          request.is_lost && !command.is_read && request.id > request.lane->confirmed;
+      const bool may_redo = !command.is_read && request.id > request.lane->confirmed;
       if (is_passed(request) && !may_redo) request.may_run = false;
       info.lookup = Lookup{.in_place = request.in_place,
                            .first_epoch = request.first_epoch,
@@ -200,18 +211,14 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
 
 void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply) {
   const Command& command = request.command;
-  // A refusal covers only the last attempt, unless the primary has looked up the others.
-  if (outcome == Outcome::overtaken) {
-    outcome = Outcome::refused;
-  } else if (outcome != Outcome::done && request.is_in_doubt) {
-    outcome = Outcome::uncertain;
-  }
+  // A refusal covers only the last attempt, unless the primary has looked up the others. Even then
+  // a later read at ONE may have shown the change of a lost attempt.
+  const bool is_excluded = outcome == Outcome::overtaken && !is_passed(request);
+  if (outcome == Outcome::overtaken) outcome = Outcome::refused;
+  if (outcome != Outcome::done && request.is_in_doubt && !is_excluded) outcome = Outcome::uncertain;
   // A read has no effect, so it is never uncertain.
   if (command.is_read && outcome == Outcome::uncertain) outcome = Outcome::refused;
-  if (outcome == Outcome::done || outcome == Outcome::uncertain) {
-    request.lane->executed = std::max(request.lane->executed, request.id);
-    if (!command.is_read) request.lane->written = std::max(request.lane->written, request.id);
-  }
+  if (outcome == Outcome::done || outcome == Outcome::uncertain) note_executed(request);
   if (outcome == Outcome::uncertain) {
     Unsettled& unsettled = unsettled_[command.partition];
     unsettled = {.epoch = std::max(unsettled.epoch, request.epoch), .last_id = lanes_.last_id()};

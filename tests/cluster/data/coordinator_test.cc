@@ -348,6 +348,20 @@ TEST_CASE("coordinator: a retry that was refused still asks for its result", "[d
   CHECK(desk.ends == Ends{"INCR b: done", "INCR a: done"});
 }
 
+TEST_CASE("coordinator: a lost write that a read at ONE has seen runs again", "[data]") {
+  Failover desk;
+  desk.ask("SET a 1");
+  desk.coordinator.submit({.connection = 1, .read = Level::one, .is_read = true, .content = "GET"},
+                          [](Outcome /*outcome*/, std::string&& /*reply*/) {});
+  desk.answer(1, Outcome::done);
+  desk.lose_primary();
+  desk.begin_epoch(3);
+  desk.answer(2, Outcome::refused);
+  CHECK(desk.lookup_of(3).value_or(Lookup{.in_place = {}, .may_run = false}).may_run);
+  desk.answer(3, Outcome::overtaken);
+  CHECK(desk.ends == Ends{"SET a 1: uncertain"});
+}
+
 TEST_CASE("coordinator: a request is retried if its busy primary dies", "[data]") {
   Failover desk;
   desk.ask("INCR a");

@@ -78,20 +78,20 @@ TEST_CASE_METHOD(ThirdsClient, "order in cuts: a write without effect is asked a
   CHECK_THAT(client.received(), StartsWith("-UNCERTAIN "));
 }
 
-TEST_CASE_METHOD(ThirdsClient, "order in cuts: nothing is asked again behind a later command",
+TEST_CASE_METHOD(ThirdsClient, "order in cuts: a write is retried in front of later commands",
                  "[server]") {
   SECTION("a read") {
-    // MGET goes by the coordinator even where the key is led, and SET doesn't.
+    // SET runs in place, and MGET doesn't.
     depose({"MGET", own});
-    CHECK_THAT(mend(), StartsWith("-NOPRIMARY ") && EndsWith("*1\r\n$-1\r\n"));
+    CHECK(mend() == "+OK\r\n*1\r\n$3\r\nnew\r\n");
   }
 
   SECTION("a write at ANY") {
     await_hinting();
     depose({"CONSISTENCY", "ANY", "DEL", own});
-    CHECK_THAT(mend(), StartsWith("-NOPRIMARY "));
+    CHECK(mend() == "+OK\r\n:1\r\n");
+    CHECK(members.ask(0, {"GET", own}) == "$-1\r\n");
   }
-  CHECK(members.ask(0, {"GET", own}) == "$-1\r\n");
 }
 
 TEST_CASE_METHOD(ThirdsClient, "order in cuts: what is asked again keeps its level", "[server]") {
