@@ -83,7 +83,7 @@ void handle_acl_deluser(NodeContext& context) {
     }
     const auto count = static_cast<int64_t>(known.size());
     return node.map_watch->users.change(
-        context, {}, std::move(known), [count](resp::ReplyWriter& reply) { reply.integer(count); });
+        context, {}, known, [count](resp::ReplyWriter& reply) { reply.integer(count); });
   }
   const auto removed = std::ranges::count_if(names, [&](std::string_view name) {
     return node.exec.rights().remove(name, &context.session());
