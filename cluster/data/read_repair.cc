@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "base/fault_point.h"
@@ -12,11 +13,24 @@ namespace quoris::data {
 
 namespace {
 
-// A read hashes this many parts of each value (1 MiB, or 2,048 elements), and one more for so many
-// bytes of its reply. So a value that is read whole is hashed whole, and HGET stays fast on a huge
-// hash. The scrub covers the rest.
-constexpr size_t kPartsPerRead = 4;
-constexpr size_t kReplyBytesPerPart = 1'024;
+// Values are hashed only if their memory is at most this much, plus a multiple of the reply. So a
+// value that is read whole is compared whole, and LLEN stays fast on a huge list: only its version
+// is compared, and the scrub covers the rest.
+constexpr size_t kHashedBytesOfRead = size_t{64} << 10;
+constexpr size_t kHashedBytesPerReplyByte = 32;
+
+constexpr uint32_t kAllParts = std::numeric_limits<uint32_t>::max();
+
+bool are_cheap_to_hash(Context& context, PartitionIndex index, const std::vector<std::string>& keys,
+                       size_t reply_bytes) {
+  store::Keyspace& keyspace = context.parts().store.db(DbIndex{raw(index)});
+  size_t bytes = 0;
+  for (const std::string& key : keys) {
+    const store::Entry* const entry = keyspace.find(keyspace.hashed(key));
+    if (entry != nullptr) bytes += entry->memory();
+  }
+  return bytes <= kHashedBytesOfRead + kHashedBytesPerReplyByte * reply_bytes;
+}
 
 std::vector<uint64_t> value_hashes(Context& context, PartitionIndex index,
                                    const std::vector<std::string>& keys, size_t parts) {
@@ -61,9 +75,9 @@ ReadVote vote_on(Context& context, const ReadCheck& check, bool is_comparable) {
 std::optional<uint64_t> hash_of_read(Context& context, PartitionIndex index,
                                      std::string_view content) {
   const std::vector<std::string> keys = context.executor().keys_of(content).keys;
-  if (keys.empty()) return std::nullopt;
+  if (keys.empty() || !are_cheap_to_hash(context, index, keys, 0)) return std::nullopt;
   uint64_t sum = 0;
-  for (const uint64_t hash : value_hashes(context, index, keys, kPartsPerRead)) sum += hash;
+  for (const uint64_t hash : value_hashes(context, index, keys, kAllParts)) sum += hash;
   return sum;
 }
 
@@ -78,12 +92,14 @@ std::shared_ptr<ReadVerdict> ReadRepair::check(std::string_view content, size_t 
   if (voters.empty()) return nullptr;
   Executor::ReadKeys read = context_.executor().keys_of(content);
   if (read.keys.empty()) return nullptr;
-  const size_t parts = kPartsPerRead + reply_bytes / kReplyBytesPerPart;
+  // The primary decides for all: the memory of a value differs between replicas.
+  const uint32_t parts =
+      are_cheap_to_hash(context_, index_, read.keys, reply_bytes) ? kAllParts : 0;
   std::vector<uint64_t> hashes = value_hashes(context_, index_, read.keys, parts);
   const Item message = ReadCheck{.where = {.partition = index_, .epoch = entry_.epoch},
                                  .id = ++last_id_,
                                  .count = replica_.state().position.count,
-                                 .parts = static_cast<uint32_t>(parts),
+                                 .parts = parts,
                                  .keys = read.keys,
                                  .hashes = hashes,
                                  .content = read.can_replica_answer ? std::string(content) : ""};

@@ -70,6 +70,24 @@ TEST_CASE("read repair: reads at other levels are not compared", "[data]") {
   CHECK(CheckedRead(Level::quorum).checks.empty());
 }
 
+TEST_CASE("read repair: a small read from large values compares only versions", "[data]") {
+  Bench bench;
+  bench.names_keys = true;
+  lead(bench);
+  bench.ask(kSecond, 1, "SET large " + std::string(100'000, 'x'));
+  // The reply is the value of the first key.
+  const auto parts_for = [&bench](const char* content) {
+    bench.say(kSecond, Request{.where = bench.where(),
+                               .id = 2,
+                               .read = Level::all,
+                               .is_read = true,
+                               .content = content});
+    return bench.heard<ReadCheck>(kSecond).at(0).parts;
+  };
+  CHECK(parts_for("GET large") > 0);
+  CHECK(parts_for("GET absent large") == 0);
+}
+
 TEST_CASE("read repair: a majority answers, and a late vote is still repaired", "[data]") {
   CheckedRead read;
   read.vote(kSecond, 0);
