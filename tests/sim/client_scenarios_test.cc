@@ -40,7 +40,7 @@ TEST_CASE("client scenarios: each reports a planted bug", "[sim]") {
   using Text = std::string;
   const auto [scenario, faults, partitions, bug] = GENERATE(table<Text, Text, Text, Text>({
       {"access-clocks", "kill", "1", "data: replicas never hear how keys are used"},
-      {"bank", "kill,power_cut", "1", "server: a failed WATCH does not spoil EXEC"},
+      {"bank", "long_cut", "1", "server: a failed WATCH does not spoil EXEC"},
       {"min-replicas", "kill", "1", "data: a lost replica counts for min-replicas-to-write"},
       {"mixed-levels", "lead_alone", "1",
        "data: a write without effect is answered at the read level"},
