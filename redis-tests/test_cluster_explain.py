@@ -137,7 +137,7 @@ class Watched(ClusterTest):
         self.assertRegex("".join(node.output() for node in cluster.others(away)),
                          f"{away.name} is suspected by node [0-9]")
         self.assertRegex(primary.output()[before:], "partition 0: node [0-9] is at change")
-        self.assertIn("partition 0: the copy here is in line at change", away.output())
+        self.assertIn("partition 0: this replica is in sync at change", away.output())
 
 
 if __name__ == "__main__":

@@ -125,7 +125,7 @@ size_t Partition::work() {
 
 void Partition::on_in_sync() {
   context_.debug_log(LogTopic::repair,
-                     "partition {}: the copy here is in line at change {}, epoch {}", raw(index_),
+                     "partition {}: this replica is in sync at change {}, epoch {}", raw(index_),
                      replica_.state().position.count, raw(entry_.epoch));
   if (leadership_ != nullptr) leadership_->on_fetched();
   acknowledged_.reset();

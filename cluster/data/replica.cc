@@ -270,7 +270,7 @@ void Replica::take_next(Change&& change, NodeNumber primary) {
 
 void Replica::on_changes_dropped(NodeNumber primary) {
   if (installation_ == nullptr) return report_position(primary);
-  // The installation continues. This placeholder makes the replica see a gap afterwards.
+  // The installation continues. This empty change makes the replica see a gap afterwards.
   deferred_changes_.clear();
   deferred_bytes_ = 0;
   deferred_changes_.push_back({.where = where(), .count = kMaxPosition.count, .batch = {}});

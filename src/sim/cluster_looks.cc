@@ -140,7 +140,7 @@ std::string disorder_of(World& world, const topology::ClusterMap& map, Partition
     for (const NodeNumber node : entry.future) {
       const data::Partition* copy = copy_of(node);
       const bool is_in_sync = copy != nullptr && copy->replica().is_in_sync();
-      text += fmt::format(" {}{}", raw(node), is_in_sync ? "" : " (not in line)");
+      text += fmt::format(" {}{}", raw(node), is_in_sync ? "" : " (out of sync)");
     }
     return text;
   }

@@ -11,7 +11,7 @@ namespace quoris::member {
 
 enum class Activity : uint8_t {
   normal,   // or unknown
-  busy,     // the node is alive and working, but serves no data for now
+  busy,     // a long command holds the node, which is alive but serves no data
   blocked,  // busy with a script that has run past busy-reply-threshold
 };
 

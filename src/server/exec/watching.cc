@@ -57,7 +57,7 @@ bool watched_keys_changed(Runtime& runtime, Exec& exec, Session& session) {
   if (session.has_failed_watch() && !QUORIS_PLANTED("server: a failed WATCH does not spoil EXEC")) {
     return true;
   }
-  // Of shared data the primary looks when it runs the queue.
+  // In a cluster the primary checks the watched keys when it runs the transaction.
   if (runtime.replication() != nullptr) return false;
   return session.is_watching() && have_changed(exec, session.watched());
 }

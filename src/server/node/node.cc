@@ -117,7 +117,7 @@ uint64_t Node::script_memory() {
 
 // --- sessions ---------------------------------------------------------------------------------
 
-// Of a cluster's users those of the map count, from the first client on.
+// Loads the ACL users from the cluster map, so that they apply to the very first client.
 void Node::before_accept() {
   if (map_watch_ != nullptr) map_watch_->users.look();
 }

@@ -1,7 +1,7 @@
 // Stories of a handful of messages, one for each rule of the protocol.
 //
-// Those of the coordinator stand in coordinator_test.cc, those of owed writes in
-// hint_delivery_test.cc, those of takeovers and moves in takeover_stories_test.cc.
+// The coordinator's stories are in coordinator_test.cc, those about hints in hint_delivery_test.cc,
+// and those about takeovers and moves in takeover_stories_test.cc.
 #include <catch2/catch.hpp>
 
 #include "tests/cluster/data/bench.h"
