@@ -103,16 +103,22 @@ def benchmark_command(port, clients, keys, size, pipeline, requests, *arguments)
             *arguments]
 
 
-def benchmark(server, clients, keys, size, pipeline, requests, *arguments):
-    """redis-benchmark, pinned to the clients' core; CPU is the server's."""
-    command = benchmark_command(server.port, clients, keys, size, pipeline, requests, *arguments)
-    before = cpu_ns(server.pid)
+def run_benchmark(command, requests, pids, cores=None):
+    """Runs a benchmark_command on `cores` (any, by default); CPU is the sum over `pids`."""
+    cores = cores or os.sched_getaffinity(0)
+    before = sum(map(cpu_ns, pids))
     output = subprocess.run(command, stdout=subprocess.PIPE, check=True, text=True,
-                            preexec_fn=lambda: os.sched_setaffinity(0, {CLIENT_CORE})).stdout
-    cpu = cpu_ns(server.pid) - before
+                            preexec_fn=lambda: os.sched_setaffinity(0, cores)).stdout
+    cpu = sum(map(cpu_ns, pids)) - before
     lines = list(csv.DictReader(io.StringIO(output)))
     assert len(lines) == 1, output
     return Sample(lines[0], cpu, requests)
+
+
+def benchmark(server, clients, keys, size, pipeline, requests, *arguments):
+    """redis-benchmark, pinned to the clients' core; CPU is the server's."""
+    command = benchmark_command(server.port, clients, keys, size, pipeline, requests, *arguments)
+    return run_benchmark(command, requests, [server.pid], {CLIENT_CORE})
 
 
 def median(samples, what):

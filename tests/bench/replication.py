@@ -55,14 +55,14 @@ def tag_of(cluster, node):
 
 
 class Peers:
-    """redis-server with two replicas."""
+    """redis-server, or the server that `start` starts, with two replicas."""
 
-    def __init__(self, fsync):
+    def __init__(self, fsync, start=start_oracle):
         options = ("--appendonly", "yes", "--appendfsync", fsync)
-        self.servers = [start_oracle(*options)]
+        self.servers = [start(*options)]
         self.port = self.servers[0].port
         for _ in range(2):
-            self.servers.append(start_oracle(*options, "--replicaof", f"127.0.0.1 {self.port}"))
+            self.servers.append(start(*options, "--replicaof", f"127.0.0.1 {self.port}"))
         with self.servers[0].client() as client:
             wait_until(lambda: client.call("INFO", "replication").count(b"state=online") == 2,
                        "two replicas", PATIENCE_S)
