@@ -179,7 +179,8 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
                   .read = command.read,
                   .write = command.write,
                   .is_read = command.is_read,
-                  .content = command.content};
+                  .content = command.content,
+                  .attachments = command.attachments};
   if (is_retryable) {
     RetryInfo& info = message.retry.emplace();
     info.connection = command.connection;

@@ -41,12 +41,26 @@ uint64_t Forwarder::send(NodeNumber to, Request request) {
     return id;
   }
   invalidations_.tell(to);
+  if (!request.attachments.empty()) return send_with_attachments(to, std::move(request));
   if (request.retry) {
     context_.peers().send(to, RetryableRequest{std::move(request)});
   } else {
     context_.peers().send(to, std::move(request));
   }
   return context_.peers().at(to).pipe.last_added();
+}
+
+uint64_t Forwarder::send_with_attachments(NodeNumber to, Request request) {
+  Peers& peers = context_.peers();
+  if (!peers.is_after_first_release(to) || !AttachmentDictionary::can_hold(request.attachments)) {
+    request.content = context_.executor().inline_attachments(request.content, request.attachments);
+    request.attachments.clear();
+    return send(to, std::move(request));
+  }
+  // A definition is an item of its own, so it stays in the pipe if its request is taken back.
+  const auto define = [&](AttachmentDefinition one) { peers.send(to, std::move(one)); };
+  peers.send(to, peers.at(to).sent_attachments.encode(std::move(request), define));
+  return peers.at(to).pipe.last_added();
 }
 
 bool Forwarder::take_back(PartitionIndex partition, const topology::Primary& executor,

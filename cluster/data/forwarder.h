@@ -47,6 +47,8 @@ class Forwarder final : public Coordinator::Delegate {
   void report_difference(PartitionIndex partition, std::string_view content) override;
 
  private:
+  uint64_t send_with_attachments(NodeNumber to, Request request);
+
   Context& context_;
   Admission& admission_;
   Invalidations& invalidations_;

@@ -256,6 +256,7 @@ struct Request {
   bool is_read = false;  // the command can't change anything
   std::string content;
   std::optional<RetryInfo> retry = {};
+  Attachments attachments = {};  // on the wire only as RequestWithAttachments::indexes
 
   static constexpr FieldList<&Request::where, &Request::id, &Request::attempt, &Request::read,
                              &Request::write, &Request::is_read, &Request::content>
@@ -587,6 +588,27 @@ struct ReadDifference {
   static constexpr FieldList<&ReadDifference::where, &ReadDifference::content> kFields{};
 };
 
+// --- attachments (attachment_dictionary.h) -------------------------------------------------------
+// Sent only to nodes that know them (bus::kVersionAfterFirstRelease).
+
+// Appends an entry to the receiver's dictionary. Index 0 empties the dictionary first.
+struct AttachmentDefinition {
+  uint32_t index = 0;
+  Attachment attachment;
+
+  static constexpr FieldList<&AttachmentDefinition::index, &AttachmentDefinition::attachment>
+      kFields{};
+};
+
+struct RequestWithAttachments : Request {
+  std::vector<uint32_t> indexes;
+
+  static constexpr FieldList<&Request::where, &Request::id, &Request::attempt, &Request::read,
+                             &Request::write, &Request::is_read, &Request::content, &Request::retry,
+                             &RequestWithAttachments::indexes>
+      kFields{};
+};
+
 using Item = std::variant<Change, Acknowledged, ChangesDropped, PositionReport, Fetch, TailChange,
                           InSync, LeafHashes, DifferingLeaves, LeafValues, Request, Answer,
                           MapCheckRequest, MapCheckReply, Hint, ResyncTombstones, Floor,
@@ -594,7 +616,8 @@ using Item = std::variant<Change, Acknowledged, ChangesDropped, PositionReport, 
                           EvictionRequest, EvictionReply, ScrubHashes, InvalidationSubscription,
                           ChangedKeys, AccessClocks, Cancellation, ChangeWithResults, ResyncResults,
                           RetryableRequest, RequestFloor, DescentStart, TreeQuery, TreeHashes,
-                          ReadCheck, ReadVote, RepairKeys, HashedReplicaReadReply, ReadDifference>;
+                          ReadCheck, ReadVote, RepairKeys, HashedReplicaReadReply, ReadDifference,
+                          AttachmentDefinition, RequestWithAttachments>;
 
 // The ordinal of a message on the wire.
 template <class Message, size_t kFrom = 0>

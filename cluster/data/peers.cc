@@ -30,6 +30,8 @@ bool Peers::note_boot(NodeNumber node, BootNumber boot) {
   if (boot <= peer.boot) return false;
   peer.boot = boot;
   peer.pipe.restart();
+  peer.sent_attachments = {};
+  peer.received_attachments = {};
   peer.held.clear();
   peer.told_newest = 0;
   peer.is_heard = false;
@@ -166,7 +168,7 @@ size_t Peers::held_frames() const {
 size_t Peers::memory() const {
   size_t bytes = 0;
   for (const auto& [node, peer] : peers_) {
-    bytes += peer.pipe.memory();
+    bytes += peer.pipe.memory() + peer.sent_attachments.bytes() + peer.received_attachments.bytes();
     for (const Frame& frame : peer.held) bytes += sizeof(Frame) + frame.parts.size();
   }
   return bytes;

@@ -12,6 +12,7 @@
 #include <map>
 #include <string_view>
 
+#include "cluster/data/attachment_dictionary.h"
 #include "cluster/data/pipe.h"
 #include "cluster/data/replicator_parts.h"
 
@@ -23,6 +24,8 @@ class Peers {
     explicit Peer(size_t waiting_max) : pipe(waiting_max) {}
 
     Pipe pipe;
+    AttachmentDictionary sent_attachments;
+    AttachmentDictionary received_attachments;
     BootNumber boot{0};
     bool is_up = false;
     bool is_heard = false;  // a frame of this boot has arrived

@@ -226,7 +226,12 @@ void Replicator::receive_all() {
 
 template <class Message>
 bool Replicator::on(NodeNumber from, Message& message, Item& item) {
-  if constexpr (std::is_base_of_v<Request, Message>) {
+  if constexpr (std::is_same_v<Message, AttachmentDefinition>) {
+    return context_.peers().at(from).received_attachments.on_definition(std::move(message));
+  } else if constexpr (std::is_same_v<Message, RequestWithAttachments>) {
+    return context_.peers().at(from).received_attachments.decode(message) &&
+           on_request(from, std::move(message));
+  } else if constexpr (std::is_base_of_v<Request, Message>) {
     return on_request(from, std::move(message));
   } else if constexpr (std::is_same_v<Message, Answer>) {
     if (!is_valid(message.outcome)) return false;

@@ -51,7 +51,11 @@ void RequestRunner::run(NodeNumber from, const Request& request) {
   Answer answer{.id = request.id, .attempt = request.attempt, .reply = {}};
   context_.executor().note_origin(from);
   holds_changes_ = request.retry.has_value();
-  context_.executor().execute(index_, request.content, answer.reply);
+  if (request.attachments.empty()) {
+    context_.executor().execute(index_, request.content, answer.reply);
+  } else {
+    context_.executor().execute_with(index_, request.content, request.attachments, answer.reply);
+  }
   if (std::exchange(holds_changes_, false)) record(origin, request, answer.reply);
   ReplyGate::Reply reply = reply_to(from, run, std::move(answer));
   reply.is_retryable = request.retry.has_value();

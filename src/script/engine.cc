@@ -66,8 +66,11 @@ Result<const Script*, std::string> Engine::load(std::string_view body, bool stay
     return error;
   }
   Scripts& list = stays ? loaded_ : run_;
-  list.push_front({.sha1 = sha1_hex(body),
-                   .body = std::string(body),
+  const auto source = std::make_shared<const Attachment>(
+      Attachment{.name = sha1_hex(body), .bytes = std::string(body)});
+  list.push_front({.source = source,
+                   .sha1 = source->name,
+                   .body = source->bytes,
                    .flags = shebang->flags,
                    .function = luaL_ref(lua, LUA_REGISTRYINDEX),
                    .is_loaded = stays});

@@ -17,6 +17,7 @@
 #include <string_view>
 #include <unordered_map>
 
+#include "base/attachment.h"
 #include "base/result.h"
 #include "resp/reply_writer.h"
 #include "script/host.h"
@@ -35,8 +36,9 @@ enum ScriptFlag : uint32_t {
 };
 
 struct Script {
-  std::string sha1;  // 40 lower-case digits
-  std::string body;
+  AttachmentPtr source;   // named by its SHA-1; requests to other nodes may outlive the script
+  std::string_view sha1;  // the name of `source`: 40 lower-case digits
+  std::string_view body;  // the bytes of `source`
   uint32_t flags = 0;
   int function = 0;        // its place in the interpreter
   bool is_loaded = false;  // by SCRIPT LOAD: it stays until the next flush

@@ -149,8 +149,8 @@ TEST_CASE("script engine: of scripts that were only run the oldest are forgotten
   ScriptWorld world;
   const auto loaded = world.engine.load("return 'kept'", true);
   REQUIRE(loaded);
-  const std::string kept = (*loaded)->sha1;
-  const std::string first = (*world.engine.load("return 'first'", false))->sha1;
+  const std::string kept((*loaded)->sha1);
+  const std::string first((*world.engine.load("return 'first'", false))->sha1);
   for (size_t i = 0; i < Engine::kRunMax; ++i) {
     REQUIRE(world.engine.load("return " + std::to_string(i), false));
   }

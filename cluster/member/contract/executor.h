@@ -46,6 +46,18 @@ class Executor {
   // REQUIRES: this node is the partition's primary, and all earlier changes to it are emitted.
   virtual void execute(PartitionIndex partition, std::string_view content, std::string& reply) = 0;
 
+  // Like execute(), for a request with attachments. Replicas never answer such a request.
+  virtual void execute_with(PartitionIndex partition, std::string_view content,
+                            const Attachments& attachments, std::string& reply) {
+    execute(partition, inline_attachments(content, attachments), reply);
+  }
+
+  // Returns an equivalent content that needs no attachments.
+  [[nodiscard]] virtual std::string inline_attachments(std::string_view content,
+                                                       const Attachments& /*attachments*/) const {
+    return std::string(content);
+  }
+
   // Answers a read-only command from this node's replica, without modifying the replica. Returns
   // false if only the primary can answer, because the reply depends on what has expired.
   [[nodiscard]] virtual bool read(PartitionIndex partition, std::string_view content,

@@ -6,6 +6,7 @@
 #include <functional>
 #include <string>
 
+#include "base/attachment.h"
 #include "base/consistency.h"
 #include "base/ids.h"
 
@@ -41,6 +42,7 @@ struct Command {
   // A probe only checks the replicas' progress, and may outlive the wait that started it.
   bool is_probe = false;
   uint64_t timeout_us = kRequestUs;
+  Attachments attachments = {};  // what `content` refers to by name, each once
 };
 
 // Receives a command's outcome. Called from a turn, never from inside the submitting call.

@@ -15,6 +15,7 @@
 #include "server/exec/link_gate.h"
 #include "server/exec/wait_again.h"
 #include "server/exec/watching.h"
+#include "server/routing/inline_scripts.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/runtime/runtime.h"
@@ -127,6 +128,18 @@ void Executor::run_traced(RemoteRequestReader& request, PartitionIndex partition
   runs.end(number, replication.replica(partition).position.count != before);
 }
 
+void Executor::execute_with(PartitionIndex partition, std::string_view content,
+                            const Attachments& attachments, std::string& reply) {
+  exec_.scripts().set_attached(attachments);
+  execute(partition, content, reply);
+  exec_.scripts().set_attached({});
+}
+
+std::string Executor::inline_attachments(std::string_view content,
+                                         const Attachments& attachments) const {
+  return inline_scripts(content, attachments);
+}
+
 bool Executor::has_only_read() const { return exec_.dispatcher().has_only_read(); }
 
 uint64_t Executor::take_traced() { return shared_.tracer().runs().take_last(); }
@@ -202,17 +215,7 @@ bool Executor::read(PartitionIndex partition, std::string_view content, std::str
 
 Executor::ReadKeys Executor::keys_of(std::string_view content) const {
   RemoteRequestReader request(content);
-  if (request.kind() == RemoteRequestKind::transaction) {
-    for (uint64_t watched = request.number(); watched > 0 && request.is_good(); --watched) {
-      static_cast<void>(request.word());
-      static_cast<void>(request.number());
-    }
-  } else if (request.kind() == RemoteRequestKind::blocking) {
-    static_cast<void>(request.number());
-    if (request.number() != 0) static_cast<void>(request.word());
-  } else if (request.kind() != RemoteRequestKind::command) {
-    return {};
-  }
+  if (!request.skip_to_commands()) return {};
   ReadKeys found;
   std::vector<std::string_view> words;
   while (request.is_good() && !request.at_end()) {

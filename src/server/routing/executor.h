@@ -29,6 +29,11 @@ class Executor final : public member::Executor {
   [[nodiscard]] bool read(PartitionIndex partition, std::string_view content,
                           std::string& reply) override;
 
+  void execute_with(PartitionIndex partition, std::string_view content,
+                    const Attachments& attachments, std::string& reply) override;
+  [[nodiscard]] std::string inline_attachments(std::string_view content,
+                                               const Attachments& attachments) const override;
+
   [[nodiscard]] ReadKeys keys_of(std::string_view content) const override;
   [[nodiscard]] bool has_only_read() const override;
 

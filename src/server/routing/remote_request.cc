@@ -87,6 +87,21 @@ void add_trace(std::string& request, uint64_t trace) {
   request.append(bytes, sizeof(bytes));
 }
 
+bool RemoteRequestReader::skip_to_commands() {
+  if (kind_ == RemoteRequestKind::transaction) {
+    for (uint64_t watched = number(); watched > 0 && is_good_; --watched) {
+      static_cast<void>(word());
+      static_cast<void>(number());
+    }
+  } else if (kind_ == RemoteRequestKind::blocking) {
+    static_cast<void>(number());
+    if (number() != 0) static_cast<void>(word());
+  } else if (kind_ != RemoteRequestKind::command) {
+    return false;
+  }
+  return is_good_;
+}
+
 uint64_t RemoteRequestReader::number() {
   uint64_t value = 0;
   is_good_ = is_good_ && get_varint(at_, end_, value);

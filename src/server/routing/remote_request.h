@@ -118,6 +118,12 @@ class RemoteRequestReader {
   // The number from add_trace(), or 0 if the request is not traced.
   [[nodiscard]] uint64_t trace() const { return trace_; }
 
+  // The next byte to be read.
+  [[nodiscard]] const char* position() const { return at_; }
+
+  // Skips what precedes the words of the first command. Returns false for a kind without commands.
+  [[nodiscard]] bool skip_to_commands();
+
   [[nodiscard]] uint64_t number();
   [[nodiscard]] std::string_view word();
   // Replaces what is in `all`.

@@ -206,16 +206,15 @@ bool Router::run_in_place(Session& session, PartitionIndex partition,
   const auto threshold_ms = static_cast<uint64_t>(runtime_.values().busy_reply_threshold_ms);
   const bool has_blocked = threshold_ms > 0 && (ended_ns - began_ns) / kNsPerMs >= threshold_ms;
   const bool may_retry = !has_blocked && !Scripts::is_debugged(caller, command);
-  Request retry = Request::of(levels, partition, !is_write,
-                              may_retry ? content_of(session, command, arguments) : "");
+  Request retry = may_retry ? request_of(session, partition, command, arguments)
+                            : Request::of(levels, partition, !is_write, "");
   driver_.settle(session, std::move(retry), *run, std::move(apart), began_ns);
   return true;
 }
 
 void Router::forward(Session& session, PartitionIndex partition, const command::Command& command,
                      Arguments arguments) {
-  Request request = Request::of(session.consistency, partition, !command.may_change_data(),
-                                content_of(session, command, arguments));
+  Request request = request_of(session, partition, command, arguments);
   const auto offer = [&](std::span<const command::FoundKey> keys) {
     const auto has_hint = [&](const command::FoundKey& key) {
       return replication_.requests().has_hint(arguments[key.position]);
@@ -248,11 +247,13 @@ bool Router::allows_replicas(const Session& session, const command::Command& com
          !driver_.routes_itself(session);
 }
 
-std::string Router::content_of(const Session& session, const command::Command& command,
-                               Arguments arguments) const {
-  std::vector<std::string_view> scratch;
-  return encode_command(session, exec_.scripts().for_others(command, arguments, scratch),
-                        needs_rules(command) ? session.bound_by : nullptr);
+Request Router::request_of(const Session& session, PartitionIndex partition,
+                           const command::Command& command, Arguments arguments) const {
+  Request request = Request::of(
+      session.consistency, partition, !command.may_change_data(),
+      encode_command(session, arguments, needs_rules(command) ? session.bound_by : nullptr));
+  exec_.scripts().attach(command, arguments, request.command.attachments);
+  return request;
 }
 
 // Writes at ONE are refused too: they would be lost once another primary has taken over.

@@ -79,8 +79,8 @@ class Router final : public CommandRouter {
                Arguments arguments);
   // True if replicas may answer the command while the primary is silent, hints aside.
   [[nodiscard]] bool allows_replicas(const Session& session, const command::Command& command) const;
-  [[nodiscard]] std::string content_of(const Session& session, const command::Command& command,
-                                       Arguments arguments) const;
+  [[nodiscard]] Request request_of(const Session& session, PartitionIndex partition,
+                                   const command::Command& command, Arguments arguments) const;
 
   Runtime& runtime_;
   Storage& storage_;

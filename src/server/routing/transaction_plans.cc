@@ -90,10 +90,12 @@ class ExecPlan final : public Plan {
         content.number(raw(key.version));
       });
     }
-    const bool is_read = !add_commands(content);
+    Attachments scripts;
+    const bool is_read = !add_commands(content, scripts);
     session_.end_transaction();
     session_.unwatch();
     Request request = Request::of(context.levels, partition_, is_read, content.take());
+    request.command.attachments = std::move(scripts);
     // A transaction that reads and writes has to satisfy both levels.
     if (!is_read && (transaction_.flags_of_all & command::readonly) != 0) {
       request.command.write = stricter(request.command.read, request.command.write);
@@ -116,9 +118,8 @@ class ExecPlan final : public Plan {
 
  private:
   // Encodes the data commands that the user may still run. Returns true if one of them may write.
-  bool add_commands(RemoteRequestWriter& content) {
+  bool add_commands(RemoteRequestWriter& content, Attachments& scripts) {
     bool may_write = false;
-    std::vector<std::string_view> scratch;
     size_t next_position = 0;
     transaction_.for_each([&](const command::Command& command, auto arguments) {
       const size_t position = next_position++;
@@ -129,7 +130,8 @@ class ExecPlan final : public Plan {
         refused_.emplace(position, std::move(error));
         return;
       }
-      content.words(exec_.scripts().for_others(command, arguments, scratch));
+      content.words(arguments);
+      exec_.scripts().attach(command, arguments, scripts);
       may_write = may_write || command.may_change_data();
     });
     return may_write;

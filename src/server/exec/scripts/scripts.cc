@@ -1,5 +1,6 @@
 #include "server/exec/scripts/scripts.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -70,7 +71,19 @@ std::optional<size_t> count_keys(command::DataContext& context, std::string_view
   return std::nullopt;
 }
 
+uint32_t declared_flags(std::string_view body) {
+  const auto shebang = script::parse_shebang(body);
+  return shebang ? shebang->flags : 0;
+}
+
 }  // namespace
+
+const Attachment* find_attached_script(std::span<const AttachmentPtr> scripts,
+                                       std::string_view sha1) {
+  const auto found = std::ranges::find_if(
+      scripts, [sha1](const AttachmentPtr& one) { return equals_ignoring_case(one->name, sha1); });
+  return found == scripts.end() ? nullptr : found->get();
+}
 
 Scripts::Scripts(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec)
     : runtime_(runtime),
@@ -88,13 +101,17 @@ script::Engine& Scripts::engine() {
 
 const script::Script* Scripts::find(command::DataContext& context,
                                     const command::ScriptCall& call) {
-  const std::string_view named = context.argument(1);
+  std::string_view body = context.argument(1);
   if (call.by_sha1) {
-    const script::Script* const found = engine().find(named);
-    if (found == nullptr) context.reply().error(errors::kNoScript);
-    return found;
+    if (const script::Script* const cached = engine().find(context.argument(1))) return cached;
+    const Attachment* const attached = find_attached_script(attached_, context.argument(1));
+    if (attached == nullptr) {
+      context.reply().error(errors::kNoScript);
+      return nullptr;
+    }
+    body = attached->bytes;
   }
-  const auto loaded = engine().load(named, false);
+  const auto loaded = engine().load(body, false);
   if (loaded) return *loaded;
   context.reply().error(loaded.error());
   return nullptr;
@@ -159,11 +176,11 @@ uint32_t Scripts::flags_with_script(const command::CommandSpec& spec,
     const script::Function* const found = libraries == nullptr ? nullptr : libraries->find(named);
     if (found != nullptr) declared = found->flags | script::has_flags;
   } else if (!spec.name.starts_with("EVALSHA")) {
-    const auto shebang = script::parse_shebang(named);
-    if (shebang) declared = shebang->flags;
-  } else if (engine_) {
-    const script::Script* const found = engine_->find(named);
-    if (found != nullptr) declared = found->flags;
+    declared = declared_flags(named);
+  } else if (const script::Script* const found = engine_ ? engine_->find(named) : nullptr) {
+    declared = found->flags;
+  } else if (const Attachment* const attached = find_attached_script(attached_, named)) {
+    declared = declared_flags(attached->bytes);
   }
   if (declared == 0) return spec.flags;
   const uint32_t flags = spec.flags & ~uint32_t{command::may_replicate};
@@ -245,22 +262,18 @@ std::string_view Scripts::kill_refusal(const member::LongScript& script, bool is
   return script.is_function ? errors::kBusyFunction : errors::kBusy;
 }
 
-std::span<const std::string_view> Scripts::for_others(const command::Command& command,
-                                                      std::span<const std::string_view> arguments,
-                                                      std::vector<std::string_view>& scratch) {
-  if (command.spec->group != command::CommandGroup::scripting) return arguments;
-  if (command.spec->name.starts_with("FCALL")) return arguments;
+void Scripts::attach(const command::Command& command, std::span<const std::string_view> arguments,
+                     Attachments& attachments) {
+  if (command.spec->group != command::CommandGroup::scripting) return;
+  if (command.spec->name.starts_with("FCALL")) return;  // every node has all functions
   if (!command.spec->name.starts_with("EVALSHA")) {
     // The client will name it by its SHA-1 next, perhaps with keys of another node.
     static_cast<void>(engine().load(arguments[1], false));
-    return arguments;
+    return;
   }
   const script::Script* const script = engine().find(arguments[1]);
-  if (script == nullptr) return arguments;
-  scratch.assign(arguments.begin(), arguments.end());
-  scratch[0] = command.has(command::readonly) ? "EVAL_RO" : "EVAL";
-  scratch[1] = script->body;
-  return scratch;
+  if (script == nullptr || find_attached_script(attachments, script->sha1) != nullptr) return;
+  attachments.push_back(script->source);
 }
 
 }  // namespace quoris::server

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/attachment.h"
 #include "cluster/member/contract/busy.h"
 #include "command/data_context.h"
 #include "command/table.h"
@@ -28,6 +29,10 @@ class Runtime;
 class ScriptRun;
 class Session;
 class Storage;
+
+// Returns the script with this SHA-1, in any case, or null.
+[[nodiscard]] const Attachment* find_attached_script(std::span<const AttachmentPtr> scripts,
+                                                     std::string_view sha1);
 
 class Scripts {
  public:
@@ -89,11 +94,13 @@ class Scripts {
     return runs_script ? flags_with_script(spec, arguments[1]) : spec.flags;
   }
 
-  // A command as another node understands it: with the text of a script instead of its SHA-1, if
-  // this node knows it, as it does those that it has passed on. `scratch` holds the words.
-  [[nodiscard]] std::span<const std::string_view> for_others(
-      const command::Command& command, std::span<const std::string_view> arguments,
-      std::vector<std::string_view>& scratch);
+  // Prepares a command for another node. If it names by its SHA-1 a script that this node has, the
+  // script is added to `attachments`. The script of an EVAL is cached here too.
+  void attach(const command::Command& command, std::span<const std::string_view> arguments,
+              Attachments& attachments);
+
+  // Until the next call EVALSHA also finds these scripts, which came with the running request.
+  void set_attached(std::span<const AttachmentPtr> scripts) { attached_ = scripts; }
 
  private:
   // `named`: the script's text, or its SHA-1.
@@ -119,6 +126,7 @@ class Scripts {
   std::unique_ptr<Session> session_;  // for whom the scripts' commands run
   ScriptRun* running_ = nullptr;
   std::span<const std::string_view> running_keys_;
+  std::span<const AttachmentPtr> attached_;
   std::optional<Running> running_function_;
   Debugging debugging_;
 };

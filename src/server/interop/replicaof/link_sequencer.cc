@@ -9,6 +9,7 @@
 #include "command/errors.h"
 #include "server/exec/link_gate.h"
 #include "server/interop/replicaof/repeats.h"
+#include "server/routing/inline_scripts.h"
 #include "server/routing/remote_request.h"
 
 namespace quoris::server {
@@ -58,7 +59,7 @@ member::Ended LinkSequencer::stamp(member::Command& request, member::Ended ended
   const ForwardedCaller nobody{std::string(), std::string()};
   RemoteRequestWriter stamped(RemoteRequestKind::from_link, nobody);
   stamped.word(encode_fields(stamp));
-  stamped.word(request.content);
+  stamped.word(inline_scripts(request.content, std::exchange(request.attachments, {})));
   request.content = stamped.take();
   request.is_read = false;  // the marker may change
 

@@ -1,0 +1,33 @@
+#include "server/routing/inline_scripts.h"
+
+#include <vector>
+
+#include "base/field_codec.h"
+#include "command/args.h"
+#include "server/exec/scripts/scripts.h"
+#include "server/routing/remote_request.h"
+
+namespace quoris::server {
+
+std::string inline_scripts(std::string_view content, const Attachments& scripts) {
+  RemoteRequestReader request(content);
+  if (scripts.empty() || !request.skip_to_commands()) return std::string(content);
+  std::string inlined(content.data(), request.position());
+  std::vector<std::string_view> words;
+  while (request.is_good() && !request.at_end()) {
+    request.words(words);
+    const bool is_readonly = words.size() > 1 && command::is(words[0], "EVALSHA_RO");
+    if (is_readonly || (words.size() > 1 && command::is(words[0], "EVALSHA"))) {
+      if (const Attachment* const script = find_attached_script(scripts, words[1])) {
+        words[0] = is_readonly ? "EVAL_RO" : "EVAL";
+        words[1] = script->bytes;
+      }
+    }
+    append_fields(inlined, words);
+  }
+  // The trace number follows, if there is one.
+  inlined.append(request.position(), content.data() + content.size());
+  return inlined;
+}
+
+}  // namespace quoris::server
