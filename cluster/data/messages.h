@@ -609,15 +609,15 @@ struct RequestWithAttachments : Request {
       kFields{};
 };
 
-using Item = std::variant<Change, Acknowledged, ChangesDropped, PositionReport, Fetch, TailChange,
-                          InSync, LeafHashes, DifferingLeaves, LeafValues, Request, Answer,
-                          MapCheckRequest, MapCheckReply, Hint, ResyncTombstones, Floor,
-                          ReplicaReadRequest, ReplicaReadReply, Digest, NewestVersion,
-                          EvictionRequest, EvictionReply, ScrubHashes, InvalidationSubscription,
-                          ChangedKeys, AccessClocks, Cancellation, ChangeWithResults, ResyncResults,
-                          RetryableRequest, RequestFloor, DescentStart, TreeQuery, TreeHashes,
-                          ReadCheck, ReadVote, RepairKeys, HashedReplicaReadReply, ReadDifference,
-                          AttachmentDefinition, RequestWithAttachments>;
+using Item =
+    std::variant<Change, Acknowledged, ChangesDropped, PositionReport, Fetch, TailChange, InSync,
+                 LeafHashes, DifferingLeaves, LeafValues, Request, Answer, MapCheckRequest,
+                 MapCheckReply, Hint, ResyncTombstones, Floor, ReplicaReadRequest, ReplicaReadReply,
+                 Digest, NewestVersion, EvictionRequest, EvictionReply, ScrubHashes,
+                 InvalidationSubscription, ChangedKeys, AccessClocks, Cancellation,
+                 ChangeWithResults, ResyncResults, RetryableRequest, RequestFloor, DescentStart,
+                 TreeQuery, TreeHashes, ReadCheck, ReadVote, RepairKeys, HashedReplicaReadReply,
+                 ReadDifference, AttachmentDefinition, RequestWithAttachments>;
 
 // The ordinal of a message on the wire.
 template <class Message, size_t kFrom = 0>

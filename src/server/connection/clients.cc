@@ -133,6 +133,7 @@ void Clients::destroy(Session& session) {
   remove_monitor(session);
   connections_.owner().on_close(session);
   if (session.is_blocked()) {
+    if (session.blocked().release) session.blocked().release();
     runtime_.env().timers.cancel(session.blocked().timer);
     --blocked_;
   }
@@ -195,7 +196,7 @@ void Clients::block(Session& session, int64_t timeout_ms,
     Session* waiting = find(id);
     if (waiting == nullptr || !waiting->is_blocked()) return;
     waiting->blocked().timer = TimerId{0};
-    unblock(*waiting, UnblockReason::timeout);
+    interrupt(*waiting, UnblockReason::timeout);
   });
 }
 
@@ -207,10 +208,17 @@ void Clients::unblock(Session& session, UnblockReason reason) {
   ByteChain dropped;
   resp::ReplyWriter reply(blocked->muted ? dropped : session.out(), session.protocol);
   blocked->on_end(reply, reason);
+  if (blocked->release) blocked->release();
   if (reply.errors() > 0) runtime_.count_error(reply.last_error_code());
   if (blocked->is_last) session.close_after_reply();
   session.last_active_ms = runtime_.now_ms();
   wake(session);
+}
+
+void Clients::interrupt(Session& session, UnblockReason reason) {
+  Blocked& blocked = session.blocked();
+  if (!blocked.is_taking) return unblock(session, reason);
+  if (!blocked.interruption) blocked.interruption = reason;
 }
 
 size_t Clients::blocked_count() const {
@@ -266,7 +274,7 @@ bool Clients::close_answered() {
     if (session->is_blocked() && session->blocked().is_for_work) continue;
     waits = true;
     const bool has_more = session->progress.is_ready || !session->reader().commands().empty();
-    const bool gets_something = connections_.owner().expects_reply(id);
+    const bool gets_something = session->is_blocked() && session->blocked().is_taking;
     if (!session->closing() && !has_more && !gets_something) session->close_after_reply();
   }
   return waits;

@@ -81,6 +81,8 @@ class Clients final : public StreamAcceptor {
   void block(Session& session, int64_t timeout_ms,
              std::function<void(resp::ReplyWriter&, UnblockReason)> on_end, size_t bytes = 0);
   void unblock(Session& session, UnblockReason reason);
+  // Like unblock(), but only notes the reason while Blocked::is_taking is set.
+  void interrupt(Session& session, UnblockReason reason);
 
   // Number of blocked clients, those that CLIENT PAUSE holds back included.
   [[nodiscard]] size_t blocked_count() const;

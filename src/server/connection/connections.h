@@ -31,9 +31,6 @@ class SessionOwner {
 
   // The session is about to be destroyed.
   virtual void on_close(Session& session) = 0;
-
-  // Another node is being asked for the session's blocked command, and may take something for it.
-  [[nodiscard]] virtual bool expects_reply(SessionId id) = 0;
 };
 
 class Connections {

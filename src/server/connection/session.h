@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -59,7 +60,11 @@ struct Blocked {
   // ended its input still gets the reply.
   bool is_for_work = false;
   bool is_last = false;  // the connection is closed behind the reply
+  // A primary may be taking an element for the command, which ending the wait now would lose.
+  bool is_taking = false;
+  std::optional<UnblockReason> interruption;  // came while `is_taking`, and applies afterwards
   std::function<void(resp::ReplyWriter&, UnblockReason)> on_end;
+  std::function<void()> release;  // if set, called after `on_end`, or when the client goes away
 };
 
 // What a session has to say. Changed by Replies, but for the bytes that commands write.

@@ -1,7 +1,6 @@
 // WaitIndex: the blocked clients of each key, in the order of their arrival.
 //
-// Waiting (a single node) and RemoteWaits (a cluster) both serve clients through it. A ticket is a
-// number above 0 that grows with each arrival. Pure.
+// A ticket is a number above 0 that grows with each arrival. Pure.
 #pragma once
 
 #include <cstdint>

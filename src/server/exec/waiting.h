@@ -12,7 +12,6 @@
 
 #include <cstdint>
 #include <deque>
-#include <map>
 #include <set>
 #include <span>
 #include <string>
@@ -23,8 +22,7 @@
 #include "command/data_context.h"
 #include "command/table.h"
 #include "server/connection/session.h"
-#include "server/exec/wait_again.h"
-#include "server/exec/wait_index.h"
+#include "server/exec/wait_table.h"
 #include "store/writer.h"
 
 namespace quoris::server {
@@ -40,7 +38,7 @@ class Waiting final : public store::KeyWaiters {
       : runtime_(runtime), storage_(storage), connections_(connections), exec_(exec) {}
 
   // Null while nobody waits: filling a key costs one branch then.
-  [[nodiscard]] store::KeyWaiters* listener() { return waiters_.empty() ? nullptr : this; }
+  [[nodiscard]] store::KeyWaiters* listener() { return waiters_.all().empty() ? nullptr : this; }
 
   // The session's command waits; its arguments are kept. REQUIRES: it is not blocked.
   void add(Session& session, const command::Command& command,
@@ -48,9 +46,6 @@ class Waiting final : public store::KeyWaiters {
 
   // What the command took until it waited: part of its time in the slow log.
   void note_spent(const Session& session, uint64_t nanoseconds);
-
-  // The session is going away.
-  void forget(const Session& session);
 
   [[nodiscard]] bool has_ready() const { return !ready_.empty(); }
 
@@ -66,17 +61,11 @@ class Waiting final : public store::KeyWaiters {
   void dbs_swapped(DbIndex a, DbIndex b) override;
 
  private:
-  struct Waiter {
-    uint64_t ticket = 0;  // order of arrival
-    DbIndex db{0};
-    store::Type type = store::Type::list;
-    QueuedCommand request;
-    std::vector<uint32_t> key_arguments;  // which of them it waits for
-    WaitAgain again;
+  struct Waiter : KeyWait {
     uint64_t spent_ns = 0;
   };
 
-  using Waiters = std::map<SessionId, Waiter>;
+  friend class WaitTable<Waiter>;
 
   void mark_ready(const WaitKey& key);
   void serve_key(const WaitKey& key);
@@ -84,16 +73,15 @@ class Waiting final : public store::KeyWaiters {
   bool serve_waiter(SessionId id, const std::string& ready_key);
   [[nodiscard]] bool is_filled(const WaitKey& key) const;
   void end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason);
-  void drop(Waiters::iterator found);
+  void forget(SessionId id);
 
   Runtime& runtime_;
   Storage& storage_;
   Connections& connections_;
   Exec& exec_;
-  Waiters waiters_;
+  WaitTable<Waiter> waiters_;
   std::set<SessionId> claimers_;  // the waiters with CLAIM
-  WaitIndex index_;
-  std::deque<WaitKey> ready_;  // filled and not served yet; each key once
+  std::deque<WaitKey> ready_;     // filled and not served yet; each key once
   std::set<WaitKey, WaitKeyOrder> is_ready_;
   uint64_t next_ticket_ = 1;
 };

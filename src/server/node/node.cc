@@ -125,13 +125,6 @@ void Node::before_accept() {
 void Node::on_close(Session& session) {
   exec_.pubsub().forget(session);
   exec_.tracking().forget(session);
-  if (!session.is_blocked()) return;
-  exec_.waiting().forget(session);
-  if (shared_data() != nullptr) shared_data_->router().waits().forget(session.id());
-}
-
-bool Node::expects_reply(SessionId id) {
-  return shared_data() != nullptr && shared_data_->router().waits().asks(id);
 }
 
 // --- the turn ---------------------------------------------------------------------------------

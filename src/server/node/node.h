@@ -91,7 +91,6 @@ class Node final : public TurnHandler,
   void on_open(Session& session) override { exec_.rights().admit(session); }
 
   void on_close(Session& session) override;
-  [[nodiscard]] bool expects_reply(SessionId id) override;
 
   void look_for_cluster();
   void update_formation_gate();

@@ -11,6 +11,7 @@
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/durability.h"
 
 namespace quoris::server {
 
@@ -110,6 +111,12 @@ void Driver::settle(Session& session, Request request, const member::LocalRun& r
   request.command.connection = raw(session.id());
   shared_.replication().requests().settle_later(std::move(request.command), run,
                                                 track(session, request.counted, began_ns, release));
+}
+
+std::function<void(std::string_view)> Driver::defer_reply(Session& session) {
+  const SlotId slot = connections_.replies().open_slot(session);
+  connections_.replies().await_log(slot, Durability::kThisTurn);
+  return [this, slot](std::string_view reply) { connections_.replies().fill(slot, reply); };
 }
 
 std::string_view Driver::error_reply(Outcome outcome) const {

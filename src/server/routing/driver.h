@@ -40,6 +40,10 @@ class Driver {
   void settle(Session& session, Request request, const member::LocalRun& run, ByteChain&& reply,
               uint64_t began_ns);
 
+  // For a command that is answered without a request. Returns the function that takes its reply,
+  // which also waits for the log of this turn.
+  [[nodiscard]] std::function<void(std::string_view)> defer_reply(Session& session);
+
   // --- requests without a reply slot. The callback is never called from within the call.
   void send(Session& session, Request request, member::Ended ended);
   void send_all(Session& session, std::vector<Request> requests,

@@ -1,7 +1,5 @@
 #include "server/routing/executor.h"
 
-#include <algorithm>
-
 #include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/field_codec.h"
@@ -13,7 +11,7 @@
 #include "server/exec/exec.h"
 #include "server/exec/expiring_reads.h"
 #include "server/exec/link_gate.h"
-#include "server/exec/wait_again.h"
+#include "server/exec/wait_table.h"
 #include "server/exec/watching.h"
 #include "server/routing/inline_scripts.h"
 #include "server/routing/shared_data.h"
@@ -44,13 +42,7 @@ class NotingBlocker final : public command::Blocker {
     answer_.waits = true;
     answer_.timeout_ms = request.timeout_ms;
     answer_.type = raw(request.type);
-    for (uint32_t i = 0; i < words_.size(); ++i) {
-      // The views of a request are of the command's words, never copies.
-      const auto is_word = [&](std::string_view key) {
-        return key.data() == words_[i].data() && key.size() == words_[i].size();
-      };
-      if (std::ranges::any_of(request.keys, is_word)) answer_.keys.push_back(i);
-    }
+    answer_.keys = awaited_positions(request, words_);
     again_ = WaitAgain::of(request);
     waits_.note_interest(node_, db_, request.keys);
   }

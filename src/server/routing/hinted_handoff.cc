@@ -8,9 +8,10 @@
 #include "cluster/member/replication.h"
 #include "command/args.h"
 #include "command/errors.h"
-#include "server/connection/connections.h"
+#include "server/connection/session.h"
 #include "server/exec/exec.h"
 #include "server/exec/min_replicas.h"
+#include "server/routing/driver.h"
 #include "server/routing/merging.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
@@ -62,6 +63,7 @@ std::vector<std::string_view> keys_in(const command::Command& command,
 struct Removing {
   size_t left = 0;
   int64_t removed = 0;
+  std::function<void(std::string_view)> reply;
 };
 
 }  // namespace
@@ -187,14 +189,11 @@ void HintedHandoff::remove(Session& session, const command::Command& command, Ar
   if (scratch.errors() > 0) {
     reply.out().splice(std::move(bytes));
   } else {
-    const SlotId slot = connections_.replies().open_slot(session);
-    connections_.replies().await_log(slot, Durability::kThisTurn);
-    const auto removing = std::make_shared<Removing>(Removing{.left = keys.size()});
-    const auto note = [this, slot, removing](bool was_there) {
+    const auto removing = std::make_shared<Removing>(
+        Removing{.left = keys.size(), .reply = driver_.defer_reply(session)});
+    const auto note = [removing](bool was_there) {
       removing->removed += was_there ? 1 : 0;
-      if (--removing->left > 0) return;
-      const std::string count = std::to_string(removing->removed);
-      connections_.replies().fill(slot, std::string_view(':' + count + "\r\n"));
+      if (--removing->left == 0) removing->reply(':' + std::to_string(removing->removed) + "\r\n");
     };
     for (size_t i = 0; i < keys.size(); ++i) {
       const bool was_seen = were_seen[i];

@@ -23,7 +23,7 @@ class Replication;
 
 namespace quoris::server {
 
-class Connections;
+class Driver;
 class Exec;
 class Runtime;
 class Session;
@@ -33,11 +33,11 @@ class HintedHandoff {
  public:
   using Arguments = std::span<const std::string_view>;
 
-  HintedHandoff(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec,
+  HintedHandoff(Runtime& runtime, Storage& storage, Driver& driver, Exec& exec,
                 member::Replication& replication)
       : runtime_(runtime),
         storage_(storage),
-        connections_(connections),
+        driver_(driver),
         exec_(exec),
         replication_(replication) {}
 
@@ -75,7 +75,7 @@ class HintedHandoff {
 
   Runtime& runtime_;
   Storage& storage_;
-  Connections& connections_;
+  Driver& driver_;
   Exec& exec_;
   member::Replication& replication_;
 };

@@ -6,9 +6,7 @@
 
 #include "base/field_codec.h"
 #include "base/planted.h"
-#include "base/units.h"
 #include "cluster/member/member.h"
-#include "command/errors.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/routing/shared_data.h"
@@ -24,17 +22,6 @@ constexpr uint64_t kPollWaitsUs = 1'000'000;
 // The delay of XREADGROUP CLAIM, as in Redis with the default `hz`. Less: more requests.
 constexpr uint64_t kRetryClaimsUs = 100'000;
 
-// Returns the error for a client whose user may no longer run the command, or an empty string.
-std::string refusal_of_waiter(Runtime& runtime, Exec& exec, const Session& session,
-                              const std::vector<std::string>& words) {
-  if (session.bound_by == nullptr) return {};
-  const std::vector<std::string_view> request(words.begin(), words.end());
-  const command::Command* const command = runtime.commands().find_original_request(request);
-  const std::string refusal =
-      exec.rights().refusal(session, Rights::Way::direct, *command, request);
-  return refusal.empty() ? refusal : fmt::format("-{}\r\n", refusal);
-}
-
 }  // namespace
 
 // --- on the client's node -----------------------------------------------------------------------
@@ -47,15 +34,15 @@ class RemoteWaits::FirstAttempt final : public Plan {
 
   Step start(const PlanContext& context) override {
     const Wait& wait = waits_.starting_.at(ticket_);
+    const std::vector<std::string_view> words = wait.arguments();
     RemoteRequestWriter content(RemoteRequestKind::blocking, session_);
     content.number(raw(waits_.runtime_.cluster()->number()));
     content.number(0);
-    content.number(wait.words.size());
-    for (const std::string& word : wait.words) {
-      content.word(word);
+    content.words(words);
+    for (const std::string_view word : words) {
       waits_.starting_index_.add({.name = word}, {.ticket = ticket_, .session = session_.id()});
     }
-    return send_one(Request::of(context.levels, wait.partition, wait.is_read, content.take()));
+    return send_one(Request::of(context.levels, wait.partition, wait.is_read(), content.take()));
   }
 
   Step next(const PlanContext& /*context*/, Responses responses) override {
@@ -77,7 +64,7 @@ class RemoteWaits::FirstAttempt final : public Plan {
  private:
   Wait take_wait() {
     Wait wait = std::move(waits_.starting_.extract(ticket_).mapped());
-    for (const std::string& word : wait.words) {
+    for (const std::string_view word : wait.arguments()) {
       waits_.starting_index_.remove({.name = word}, ticket_);
     }
     return wait;
@@ -93,75 +80,44 @@ std::unique_ptr<Plan> RemoteWaits::plan(Session& session, PartitionIndex partiti
                                         const command::Command& command,
                                         std::span<const std::string_view> arguments) {
   const uint64_t ticket = ++last_ticket_;
-  starting_.emplace(ticket, Wait{.ticket = ticket,
-                                 .partition = partition,
-                                 .words = {arguments.begin(), arguments.end()},
-                                 .is_read = !command.may_change_data()});
+  starting_.emplace(ticket, Wait{{.ticket = ticket, .request = {command, arguments}}, partition});
   return std::make_unique<FirstAttempt>(*this, session, ticket);
 }
 
 void RemoteWaits::block(Session& session, Wait wait, const BlockingAnswer& answer, bool is_muted) {
   const SessionId id = session.id();
-  const uint64_t ticket = wait.ticket;
-  size_t bytes = sizeof(Wait) + wait.again.memory();
-  for (const std::string& word : wait.words) bytes += sizeof(std::string) + word.capacity();
-  const QueueId queue{.type = static_cast<store::Type>(answer.type),
+  wait.type = static_cast<store::Type>(answer.type);
+  wait.positions = answer.keys;
+  std::erase_if(wait.positions, [&](uint32_t at) { return at >= wait.request.lengths.size(); });
+  const QueueId queue{.type = wait.type,
                       .group = std::string(wait.again.group()),
                       .claim = std::string(wait.again.claim())};
   wait.queue = queue;
-  for (const uint32_t key : answer.keys) {
-    if (key >= wait.words.size()) continue;
-    wait.keys.push_back(key);
-    index_.add({.name = wait.words[key], .type = queue.type}, {.ticket = ticket, .session = id});
-  }
   std::erase_if(wait.filled, [&](const std::string& word) {
-    return std::ranges::none_of(wait.keys, [&](size_t key) { return wait.words[key] == word; });
+    bool is_awaited = false;
+    wait.for_each_key([&](std::string_view key) { is_awaited = is_awaited || key == word; });
+    return !is_awaited;
   });
   std::deque<std::string> for_queue;
   if (!wait.is_reader()) for_queue.swap(wait.filled);
-  waits_.emplace(id, std::move(wait));
-  connections_.clients().block(
-      session, 0,
-      [this, id](resp::ReplyWriter& reply, UnblockReason reason) { end(id, reply, reason); },
-      bytes);
+  waits_.block(*this, connections_.clients(), session, std::move(wait), answer.timeout_ms);
   session.blocked().muted = is_muted;
   schedule_poll();
   if (!queue.claim.empty()) schedule_claims();
-  if (answer.timeout_ms > 0) {
-    const auto expire = [this, id, ticket] {
-      const auto found = waits_.find(id);
-      if (found == waits_.end() || found->second.ticket != ticket) return;
-      runtime_.refresh_time();
-      if (!end_when_answered(id, UnblockReason::timeout)) unblock(id, UnblockReason::timeout);
-    };
-    static_cast<void>(runtime_.env().timers.schedule(
-        static_cast<uint64_t>(answer.timeout_ms) * kUsPerMs, expire));
-  }
   retry(id);
   for (const std::string& key : for_queue) wake_queue(key, queue);
 }
 
-void RemoteWaits::unblock(SessionId id, UnblockReason reason) {
-  connections_.clients().unblock(*connections_.clients().find(id), reason);
-}
-
-bool RemoteWaits::end_when_answered(SessionId id, UnblockReason reason) {
-  const auto found = waits_.find(id);
-  if (found == waits_.end() || !found->second.may_take()) return false;
-  if (!found->second.ending) found->second.ending = reason;
-  return true;
-}
-
 void RemoteWaits::fail_all() {
-  std::vector<SessionId> failed;
-  for (const auto& [id, wait] : waits_) {
-    if (wait.is_read || !end_when_answered(id, UnblockReason::isolated)) failed.push_back(id);
+  for (Session* const session : connections_.clients().all()) {
+    if (!waits_.all().contains(session->id())) continue;
+    if (waits_.at(session->id()).is_read()) session->blocked().is_taking = false;
+    connections_.clients().interrupt(*session, UnblockReason::isolated);
   }
-  for (const SessionId id : failed) unblock(id, UnblockReason::isolated);
 }
 
 void RemoteWaits::schedule_poll() {
-  if (waits_.empty() || std::exchange(is_poll_scheduled_, true)) return;
+  if (waits_.all().empty() || std::exchange(is_poll_scheduled_, true)) return;
   static_cast<void>(runtime_.env().timers.schedule(kPollWaitsUs, [this] {
     is_poll_scheduled_ = false;
     if (!QUORIS_PLANTED("server: a blocked client relies on notifications")) poll(false);
@@ -174,7 +130,7 @@ void RemoteWaits::schedule_claims() {
   static_cast<void>(runtime_.env().timers.schedule(kRetryClaimsUs, [this] {
     are_claims_scheduled_ = false;
     const auto claims = [](const auto& each) { return !each.second.queue.claim.empty(); };
-    if (std::ranges::none_of(waits_, claims)) return;
+    if (std::ranges::none_of(waits_.all(), claims)) return;
     poll(true);
     schedule_claims();
   }));
@@ -183,7 +139,7 @@ void RemoteWaits::schedule_claims() {
 // Every reader polls, and the head of every queue.
 void RemoteWaits::poll(bool claims_only) {
   WaitIndex::Queue polling;
-  for (const auto& [key, waiters] : index_.queues()) {
+  for (const auto& [key, waiters] : waits_.index().queues()) {
     std::set<QueueId> polled;
     for (const auto& [ticket, id] : waiters) {
       Wait& wait = waits_.at(id);
@@ -209,7 +165,7 @@ void RemoteWaits::Wait::note_poll(std::string_view key) {
 
 // A head whose request is in flight keeps its place, and retries when it has the response.
 void RemoteWaits::wake_queue(std::string_view key, const QueueId& queue, uint64_t after) {
-  while (const auto next = index_.next({.name = key, .type = queue.type}, after)) {
+  while (const auto next = waits_.index().next({.name = key, .type = queue.type}, after)) {
     after = next->ticket;
     Wait& wait = waits_.at(next->session);
     if (wait.queue != queue) continue;
@@ -226,22 +182,23 @@ void RemoteWaits::wake(std::string_view key) {
     starting_.at(after).note_filled(key);
   }
   std::set<QueueId> queues;
-  index_.for_each_queue({}, key, [&](const WaitKey& awaited, const WaitIndex::Queue& waiters) {
-    // Only a stream has readers, or more than one queue.
-    if (awaited.type != store::Type::stream) {
-      queues.insert({.type = awaited.type});
-      return;
-    }
-    for (const auto& [ticket, id] : waiters) {
-      Wait& wait = waits_.at(id);
-      if (wait.is_reader()) {
-        wait.note_filled(key);
-        retry(id);
-      } else {
-        queues.insert(wait.queue);
-      }
-    }
-  });
+  waits_.index().for_each_queue({}, key,
+                                [&](const WaitKey& awaited, const WaitIndex::Queue& waiters) {
+                                  // Only a stream has readers, or more than one queue.
+                                  if (awaited.type != store::Type::stream) {
+                                    queues.insert({.type = awaited.type});
+                                    return;
+                                  }
+                                  for (const auto& [ticket, id] : waiters) {
+                                    Wait& wait = waits_.at(id);
+                                    if (wait.is_reader()) {
+                                      wait.note_filled(key);
+                                      retry(id);
+                                    } else {
+                                      queues.insert(wait.queue);
+                                    }
+                                  }
+                                });
   for (const QueueId& queue : queues) wake_queue(key, queue);
 }
 
@@ -251,9 +208,10 @@ void RemoteWaits::retry(SessionId id) {
   Wait& wait = waits_.at(id);
   if (wait.is_in_flight || (wait.filled.empty() && wait.to_poll.empty())) return;
   if (session.is_leaving()) return;  // an element would be lost with it
-  if (!wait.is_read && runtime_.refuses_writes_of(session)) return;
+  if (!wait.is_read() && runtime_.refuses_writes_of(session)) return;
   wait.is_in_flight = true;
   wait.is_poll = wait.filled.empty();
+  session.blocked().is_taking = wait.may_take();
   std::deque<std::string>& keys = wait.is_poll ? wait.to_poll : wait.filled;
   wait.asked = std::move(keys.front());
   keys.pop_front();
@@ -261,27 +219,22 @@ void RemoteWaits::retry(SessionId id) {
                                                       std::string&& reply) {
     on_response(id, ticket, outcome, std::move(reply));
   };
-  const std::string refusal = refusal_of_waiter(runtime_, exec_, session, wait.words);
+  const std::string refusal =
+      exec_.rights().refusal(session, Rights::Way::direct, *wait.request.command, wait.arguments());
   if (!refusal.empty()) {  // deferred: the next client retries then, and may be refused as well
-    static_cast<void>(runtime_.env().timers.schedule(
-        0, [ended, refusal] { ended(member::Outcome::uncertain, std::string(refusal)); }));
+    static_cast<void>(runtime_.env().timers.schedule(0, [ended, refusal] {
+      ended(member::Outcome::uncertain, fmt::format("-{}\r\n", refusal));
+    }));
     return;
-  }
-  std::vector<std::string_view> words;
-  if (!wait.is_poll && wait.again.is_set()) {
-    words = wait.again.arguments(wait.asked);
-  } else if (!wait.is_poll) {
-    words.assign(wait.words.begin(), wait.words.end());
-    for (const size_t index : wait.keys) words[index] = wait.asked;
   }
   RemoteRequestWriter content(RemoteRequestKind::blocking, session);
   content.number(raw(runtime_.cluster()->number()));
-  content.number(raw(wait.queue.type) + uint64_t{1});
+  content.number(raw(wait.type) + uint64_t{1});
   content.word(wait.asked);
-  content.words(words);
+  content.words(wait.is_poll ? std::vector<std::string_view>() : wait.arguments_for(wait.asked));
   constexpr Consistency kPollLevels{.read = Level::one, .write = Level::one};
   Request request = Request::of(wait.is_poll ? kPollLevels : session.consistency, wait.partition,
-                                wait.is_poll || wait.is_read, content.take());
+                                wait.is_poll || wait.is_read(), content.take());
   request.is_ordered = !wait.is_poll;
   if (wait.is_poll) request.counted.reset();
   router_.driver().send(session, std::move(request), ended);
@@ -289,10 +242,10 @@ void RemoteWaits::retry(SessionId id) {
 
 void RemoteWaits::on_response(SessionId id, uint64_t ticket, member::Outcome outcome,
                               std::string&& reply) {
-  const auto found = waits_.find(id);
-  if (found == waits_.end() || found->second.ticket != ticket) return;
-  Wait& wait = found->second;
-  wait.is_in_flight = false;
+  if (!waits_.all().contains(id) || waits_.at(id).ticket != ticket) return;
+  Session& session = *connections_.clients().find(id);
+  Wait& wait = waits_.at(id);
+  wait.is_in_flight = session.blocked().is_taking = false;
   if (outcome == member::Outcome::uncertain) return serve(id, std::move(reply));
   BlockingAnswer answer;
   answer.waits = true;
@@ -306,7 +259,9 @@ void RemoteWaits::on_response(SessionId id, uint64_t ticket, member::Outcome out
     // Its level lacks a replica, which the clients behind it may not need.
     wake_queue(wait.asked, wait.queue, ticket);
   }
-  if (wait.ending) return unblock(id, *wait.ending);
+  if (const auto reason = session.blocked().interruption) {
+    return connections_.clients().unblock(session, *reason);
+  }
   retry(id);
 }
 
@@ -316,21 +271,14 @@ void RemoteWaits::serve(SessionId id, std::string&& reply) {
   wait.filled.clear();
   const QueueId queue = wait.queue;
   std::vector<std::string> keys;
-  if (!wait.is_reader()) {
-    for (const size_t index : wait.keys) keys.push_back(wait.words[index]);
-  }
-  unblock(id, UnblockReason::ready);
+  if (!wait.is_reader()) wait.for_each_key([&](std::string_view key) { keys.emplace_back(key); });
+  connections_.clients().unblock(*connections_.clients().find(id), UnblockReason::ready);
   // The keys may hold more than this client took.
   for (const std::string& key : keys) wake_queue(key, queue);
 }
 
 void RemoteWaits::forget(SessionId id) {
-  const auto left = waits_.extract(id);
-  if (left.empty()) return;
-  const Wait& wait = left.mapped();
-  for (const size_t key : wait.keys) {
-    index_.remove({.name = wait.words[key], .type = wait.queue.type}, wait.ticket);
-  }
+  const Wait wait = waits_.take(id);
   if (wait.is_reader()) return;
   // The next client of the queue takes over its retries in the node's next turn.
   const NodeNumber self = runtime_.cluster()->number();
@@ -339,17 +287,9 @@ void RemoteWaits::forget(SessionId id) {
 }
 
 void RemoteWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason) {
-  const auto found = waits_.find(id);
-  if (reason == UnblockReason::ready && found != waits_.end()) {
-    reply.raw(found->second.reply);
-  } else if (reason == UnblockReason::client_unblock) {
-    reply.error(command::errors::kUnblocked);
-  } else if (reason == UnblockReason::isolated) {
-    reply.error(router_.cut_off_error(*connections_.clients().find(id)));
-  } else {
-    reply.null_array();
-  }
-  forget(id);
+  if (reason == UnblockReason::ready) return reply.raw(waits_.at(id).reply);
+  if (reason != UnblockReason::isolated) return write_unserved(reply, reason);
+  reply.error(router_.cut_off_error(*connections_.clients().find(id)));
 }
 
 // --- on the primary -----------------------------------------------------------------------------

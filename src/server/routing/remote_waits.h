@@ -18,7 +18,6 @@
 #include <deque>
 #include <map>
 #include <memory>
-#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -28,8 +27,7 @@
 
 #include "command/table.h"
 #include "server/connection/session.h"
-#include "server/exec/wait_again.h"
-#include "server/exec/wait_index.h"
+#include "server/exec/wait_table.h"
 #include "server/routing/plan.h"
 #include "server/routing/remote_request.h"
 
@@ -60,22 +58,9 @@ class RemoteWaits final : public store::KeyWaiters {
   // Handles a primary's notification that the key was filled.
   void wake(std::string_view key);
 
-  // Returns true if a primary may be taking an element for the blocked session right now.
-  [[nodiscard]] bool asks(SessionId id) const {
-    const auto found = waits_.find(id);
-    return found != waits_.end() && found->second.may_take();
-  }
-
-  // Ends the wait when the retry in flight is answered, unless that brings an element. Returns
-  // false if there is no such retry: the caller can end the wait at once.
-  [[nodiscard]] bool end_when_answered(SessionId id, UnblockReason reason);
-
   // Ends all waits with an error, because this node is isolated. A wait for which a primary may be
   // taking an element ends when that request does.
   void fail_all();
-
-  // Drops the session's wait without a reply.
-  void forget(SessionId id);
 
   // --- on the primary ---------------------------------------------------------------------------
   void note_interest(NodeNumber node, DbIndex db, std::span<const std::string_view> keys);
@@ -97,21 +82,17 @@ class RemoteWaits final : public store::KeyWaiters {
     auto operator<=>(const QueueId&) const = default;
   };
 
-  struct Wait {
-    uint64_t ticket = 0;  // order of arrival
+  struct Wait : KeyWait {
     PartitionIndex partition{0};
-    std::vector<std::string> words;  // of the command
-    bool is_read = false;
-    std::vector<size_t> keys{};  // the words that it waits for
-    WaitAgain again{};
     QueueId queue{};
     std::deque<std::string> filled{};   // keys to retry, in the order in which they were filled
     std::deque<std::string> to_poll{};  // keys to poll after those
     bool is_in_flight = false;
-    bool is_poll = false;                   // the latest request only polls
-    std::string asked{};                    // the key of the latest request
-    std::optional<UnblockReason> ending{};  // applies when that request is answered
+    bool is_poll = false;  // the latest request only polls
+    std::string asked{};   // the key of the latest request
     std::string reply{};
+
+    [[nodiscard]] bool is_read() const { return !request.command->may_change_data(); }
 
     [[nodiscard]] bool may_take() const { return is_in_flight && !is_poll; }
 
@@ -124,12 +105,14 @@ class RemoteWaits final : public store::KeyWaiters {
     void note_poll(std::string_view key);
   };
 
+  friend class WaitTable<Wait>;
+
   void block(Session& session, Wait wait, const BlockingAnswer& answer, bool is_muted);
   // Sends the session's next retry or poll, unless one is in flight.
   void retry(SessionId id);
   void on_response(SessionId id, uint64_t ticket, member::Outcome outcome, std::string&& reply);
   void serve(SessionId id, std::string&& reply);
-  void unblock(SessionId id, UnblockReason reason);
+  void forget(SessionId id);
   void end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason);
   void schedule_poll();
   void schedule_claims();
@@ -142,8 +125,7 @@ class RemoteWaits final : public store::KeyWaiters {
   Exec& exec_;
   SharedData& shared_;
   Router& router_;
-  std::map<SessionId, Wait> waits_;
-  WaitIndex index_;  // of waits_
+  WaitTable<Wait> waits_;
   // The commands whose first attempt is in flight, by ticket, and indexed by all of their words.
   // They note which of those were filled, because a notification may overtake their response.
   std::map<uint64_t, Wait> starting_;

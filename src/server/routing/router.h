@@ -33,7 +33,7 @@ class Router final : public CommandRouter {
         replication_(replication),
         driver_(runtime, connections, shared),
         waits_(runtime, connections, exec, shared, *this),
-        hinted_handoff_(runtime, storage, connections, exec, replication) {}
+        hinted_handoff_(runtime, storage, driver_, exec, replication) {}
 
   [[nodiscard]] Routed route(Session& session, const command::Command& command, Arguments arguments,
                              PlannedKey key, resp::ReplyWriter& reply) override;

@@ -1,6 +1,7 @@
 #include "server/routing/sort_patterns.h"
 
 #include "command/args.h"
+#include "server/exec/rights/rights.h"
 
 namespace quoris::server {
 namespace {
@@ -19,7 +20,7 @@ bool pattern_stays_in(Slot slot, std::string_view pattern) {
 bool patterns_stay_in(Slot slot, const command::Command& command,
                       std::span<const std::string_view> arguments) {
   using command::is;
-  if (command.spec->name != "SORT" && command.spec->name != "SORT_RO") return true;
+  if (!reads_unnamed_keys(command)) return true;
   for (size_t i = 2; i + 1 < arguments.size(); ++i) {
     if (is(arguments[i], "LIMIT")) {
       i += 2;

@@ -15,6 +15,16 @@
 
 namespace quoris::server {
 
+namespace {
+
+// Returns the host to which the client has connected. A Unix socket counts as loopback.
+std::string local_host(const Stream& client) {
+  const auto local = parse_host_port(client.local_address());
+  return client.is_unix() || !local ? "127.0.0.1" : local->host;
+}
+
+}  // namespace
+
 ClusterView cluster_view(Modules& node) {
   if (node.runtime.cluster() != nullptr) return node.runtime.cluster()->view();
   // The host stays empty, as in Redis for a node that has not met another. Clients then use the
@@ -39,10 +49,8 @@ ClusterView cluster_view_for(Modules& node, const Stream& client) {
   const std::vector<topology::Member>& members = view.map().members;
   const bool is_guess = members.size() == 1 && topology::client_host(members[0]) == "127.0.0.1" &&
                         node.runtime.values().announce_host.empty();
-  if (!is_guess || client.is_unix()) return view;
-  std::string address = client.local_address();
-  address.resize(std::min(address.rfind(':'), address.size()));
-  if (address.starts_with('[')) address = address.substr(1, address.size() - 2);
+  if (!is_guess) return view;
+  std::string address = local_host(client);
   if (address == "127.0.0.1") return view;
   view.lone = view.map();
   view.shared = nullptr;
@@ -52,13 +60,7 @@ ClusterView cluster_view_for(Modules& node, const Stream& client) {
 
 void fill_own_address(const Stream& client, ClusterView& view) {
   if (view.shared != nullptr || view.lone.members.empty()) return;
-  std::string host = "127.0.0.1";
-  if (!client.is_unix()) {
-    const std::string local = client.local_address();
-    const std::string text = local.substr(0, local.rfind(':'));
-    host = text.starts_with('[') ? text.substr(1, text.size() - 2) : text;
-  }
-  view.lone.members.front().addresses.announce_host = host;
+  view.lone.members.front().addresses.announce_host = local_host(client);
 }
 
 std::vector<member::MemberDetails> details_of_members(Modules& node, const ClusterView& view) {

@@ -11,7 +11,6 @@
 #include "server/admin/modules.h"
 #include "server/exec/client_list.h"
 #include "server/exec/node_context.h"
-#include "server/routing/shared_data.h"
 
 namespace quoris::server {
 namespace {
@@ -240,10 +239,7 @@ void handle_client_unblock(NodeContext& context) {
   if (session == nullptr || !session->is_blocked()) return context.reply().integer(0);
   // In either way it has not got what it waited for: for INFO commandstats that is a failure.
   ++context.node().runtime.stats().commands[session->blocked_command().index].failed;
-  SharedData* const shared = context.node().shared_data;
-  if (shared == nullptr || !shared->router().waits().end_when_answered(session->id(), reason)) {
-    context.node().connections.clients().unblock(*session, reason);
-  }
+  context.node().connections.clients().interrupt(*session, reason);
   context.reply().integer(1);
 }
 

@@ -1,0 +1,107 @@
+// WaitTable: the commands that are blocked on keys, by client and by key.
+//
+// Waiting (a single node) and RemoteWaits (a cluster) each keep one, and decide only when a command
+// runs again. Clients owns the timeout, CLIENT UNBLOCK and the disconnect.
+#pragma once
+
+#include <algorithm>
+#include <map>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "command/errors.h"
+#include "server/connection/clients.h"
+#include "server/exec/wait_again.h"
+#include "server/exec/wait_index.h"
+
+namespace quoris::server {
+
+// Returns the positions of the awaited keys, which are views of the arguments and never copies.
+[[nodiscard]] inline std::vector<uint32_t> awaited_positions(
+    const command::WaitRequest& request, std::span<const std::string_view> arguments) {
+  std::vector<uint32_t> positions;
+  for (uint32_t i = 0; i < arguments.size(); ++i) {
+    const auto is_argument = [&](std::string_view key) {
+      return key.data() == arguments[i].data() && key.size() == arguments[i].size();
+    };
+    if (std::ranges::any_of(request.keys, is_argument)) positions.push_back(i);
+  }
+  return positions;
+}
+
+// Writes the reply of a command that has got nothing.
+inline void write_unserved(resp::ReplyWriter& reply, UnblockReason reason) {
+  if (reason == UnblockReason::client_unblock) return reply.error(command::errors::kUnblocked);
+  reply.null_array();
+}
+
+struct KeyWait {
+  uint64_t ticket = 0;  // order of arrival
+  DbIndex db{0};
+  store::Type type = store::Type::list;
+  QueuedCommand request;
+  std::vector<uint32_t> positions{};  // of the awaited keys among the arguments
+  WaitAgain again{};
+
+  [[nodiscard]] std::vector<std::string_view> arguments() const {
+    std::vector<std::string_view> all;
+    request.arguments(all);
+    return all;
+  }
+
+  // The command runs again with the filled key in place of all awaited keys.
+  [[nodiscard]] std::vector<std::string_view> arguments_for(const std::string& key) const {
+    if (again.is_set()) return again.arguments(key);
+    std::vector<std::string_view> all = arguments();
+    for (const uint32_t position : positions) all[position] = key;
+    return all;
+  }
+
+  template <class Visit>
+  void for_each_key(const Visit& visit) const {
+    const std::vector<std::string_view> all = arguments();
+    for (const uint32_t position : positions) visit(all[position]);
+  }
+};
+
+// `Wait` extends KeyWait. `Owner::end(id, reply, reason)` writes the reply when the wait ends, and
+// `Owner::forget(id)` then calls take(), as it does when the client disconnects.
+template <class Wait>
+class WaitTable {
+ public:
+  template <class Owner>
+  void block(Owner& owner, Clients& clients, Session& session, Wait wait, int64_t timeout_ms) {
+    const SessionId id = session.id();
+    wait.for_each_key([&](std::string_view key) {
+      index_.add({wait.db, key, wait.type}, {.ticket = wait.ticket, .session = id});
+    });
+    constexpr size_t kKeyBytes = sizeof(WaitIndex::Queues::value_type) + sizeof(WaitIndex::Waiter);
+    const size_t bytes = sizeof(Wait) - sizeof(QueuedCommand) + wait.request.memory() +
+                         wait.again.memory() + wait.positions.size() * kKeyBytes;
+    waits_.emplace(id, std::move(wait));
+    const auto end = [&owner, id](auto& reply, auto reason) { owner.end(id, reply, reason); };
+    clients.block(session, timeout_ms, end, bytes);
+    session.blocked().release = [&owner, id] { owner.forget(id); };
+  }
+
+  Wait take(SessionId id) {
+    Wait wait = std::move(waits_.extract(id).mapped());
+    wait.for_each_key([&](std::string_view key) {
+      index_.remove({wait.db, key, wait.type}, wait.ticket);
+    });
+    return wait;
+  }
+
+  [[nodiscard]] Wait& at(SessionId id) { return waits_.at(id); }
+
+  [[nodiscard]] const std::map<SessionId, Wait>& all() const { return waits_; }
+
+  [[nodiscard]] const WaitIndex& index() const { return index_; }
+
+ private:
+  std::map<SessionId, Wait> waits_;
+  WaitIndex index_;
+};
+
+}  // namespace quoris::server
