@@ -146,10 +146,13 @@ void Keyspace::release(Entry* entry, [[maybe_unused]] size_t size) {
 }
 
 void Keyspace::destroy(Entry* entry) {
-  const size_t size = entry->own_memory();
   account_gone(*entry);
-  if (entry->is_large()) doom(std::unique_ptr<LargeValue>(&entry->large()));
-  release(entry, size);
+  discard(entry);
+}
+
+void Keyspace::discard(Entry* detached) {
+  if (detached->is_large()) doom(std::unique_ptr<LargeValue>(&detached->large()));
+  release(detached, detached->own_memory());
 }
 
 bool Keyspace::is_inside(const Entry& entry, std::string_view bytes) {
@@ -427,6 +430,49 @@ void Keyspace::clear(const std::function<void()>& step) {
 
 size_t Keyspace::clear_some(size_t entries_max) {
   return dictionary_.take_some(entries_max, [this](void* item) { destroy(as_entry(item)); });
+}
+
+// --- undo ----------------------------------------------------------------------------------------
+
+void Keyspace::detach(const HashedKey& key, Entry& entry) {
+  dictionary_.erase(key.hash, &entry);
+  account_gone(entry);
+}
+
+void Keyspace::attach(Entry* entry) {
+  const HashedKey key = hashed(entry->key());
+  account_new(*entry);
+  Entry* const present = find(key);
+  if (present == nullptr) return dictionary_.insert(key.hash, entry, due_of_entry(entry));
+  dictionary_.replace(key.hash, present, entry);
+  destroy(present);
+  mark_due(key, *entry);
+}
+
+std::string_view Keyspace::image_of(const Entry& entry) {
+  QUORIS_ASSERT(!entry.is_large());
+  return {entry.at(0), entry.value_offset() + entry.value_length()};
+}
+
+Entry* Keyspace::from_image(std::string_view image, size_t memory) {
+  QUORIS_ASSERT(image.size() <= memory);
+  Entry* const entry = allocate(memory);
+  std::memcpy(static_cast<void*>(entry), image.data(), image.size());
+  return entry;
+}
+
+Entry& Keyspace::truncate_string(const HashedKey& key, Entry& entry, size_t size,
+                                 size_t memory_max) {
+  QUORIS_ASSERT(size <= entry.value_length());
+  const EntryLayout layout = Entry::layout(entry.key_length(), size, entry.has_expiry());
+  const size_t memory = entry.own_memory();
+  if (memory > memory_max || layout.wide != entry.is_wide()) {
+    return reshape(key, entry, size, entry.value_length() - size, 0);
+  }
+  if (size_class(layout.size) != memory) entry.flags_ |= Entry::kSlack;
+  entry.set_layout(layout, entry.key_length(), size);
+  entry_memory_ += entry.own_memory() - memory;
+  return entry;
 }
 
 // --- walks ---------------------------------------------------------------------------------------

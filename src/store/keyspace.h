@@ -169,6 +169,26 @@ class Keyspace {
 
   [[nodiscard]] size_t doomed() const { return doomed_.size(); }
 
+  // --- undo (store/undo_log.h) ----------------------------------------------------------------
+  // Removes the key, but leaves its entry to the caller, who passes it to attach() or discard().
+  void detach(const HashedKey& key, Entry& entry);
+  // Inserts a detached entry, in place of whatever its key holds.
+  void attach(Entry* entry);
+  void discard(Entry* detached);
+
+  // The bytes of an entry. REQUIRES: !is_large().
+  [[nodiscard]] static std::string_view image_of(const Entry& entry);
+  // Returns a detached copy of the entry that had this image and this own_memory().
+  [[nodiscard]] static Entry* from_image(std::string_view image, size_t memory);
+
+  // Shortens a raw string. Moves the entry if its allocation is larger than `memory_max`.
+  Entry& truncate_string(const HashedKey& key, Entry& entry, size_t size, size_t memory_max);
+
+  // REQUIRES: the value has the same representation in both encodings.
+  static void restore_encoding(Entry& entry, Encoding encoding) {
+    entry.set_type(entry.type(), encoding);
+  }
+
   // --- walks --------------------------------------------------------------------------------
   // SCAN: calls `visit` for at least the entries of one bucket, about `count` slots, and returns
   // the cursor to go on with; 0 when through. Every entry that is there from the first call to

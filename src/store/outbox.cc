@@ -21,6 +21,13 @@ void Outbox::end() {
   bytes_.clear();
 }
 
+void Outbox::truncate(size_t size) {
+  QUORIS_ASSERT(size <= batch_.size());
+  for (const Mutation& mutation : open_batch().subspan(size)) batch_bytes_ -= mutation.value.size();
+  batch_.resize(size);
+  if (batch_.empty()) bytes_.clear();
+}
+
 void Outbox::end_turn() {
   QUORIS_ASSERT(depth_ == 0);
   for (BatchListener* listener : listeners_) listener->on_turn_end();

@@ -51,6 +51,9 @@ class Outbox final : public MutationSink {
   // What the open batch holds so far.
   [[nodiscard]] std::span<const Mutation> open_batch() const { return batch_; }
 
+  // Drops all but the first `size` mutations of the open batch, after their changes were undone.
+  void truncate(size_t size);
+
   // Batches nest (EXEC around its commands): the outermost end hands on.
   void begin();
   void end();

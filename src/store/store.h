@@ -20,6 +20,8 @@
 
 namespace quoris::store {
 
+class UndoLog;
+
 class Store {
  public:
   Store(size_t databases, HashSecret secret, NodeNumber node);
@@ -52,6 +54,9 @@ class Store {
   // Counts what is done for many elements at once. Whoever owns the store gives it a hook.
   Breath& breath() { return breath_; }
 
+  // Null unless changes are being recorded for a rollback.
+  [[nodiscard]] UndoLog* undo_log() const { return undo_log_; }
+
   // A walk of all databases goes by where they were when it began: SWAPDB moves them meanwhile.
   void begin_origins();
   // The database that is at `origin` in that order. REQUIRES: raw(origin) < databases().
@@ -68,6 +73,7 @@ class Store {
   [[nodiscard]] size_t lazy_pending() const;  // that wait
 
  private:
+  friend class UndoLog;
   friend class Writer;
   friend bool apply(Store& store, const Mutation& mutation, bool flushes_lazily);
 
@@ -84,6 +90,7 @@ class Store {
   AccessPolicy access_;
   CollectionLimits limits_;
   Breath breath_;
+  UndoLog* undo_log_ = nullptr;
   size_t lazily_freed_ = 0;
   DataFormat format_ = DataFormat::first;
 };

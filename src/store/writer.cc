@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "store/link_marker_key.h"
+#include "store/undo_log.h"
 
 namespace quoris::store {
 
@@ -17,6 +18,34 @@ Entry* Writer::find_live(const HashedKey& key) {
 
 void Writer::touch(Entry& entry) {
   entry.set_access(touched_access(store_.access(), entry.access(), now_ms_, rng_));
+}
+
+void Writer::erase(const HashedKey& key, Entry& entry) {
+  if (undo_log() != nullptr && undo_log()->save_removed({db_, key, &entry})) [[unlikely]]
+    return;
+  keyspace_.remove(key, entry);
+}
+
+Entry* Writer::replaced(const HashedKey& key, Entry* present) {
+  if (undo_log() == nullptr) [[likely]]
+    return present;
+  return undo_log()->save_replaced({db_, key, present});
+}
+
+size_t Writer::unchanged() {
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->discard_unchanged();
+  return 0;
+}
+
+void Writer::wake(std::string_view key) {
+  if (undo_log() != nullptr) return undo_log()->defer_wake(*waiters_, db_, key);
+  waiters_->key_filled(db_, key);
+}
+
+void Writer::wake_databases(DbIndex other_db) {
+  if (undo_log() != nullptr) return undo_log()->defer_wake(*waiters_, db_, other_db);
+  waiters_->dbs_swapped(db_, other_db);
 }
 
 Entry* Writer::find_for_read(const HashedKey& key, LookupFlags flags) {
@@ -63,8 +92,9 @@ Entry& Writer::put_string(const HashedKey& key, const NewString& value, int64_t 
   const Version base = present == nullptr ? kNoVersion : present->version();
   const Version version = stamp();
   tell_of_end(present);
+  const uint32_t access = access_of_new(present);
   Entry& entry =
-      keyspace_.put_string(key, value, version, expire_at_ms, access_of_new(present), present);
+      keyspace_.put_string(key, value, version, expire_at_ms, access, replaced(key, present));
   store_.breath().copied(value.bytes.size());
   ++stats_.changes;
   if (present == nullptr) notify(EventClass::new_key, "new", key.bytes);
@@ -85,6 +115,8 @@ Entry& Writer::append(const HashedKey& key, Entry& entry, std::string_view bytes
   const size_t old_size = entry.string().size();
   QUORIS_ASSERT(bytes.size() <= kLengthMax - old_size);
   const Version base = entry.version();
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->save_string_range({db_, key, &entry}, old_size, 0);
   Entry& longer = keyspace_.resize_string(key, entry, old_size + bytes.size(), stamp());
   if (!bytes.empty()) std::memcpy(longer.mutable_bytes() + old_size, bytes.data(), bytes.size());
   ++stats_.changes;
@@ -102,6 +134,8 @@ Entry& Writer::set_range(const HashedKey& key, Entry& entry, uint64_t offset,
   QUORIS_ASSERT(bytes.size() <= kLengthMax - offset);
   const Version base = entry.version();
   const size_t size = std::max<size_t>(entry.string().size(), offset + bytes.size());
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->save_string_range({db_, key, &entry}, offset, bytes.size());
   Entry& changed = keyspace_.resize_string(key, entry, size, stamp());
   if (!bytes.empty()) std::memcpy(changed.mutable_bytes() + offset, bytes.data(), bytes.size());
   ++stats_.changes;
@@ -116,6 +150,8 @@ Entry& Writer::set_range(const HashedKey& key, Entry& entry, uint64_t offset,
 
 Entry& Writer::set_expiry(const HashedKey& key, Entry& entry, int64_t expire_at_ms) {
   const Version base = entry.version();
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->save_expiry({db_, key, &entry});
   Entry& changed = keyspace_.set_expiry(key, entry, expire_at_ms, stamp());
   ++stats_.changes;
   emit({.kind = MutationKind::set_expiry,
@@ -136,7 +172,7 @@ bool Writer::remove(const HashedKey& key) {
         .version = stamp(),
         .key = entry->key(),
         .value = {}});
-  keyspace_.remove(key, *entry);
+  erase(key, *entry);
   ++stats_.changes;
   return true;
 }
@@ -170,7 +206,7 @@ void Writer::expire_found(const HashedKey& key, Entry& entry) {
     notify(EventClass::expired, "expired", key.bytes);  // the key may lie in the entry
     ++stats_.expired;
   }
-  keyspace_.remove(key, entry);
+  erase(key, entry);
 }
 
 void Writer::evict(Entry& entry) {
@@ -182,17 +218,19 @@ void Writer::evict(Entry& entry) {
         .key = key.bytes,
         .value = {}});
   notify(EventClass::evicted, "evicted", key.bytes);
-  keyspace_.remove(key, entry);
+  erase(key, entry);
   ++stats_.evicted;
 }
 
 void Writer::flush(bool lazily, const std::function<void()>& step) {
   const size_t removed = keyspace_.size();
   const Version version = stamp();
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->save_database(db_, lazily);
   store_.flush_db(db_, lazily, version, step);
   stats_.changes += removed;
   emit({.kind = MutationKind::flush, .version = version, .key = {}, .value = {}});
-  if (waiters_ != nullptr) waiters_->dbs_swapped(db_, db_);
+  if (waiters_ != nullptr) wake_databases(db_);
 }
 
 void Writer::flush_all(bool lazily, const std::function<void()>& step) {
@@ -203,6 +241,8 @@ void Writer::flush_all(bool lazily, const std::function<void()>& step) {
 
 void Writer::swap_with(DbIndex other_db) {
   const Version version = stamp();
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->save_swap(db_, other_db);
   store_.swap_dbs(db_, other_db, version);
   ++stats_.changes;
   emit({.kind = MutationKind::swap,
@@ -210,7 +250,7 @@ void Writer::swap_with(DbIndex other_db) {
         .version = version,
         .key = {},
         .value = {}});
-  if (waiters_ != nullptr) waiters_->dbs_swapped(db_, other_db);
+  if (waiters_ != nullptr) wake_databases(other_db);
 }
 
 Version Writer::watched_version(const HashedKey& key) {

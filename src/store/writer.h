@@ -4,6 +4,7 @@
 // mutation if somebody listens (one branch if not). Looking up a key whose time has come removes
 // it first and emits that too, so no command ever sees an expired key. While the data must not
 // change (CLIENT PAUSE) a look only hides it.
+// While the store has an active UndoLog, each change first saves the old state there.
 // One Writer serves one command on one database: `now_ms` does not move meanwhile. A command that
 // names another database (COPY, MOVE, SWAPDB) gets a writer for it from in().
 #pragma once
@@ -299,6 +300,15 @@ class Writer {
   // HashValue::take_over(). Returns the entry as it is then, null if it is gone.
   // REQUIRES: entry.has_field_times().
   Entry* expire_fields(const HashedKey& key, Entry& entry, size_t work_max);
+  // Removes a key from the keyspace, or detaches its entry for the undo log.
+  void erase(const HashedKey& key, Entry& entry);
+  // Prepares a put. Returns the entry that the put is to replace, if one is left.
+  [[nodiscard]] Entry* replaced(const HashedKey& key, Entry* present);
+  // Returns 0, for a change of a collection that found nothing to change.
+  size_t unchanged();
+  // REQUIRES for both: waiters_ is not null.
+  void wake(std::string_view key);
+  void wake_databases(DbIndex other_db);
   void touch(Entry& entry);
 
   void observe(const Entry* entry) {
@@ -339,6 +349,8 @@ class Writer {
   void put_large(const HashedKey& key, Type type, std::unique_ptr<LargeValue> value,
                  int64_t expire_at_ms, Encoding encoding = Encoding::large);
   [[nodiscard]] uint32_t access_of_new(const Entry* present) const;
+
+  [[nodiscard]] UndoLog* undo_log() const { return store_.undo_log(); }
 
   [[nodiscard]] Version stamp() { return store_.versions().next(now_ms_); }
 

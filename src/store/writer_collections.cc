@@ -6,6 +6,7 @@
 #include "store/elements.h"
 #include "store/hash_value.h"
 #include "store/set_value.h"
+#include "store/undo_log.h"
 #include "store/writer.h"
 #include "store/zset_value.h"
 
@@ -29,13 +30,13 @@ void Writer::tell_waiters(const Entry& entry) {
   if (waiters_ == nullptr) return;
   const Type type = entry.type();
   if (type == Type::list || type == Type::zset || type == Type::stream) {
-    waiters_->key_filled(db_, entry.key());
+    wake(entry.key());
   }
 }
 
 void Writer::tell_of_end(const Entry* entry) {
   if (waiters_ == nullptr || entry == nullptr || entry->type() != Type::stream) return;
-  waiters_->key_filled(db_, entry->key());
+  wake(entry->key());
 }
 
 void Writer::note_element(std::string_view element) {
@@ -63,7 +64,7 @@ void Writer::finish(const Change& change, Entry& entry, size_t size, Mutation mu
           .version = version,
           .key = entry.key(),
           .value = {}});
-    keyspace_.remove(change.key, entry);
+    erase(change.key, entry);
     notify(EventClass::generic, "del", change.key.bytes);
     return;
   }
@@ -89,6 +90,8 @@ void Writer::emit_change(const Change& change, Entry& entry, Version version, Mu
 size_t Writer::set_add(const HashedKey& key, Entry* entry,
                        std::span<const std::string_view> members, std::string_view event) {
   QUORIS_ASSERT(!members.empty());
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->save_members({db_, key, entry}, members);
   const Version base = entry == nullptr ? kNoVersion : entry->version();
   if (entry == nullptr) {
     const Encoding encoding = SetValue::first_encoding(members[0]);
@@ -103,7 +106,7 @@ size_t Writer::set_add(const HashedKey& key, Entry* entry,
     ++added;
     note_element(member);
   }
-  if (added == 0) return 0;
+  if (added == 0) return unchanged();
   finish({.key = key, .base = base, .elements = added, .event = event}, value.entry(), value.size(),
          {.kind = MutationKind::set_elements, .key = {}, .value = {}});
   return added;
@@ -124,9 +127,13 @@ void Writer::set_pop(const HashedKey& key, Entry& entry, size_t count,
     });
     return finish(change, entry, 0, mutation);
   }
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->save_members({db_, key, &entry}, {});
   for (size_t i = 0; i < count; ++i) {
     value.take_random(rng_, [&](const StringView& member) {
       taken(member);
+      if (undo_log() != nullptr) [[unlikely]]
+        undo_log()->save_member(member.bytes);
       if (sink_ == nullptr) return;
       packed::append(elements_, member.is_integer ? member : packed::best_element(member.bytes));
     });
@@ -159,6 +166,8 @@ size_t Writer::hash_set(const HashedKey& key, Entry* entry,
   QUORIS_ASSERT(!fields_and_values.empty());
   QUORIS_ASSERT(fields_and_values.size() % 2 == 0);
   QUORIS_ASSERT(times.empty() || times.size() == fields_and_values.size() / 2);
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->save_members({db_, key, entry}, fields_and_values, 2);
   const Version base = entry == nullptr ? kNoVersion : entry->version();
   if (entry == nullptr) {
     const std::string block = packed::empty_block();
@@ -192,6 +201,8 @@ size_t Writer::hash_set(const HashedKey& key, Entry* entry,
 size_t Writer::hash_treat(const HashedKey& key, Entry& entry,
                           std::span<const std::string_view> fields, const FieldFate& fate,
                           const std::function<bool(const HashView::Timed*)>& meets) {
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->save_members({db_, key, &entry}, fields);
   const Version base = entry.version();
   HashValue value(keyspace_, key, entry, store_.limits());
   size_t changed = 0;
@@ -211,7 +222,7 @@ size_t Writer::hash_treat(const HashedKey& key, Entry& entry,
     note_element(field);
     note_element(time_element(fate.expire_at_ms));
   }
-  if (changed == 0) return 0;
+  if (changed == 0) return unchanged();
   const MutationKind kind =
       fate.is_removal ? MutationKind::remove_elements : MutationKind::set_field_times;
   // The key goes with the last field that clients see.
@@ -224,13 +235,20 @@ size_t Writer::hash_treat(const HashedKey& key, Entry& entry,
 Entry* Writer::expire_fields(const HashedKey& key, Entry& entry, size_t work_max) {
   const Version base = entry.version();
   const bool goes = HashView(entry, now_ms_).is_empty();
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->save_members({db_, key, &entry}, {});
   HashValue value(keyspace_, key, entry, store_.limits());
   elements_.clear();
   const size_t count =
       goes ? value.size() : value.take_over(now_ms_, work_max, [this](const StringView& field) {
+        if (undo_log() != nullptr) [[unlikely]]
+          undo_log()->save_member(field.bytes);
         note_element(field);
       });
-  if (count == 0) return &value.entry();
+  if (count == 0) {
+    unchanged();
+    return &value.entry();
+  }
   stats_.expired_fields += count;
   notify(EventClass::hash, "hexpired", key.bytes);
   finish({.key = key, .base = base, .event = {}}, value.entry(), goes ? 0 : value.size(),
@@ -244,6 +262,8 @@ template <class Value>
 size_t Writer::remove_each(const HashedKey& key, Entry& entry,
                            std::span<const std::string_view> elements, std::string_view event) {
   const Version base = entry.version();
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->save_members({db_, key, &entry}, elements);
   Value value(keyspace_, key, entry, store_.limits());
   size_t removed = 0;
   elements_.clear();
@@ -252,7 +272,7 @@ size_t Writer::remove_each(const HashedKey& key, Entry& entry,
     ++removed;
     note_element(element);
   }
-  if (removed == 0) return 0;
+  if (removed == 0) return unchanged();
   finish({.key = key, .base = base, .elements = removed, .event = event}, value.entry(),
          value.size(), {.kind = MutationKind::remove_elements, .key = {}, .value = {}});
   return removed;
@@ -333,8 +353,9 @@ void Writer::put_block(const HashedKey& key, const NewBlock& block, int64_t expi
   Entry* present = find_live(key);
   const Version base = present == nullptr ? kNoVersion : present->version();
   tell_of_end(present);
+  const uint32_t access = access_of_new(present);
   Entry& entry =
-      keyspace_.put_block(key, block, stamp(), expire_at_ms, access_of_new(present), present);
+      keyspace_.put_block(key, block, stamp(), expire_at_ms, access, replaced(key, present));
   ++stats_.changes;
   if (present == nullptr) notify(EventClass::new_key, "new", key.bytes);
   emit_whole(entry, base);
@@ -346,8 +367,9 @@ void Writer::put_large(const HashedKey& key, Type type, std::unique_ptr<LargeVal
   const Version base = present == nullptr ? kNoVersion : present->version();
   tell_of_end(present);
   if (type == Type::stream) store_.need_format(DataFormat::streams);
-  Entry& entry = keyspace_.put_large(key, type, std::move(value), stamp(), expire_at_ms,
-                                     access_of_new(present), present, encoding);
+  const uint32_t access = access_of_new(present);
+  Entry& entry = keyspace_.put_large(key, type, std::move(value), stamp(), expire_at_ms, access,
+                                     replaced(key, present), encoding);
   ++stats_.changes;
   if (present == nullptr) notify(EventClass::new_key, "new", key.bytes);
   emit_whole(entry, base);
@@ -360,8 +382,11 @@ void Writer::move(const HashedKey& from, Entry& entry, Writer& target, const Has
     return;
   }
   const Type type = entry.type();
-  const Encoding encoding = entry.encoding();
-  const int64_t expire_at_ms = entry.expire_at_ms();
+  const UndoLog::Moved moved{.version = entry.version(),
+                             .expire_at_ms = entry.expire_at_ms(),
+                             .access = entry.access(),
+                             .encoding = entry.encoding(),
+                             .target_db = target.db_};
   tell_of_end(&entry);
   std::unique_ptr<LargeValue> value = keyspace_.take_large(entry);
   emit({.kind = MutationKind::remove,
@@ -371,7 +396,9 @@ void Writer::move(const HashedKey& from, Entry& entry, Writer& target, const Has
         .value = {}});
   keyspace_.remove(from, entry);
   target.notify_replaced(to);
-  target.put_large(to, type, std::move(value), expire_at_ms, encoding);
+  target.put_large(to, type, std::move(value), moved.expire_at_ms, moved.encoding);
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->save_move(db_, from.bytes, moved, to.bytes);
 }
 
 }  // namespace quoris::store

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "store/list_value.h"
+#include "store/undo_log.h"
 #include "store/writer.h"
 
 namespace quoris::store {
@@ -11,6 +12,8 @@ namespace quoris::store {
 void Writer::list_insert(const HashedKey& key, Entry* entry, size_t index,
                          std::span<const std::string_view> items, std::string_view event) {
   QUORIS_ASSERT(!items.empty());
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->save_list_insert({db_, key, entry}, index, items.size());
   const Version base = entry == nullptr ? kNoVersion : entry->version();
   if (entry == nullptr) {
     const std::string block = packed::empty_block();
@@ -40,6 +43,8 @@ void Writer::list_erase(const HashedKey& key, Entry& entry, size_t index, size_t
                         std::string_view event) {
   const Version base = entry.version();
   ListValue value(keyspace_, key, entry, store_.limits());
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->save_list_erase({db_, key, &entry}, index, count);
   value.erase(index, count);
   elements_.clear();
   finish(
@@ -51,6 +56,8 @@ void Writer::list_set(const HashedKey& key, Entry& entry, size_t index, std::str
                       std::string_view event) {
   const Version base = entry.version();
   ListValue value(keyspace_, key, entry, store_.limits());
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->save_list_item({db_, key, &entry}, index);
   value.set(index, packed::best_element(item));
   elements_.clear();
   note_element(item);
@@ -62,11 +69,13 @@ size_t Writer::list_remove(const HashedKey& key, Entry& entry, const Removal& re
                            std::string_view event, const std::function<void(size_t)>& step) {
   const Version base = entry.version();
   ListValue value(keyspace_, key, entry, store_.limits());
-  const size_t removed = value.remove({.item = packed::best_element(removal.item),
-                                       .count_max = removal.count_max,
-                                       .from_tail = removal.from_tail},
-                                      step);
-  if (removed == 0) return 0;
+  const ListRemoval wanted{.item = packed::best_element(removal.item),
+                           .count_max = removal.count_max,
+                           .from_tail = removal.from_tail};
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->save_list_removal({db_, key, &entry}, wanted);
+  const size_t removed = value.remove(wanted, step);
+  if (removed == 0) return unchanged();
   elements_.clear();
   note_element(removal.item);
   finish({.key = key, .base = base, .elements = removed, .event = event}, value.entry(),

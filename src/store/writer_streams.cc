@@ -3,11 +3,14 @@
 #include <utility>
 
 #include "store/streams/stream_access.h"
+#include "store/undo_log.h"
 #include "store/writer.h"
 
 namespace quoris::store {
 
 Entry& Writer::change_stream(const HashedKey& key, Entry* entry, const StreamChange& change) {
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->save_stream({db_, key, entry}, change.records.bytes());
   const Version base = entry == nullptr ? kNoVersion : entry->version();
   if (entry == nullptr) {
     store_.need_format(DataFormat::streams);

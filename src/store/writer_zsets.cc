@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "store/undo_log.h"
 #include "store/writer.h"
 #include "store/zset_value.h"
 
@@ -13,6 +14,8 @@ ScoreChanges Writer::zset_set(const HashedKey& key, Entry* entry,
   QUORIS_ASSERT(!members.empty());
   // A set that is made gets its first member, so that it is never left empty.
   if (entry == nullptr) QUORIS_ASSERT(!rules.only_present);
+  if (undo_log() != nullptr) [[unlikely]]
+    undo_log()->save_scores({db_, key, entry}, members);
   const Version base = entry == nullptr ? kNoVersion : entry->version();
   if (entry == nullptr) {
     const std::string block = packed::empty_block();
@@ -33,7 +36,10 @@ ScoreChanges Writer::zset_set(const HashedKey& key, Entry* entry,
     }
   }
   const size_t changed = changes.added + changes.updated;
-  if (changed == 0) return changes;
+  if (changed == 0) {
+    unchanged();
+    return changes;
+  }
   finish({.key = key, .base = base, .elements = changed, .event = event}, value.entry(),
          value.size(), {.kind = MutationKind::set_elements, .key = {}, .value = {}});
   return changes;
@@ -48,6 +54,8 @@ void Writer::zset_remove_range(const HashedKey& key, Entry& entry, size_t rank, 
   elements_.clear();
   // A whole set goes with its key.
   if (left > 0) {
+    if (undo_log() != nullptr) [[unlikely]]
+      undo_log()->save_ranks({db_, key, &entry}, rank, count);
     value.remove_range(rank, count, [this](const StringView& member) { note_element(member); });
   }
   finish(change, value.entry(), left,

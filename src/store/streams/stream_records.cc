@@ -138,11 +138,12 @@ class StreamRecordsReader {
   StreamRecordsReader(std::string_view records, StreamValue* stream, const StreamLimits& limits)
       : rest_(records), stream_(stream), limits_(limits) {}
 
-  [[nodiscard]] bool read() {
+  [[nodiscard]] bool read(const StreamRecordVisitor* visit = nullptr) {
     while (!rest_.empty()) {
       uint64_t kind = 0;
       if (!number(kind) || kind > raw(StreamRecord::alike)) return false;
       if (!record(static_cast<StreamRecord>(kind))) return false;
+      if (visit != nullptr) (*visit)(static_cast<StreamRecord>(kind), id_, name_);
     }
     return true;
   }
@@ -328,6 +329,11 @@ class StreamRecordsReader {
 
 bool are_records(std::string_view records) {
   return StreamRecordsReader(records, nullptr, {}).read();
+}
+
+void for_each_record(std::string_view records, const StreamRecordVisitor& visit) {
+  const bool is_sound = StreamRecordsReader(records, nullptr, {}).read(&visit);
+  QUORIS_ASSERT(is_sound);
 }
 
 void apply_records(StreamValue& stream, std::string_view records, const StreamLimits& limits) {

@@ -27,6 +27,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -90,6 +91,11 @@ class StreamRecords {
 
 // Bytes that came from outside are a run of records.
 [[nodiscard]] bool are_records(std::string_view bytes);
+
+// Calls `visit` for each record, with the id and the name that were read last.
+// REQUIRES: are_records(records).
+using StreamRecordVisitor = std::function<void(StreamRecord, StreamId, std::string_view name)>;
+void for_each_record(std::string_view records, const StreamRecordVisitor& visit);
 
 // Does what the records say. REQUIRES: are_records(records).
 void apply_records(StreamValue& stream, std::string_view records, const StreamLimits& limits);
