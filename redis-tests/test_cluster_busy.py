@@ -88,6 +88,21 @@ class Busy(ThreeNodes):
         self.three.wait(lambda: self.other.reply("FUNCTION", "KILL") == "+OK\r\n", "killed", DOWN_S)
         self.assertRegex(caller.read().raw, b"^-ERR Script killed")
 
+    def test_any_node_kills_a_script_that_has_written_and_no_replica_sees_it(self):
+        self.limit(100)
+        key = self.new_key()
+        self.third.call("SET", key, 7)
+        caller = self.begin("EVAL", SLOW, 1, key, 1_000)
+        self.wait_busy()
+        self.three.wait(lambda: self.third.reply("SCRIPT", "KILL").startswith("-UNKILLABLE"),
+                        "it has written", DOWN_S)
+        self.assertEqual(self.third.reply("SCRIPT", "KILL", "FORCE"), "+OK\r\n")
+        self.assertRegex(caller.read().raw, b"^-ERR Script killed.*were undone")
+        self.assertEqual(self.busy.call("APPEND", key, 0), 2)
+        self.assertEqual(self.third.call("WAITCONVERGED", 10_000), 1)
+        for node in self.three.nodes:
+            self.assertEqual(node.call("CONSISTENCY", "ONE", "GET", key), b"70")
+
 
 class Failover(ThreeNodes):
     def test_an_endless_script_that_has_written_is_failed_over_and_never_seen(self):

@@ -31,6 +31,9 @@ OTHER_ARGUMENTS = {"cluster|failover", "client|kill", "set", "client|list", "geo
 # Their rows are those of Redis 7.2: other flags or arity, and for some more arguments.
 CHANGED_ROWS = {"blpop", "brpop", "blmove", "brpoplpush", "bzpopmin", "bzpopmax", "wait", "zrank",
                 "zrevrank"}
+# These take FORCE, which changes their arity and their arguments.
+CHANGED_ROWS |= {"script|kill", "function|kill"}
+OTHER_ARGUMENTS |= {"script|kill", "function|kill"}
 CHANGED_DOCS = {"zrank", "zrevrank", "hscan"}
 
 SUBCOMMANDS = 9  # place of the subcommands in a row of COMMAND INFO

@@ -38,8 +38,10 @@ struct WithdrawReply {
 struct KillScript {
   BootNumber boot{0};
   uint64_t script = 0;
+  bool is_forced = false;
 
-  static constexpr FieldList<&KillScript::boot, &KillScript::script> kFields{};
+  static constexpr FieldList<&KillScript::boot, &KillScript::script, &KillScript::is_forced>
+      kFields{};
 };
 
 using BusyMessages =

@@ -81,7 +81,8 @@ bool BusyNodes::fail_over() {
 }
 
 bool BusyNodes::take_kill() {
-  if (std::exchange(to_kill_, 0) != script_.number || script_.has_written) return false;
+  if (std::exchange(to_kill_, 0) != script_.number) return false;
+  if (script_.has_written && !(is_kill_forced_ && script_.can_be_undone)) return false;
   QUORIS_ASSERT(script_.number != 0);
   killed_ = script_.number;
   return true;
@@ -103,9 +104,10 @@ std::vector<BusyNodes::RemoteScript> BusyNodes::scripts() const {
   return running;
 }
 
-void BusyNodes::kill(const RemoteScript& target) {
-  send_busy_message(links_, target.node,
-                    KillScript{.boot = target.boot, .script = target.script.number});
+void BusyNodes::kill(const RemoteScript& target, bool is_forced) {
+  send_busy_message(
+      links_, target.node,
+      KillScript{.boot = target.boot, .script = target.script.number, .is_forced = is_forced});
   links_.flush();
 }
 
@@ -149,6 +151,7 @@ Status BusyNodes::on_message(const bus::Sender& from, bus::Words words) {
     granted_[node] = reply->withdrawal;
   } else if (const auto& kill = std::get<KillScript>(*message); kill.boot == control_.boot()) {
     to_kill_ = kill.script;
+    is_kill_forced_ = kill.is_forced;
   }
   return ok();
 }

@@ -62,7 +62,7 @@ class BusyNodes final : public BusyPeers {
   // --- other nodes ------------------------------------------------------------------------------
   [[nodiscard]] std::vector<RemoteScript> scripts() const;
   // Sends the request once. It may be lost.
-  void kill(const RemoteScript& target);
+  void kill(const RemoteScript& target, bool is_forced);
   [[nodiscard]] bool was_killed(const RemoteScript& target) const;
 
   void set_grant(Grant grant) { grant_ = std::move(grant); }
@@ -108,6 +108,7 @@ class BusyNodes final : public BusyPeers {
   LongScript script_;
   uint64_t scripts_ = 0;
   uint64_t to_kill_ = 0;
+  bool is_kill_forced_ = false;
   uint64_t killed_ = 0;
   bool is_failing_over_ = false;
 

@@ -23,6 +23,7 @@ int metered_callback(lua_State* lua) {
 }  // namespace
 
 void raise_out_of_memory(lua_State* lua) {
+  context_of(lua).has_hit_limit = true;
   lua_checkstack(lua, 1);
   lua_pushliteral(lua, "not enough memory");
   lua_error(lua);

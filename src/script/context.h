@@ -40,6 +40,7 @@ struct Context {
   size_t used = 0;
   size_t limit = SIZE_MAX;  // counts while a script runs
   bool is_limited = false;
+  bool has_hit_limit = false;  // in this run; the script may have caught the error
 
   lua_State* lua = nullptr;  // the main thread, or the coroutine that runs
 

@@ -40,6 +40,10 @@ class Host {
   static constexpr int kStepsFirst = 100;
   static constexpr int kStepsMax = 2'000;
   [[nodiscard]] virtual int interrupt() = 0;
+
+  // Called when the script has ended with an error, before the reply is written. Returns a remark
+  // to append to that error, if any.
+  [[nodiscard]] virtual std::string_view on_failure(bool /*is_out_of_memory*/) { return {}; }
 };
 
 }  // namespace quoris::script

@@ -23,6 +23,8 @@ constexpr size_t kLittleGarbage = 16UL << 20;
 // between two polls may together pass over this many bytes: Host::kStepsMax holds up to 8 MiB.
 constexpr size_t kScannedPerPollMax = 16UL << 30;
 
+constexpr std::string_view kKilledError = "ERR Script killed by user with SCRIPT KILL...";
+
 void look_around(lua_State* lua, lua_Debug* where);
 
 // Lines are for debuggers.
@@ -64,8 +66,7 @@ void poll_host(lua_State* lua) {
   // Whoever catches the error gets the next one on the next line.
   lua_sethook(lua, look_around, LUA_MASKLINE, 0);
   luaL_checkstack(lua, 3, "the script was killed");
-  push_error(lua, context.loading == nullptr ? "ERR Script killed by user with SCRIPT KILL..."
-                                             : "ERR FUNCTION LOAD timeout");
+  push_error(lua, context.loading == nullptr ? kKilledError : "ERR FUNCTION LOAD timeout");
   lua_error(lua);
 }
 
@@ -77,6 +78,7 @@ void* allocate(void* context, void* block, size_t old_size, size_t new_size) {
     return nullptr;
   }
   if (all.is_limited && new_size > old_size && all.used + (new_size - old_size) > all.limit) {
+    all.has_hit_limit = true;
     return nullptr;
   }
   void* const given = std::realloc(block, new_size);
@@ -117,6 +119,7 @@ void Interpreter::begin(Host& host, size_t memory_max) {
   context_->host = &host;
   context_->protocol = resp::Protocol::resp2;
   context_->limit = memory_max;
+  context_->has_hit_limit = false;
   context_->work = 0;
   context_->registered_bytes = 0;
   lua_pushcfunction(lua_, on_script_error);
@@ -129,7 +132,9 @@ void Interpreter::finish(int arguments, std::string_view name, resp::ReplyWriter
   context_->is_limited = true;
   const bool has_failed = lua_pcall(lua_, arguments, 1, 1) != 0;
   context_->is_limited = false;
-  if (has_failed || !write_result(reply)) write_failure(name, reply);
+  // A script that catches its kill and returns at once has been killed all the same.
+  if (!has_failed && context_->is_killed) push_error(lua_, kKilledError);
+  if (has_failed || context_->is_killed || !write_result(reply)) write_failure(name, reply);
   lua_settop(lua_, 0);
   end();
   collect_garbage();
@@ -182,15 +187,19 @@ void Interpreter::write_failure(std::string_view name, resp::ReplyWriter& reply)
   if (lua_istable(lua_, -1) == 0) {
     // No room for the table of an error, or for the call that would make it.
     const char* const text = lua_tostring(lua_, -1);
-    return reply.error(fmt::format("ERR Error running script {}, {}", name,
-                                   text == nullptr ? "execution failure" : text));
+    return reply.error(fmt::format("ERR Error running script {}, {}{}", name,
+                                   text == nullptr ? "execution failure" : text,
+                                   context_->host->on_failure(context_->has_hit_limit)));
   }
   std::string error = text_of("err");
   if (error.empty()) error = "ERR unknown error";
+  const bool is_out_of_memory =
+      context_->has_hit_limit && error.find("not enough memory") != std::string::npos;
   const std::string line = text_of("line");
   if (!line.empty()) {
     error += fmt::format(" script: {}, on {}:{}.", name, text_of("source"), line);
   }
+  error += context_->host->on_failure(is_out_of_memory);
   lua_getfield(lua_, -1, "ignore_error_stats_update");
   write_error(error, lua_toboolean(lua_, -1) != 0, reply);
 }

@@ -21,9 +21,11 @@ struct LongScript {
   bool is_function = false;
   bool has_written = false;
   bool is_past_threshold = false;
+  bool can_be_undone = false;
 
   static constexpr FieldList<&LongScript::number, &LongScript::is_function,
-                             &LongScript::has_written, &LongScript::is_past_threshold>
+                             &LongScript::has_written, &LongScript::is_past_threshold,
+                             &LongScript::can_be_undone>
       kFields{};
 };
 

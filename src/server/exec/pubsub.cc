@@ -83,13 +83,66 @@ bool PubSub::has_subscribers() const {
 }
 
 size_t PubSub::publish(std::string_view channel, std::string_view message) {
+  if (is_holding_) return enqueue(Kind::channel, channel, message);
   tell_other_nodes(runtime_, member::Notification::Kind::message, channel, message);
   return deliver(channel, message);
 }
 
 size_t PubSub::publish_to_shard(std::string_view channel, std::string_view message) {
+  if (is_holding_) return enqueue(Kind::shard_channel, channel, message);
   tell_other_nodes(runtime_, member::Notification::Kind::shard_message, channel, message);
   return deliver_to_shard(channel, message);
+}
+
+size_t PubSub::enqueue(Kind kind, std::string_view channel, std::string_view message) {
+  held_.push_back({.kind = kind,
+                   .offset = held_bytes_.size(),
+                   .channel_size = channel.size(),
+                   .message_size = message.size()});
+  held_bytes_.append(channel).append(message);
+  size_t receivers = 0;
+  const auto count = [&receivers](const Subscribers& subscribers) {
+    for (const auto& [id, session] : subscribers) {
+      if (!session->closes_now()) ++receivers;
+    }
+  };
+  const auto found = channels(kind).find(channel);
+  if (found != channels(kind).end()) count(found->second);
+  if (kind == Kind::shard_channel) return receivers;
+  for (const auto& [pattern, subscribers] : channels(Kind::pattern)) {
+    if (glob_match(pattern, channel)) count(subscribers);
+  }
+  return receivers;
+}
+
+void PubSub::release() {
+  is_holding_ = false;
+  if (held_.empty()) return;
+  constexpr size_t kReleasedPerBreath = 1000;
+  size_t released = 0;
+  const std::string_view bytes = held_bytes_;
+  for (const Held& held : held_) {
+    const std::string_view channel = bytes.substr(held.offset, held.channel_size);
+    const std::string_view message = bytes.substr(held.offset + channel.size(), held.message_size);
+    if (held.kind == Kind::channel) {
+      publish(channel, message);
+    } else {
+      publish_to_shard(channel, message);
+    }
+    if (++released % kReleasedPerBreath == 0) runtime_.breather().breathe();
+  }
+  drop_held(0);
+}
+
+void PubSub::drop_held(size_t count) {
+  constexpr size_t kKeptBytes = size_t{64} * 1024;
+  if (count >= held_.size()) return;
+  const bool is_large = held_memory() > kKeptBytes;
+  held_bytes_.resize(held_[count].offset);
+  held_.resize(count);
+  if (!is_large) return;
+  held_.shrink_to_fit();
+  held_bytes_.shrink_to_fit();
 }
 
 size_t PubSub::deliver(std::string_view channel, std::string_view message) {

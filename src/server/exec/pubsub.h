@@ -12,6 +12,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/ids.h"
 #include "server/connection/session.h"
@@ -43,6 +44,21 @@ class PubSub {
   size_t publish(std::string_view channel, std::string_view message);
   size_t publish_to_shard(std::string_view channel, std::string_view message);
 
+  // Between hold() and release(), published messages are queued instead of sent. The publisher is
+  // told how many subscribers they would reach now.
+  void hold() { is_holding_ = true; }
+
+  void release();
+
+  [[nodiscard]] size_t held() const { return held_.size(); }
+
+  [[nodiscard]] size_t held_memory() const {
+    return held_.size() * sizeof(Held) + held_bytes_.size();
+  }
+
+  // Drops all but the first `count` queued messages.
+  void drop_held(size_t count);
+
   // Sends to subscribers of this node only.
   size_t deliver(std::string_view channel, std::string_view message);
   size_t deliver_to_shard(std::string_view channel, std::string_view message);
@@ -61,11 +77,24 @@ class PubSub {
   [[nodiscard]] static Subscriptions::Names& names(Subscriptions& subscriptions, Kind kind);
 
  private:
+  // A queued message. Its channel and its text follow each other in held_bytes_.
+  struct Held {
+    Kind kind = Kind::channel;
+    size_t offset = 0;
+    size_t channel_size = 0;
+    size_t message_size = 0;
+  };
+
+  // Returns the number of receivers.
+  size_t enqueue(Kind kind, std::string_view channel, std::string_view message);
   size_t send(const Subscribers& subscribers, std::initializer_list<std::string_view> parts);
 
   Runtime& runtime_;
   Connections& connections_;
   std::array<Channels, 3> channels_;
+  bool is_holding_ = false;
+  std::vector<Held> held_;
+  std::string held_bytes_;
 };
 
 }  // namespace quoris::server

@@ -421,8 +421,18 @@ constexpr SettingRow kRows[] = {
                         .low = kMiB,
                         .high = static_cast<uint64_t>(kInt64Max)},
      .help = "Memory that the interpreter may take while a script runs, including library buffers "
-             "and the reply. A script that needs more fails with `not enough memory`; what it has "
-             "written stays."},
+             "and the reply. A script that needs more fails with `not enough memory`, and its "
+             "writes are undone."},
+    {.name = "script-undo-limit",
+     .group = SettingGroup::commands,
+     .flags = not_in_redis,
+     .kind =
+         MemorySize{
+             .field = &V::script_undo_limit, .low = 0, .high = static_cast<uint64_t>(kInt64Max)},
+     .help =
+         "Memory for undoing a running script: the data that it has overwritten or deleted, and "
+         "the messages that it has published. A script that needs more runs on, but can no "
+         "longer be undone. 0: scripts are never undone."},
     {.name = "lazyfree-lazy-user-del",
      .group = SettingGroup::commands,
      .kind = YesNo{&V::lazyfree_lazy_user_del},

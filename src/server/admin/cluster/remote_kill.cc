@@ -8,6 +8,7 @@
 #include <tuple>
 #include <vector>
 
+#include "base/text.h"
 #include "cluster/member/busy_nodes.h"
 #include "cluster/member/member.h"
 #include "command/errors.h"
@@ -26,7 +27,7 @@ constexpr uint64_t kKillPollUs = 10'000;
 struct RemoteKill {
   SlotId slot;
   RemoteScript target;
-  bool is_function = false;
+  KillRequest request;
 };
 
 // Returns the reply if the kill has ended. Otherwise sends the kill request once the script has run
@@ -41,9 +42,9 @@ std::optional<std::string> advance_kill(member::BusyNodes& busy, const RemoteKil
   });
   if (found == running.end()) return error(command::errors::kNoScriptRuns);
   if (!found->script.is_past_threshold) return std::nullopt;
-  const std::string_view refusal = Scripts::kill_refusal(found->script, kill.is_function);
+  const std::string_view refusal = Scripts::kill_refusal(found->script, kill.request);
   if (!refusal.empty()) return error(refusal);
-  busy.kill(kill.target);
+  busy.kill(kill.target, kill.request.is_forced);
   return std::nullopt;
 }
 
@@ -59,6 +60,13 @@ void poll_kill(Modules& node, const RemoteKill& kill) {
 }  // namespace
 
 void kill_script(NodeContext& context, bool is_function) {
+  const KillRequest request{
+      .is_function = is_function,
+      .is_forced = context.count() == 3 && equals_ignoring_case(context.argument(2), "FORCE")};
+  if (context.count() > 2 && !request.is_forced) {
+    // Redis has no argument here, and answers any with this error.
+    return context.reply().error(command::errors::wrong_arity(context.command().full_name));
+  }
   Modules& node = context.node();
   Session& session = context.session();
   const bool is_local =
@@ -66,16 +74,16 @@ void kill_script(NodeContext& context, bool is_function) {
   const auto running =
       is_local ? std::vector<RemoteScript>() : node.runtime.cluster()->busy().scripts();
   if (running.empty()) {
-    const std::string_view refusal = node.exec.scripts().kill(is_function);
+    const std::string_view refusal = node.exec.scripts().kill(request);
     return refusal.empty() ? context.reply().ok() : context.reply().error(refusal);
   }
   const auto target = std::ranges::max_element(running, {}, [&](const RemoteScript& one) {
-    return std::tuple(Scripts::kill_refusal(one.script, is_function).empty(),
+    return std::tuple(Scripts::kill_refusal(one.script, request).empty(),
                       one.script.is_past_threshold);
   });
   const SlotId slot = node.connections.replies().open_slot(session);
   node.connections.replies().hold(session);
-  const RemoteKill kill{.slot = slot, .target = *target, .is_function = is_function};
+  const RemoteKill kill{.slot = slot, .target = *target, .request = request};
   static_cast<void>(
       node.runtime.env().timers.schedule(0, [&node, kill] { poll_kill(node, kill); }));
 }

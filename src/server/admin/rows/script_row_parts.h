@@ -37,6 +37,8 @@ constexpr std::array<Argument, 4> script_arguments(std::string_view script) {
 inline constexpr auto kKillTips =
     std::array{kAllShards, std::string_view("response_policy:one_succeeded")};
 
+inline constexpr auto kKillArguments = std::array{optional_word("force", "FORCE")};
+
 inline constexpr auto kFlushModes = std::array{word("async", "ASYNC"), word("sync", "SYNC")};
 
 }  // namespace quoris::command

@@ -27,16 +27,20 @@ constexpr uint64_t kLookNs = 10 * kNsPerMs;
 
 }  // namespace
 
-ScriptRun::ScriptRun(Runtime& runtime, Storage& storage, Exec& exec, Session& session,
-                     const Caller& caller, Rules rules)
+ScriptRun::ScriptRun(Runtime& runtime, Storage& storage, Exec& exec, UndoScope& undo,
+                     Session& session, const Caller& caller, Rules rules)
     : runtime_(runtime),
       storage_(storage),
       exec_(exec),
+      undo_(undo),
       session_(session),
       caller_(caller),
       rules_(rules),
       began_ns_(exec.dispatcher().clock_ns()),
-      breathed_ns_(began_ns_) {}
+      breathed_ns_(began_ns_) {
+  const uint64_t undo_limit = runtime.values().script_undo_limit;
+  if (!rules.is_readonly && undo_limit > 0) start_ = undo.begin(undo_limit);
+}
 
 ScriptRun::~ScriptRun() {
   if (has_told_cluster_) runtime_.cluster()->busy().end_script();
@@ -68,13 +72,30 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
     return refuse(command, std::string(errors::kKeyElsewhereInScript));
   }
   has_written_ = has_written_ || command->has(command::write);
+  // DEBUG and other administrative commands may change the store without a Writer.
+  if (command->spec->handler == nullptr && command->has(command::admin)) undo_.commit();
   session_.protocol = reply.protocol();
   const DbIndex db = session_.db;
   exec_.dispatcher().read_clock();  // the script's own time is not the command's
   exec_.dispatcher().call(session_, *command, arguments, {}, reply);
+  undo_.enforce_limit();
   // There SELECT 0 means the only database, of which this is a part.
   if (runtime_.cluster() != nullptr) session_.db = db;
   return {};
+}
+
+std::string_view ScriptRun::on_failure(bool is_out_of_memory) {
+  // As in Redis, any other error keeps what the script has done, and so does a plain SCRIPT KILL.
+  if (!is_out_of_memory && !(is_killed_ && has_written_)) return {};
+  if (!undo_.is_active()) return has_written_ ? errors::kScriptWritesKept : "";
+  undo_.roll_back(start_);
+  return has_written_ ? errors::kScriptWritesUndone : "";
+}
+
+member::LongScript ScriptRun::status() const {
+  return {.is_function = exec_.scripts().running_function() != nullptr,
+          .has_written = has_written_,
+          .can_be_undone = undo_.is_active()};
 }
 
 std::string ScriptRun::state_against(const command::Command& command) const {
@@ -158,7 +179,7 @@ void ScriptRun::look_around(uint64_t now_ns) {
     runtime_.log().write(
         LogLevel::warning,
         "a script has been running for {} ms: others are answered BUSY. SCRIPT KILL "
-        "ends it if it has written nothing",
+        "ends it if it has written nothing, and SCRIPT KILL FORCE also undoes its writes",
         ran_ms);
   }
   exec_.command_batches().serve_while_busy();
@@ -171,21 +192,22 @@ void ScriptRun::look_around(uint64_t now_ns) {
 void ScriptRun::tell_cluster(std::optional<uint64_t> overdue_ms) {
   member::BusyNodes& busy = runtime_.cluster()->busy();
   has_told_cluster_ = true;
-  busy.note_script({.is_function = exec_.scripts().running_function() != nullptr,
-                    .has_written = has_written_,
-                    .is_past_threshold = overdue_ms.has_value()});
+  member::LongScript script = status();
+  script.is_past_threshold = overdue_ms.has_value();
+  busy.note_script(script);
   if (busy.take_kill()) {
     kill();
     next_look_ns_ = 1;  // look_around() logs it now
   }
   // A script that has not written can be killed, which costs no failover.
   const auto delay_ms = static_cast<uint64_t>(runtime_.values().busy_failover_delay_ms);
-  if (!has_written_ || delay_ms == 0 || overdue_ms.value_or(0) < delay_ms) return;
+  if (!has_written_ || is_killed_ || delay_ms == 0 || overdue_ms.value_or(0) < delay_ms) return;
   if (!busy.fail_over()) return;
   runtime_.log().write(
       LogLevel::warning,
       "the script has written and does not end: other nodes take over this node's "
-      "partitions. SHUTDOWN NOSAVE ends the process and discards the script's writes");
+      "partitions. SCRIPT KILL FORCE ends the script, and SHUTDOWN NOSAVE the process. Both "
+      "discard the script's writes");
 }
 
 }  // namespace quoris::server

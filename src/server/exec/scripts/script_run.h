@@ -7,8 +7,10 @@
 #include <string>
 #include <string_view>
 
+#include "cluster/member/contract/busy.h"
 #include "command/table.h"
 #include "script/host.h"
+#include "server/exec/undo_scope.h"
 
 namespace quoris::server {
 
@@ -28,16 +30,17 @@ class ScriptRun final : public script::Host {
   };
 
   // `session`: for whom its commands run. `caller`: who runs the script, and whose rights hold.
-  ScriptRun(Runtime& runtime, Storage& storage, Exec& exec, Session& session, const Caller& caller,
-            Rules rules);
+  // Begins `undo` if the script may write. The caller commits it after the script.
+  ScriptRun(Runtime& runtime, Storage& storage, Exec& exec, UndoScope& undo, Session& session,
+            const Caller& caller, Rules rules);
   ~ScriptRun() override;
   ScriptRun(const ScriptRun&) = delete;
   ScriptRun& operator=(const ScriptRun&) = delete;
 
-  // The script is to end. REQUIRES: !has_written(): half of what it does is worse than waiting.
+  // Ends the script and undoes its writes. REQUIRES: it has not written, or can be undone.
   void kill() { is_killed_ = true; }
 
-  [[nodiscard]] bool has_written() const { return has_written_; }
+  [[nodiscard]] member::LongScript status() const;
 
   // Called every so often while the script stands still under a debugger. False: it is to end.
   [[nodiscard]] bool pause();
@@ -47,6 +50,7 @@ class ScriptRun final : public script::Host {
   void log(LogLevel level, std::string_view text) override;
   [[nodiscard]] double cpu_seconds() override;
   [[nodiscard]] int interrupt() override;
+  [[nodiscard]] std::string_view on_failure(bool is_out_of_memory) override;
 
  private:
   // Lets other nodes run, and other clients once the script counts as busy.
@@ -62,6 +66,8 @@ class ScriptRun final : public script::Host {
   Runtime& runtime_;
   Storage& storage_;
   Exec& exec_;
+  UndoScope& undo_;
+  UndoScope::Savepoint start_;
   Session& session_;
   const Caller& caller_;
   Rules rules_;

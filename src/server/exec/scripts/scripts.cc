@@ -13,6 +13,7 @@
 #include "server/exec/exec.h"
 #include "server/exec/min_replicas.h"
 #include "server/exec/scripts/script_run.h"
+#include "server/exec/undo_scope.h"
 #include "server/runtime/runtime.h"
 #include "server/settings/versions.h"
 #include "server/storage/storage.h"
@@ -144,13 +145,14 @@ void Scripts::run_with(Caller& caller, command::DataContext& context, uint32_t f
         std::make_unique<Session>(connections_, SessionId{0}, std::make_unique<NobodysStream>());
     session_->trust();
     session_->set_in_exec(true);  // time stands still, and nothing waits
+    undo_ = std::make_unique<UndoScope>(runtime_, storage_, exec_);
   }
   session_->db = caller.db;
   session_->no_touch = caller.no_touch;
   session_->keeps_expired = caller.keeps_expired;
   session_->bound_by = caller.bound_by;
   session_->is_limited = caller.bound_by != nullptr;
-  ScriptRun host(runtime_, storage_, exec_, *session_, caller,
+  ScriptRun host(runtime_, storage_, exec_, *undo_, *session_, caller,
                  {.is_readonly = is_readonly || (flags & script::no_writes) != 0,
                   .may_pass_memory_limit = (flags & script::allow_oom) != 0,
                   .is_read_only_replica = runtime_.refuses_writes_of(caller),
@@ -164,6 +166,7 @@ void Scripts::run_with(Caller& caller, command::DataContext& context, uint32_t f
        .debugger = debugging_.debugger()},
       host);
   running_ = nullptr;
+  undo_->commit();
   // The reply is no safer than what the script has seen and done.
   if (session_->take_reply_awaits()) caller.await_log(session_->take_awaited());
 }
@@ -247,18 +250,18 @@ bool Scripts::is_debugged(const Caller& session, const command::Command& command
          !spec.name.starts_with("FCALL");
 }
 
-std::string_view Scripts::kill(bool is_function) {
+std::string_view Scripts::kill(const KillRequest& request) {
   if (running_ == nullptr) return errors::kNoScriptRuns;
-  const std::string_view refused = kill_refusal(
-      {.is_function = running_function_.has_value(), .has_written = running_->has_written()},
-      is_function);
+  const std::string_view refused = kill_refusal(running_->status(), request);
   if (refused.empty()) running_->kill();
   return refused;
 }
 
-std::string_view Scripts::kill_refusal(const member::LongScript& script, bool is_function) {
-  if (script.has_written) return errors::kScriptHasWritten;
-  if (is_function == script.is_function) return {};
+std::string_view Scripts::kill_refusal(const member::LongScript& script,
+                                       const KillRequest& request) {
+  if (script.has_written && !request.is_forced) return errors::kScriptHasWritten;
+  if (script.has_written && !script.can_be_undone) return errors::kScriptCannotBeUndone;
+  if (request.is_function == script.is_function) return {};
   return script.is_function ? errors::kBusyFunction : errors::kBusy;
 }
 

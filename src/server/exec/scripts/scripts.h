@@ -29,6 +29,12 @@ class Runtime;
 class ScriptRun;
 class Session;
 class Storage;
+class UndoScope;
+
+struct KillRequest {
+  bool is_function = false;
+  bool is_forced = false;  // also ends a script that has written, and undoes its writes
+};
 
 // Returns the script with this SHA-1, in any case, or null.
 [[nodiscard]] const Attachment* find_attached_script(std::span<const AttachmentPtr> scripts,
@@ -55,11 +61,11 @@ class Scripts {
   [[nodiscard]] std::span<const std::string_view> running_keys() const { return running_keys_; }
 
   // SCRIPT KILL, FUNCTION KILL. Returns why what runs can't be ended, or nothing.
-  [[nodiscard]] std::string_view kill(bool is_function);
+  [[nodiscard]] std::string_view kill(const KillRequest& request);
 
   // Returns why that command can't end the script, or nothing.
   [[nodiscard]] static std::string_view kill_refusal(const member::LongScript& script,
-                                                     bool is_function);
+                                                     const KillRequest& request);
 
   // What others are told while it runs. REQUIRES: is_running().
   [[nodiscard]] std::string_view busy_error() const;
@@ -124,6 +130,7 @@ class Scripts {
   Exec& exec_;
   std::unique_ptr<script::Engine> engine_;
   std::unique_ptr<Session> session_;  // for whom the scripts' commands run
+  std::unique_ptr<UndoScope> undo_;   // made together with session_
   ScriptRun* running_ = nullptr;
   std::span<const std::string_view> running_keys_;
   std::span<const AttachmentPtr> attached_;

@@ -153,6 +153,11 @@ member::Requester Tracking::requester() const {
   return running();
 }
 
+void Tracking::note_truncated(size_t size) {
+  looked_at_ = std::min(looked_at_, size);
+  flushed_.reset();
+}
+
 void Tracking::on_batch(std::span<const store::Mutation> batch) {
   look(batch, false);
   looked_at_ = 0;

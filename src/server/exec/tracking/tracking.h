@@ -72,6 +72,9 @@ class Tracking final : public store::BatchListener {
   // A command has run: its changes so far, then its reads, in this order. REQUIRES: is_on().
   void note_call(const command::Command& command, Arguments arguments);
 
+  // The open batch of the outbox was cut to `size` mutations.
+  void note_truncated(size_t size);
+
   // --- in a cluster -----------------------------------------------------------------------------
   // A command of the session was sent to the primary of its keys. REQUIRES: is_on().
   void note_sent(Session& session, const command::Command& command, Arguments arguments);

@@ -1,0 +1,48 @@
+#include "server/exec/undo_scope.h"
+
+#include "base/assert.h"
+#include "server/exec/exec.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+
+UndoScope::UndoScope(Runtime& runtime, Storage& storage, Exec& exec)
+    : runtime_(runtime), storage_(storage), exec_(exec), log_(storage.store()) {}
+
+UndoScope::Savepoint UndoScope::begin(size_t memory_max) {
+  QUORIS_ASSERT(storage_.outbox().is_open());
+  memory_max_ = memory_max;
+  log_.begin(memory_max);
+  exec_.pubsub().hold();
+  return savepoint();
+}
+
+UndoScope::Savepoint UndoScope::savepoint() {
+  return {.log = log_.savepoint(),
+          .mutations = storage_.outbox().open_batch().size(),
+          .messages = exec_.pubsub().held(),
+          .stats = runtime_.stats().keyspace};
+}
+
+void UndoScope::roll_back(const Savepoint& savepoint) {
+  log_.roll_back(savepoint.log);
+  storage_.outbox().truncate(savepoint.mutations);
+  exec_.tracking().note_truncated(savepoint.mutations);
+  exec_.pubsub().drop_held(savepoint.messages);
+  store::KeyspaceStats& stats = runtime_.stats().keyspace;
+  stats.changes = savepoint.stats.changes;
+  stats.expired = savepoint.stats.expired;
+  stats.expired_fields = savepoint.stats.expired_fields;
+}
+
+void UndoScope::enforce_limit() {
+  if (!is_active() || log_.memory() + exec_.pubsub().held_memory() > memory_max_) commit();
+}
+
+void UndoScope::commit() {
+  log_.commit();
+  exec_.pubsub().release();
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,55 @@
+// UndoScope: makes the commands that run between begin() and commit() revocable.
+//
+// Until the commit, their mutations wait in the open batch of the outbox, messages and keyspace
+// events in PubSub, and wake-ups of blocked clients in the undo log. A rollback drops all of them.
+// MONITOR, command statistics and invalidations of client-side caches are not held back.
+//
+// Limit: when the undo log and the held messages exceed `memory_max`, the scope commits.
+#pragma once
+
+#include <cstddef>
+
+#include "store/undo_log.h"
+#include "store/writer.h"
+
+namespace quoris::server {
+
+class Exec;
+class Runtime;
+class Storage;
+
+class UndoScope {
+ public:
+  struct Savepoint {
+    store::UndoLog::Savepoint log = store::UndoLog::kStart;
+    size_t mutations = 0;  // later ones follow at this index of Outbox::open_batch()
+    size_t messages = 0;
+    store::KeyspaceStats stats;
+  };
+
+  UndoScope(Runtime& runtime, Storage& storage, Exec& exec);
+
+  // Returns the savepoint of the start. REQUIRES: a batch of the outbox is open until commit().
+  [[nodiscard]] Savepoint begin(size_t memory_max);
+
+  [[nodiscard]] bool is_active() const { return log_.is_active(); }
+
+  // REQUIRES for both: is_active(), and no command is in the middle of a change.
+  [[nodiscard]] Savepoint savepoint();
+  void roll_back(const Savepoint& savepoint);
+
+  // Call this after each command.
+  void enforce_limit();
+
+  // Keeps and releases all that was not rolled back. Does nothing if the scope has ended.
+  void commit();
+
+ private:
+  Runtime& runtime_;
+  Storage& storage_;
+  Exec& exec_;
+  store::UndoLog log_;
+  size_t memory_max_ = 0;
+};
+
+}  // namespace quoris::server
