@@ -5,6 +5,7 @@ runs twice or runs out of order changes a reply.
 """
 
 import collections
+import hashlib
 import itertools
 import threading
 import time
@@ -49,7 +50,9 @@ def transactions(key, n):
 
 def scripts(key, n):
     script = "return {redis.call('INCR', KEYS[1]), redis.call('INCRBY', KEYS[1], 2)}"
-    return [(("EVAL", script, 1, key), [3 * n - 2, 3 * n])]
+    by_hash = ("EVALSHA", hashlib.sha1(script.encode()).hexdigest())
+    call = ("EVAL", script) if n % 4 == 1 else by_hash
+    return [((*call, 1, key), [3 * n - 2, 3 * n])]
 
 
 def group_reads(key, n, *options):

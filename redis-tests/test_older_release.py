@@ -136,6 +136,22 @@ class TwoReleases(Ends):
         for older in cluster.others(newer):
             self.assertNotIn("malformed message", older.output())
 
+    def test_a_primary_of_either_release_runs_a_script_that_it_has_not_loaded(self):
+        cluster = self.older_cluster(2)
+        newer = cluster.add()
+        newer.begin()
+        self.wait_in_service(cluster, newer)
+        for done, node in enumerate((newer, cluster.nodes[0])):
+            with node.client() as client:
+                sha1 = client.call("SCRIPT", "LOAD", "return redis.call('INCR', KEYS[1])")
+                for key in range(24):
+                    for other in cluster.others(node):
+                        other.call("SCRIPT", "FLUSH")
+                    self.assertEqual(client.call("EVALSHA", sha1, 1, key), 2 * done + 1)
+                    client.call("MULTI")
+                    client.call("EVALSHA", sha1, 1, key)
+                    self.assertEqual(client.call("EXEC"), [2 * done + 2])
+
     def test_one_of_this_release_joins_and_leaves(self):
         cluster = self.older_cluster(3)
         joined = cluster.add()

@@ -14,8 +14,17 @@ constexpr std::string_view kIncrement = "return redis.call('INCR', KEYS[1])";
 
 // Loads the script at node 0 only, and returns its SHA-1.
 std::string load(Members& members, const std::string& body) {
+  DurableMachine::Client client = members.machine(0).connect();
+  const std::string request = TestClient::request_of({"SCRIPT", "LOAD", body});
+  for (size_t sent = 0; sent < request.size();) {
+    const std::span<char> room = client.handler->read_buffer();
+    const size_t size = request.copy(room.data(), room.size(), sent);
+    client.handler->on_read(size);
+    members.machine(0).turn();
+    sent += size;
+  }
   std::string sha1 = script::sha1_hex(body);
-  REQUIRE(has(members.ask(0, {"SCRIPT", "LOAD", body}), sha1));
+  REQUIRE(has(client.received(), sha1));
   return sha1;
 }
 
@@ -79,14 +88,19 @@ TEST_CASE("forwarded scripts: retries and restarted nodes have the script", "[se
   REQUIRE(members.run_until([&] { return has(client.record->received, "+OK"); }));
   CHECK(client.received() == numbers(2, 4) + "+OK\r\n");
 
-  static_cast<void>(members.begin_life(1));
-  REQUIRE(members.run_until(
-      [&] {
-        const SharedData* const data = members.machine(1).node().shared_data();
-        return data != nullptr && data->is_led_here(data->database_of(key)) && members.is_settled();
-      },
-      60'000));
-  CHECK(members.ask(0, {"EVALSHA", load(members, std::string(kIncrement)), "1", key}) == ":5\r\n");
+  // The old process had the script in its dictionary.
+  REQUIRE(members.begin_life(1));
+  const auto leads_again = [&] {
+    const SharedData* const data = members.machine(1).node().shared_data();
+    for (uint16_t i = 0; data != nullptr && i < ThreeMembers::kPartitions; ++i) {
+      if (data->is_led_here(DbIndex{i})) return true;
+    }
+    return false;
+  };
+  REQUIRE(members.run_until(leads_again, 60'000));
+  load(members, std::string(kIncrement));
+  const std::string other = '{' + members.key_led_by(1) + '}';
+  CHECK(members.ask(0, {"EVALSHA", sha1, "1", other}) == ":1\r\n");
 }
 
 TEST_CASE("forwarded scripts: release 0.1.0 gets EVAL with the body", "[server]") {
