@@ -96,7 +96,7 @@ class Explained(ClusterTest):
         told = node.output()[before:]
         others = [self.number_of(other) for other in self.shared.nodes[1:]]
         for step in ("change [0-9]+ was made, [0-9]+ bytes",
-                     *[f"node {other} has all up to change" for other in others],
+                     *[f"node {other} acknowledged change" for other in others],
                      "a write that needs change [0-9]+ is answered"):
             self.assertRegex(told, f"partition {partition}: {step}")
 

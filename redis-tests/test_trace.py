@@ -27,9 +27,9 @@ class TraceOfANode(ServerTest):
         reply, steps = self.trace("SET", "k", "v")
         self.assertEqual(reply, b"OK")
         self.assertEqual([what for _, what in steps],
-                         ["the request is there", "it runs", "it has run",
-                          "the change is written to the log", "the log is synced",
-                          "the reply leaves"])
+                         ["request received", "execution started", "execution finished",
+                          "change written to the log", "log fsynced",
+                          "reply sent"])
         times = [time for time, _ in steps]
         self.assertEqual(times, sorted(times))
         self.assertEqual(times[0], 0)
@@ -77,9 +77,9 @@ class TraceOfACluster(ClusterTest):
             self.assertEqual(reply, "OK")
             steps = steps_of(lines)
             self.assertEqual(steps[-1][0], max(time for time, _ in steps))
-            ran = [what.split()[0] for _, what in steps if what.endswith("it has run")]
+            ran = [what.split()[0] for _, what in steps if what.endswith("execution finished")]
             self.assertEqual(ran, [primary])
-            copies = [what.split()[0] for _, what in steps if what.endswith("has the change")]
+            copies = [what.split()[0] for _, what in steps if what.endswith("replica acknowledged")]
             self.assertEqual(sorted([*copies, primary]), ["n1", "n2", "n3"])
             self.assertEqual(node.ask("TRACE", "GET", "greeting")[0], "hello")
 
@@ -94,7 +94,7 @@ class TraceOfACluster(ClusterTest):
             held.release()
         self.assertEqual(reply, "OK")
         self.assertEqual([what.split()[0] for _, what in steps_of(lines)
-                          if what.endswith("lacks the change still")], [held.name])
+                          if what.endswith("not acknowledged yet")], [held.name])
         self.shared.wait_settled()
 
 

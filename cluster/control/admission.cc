@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "cluster/topology/formation.h"
-#include "cluster/topology/wishes.h"
+#include "cluster/topology/operator_settings.h"
 
 namespace quoris::control {
 

@@ -9,11 +9,11 @@
 #include "cluster/topology/cluster_views.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/merge.h"
+#include "cluster/topology/operator_settings.h"
 #include "cluster/topology/planner.h"
 #include "cluster/topology/primaries.h"
 #include "cluster/topology/stranded_moves.h"
 #include "cluster/topology/tls_ports.h"
-#include "cluster/topology/wishes.h"
 
 namespace quoris::control {
 
@@ -110,7 +110,7 @@ class Decider {
     } else {
       const topology::Plan plan = topology::make_plan(map_);
       orders_.changes = topology::changes_without_data(plan);
-      forget_wishes(plan);
+      obsolete_placement_settings(plan);
     }
     if (orders_.changes.empty()) planning.planned = map_.version;
     std::erase_if(orders_.changes,
@@ -147,7 +147,7 @@ class Decider {
     plan.handovers.clear();
     orders_.changes = topology::changes_of(plan);
     if (allowed > 0) {
-      forget_wishes(plan);
+      obsolete_placement_settings(plan);
     } else if (orders_.changes.empty()) {
       planning.waited = map_.version;
       return false;
@@ -169,9 +169,10 @@ class Decider {
     return successor != map_.members.end() ? successor->number : master;
   }
 
-  void forget_wishes(const topology::Plan& plan) {
+  void obsolete_placement_settings(const topology::Plan& plan) {
     if (!plan.is_settled() || plan.blocked > 0) return;
-    std::ranges::move(topology::forget_wishes(map_), std::back_inserter(orders_.changes));
+    std::ranges::move(topology::obsolete_placement_settings(map_),
+                      std::back_inserter(orders_.changes));
     std::ranges::move(topology::forget_tls_ports(map_), std::back_inserter(orders_.changes));
     std::ranges::move(topology::forget_departures(map_), std::back_inserter(orders_.changes));
   }

@@ -13,7 +13,7 @@
 //  - Partitions: who is without a primary gets one; the planner's next steps. Where data is shared
 //    they move through joint epochs, some at a time, or all while there are no keys; else they hold
 //    nothing that others would have to fetch, and are placed at once. While moves are paused those
-//    under way are taken back. Once all is where it should be, notes of wishes are removed.
+//    under way are taken back. Once all is where it should be, previous settings are deleted.
 //  - The client master (topology/client_master.h): a successor is recorded in the map.
 //
 // Pure: the same view gives the same orders. Orders that were given are not given again before what

@@ -48,11 +48,6 @@ uint64_t LeaseGrants::grant(NodeNumber node, uint64_t now_us, uint64_t own_until
   return own_until_us - now_us;
 }
 
-bool LeaseGrants::is_withheld(NodeNumber node) const {
-  const auto found = grants_.find(node);
-  return found != grants_.end() && found->second.is_withheld;
-}
-
 bool LeaseGrants::is_over(NodeNumber node, uint64_t now_us) const {
   return left_us(node, now_us) == 0;
 }

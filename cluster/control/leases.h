@@ -47,8 +47,6 @@ class LeaseHolder {
   // The version of the map that came with the first lease of this life; nothing before it.
   [[nodiscard]] std::optional<LogIndex> first_map() const { return first_map_; }
 
-  void drop() { until_us_ = 0; }
-
  private:
   static constexpr size_t kAskedMax = 32;
 
@@ -79,8 +77,6 @@ class LeaseGrants {
   void withhold(NodeNumber node) { grants_[node].is_withheld = true; }
 
   void allow(NodeNumber node) { grants_[node].is_withheld = false; }
-
-  [[nodiscard]] bool is_withheld(NodeNumber node) const;
 
   // What was granted has surely run out.
   [[nodiscard]] bool is_over(NodeNumber node, uint64_t now_us) const;

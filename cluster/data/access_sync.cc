@@ -9,18 +9,19 @@ namespace quoris::data {
 
 namespace {
 
-// The minimum interval between two scans of a partition. Shorter: a crash loses fewer uses. Longer:
-// hot keys are sent less often.
+// The minimum interval between two scans of a partition. A shorter interval loses less LRU and LFU
+// information in a crash, but sends the clocks of hot keys more often.
 constexpr uint64_t kBetweenScansUs = 1'000'000;
 
-// Keys scanned in a tick of 25 ms, at about 0.1 us each. More: the replicas of a large database are
-// up to date sooner, and clients get less time.
+// The number of keys scanned per 25 ms tick, at about 0.1 us each. A larger budget updates the
+// replicas of a large database sooner, but leaves less time for clients.
 constexpr size_t kScannedOfTick = 1'000;
 constexpr size_t kScannedOfTickForNewReplica = 8'000;
 
 constexpr size_t kScannedOfMessage = 256;
 
-// Longer keys would make a message too large; they keep the clock that their last write gave them.
+// Keys longer than this are skipped to keep messages small. On replicas, such a key keeps the
+// access time of its last write.
 constexpr size_t kSyncedKeyBytesMax = 4'096;
 
 }  // namespace
@@ -80,7 +81,7 @@ void AccessSync::work() {
     const PartitionIndex partition = running_.front();
     Scan& scan = scans_[raw(partition)];
     if (spent_ >= (scan.is_full ? kScannedOfTickForNewReplica : kScannedOfTick)) return;
-    // A replica that is away or far behind gets a full scan later.
+    // Skip replicas that are unreachable or far behind. They get a full scan later.
     std::erase_if(scan.receivers, [this](NodeNumber node) { return !can_send_to(node); });
     if (!scan.receivers.empty()) scan_some(partition);
     if (scan.cursor != 0 && !scan.receivers.empty()) continue;

@@ -7,7 +7,8 @@
 // hotter of the two clocks. So the messages need no order and no epoch, and a scan goes on after
 // its partition was handed over.
 //
-// Costs nothing unless `maxmemory-policy` is an LRU or LFU policy, and one store per command then.
+// Costs nothing unless `maxmemory-policy` is an LRU or LFU policy, and then costs one memory write
+// per command.
 // docs/protocol.md, "Memory".
 #pragma once
 
@@ -30,12 +31,13 @@ class AccessSync {
   // Notes that a command runs in the partition.
   void note_used(PartitionIndex partition) { scans_[raw(partition)].is_used = true; }
 
-  // Scans the partition first: it is about to get another primary, and this process may exit.
+  // Moves the partition to the front of the scan queue. Used when the partition is about to get
+  // another primary, because this process may exit soon afterwards.
   void hurry(PartitionIndex partition);
 
   void tick();
 
-  // The node has restarted and lost its clocks, so it needs a full scan.
+  // Called when `node` has restarted. It has lost its LRU and LFU clocks and needs a full scan.
   void on_restart(NodeNumber node);
 
   // Returns false if the message is malformed.
@@ -43,18 +45,19 @@ class AccessSync {
 
  private:
   struct Scan {
-    std::vector<NodeNumber> receivers;  // they have all clocks, or get them by the running scan
+    // Nodes that have all access clocks, or get them from the running scan.
+    std::vector<NodeNumber> receivers;
     uint64_t cursor = 0;
     uint64_t began_us = 0;
     uint64_t since_us = 0;  // keys that were last used before this are skipped
-    bool is_full = false;   // no key is skipped
+    bool is_full = false;   // the scan sends the access clock of every key
     bool is_running = false;
     bool is_used = false;  // a command has run since the scan began
   };
 
   [[nodiscard]] std::vector<NodeNumber> receivers_of(Partition& partition) const;
   [[nodiscard]] bool can_send_to(NodeNumber node) const;
-  // Starts a scan if its receivers lack something.
+  // Starts a scan of the partition if a replica lacks access clocks or keys were used.
   void plan(PartitionIndex partition);
   // Scans and sends until the budget of this tick is spent.
   void work();

@@ -3,8 +3,8 @@
 // A read is answered without the primary if a majority of the replicas (and of the new ones, during
 // a move) has the same version of the key. A replica answers only if it is in sync in the
 // coordinator's epoch and has logged all of its changes. An acknowledged write is on a majority
-// too, so one of them would have it. An absent key has no version, and several keys have many: in
-// these cases the replicas must be at the same position.
+// too, so at least one of the agreeing replicas has it. An absent key has no version, and several
+// keys have many: in these cases the replicas must be at the same position.
 #pragma once
 
 #include <map>
@@ -22,12 +22,13 @@ class Agreement {
   [[nodiscard]] const std::string* add(NodeNumber from, ReplicaReadReply answer,
                                        const topology::Partition& entry);
 
-  // The lowest position among the replicas that agree with `node`. REQUIRES: it has answered.
+  // Returns the lowest position among the replicas whose answer matches that of `node`.
+  // REQUIRES: `node` has answered.
   [[nodiscard]] Position position(NodeNumber node) const;
 
   void clear() { answers_.clear(); }
 
-  // Two replicas had different values under the same version. clear() doesn't reset this.
+  // Returns true if two replicas had different values for one version. clear() doesn't reset it.
   [[nodiscard]] bool has_seen_difference() const { return has_seen_difference_; }
 
  private:

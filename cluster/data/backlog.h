@@ -16,7 +16,7 @@ class Backlog {
   Backlog(const Partitions& partitions, size_t bytes_max)
       : partitions_(partitions), bytes_max_(bytes_max) {}
 
-  // Counts a change that the partition has added. The partition may have to drop it at once.
+  // Accounts for a change added to the partition's backlog, then trims the backlog to its limit.
   void add(PartitionIndex partition, size_t bytes);
   void set_limit(size_t bytes_max);
 
@@ -27,7 +27,8 @@ class Backlog {
 
   const Partitions& partitions_;
   size_t bytes_max_;
-  std::deque<std::pair<PartitionIndex, size_t>> changes_;  // with their sizes, oldest first
+  // The partition and size of each change, oldest first.
+  std::deque<std::pair<PartitionIndex, size_t>> changes_;
   size_t bytes_ = 0;
 };
 

@@ -24,7 +24,7 @@ void Context::set_buffer_limit(size_t bytes) {
 bool Context::is_current(const topology::Primary& primary) const {
   if (primary.node == parts_.self) return primary.boot == parts_.boot;
   const Peers::Peer* peer = peers_.find(primary.node);
-  // A request is not queued without a link, so it surely has not run if the node is dead.
+  // Requests are queued only while the link is up, so one for a dead node is known not to have run.
   return peer != nullptr && peer->is_up && peer->boot == primary.boot && !peer->pipe.is_full();
 }
 
@@ -46,7 +46,8 @@ bool Context::is_blocked(PartitionIndex partition, Level level) const {
 
 void Context::answer(NodeNumber to, Answer answer) {
   if (to == parts_.self) return mailbox_.answers.push_back(std::move(answer));
-  // The version goes first: a frame may end after the answer, and its client may write at once.
+  // Send this node's newest version before the answer. The client may write again as soon as it has
+  // the answer, and that write must get a higher version.
   peers_.tell_newest(to);
   peers_.send(to, Item(std::move(answer)));
 }

@@ -27,12 +27,12 @@ using member::ReplicationStats;
 
 class HintDelivery;
 
-// Messages that wait for a later step of the turn, in the order of their arrival.
+// Messages that wait, in arrival order, for a later step of this event loop turn.
 struct Mailbox {
-  // From this node to itself.
+  // Messages that this node has sent to itself.
   std::deque<std::variant<Request, Hint, ReplicaReadRequest, ReadDifference>> requests;
-  size_t hints = 0;  // how many of them are hints
-  // From any node to this node's coordinator.
+  size_t hints = 0;  // the number of hints in `requests`
+  // Answers from any node to the requests that this node coordinates.
   std::deque<Answer> answers;
   std::deque<std::pair<NodeNumber, ReplicaReadReply>> replica_read_replies;
 
@@ -63,14 +63,14 @@ class Context {
     return at_us < *lease_until_us_;
   }
 
-  // The end of the lease is cached until this call. Only a newer map can shorten it.
+  // Discards the cached lease expiry time. Caching is safe: only a newer map shortens a lease.
   void refresh_lease() { lease_until_us_.reset(); }
 
   void set_buffer_limit(size_t bytes);
 
   void log(std::string_view line) const { parts_.log(line); }
 
-  // Logs under a topic. It costs two comparisons while the topic is off.
+  // Writes a debug log line if the topic is enabled. A disabled topic costs two comparisons.
   template <class... Args>
   void debug_log(LogTopic topic, fmt::format_string<Args...> format, Args&&... args) const {
     if (parts_.topics != nullptr) parts_.topics->topic(topic, format, std::forward<Args>(args)...);
@@ -86,7 +86,7 @@ class Context {
 
   void set_map(const topology::ClusterMap& map) { map_ = map; }
 
-  // This process has had its first lease, and takes part in the protocol.
+  // Returns true once this process has received its first lease and may handle data messages.
   [[nodiscard]] bool is_open() const { return is_open_; }
 
   void open() { is_open_ = true; }
@@ -97,15 +97,15 @@ class Context {
     return is_known ? &map_.partitions[raw(partition)] : nullptr;
   }
 
-  // The node's current process, as far as this one knows. Requests of earlier ones are dropped.
+  // Returns the node's latest known boot number. Requests from earlier boots are dropped.
   [[nodiscard]] BootNumber boot_of(NodeNumber node) const {
     const Peers::Peer* peer = peers_.find(node);
     return node == parts_.self ? parts_.boot : peer == nullptr ? BootNumber{0} : peer->boot;
   }
 
-  // Requests can be sent to this process now.
+  // Returns true if the primary is reachable, has not restarted, and its send queue has room.
   [[nodiscard]] bool is_current(const topology::Primary& primary) const;
-  // The partition's primary is unknown, or has sent nothing for this long.
+  // Returns true if the partition's primary is unknown or has sent nothing for `for_us`.
   [[nodiscard]] bool is_silent(PartitionIndex partition, uint64_t for_us) const;
   // See the methods of the same names in BusyWatch.
   [[nodiscard]] uint64_t paused_us(PartitionIndex partition) const;
@@ -115,7 +115,7 @@ class Context {
   void answer(NodeNumber to, Answer answer);
   void refuse(NodeNumber to, const Request& request, Outcome outcome = Outcome::refused);
   void answer_replica_read(NodeNumber to, ReplicaReadReply answer);
-  // The hint keeps its place among the requests of this node's clients.
+  // Queues a hint for a partition led by this node, in order with the requests of local clients.
   void deliver_hint_locally(Hint hint);
 
   // --- services ---------------------------------------------------------------------------------
@@ -153,14 +153,14 @@ class Context {
 
   [[nodiscard]] const Mailbox& mailbox() const { return mailbox_; }
 
-  // The partitions whose Partition::end_turn() is called in this turn.
+  // Returns the partitions that need a Partition::end_turn() call in this event loop turn.
   [[nodiscard]] PartitionSet& touched() { return touched_; }
 
   [[nodiscard]] ReplicationStats& stats() { return stats_; }
 
   [[nodiscard]] const ReplicationStats& stats() const { return stats_; }
 
-  // The bytes of all ReplyGates, and of all ResultTables.
+  // Return the bytes held by replies that await a quorum, and by results kept for retries.
   [[nodiscard]] const Tally::Sum& unanswered_bytes() const { return unanswered_bytes_; }
 
   [[nodiscard]] const Tally::Sum& result_bytes() const { return result_bytes_; }

@@ -86,7 +86,7 @@ std::vector<DeferredRequests::Deferred> DeferredRequests::take_if(const Predicat
 
 std::vector<DeferredRequests::Deferred> DeferredRequests::take_stalled(uint64_t now_us) {
   const auto is_stalled = [now_us](uint64_t moved_us) { return now_us > moved_us + kStallMaxUs; };
-  // Called each turn, so it looks at single requests only if it has to.
+  // This runs in every event loop turn, so check the queues first and skip the scan of requests.
   if (std::ranges::none_of(queues_, is_stalled, [](auto& one) { return one.second.moved_us; })) {
     return {};
   }

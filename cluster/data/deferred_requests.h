@@ -23,15 +23,15 @@ namespace quoris::data {
 
 class DeferredRequests {
  public:
-  // Bytes of replies and changes after which the next client has its turn.
+  // A client may produce this many bytes of replies and changes before the next client is served.
   static constexpr size_t kBytesOfTurn = size_t{256} << 10;
 
-  // A queue that has not moved for this long is refused. Below the coordinator's timeout, so that
-  // the client learns that nothing was done.
+  // The requests of a queue that makes no progress for this long are refused. This is shorter than
+  // the coordinator's timeout, so that the client learns that they did not run.
   static constexpr uint64_t kStallMaxUs = member::kRequestUs * 4 / 5;
 
-  // The limit of one client's queue. Its coordinator stops reading long before this
-  // (server/connection/reply_queue.h), unless requests time out there and new ones replace them.
+  // The size limit of one client's queue. The coordinator stops reading from the client much
+  // earlier (server/connection/reply_queue.h), so it is reached only if requests keep timing out.
   static constexpr size_t kQueueBytesMax = size_t{32} << 20;
 
   struct Deferred {
@@ -47,14 +47,14 @@ class DeferredRequests {
 
   [[nodiscard]] size_t memory() const { return memory_; }
 
-  // `client` identifies the connection. Returns false if its queue is full.
+  // Queues a request of the connection `client`. Returns false if that connection's queue is full.
   [[nodiscard]] bool add(NodeNumber from, std::string_view client, Request&& request,
                          uint64_t now_us);
 
   // True if serve() would run a request.
   [[nodiscard]] bool can_serve(const Predicate& has_room) const;
 
-  // Runs requests until no client's next one has room. `run` must not call this object.
+  // Runs queued requests as long as their replies have room. `run` must not call this object.
   void serve(const Predicate& has_room, const Run& run, uint64_t now_us);
 
   // Removes and returns the matching requests, or all requests of the queues that have stalled.

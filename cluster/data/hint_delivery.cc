@@ -14,23 +14,23 @@ namespace quoris::data {
 
 namespace {
 
-// The interval at which nodes exchange floors. Shorter: tombstones are purged sooner. Longer: fewer
-// frames are sent when keys are deleted all the time.
+// The interval at which nodes announce how old their pending hints can be (their floor). A shorter
+// interval purges tombstones sooner, but costs more messages while keys are being deleted.
 constexpr uint64_t kFloorUs = 1'000'000;
 
-// How long a hinted DEL waits for the primary to report whether the key existed.
+// How long a DEL that was stored as a hint waits for the primary to say whether the key existed.
 constexpr uint64_t kCountPatienceUs = 500'000;
 
-// How long a fault point delays an answer, unless its hint is sent again first.
+// How long fault injection delays the answer to a hint, unless the hint is resent first.
 constexpr uint64_t kAnswerDelayUs = 3'000'000;
 
-// Waiting hints that are sent per tick. More delivers a long queue sooner, but stalls the node for
-// longer.
+// The number of pending hints sent per tick. A larger number delivers a long queue sooner, but
+// blocks the event loop for longer.
 constexpr size_t kHintsAtOnce = 1'000;
 
-// How many bytes of a resync are searched for writes that only this node had. More finds all of
-// them when many were lost, but stalls the node for longer.
-constexpr size_t kLookedMax = size_t{1} << 20;
+// How many bytes of a resync are searched for discarded writes to put in the conflict log. A larger
+// limit reports more of them, but blocks the event loop for longer.
+constexpr size_t kSearchedBytesMax = size_t{1} << 20;
 
 }  // namespace
 
@@ -45,8 +45,7 @@ HintDelivery::HintDelivery(const Parts& parts)
 void HintDelivery::restore(Tombstones&& tombstones, bool is_doubtful) {
   tombstones_ = std::move(tombstones);
   if (is_doubtful && store_.db(db_).size() > 0) {
-    context_.log(
-        "What this node owed to others is given up: its log doesn't tell what became of it");
+    context_.log("Discarding this node's hints: its log does not show whether they were delivered");
     const store::Mutation flush{.kind = store::MutationKind::flush,
                                 .db = db_,
                                 .version = store_.versions().next(context_.now_ms()),
@@ -64,7 +63,7 @@ void HintDelivery::restore(Tombstones&& tombstones, bool is_doubtful) {
 
 bool HintDelivery::may_take() const {
   const topology::ClusterMap& map = context_.map();
-  // A leaving node could no longer deliver its hints.
+  // A node that is leaving the cluster stores no hints, because it might never deliver them.
   const topology::Member* self = map.find(context_.self());
   if (self == nullptr || self->departs) return false;
   return std::ranges::all_of(map.members, [&](const auto& member) {
@@ -97,7 +96,7 @@ bool HintDelivery::send_hint(uint64_t stamp, bool is_first) {
   const bool is_here = to == context_.self();
   if (!is_here) {
     if (!context_.peers().has_heard(to)) return false;
-    // The first send must precede the connection's next request, so it ignores a long send queue.
+    // A new hint must be sent before its client's next request, even if the send queue is long.
     const bool may_crowd = is_first && context_.peers().is_linked(to);
     if (!may_crowd && !context_.peers().has_room(to)) return false;
   }
@@ -133,7 +132,7 @@ bool HintDelivery::send_hints_for(PartitionIndex partition) {
   return true;
 }
 
-void HintDelivery::look_again() {
+void HintDelivery::send_due_hints() {
   if (hints_.size() == 0) return;
   hints_.await_others([this](PartitionIndex partition) {
     const topology::Partition* entry = context_.entry(partition);
@@ -179,7 +178,7 @@ void HintDelivery::take_answer(const Answer& answer) {
     settled_.push_back(answer.id);
   } else {
     QUORIS_REACHED("data: a hint is refused and waits");
-    // Requests that were sent after the hint would overtake it, unless their epoch is over too.
+    // Later requests must not overtake the refused hint, so their epoch must have ended too.
     QUORIS_PEER_INVARIANT(answer.outcome == Outcome::uncertain ||
                           context_.entry(write->partition)->epoch > write->epoch);
     hints_.await(answer.id);
@@ -193,7 +192,7 @@ void HintDelivery::forget_settled() {
   for (const uint64_t stamp : std::exchange(settled_, {})) {
     const HintStore::Write* write = hints_.find(stamp);
     if (write == nullptr || write->confirmed == 0) continue;
-    // A resent hint that is still in flight could outlive the tombstone that has to stop it.
+    // No attempt may still be in flight: it could arrive after the key's tombstone is purged.
     QUORIS_PEER_INVARIANT(write->confirmed == write->attempt);
     const store::Mutation mutation{.kind = store::MutationKind::remove,
                                    .db = db_,
@@ -207,7 +206,7 @@ void HintDelivery::forget_settled() {
 }
 
 void HintDelivery::end_awaited() {
-  // Stamps grow with time, so the first entry times out first.
+  // Entries are ordered by hint version, which grows with time, so the first one times out first.
   while (!awaited_.empty() && awaited_.begin()->second.until_us < context_.now_us()) {
     const Ended ended = std::move(awaited_.begin()->second.ended);
     awaited_.erase(awaited_.begin());
@@ -220,7 +219,7 @@ void HintDelivery::end_awaited() {
 bool HintDelivery::take(PartitionIndex partition, std::string_view batch) {
   const auto db = static_cast<DbIndex>(raw(partition));
   mutations_.clear();
-  // A malformed hint is answered like one that lost, or it would be sent again forever.
+  // A malformed hint is acknowledged without being applied, or its sender would retry forever.
   if (!persistence::decode_batches(batch, mutations_) || mutations_.empty()) return false;
   const store::Mutation& write = mutations_.front();
   const auto is_of_key = [&write](const auto& mutation) { return mutation.key == write.key; };
@@ -249,7 +248,7 @@ bool HintDelivery::take(PartitionIndex partition, std::string_view batch) {
 }
 
 void HintDelivery::note_lost(const store::Mutation& write, ConflictSide kept) {
-  // This is a duplicate: the write was applied before, and is still there or has expired.
+  // Equal versions mean that the hint was delivered twice, which is not a conflict.
   if (store::expired_version(write.version) == store::expired_version(kept.version)) return;
   conflicts_.add({.at_ms = context_.now_ms(),
                   .key = std::string(write.key),
@@ -277,7 +276,7 @@ void HintDelivery::note_given_up(PartitionIndex partition, const std::vector<std
   std::map<std::string, ConflictSide> kept;
   size_t looked = 0;
   for (const std::string& batch : *batches) {
-    if (looked > kLookedMax) break;
+    if (looked > kSearchedBytesMax) break;
     looked += batch.size();
     mutations_.clear();
     if (!persistence::decode_batches(batch, mutations_)) return;
@@ -287,7 +286,7 @@ void HintDelivery::note_given_up(PartitionIndex partition, const std::vector<std
       } else if (says_all(change.kind)) {
         kept.insert_or_assign(std::string(change.key), side_of(change));
       } else if (const auto put = kept.find(std::string(change.key)); put != kept.end()) {
-        // This continues a large value. The last part carries the real version.
+        // This is a further part of a large value. Only the last part carries the real version.
         put->second.version = change.version;
       }
     }
@@ -298,7 +297,7 @@ void HintDelivery::note_given_up(PartitionIndex partition, const std::vector<std
   }
 }
 
-// Logs a conflict unless `kept` is at least as new, which makes this an ordinary overwrite.
+// Logs the discarded `entry` as a conflict, unless it has expired or `kept` is at least as new.
 void HintDelivery::note_given_up(const store::Entry& entry, const ConflictSide& kept) {
   if (entry.version() <= kept.version || entry.is_expired(context_.now_ms())) return;
   conflicts_.add({.at_ms = context_.now_ms(),
@@ -331,7 +330,7 @@ void HintDelivery::add_tombstones(PartitionIndex partition, const TombstoneSet& 
 void HintDelivery::on_floor(NodeNumber from, const Floor& floor) {
   uint64_t& known = floors_[from];
   known = std::max(known, floor.version);
-  // From now on, versions stamped here are above the sender's floor.
+  // Advance the version clock, so that new writes here are newer than the announced version.
   if (floor.version <= raw(kVersionMax)) {
     store_.versions().observe(store::Version{floor.version});
   }
@@ -346,7 +345,7 @@ uint64_t HintDelivery::own_floor() {
   return floor;
 }
 
-void HintDelivery::tell_floors() {
+void HintDelivery::announce_floors() {
   if (context_.now_us() < told_us_ + kFloorUs) return;
   told_us_ = context_.now_us();
   const topology::ClusterMap& map = context_.map();
@@ -370,7 +369,7 @@ void HintDelivery::tell_floors() {
   for (const NodeNumber member : members) {
     if (member == context_.self() || !context_.peers().is_linked(member)) continue;
     if (!context_.peers().has_heard(member)) {
-      // Any reply will do: it makes has_heard() true.
+      // Ping the member with a map check. Any reply makes has_heard() true.
       context_.peers().send(member, MapCheckRequest{});
     } else if (wants || asking_.contains(member)) {
       context_.peers().send(member, Floor{.version = own, .asks = wants});
@@ -411,7 +410,7 @@ void HintDelivery::tick() {
   forget_settled();
   send_waiting_hints();
   end_awaited();
-  tell_floors();
+  announce_floors();
 }
 
 bool HintDelivery::take_log(uint64_t appended, uint64_t synced) {

@@ -3,9 +3,9 @@
 // for the partitions that it leads.
 //
 // A node sends each hint to the primary once per epoch, and again if the attempt fails. It deletes
-// the hint when the latest attempt is answered, which happens once the write, or the one that it
-// lost against, is on a quorum. The primary applies the hint with its original version if that is
-// above the key's version and tombstone; otherwise the hint goes to the conflict log.
+// the hint when the latest attempt is answered, which happens once the write, or the newer write
+// that superseded it, is on a quorum. The primary applies the hint with its original version if
+// that is above the key's version and tombstone; otherwise the hint goes to the conflict log.
 //
 // Each node periodically announces its *floor*: it holds no hint at or below that version, and will
 // create none. Tombstones up to the lowest floor of all members are purged. A node without
@@ -40,7 +40,7 @@ using member::side_of;
 
 class HintDelivery {
  public:
-  // The answer to a hint has the hint's stamp as its id. Stamps are above all request ids.
+  // A hint's stamp (its version) is the id of its answer. Stamps start here, above all request ids.
   static constexpr uint64_t kStampsFrom = uint64_t{1} << 40;
 
   struct Parts {
@@ -53,18 +53,18 @@ class HintDelivery {
 
   explicit HintDelivery(const Parts& parts);
 
-  // Restores the tombstones read from the log, and the hints in the store. `is_doubtful`: the log
-  // lacks changes, so the hints may have been delivered already, and are discarded.
+  // Restores the tombstones read from the log, and the hints in the store. If `is_doubtful`, the
+  // log is incomplete, so the hints may have been delivered already and are discarded.
   void restore(Tombstones&& tombstones, bool is_doubtful);
 
   // --- hints stored on this node -----------------------------------------------------------------
-  // A command that writes to this database creates a hint.
+  // Returns the hint database. A command that writes to it creates a hint.
   [[nodiscard]] DbIndex database() const { return db_; }
 
   // Returns true if this node may store hints.
   [[nodiscard]] bool may_take() const;
 
-  // `was_there`: whether the key existed; unset if the primary has not answered in time.
+  // Receives whether the deleted key existed, or nothing if the primary did not answer in time.
   using Ended = std::function<void(std::optional<bool> was_there)>;
 
   // Stores a hint that deletes the key. `ended`, if set, is called in a later turn.
@@ -74,10 +74,10 @@ class HintDelivery {
   [[nodiscard]] const HintStore& hints() const { return hints_; }
 
   void on_answer(const Answer& answer);
-  // Sends the hints that are due. Called after a new map, a new link, or the first lease.
-  void look_again();
-  // Sends the partition's waiting hints ahead of a request. Returns false if some remain, for
-  // example because the primary has not been heard yet; the request would then overtake them.
+  // Sends the hints that are due. Called when a new map, a new link or the first lease arrives.
+  void send_due_hints();
+  // Sends the partition's pending hints, so that a request sent next cannot overtake them. Returns
+  // false if some hints remain unsent, for example because the primary has not been heard from.
   [[nodiscard]] bool send_hints_for(PartitionIndex partition);
 
   // --- hints received as the primary -------------------------------------------------------------
@@ -86,8 +86,8 @@ class HintDelivery {
 
   [[nodiscard]] Conflicts& conflicts() { return conflicts_; }
 
-  // Logs as conflicts the writes that a resync is about to discard from a diverged replica.
-  // `batches` and `tombstones` came with the resync; null `batches` means the replica is emptied.
+  // Adds to the conflict log the writes that a resync is about to discard from a diverged replica.
+  // `batches` and `tombstones` are the resync's data. If `batches` is null, all keys are discarded.
   void note_given_up(PartitionIndex partition, const std::vector<std::string>* batches,
                      const TombstoneSet& tombstones);
 
@@ -103,19 +103,19 @@ class HintDelivery {
 
   void on_floor(NodeNumber from, const Floor& floor);
 
-  // Returns the latest floor of this process, or 0 if there is none yet.
+  // Returns the version at or below which this node will send no hint, or 0 if not computed yet.
   [[nodiscard]] uint64_t floor() const { return floor_; }
 
   // --- the turn ----------------------------------------------------------------------------------
-  // Called for each batch of the outbox.
+  // Called for each batch of writes on this node, to track hints and tombstones.
   void on_batch(std::span<const store::Mutation> batch);
   void tick();
   // Notes the log's offsets at the end of a turn. Returns true if the log should be fsynced.
   [[nodiscard]] bool take_log(uint64_t appended, uint64_t synced);
 
  private:
-  // Deleted hints, and the log offset of their deletion. A crash may bring them back until that
-  // offset is fsynced.
+  // A group of deleted hints, with the log offset of their deletion. Until that offset is fsynced,
+  // a crash may bring the hints back.
   struct Forgotten {
     uint64_t oldest = 0;
     std::optional<uint64_t> position;
@@ -126,7 +126,7 @@ class HintDelivery {
     Ended ended;
   };
 
-  // An answer that a fault point of the simulator holds back.
+  // An answer to a hint, delayed by the simulator's fault injection.
   struct Delayed {
     uint64_t until_us = 0;
     Answer answer;
@@ -141,7 +141,7 @@ class HintDelivery {
   void send_waiting_hints();
   void forget_settled();
   void end_awaited();
-  void tell_floors();
+  void announce_floors();
   [[nodiscard]] uint64_t own_floor();
   void purge_tombstones(uint64_t until, const std::vector<NodeNumber>& speakers);
 
@@ -155,10 +155,11 @@ class HintDelivery {
 
   uint32_t attempts_ = 0;
   HintStore::Waiting last_waiting_;  // the cursor of send_waiting_hints()
-  size_t hints_left_ = 0;            // this tick's budget for send_hints_for()
+  size_t hints_left_ = 0;            // how many more hints send_hints_for() may send in this tick
   std::vector<uint64_t> settled_;    // stamps of the hints to delete
   std::deque<Forgotten> forgotten_;
-  std::map<uint64_t, Awaited> awaited_;  // by stamp
+  // Hinted deletes whose clients await an answer, by hint version.
+  std::map<uint64_t, Awaited> awaited_;
   std::vector<Delayed> delayed_;
   std::vector<store::Mutation> mutations_;
 

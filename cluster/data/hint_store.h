@@ -28,10 +28,10 @@ class HintStore {
   struct Write {
     std::string key;
     PartitionIndex partition{0};
-    // The attempt number and epoch of the latest send; 0: never sent.
+    // The attempt number and the epoch of the latest send. `attempt` is 0 if it was never sent.
     uint32_t attempt = 0;
     Epoch epoch{0};
-    // The attempt that a quorum has confirmed; 0: none. A confirmed hint is not sent again.
+    // The attempt that a quorum has confirmed, or 0. A confirmed hint is not sent again.
     uint32_t confirmed = 0;
   };
 
@@ -43,7 +43,7 @@ class HintStore {
   // Indexes the hints that are in the database at startup.
   void restore();
 
-  // The stamp of a key's hint before and after a batch; 0: no hint.
+  // The version of a key's hint before and after a batch. 0 means that there is no hint.
   struct Change {
     uint64_t before = 0;
     uint64_t now = 0;
@@ -54,12 +54,12 @@ class HintStore {
 
   [[nodiscard]] bool has(std::string_view key) const { return stamps_.contains(key); }
 
-  // Returns 0 if the key has no hint.
+  // Returns the version of the key's hint, or 0 if the key has no hint.
   [[nodiscard]] uint64_t stamp_of(std::string_view key) const;
 
   [[nodiscard]] size_t size() const { return writes_.size(); }
 
-  // Returns the lowest stamp, or 0 if there is no hint.
+  // Returns the version of the oldest hint, or 0 if there is no hint.
   [[nodiscard]] uint64_t oldest() const { return writes_.empty() ? 0 : writes_.begin()->first; }
 
   // Returns null if the hint was deleted, or replaced by a newer write to its key.
@@ -69,7 +69,8 @@ class HintStore {
   [[nodiscard]] std::string batch_of(const Write& write) const;
 
   // --- hints waiting to be sent ------------------------------------------------------------------
-  // Partition and stamp. Hints are sent partition by partition, so requests behind them wait less.
+  // A hint's partition and version. This order sends all hints of one partition together, which
+  // shortens the wait of the requests behind them.
   using Waiting = std::pair<PartitionIndex, uint64_t>;
 
   // Queues the hint for sending, unless it is confirmed. REQUIRES: find(stamp).
@@ -83,10 +84,10 @@ class HintStore {
   // Returns true if all unconfirmed hints of the partition were sent in `epoch`. Takes linear time.
   [[nodiscard]] bool are_all_sent(PartitionIndex partition, Epoch epoch) const;
 
-  // Returns the waiting hint after `last`, wrapping around; its stamp is 0 if none waits.
+  // Returns the next unsent hint after `last`, wrapping around. Its version is 0 if there is none.
   [[nodiscard]] Waiting next_waiting(const Waiting& last) const;
 
-  // Returns the stamp of the partition's oldest waiting hint, or 0 if none waits.
+  // Returns the version of the partition's oldest unsent hint, or 0 if there is none.
   [[nodiscard]] uint64_t waiting_for(PartitionIndex partition) const {
     if (waiting_.empty()) return 0;
     const auto next = waiting_.lower_bound({partition, 0});
@@ -99,7 +100,7 @@ class HintStore {
   store::Store& store_;
   DbIndex db_;
   PartitionOf partition_of_;
-  std::map<uint64_t, Write> writes_;  // by stamp
+  std::map<uint64_t, Write> writes_;  // by hint version
   std::map<std::string, uint64_t, std::less<>> stamps_;
   std::set<Waiting> waiting_;
 };

@@ -15,8 +15,7 @@ constexpr uint64_t kPromise = 0;
 
 }  // namespace
 
-// Splits the mutations: all pieces of a large value may come at once, and a note holds at most 4
-// GB.
+// Splits the mutations into batches, because a large value may exceed the 4 GB limit of a record.
 void StagedBatches::add(std::span<const store::Mutation> mutations) {
   while (!mutations.empty()) {
     if (batches_.empty() || batches_.back().size() >= batch_bytes_) {

@@ -2,11 +2,12 @@
 //
 // Until a resync ends, the old data may hold the last copy of an acknowledged write. So the new
 // data is staged, in batches of a bounded size. A single batch is applied as one batch of the log.
-// Several would stall the node, and are installed in slices. First each is logged as a note beside
-// the replica. Then a last note, the promise, commits the installation: from then on the replica
-// counts as having its target state, and a restart resumes the work (find()).
+// Several would stall the node, and are installed in slices. Each is first logged as a *note*, a
+// record outside the replica's data. Then a commit record, the *promise*, commits the installation:
+// from then on the replica counts as having its target state, and a restart resumes the work
+// (find()).
 //
-// It has no effects except through ReplicaStore.
+// All writes go through ReplicaStore.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +24,7 @@ namespace quoris::data {
 
 class StagedBatches {
  public:
-  // A batch is full when it has so many bytes.
+  // A new batch is started when the current one reaches `batch_bytes`.
   explicit StagedBatches(size_t batch_bytes) : batch_bytes_(batch_bytes) {}
 
   void add(std::span<const store::Mutation> mutations);
@@ -37,44 +38,44 @@ class StagedBatches {
   size_t batch_bytes_;
   size_t bytes_ = 0;
   std::vector<std::string> batches_;
-  persistence::MutationEncoder encoder_;  // of the last batch
+  persistence::MutationEncoder encoder_;  // encodes the last batch
 };
 
 class Installation {
  public:
-  // `target`: the replica's state once `batches` are applied.
+  // `target` is the state that the replica has once all `batches` are applied.
   Installation(ReplicaStore& replica_store, PartitionIndex index, ReplicaState target,
                std::vector<std::string> batches);
 
   enum class State : uint8_t { going_on, through, failed };
 
-  // Handles one batch, and persists `state`, the replica's, with it. After a failure the replica is
-  // partial, or unchanged if nothing was promised.
+  // Logs or applies the next batch, and persists the replica's `state` with it. A failure before
+  // the commit record leaves the replica unchanged. A later one leaves it partial.
   [[nodiscard]] State step(ReplicaState& state, int64_t now_ms);
 
-  // The old data is given up, so the installation has to finish.
+  // Returns true once the commit record is logged. From then on the installation has to finish.
   [[nodiscard]] bool is_promised() const { return is_promised_; }
 
   [[nodiscard]] const ReplicaState& target() const { return promise_.target; }
 
-  // Replaces the target state; the data stays the same. REQUIRES: is_promised().
+  // Logs the commit record again with another target state. REQUIRES: is_promised().
   void promise(const ReplicaState& target, int64_t now_ms);
 
-  // Drops the remaining batches. The replica is unchanged if nothing was promised, else partial.
+  // Drops the remaining batches. If the commit record was already logged, the replica is partial.
   void abandon();
 
   // Returns the bytes that remain to be applied.
   [[nodiscard]] size_t size() const { return bytes_; }
 
-  // Returns the promised installation that a restart has interrupted. If there is none, it drops
-  // any notes and returns null.
+  // Returns the committed installation that a restart has interrupted. If there is none, deletes
+  // any staged batches and returns null.
   [[nodiscard]] static std::unique_ptr<Installation> find(ReplicaStore& replica_store,
                                                           PartitionIndex index);
 
  private:
   struct Promise {
     ReplicaState target;
-    uint64_t notes = 0;  // numbered from 1 on
+    uint64_t notes = 0;  // the number of staged batches, which are numbered from 1
 
     static constexpr FieldList<&Promise::target, &Promise::notes> kFields{};
   };

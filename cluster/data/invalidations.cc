@@ -12,7 +12,7 @@ namespace {
 // The bytes counted per key in addition to its length.
 constexpr size_t kKeyOverhead = 8;
 
-// Deleting an absent key changes nothing; that mutation exists only to stop older hints.
+// Returns false for the delete of an absent key, which only leaves a tombstone for older hints.
 bool changes_key(const store::Mutation& mutation) {
   return mutation.kind != store::MutationKind::remove || mutation.base_version != store::kNoVersion;
 }

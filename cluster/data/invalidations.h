@@ -1,9 +1,10 @@
 // Invalidations: carries invalidations between nodes for client-side caching (CLIENT TRACKING).
 //
-// A node with tracking clients subscribes at all other nodes. Once a turn, each of them sends it
-// the keys that it has changed as primary. These travel in the same pipe as the answers to reads,
-// in order, so none is lost while both processes live. A node that may have missed some invalidates
-// all keys: when a partition gets another primary, or the link to a primary is lost.
+// A node with tracking clients subscribes at all other nodes. Once per event loop turn, each of
+// them sends it the keys that it has changed as primary. These travel in the same ordered stream as
+// the answers to reads, in order, so none is lost while both processes live. A node that may have
+// missed some invalidates all keys: when a partition gets another primary, or the link to a primary
+// is lost.
 //
 // Limit: if a turn changes more than kBytesMax of keys, or a subscriber is unreachable or far
 // behind, the subscriber is later told to invalidate all keys.
@@ -21,8 +22,8 @@ namespace quoris::data {
 
 class Invalidations {
  public:
-  // The limit on changed keys per turn. Less: clients drop their whole cache when many keys change
-  // at once. More: a subscriber handles more keys in one turn.
+  // The most bytes of changed keys that are sent per event loop turn. Beyond this limit subscribers
+  // invalidate all keys. A higher limit makes that rarer, but gives them more keys per turn.
   static constexpr size_t kBytesMax = size_t{4} << 20;
 
   explicit Invalidations(Context& context) : context_(context) {}
@@ -31,7 +32,7 @@ class Invalidations {
   // Sets whether this node has tracking clients.
   void subscribe(bool is_on) { is_subscribed_ = is_on; }
 
-  // Sends the node this node's subscription state, if it has changed. Called before each request.
+  // Subscribes or unsubscribes at `node` if the subscription has changed. Called before requests.
   void tell(NodeNumber node);
 
   // Invalidates all keys, because changes may have been missed.
@@ -58,10 +59,11 @@ class Invalidations {
 
   Context& context_;
   bool is_subscribed_ = false;
-  std::set<NodeNumber> told_;               // nodes that this node has subscribed at
-  std::map<NodeNumber, bool> subscribers_;  // true: the subscriber has missed changes
-  ChangedKeys changed_;                     // the keys changed in this turn
-  size_t bytes_ = 0;                        // the size of `changed_`
+  std::set<NodeNumber> told_;  // nodes that this node has subscribed at
+  // The value is true if the subscriber has missed changes.
+  std::map<NodeNumber, bool> subscribers_;
+  ChangedKeys changed_;  // the keys changed in this turn
+  size_t bytes_ = 0;     // the size of `changed_`
 };
 
 }  // namespace quoris::data

@@ -42,7 +42,7 @@ void Leadership::end() {
 void Leadership::advance() {
   if (is_active_) return;
   takeover_.decide();
-  // The fetched replica may lack the changes of inherited replies.
+  // Fail the replies inherited from the last epoch: the fetched data may lack their writes.
   if (takeover_.phase() == Takeover::Phase::fetching) gate_.give_up_all();
   if (takeover_.phase() != Takeover::Phase::complete) return;
   if (!std::exchange(has_begun_, true)) {
@@ -75,9 +75,9 @@ void Leadership::on_position_report(NodeNumber from, const PositionReport& messa
 void Leadership::on_acknowledged(NodeNumber from, uint64_t count) {
   QUORIS_PEER_INVARIANT(has_begun_);
   progress_.on_acknowledged(from, count);
-  // This node's own acknowledgement comes at the end of a turn, when no request may run.
+  // This node acknowledges its own writes at the end of a turn, when no request may be started.
   if (from == context_.self()) return;
-  context_.debug_log(LogTopic::replication, "partition {}: node {} has all up to change {}",
+  context_.debug_log(LogTopic::replication, "partition {}: node {} acknowledged change {}",
                      raw(index_), raw(from), count);
   queue_.serve_held_up();
 }
@@ -146,8 +146,8 @@ void Leadership::on_contents(NodeNumber from, const ScrubHashes& held) {
   if (!is_majority(entry_.replicas, agrees)) return;
   outvoted_by_ = from;
   context_.log(
-      fmt::format("Partition {}: a value in this node's memory differs from that of most copies; "
-                  "node {} is to lead",
+      fmt::format("Partition {}: a value in this node's memory differs from that of most replicas; "
+                  "transferring the partition to node {}",
                   raw(index_), raw(from)));
 }
 

@@ -5,10 +5,10 @@
 //   2. The epoch begins, and the other replicas resync. An earlier primary may still answer reads.
 //   3. Requests are served: RequestQueue admits them, RequestRunner runs them, and ReplyGate holds
 //      each reply until Progress shows enough acknowledgements.
-//   4. Transfer may pause them, to end the epoch in good order.
+//   4. Transfer may pause them, to end the epoch without failing any.
 //
-// Invariant: all that is open at the end of the epoch is answered by end(), or carried over by
-// inherit() if the next epoch has the same primary.
+// Invariant: every request that is pending at the end of the epoch is answered by end(), or carried
+// over by inherit() if the next epoch has the same primary.
 // docs/protocol.md, "Takeover".
 #pragma once
 
@@ -24,26 +24,27 @@ namespace quoris::data {
 
 class Leadership {
  public:
-  // Until `wait_until_us` an earlier primary may answer reads by its lease.
+  // Requests wait until `wait_until_us`, because the previous primary's lease may last until then.
   Leadership(Context& context, PartitionIndex index, Replica& replica, topology::Partition entry,
              uint64_t wait_until_us);
 
-  // `last`: this process led the epoch just before this one. Call it before start().
+  // Takes over the pending replies of the previous epoch, which this process also led. Call it
+  // before start().
   void inherit(Leadership& last);
   void start();
-  // Ends all open requests. Called when a newer epoch is known.
+  // Refuses or fails all pending requests. Called when a newer epoch is known.
   void end();
 
-  // Requests are served.
+  // Returns true once the takeover is complete and requests are served.
   [[nodiscard]] bool is_active() const { return is_active_; }
 
-  // Nothing is open, and tick() has nothing to do.
+  // Returns true if no request, read repair or move is pending, so tick() has nothing to do.
   [[nodiscard]] bool is_at_rest() const {
     return queue_.is_open() && queue_.is_idle() && gate_.empty() && read_repair_.is_idle() &&
            !entry_.is_moving();
   }
 
-  // Requests are served, and all replicas are in sync.
+  // Returns true if requests are served and all replicas are in sync.
   [[nodiscard]] bool is_complete() const { return is_active_ && progress_.are_all_in_sync(); }
 
   [[nodiscard]] size_t good_replicas(uint64_t lag_max_us) const {
@@ -64,35 +65,36 @@ class Leadership {
 
   void on_position_report(NodeNumber from, const PositionReport& message);
   void on_acknowledged(NodeNumber from, uint64_t count);
-  // This node's replica has been resynced from the one that the takeover chose.
+  // Called when the takeover has copied the most up-to-date replica to this node.
   void on_fetched();
-  // All earlier primaries have answered, or can't act any more.
+  // Called when every earlier primary has reported its position or can no longer serve requests.
   void on_predecessors_gone();
   void on_restart(NodeNumber node);
   void hand_over(NodeNumber to);
 
   void tick();
-  // Sends the replies that may leave.
+  // Sends the replies whose consistency level is now satisfied.
   void release();
 
   // --- anti-entropy -----------------------------------------------------------------------------
   // Sends the partition's digest to the replicas that are in sync. Returns their number.
   size_t start_anti_entropy();
-  // Notes that a replica's scrub found other values than this node has.
+  // Records the value hashes of a replica whose scrub found values that differ from this node's.
   void on_contents(NodeNumber from, const ScrubHashes& held);
 
-  // Returns a node that should lead instead, because a majority has its values and not this node's.
+  // Returns the node that should become the primary, if a majority of the replicas agree on a value
+  // that differs from this node's.
   [[nodiscard]] std::optional<NodeNumber> outvoted_by() const {
     return outvoted_by_ ? outvoted_by_ : read_repair_.outvoted_by();
   }
 
-  // The leaves that differ, with the hashes of the majority. Null unless the scrub found them.
+  // Returns the majority's hashes of the leaves that the scrub found corrupt here, or null.
   [[nodiscard]] const ScrubHashes* contradicted() const {
     return outvoted_by_ ? &contradictions_.at(*outvoted_by_) : nullptr;
   }
 
  private:
-  // Enters the next phases, as far as they are due.
+  // Advances the takeover, and starts serving requests once that is safe.
   void advance();
   void resync(NodeNumber node, const PositionReport& position_report);
 
@@ -111,7 +113,8 @@ class Leadership {
   RequestQueue queue_{context_, progress_, gate_, runner_};
   Transfer transfer_{context_, index_, entry_, progress_, gate_};
 
-  std::map<NodeNumber, ScrubHashes> contradictions_;  // the last one of each replica
+  // The latest differing scrub hashes of each replica.
+  std::map<NodeNumber, ScrubHashes> contradictions_;
   std::optional<NodeNumber> outvoted_by_;
 };
 

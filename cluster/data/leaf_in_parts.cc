@@ -20,7 +20,7 @@ store::ValueParts& LeafInParts::parts_of(const store::Entry& entry) {
 
 void LeafInParts::on_change(std::span<const store::Mutation> batch) {
   for (const store::Mutation& mutation : batch) {
-    // After a flush the receiver starts a new resync.
+    // A flush makes the receiver start a new resync, so drop the partly sent values.
     if (mutation.kind == store::MutationKind::flush) values_.clear();
     const auto value = std::ranges::find(values_, mutation.key, &store::ValueParts::key);
     if (value == values_.end() || value->change(mutation, writes_)) continue;
@@ -56,7 +56,7 @@ bool LeafInParts::fill(const Sizes& sizes, LeafValues& values) {
       continue;
     }
     if (!value.is_through(*entry)) {
-      // Every message makes progress, however many changes it also carries.
+      // Send at least half a message of the value, so that changes cannot stall its transfer.
       const size_t room = sizes.bytes - std::min(sizes.bytes, batch_.size());
       const size_t before = value.elements();
       value.tell(*entry, std::max(room, sizes.bytes / 2), writes_);

@@ -1,5 +1,5 @@
-// LeafInParts: sends a leaf with large values in several messages, so that neither side spends long
-// on one.
+// LeafInParts: sends a Merkle tree leaf with large values in several messages, so that no single
+// message blocks either node for long.
 //
 // The receiver skips the changes of a leaf until all of the leaf has arrived. So changes to a value
 // that is partly sent are included in these messages (store/value_parts.h).
@@ -24,7 +24,7 @@ class LeafInParts {
     size_t value = 0;  // a longer value is sent in parts
   };
 
-  // `there`: the keys that the receiver has in this leaf.
+  // `there` lists the keys that the receiver has in this leaf.
   LeafInParts(ReplicaStore& replica_store, PartitionIndex partition, unsigned bits,
               const KeysOfLeaf& there)
       : replica_store_(replica_store),
@@ -36,7 +36,7 @@ class LeafInParts {
   LeafInParts(const LeafInParts&) = delete;
   LeafInParts& operator=(const LeafInParts&) = delete;
 
-  // Called for each change of the partition.
+  // Called for each write to the partition, to forward changes of values that are partly sent.
   void on_change(std::span<const store::Mutation> batch);
 
   // Fills `removed` and `batch` of the next message. Returns true if that completes the leaf.
@@ -48,7 +48,7 @@ class LeafInParts {
   // Returns the number of collection elements in the last message.
   [[nodiscard]] size_t elements() const { return elements_; }
 
-  // Bytes that wait for the next message.
+  // Returns the number of bytes that are queued for the next message.
   [[nodiscard]] size_t pending() const;
 
  private:
@@ -60,7 +60,7 @@ class LeafInParts {
   KeysOfLeaf there_;
   std::set<uint64_t> removed_;  // the receiver's keys whose removal was sent
   std::vector<store::ValueParts> values_;
-  std::string batch_;  // of the next message
+  std::string batch_;  // the encoded writes of the next message
   EncodedWrites writes_;
   size_t keys_ = 0;
   size_t elements_ = 0;

@@ -49,8 +49,8 @@ std::optional<std::vector<uint64_t>> MerkleSegment::hashes_of(const TreeNodes& n
   return hashes;
 }
 
-// A segment that is the whole tree starts with the root's children. That saves a round trip, which
-// no work on another segment would hide.
+// If the segment is the whole tree, start with the root's children to save a round trip. With
+// several segments, that round trip overlaps with the hashing of the next segment.
 TreeNodes MerkleSegment::top(unsigned fan_out_bits) const {
   return {.parent_height = static_cast<uint8_t>(height_),
           .parents = {number_},
@@ -97,7 +97,7 @@ void MerkleDescent::compare(const TreeHashes& message) {
   is_descended_ = next.parents.empty() || nodes.height == 0;
   if (is_descended_) return;
   QUORIS_REACHED("data: a resync descends into a subtree");
-  // Where all children differ, the levels between them and the leaves would only cost round trips.
+  // If all children differ, ask for their leaves directly to save the round trips in between.
   const bool do_all_differ = levels > 0 && next.parents.size() == own->size();
   next.height =
       do_all_differ ? uint8_t{0} : child_height(nodes.height, context_.resync_sizes().fan_out_bits);

@@ -10,9 +10,9 @@
 //   TreeHashes   ------>                   their children, and so on down to the leaves
 //                <------ DifferingLeaves   then as in resync_sender.h
 //
-// Writes go on meanwhile, so the leaves of a node are hashed at different counts. That is safe
-// because the receiver skips all changes of uncovered leaves, and never covers a leaf by a hash if
-// it has skipped one of its changes. Any other leaf has been the same since the descent began.
+// Writes go on meanwhile, so the leaves of a node are hashed at different positions. That is safe:
+// the receiver skips the changes of a leaf until the leaf is in sync (*covered*), and a matching
+// hash covers a leaf only if none of its changes was skipped.
 // docs/protocol.md, "Resync".
 #pragma once
 
@@ -28,10 +28,10 @@ namespace quoris::data {
 // Bounds the memory and the time that a peer's DescentStart can ask for.
 inline constexpr unsigned kSegmentHeightMax = 16;
 
-// The leaf hashes of one subtree, from which those of its inner nodes follow.
+// The leaf hashes of one subtree. The hashes of its inner nodes are computed from them.
 class MerkleSegment {
  public:
-  // Node `number` at `height`, in a tree of 2^bits leaves.
+  // The subtree whose root is node `number` at `height`, in a tree of 2^bits leaves.
   MerkleSegment(unsigned bits, unsigned height, uint32_t number)
       : bits_(bits), height_(height), number_(number) {}
 
@@ -45,10 +45,11 @@ class MerkleSegment {
   // Hashes the next leaves. Returns the cost in key lookups. REQUIRES: !is_hashed().
   size_t hash_slice(Context& context, PartitionIndex index);
 
-  // Returns nothing unless the nodes are well-formed and in this segment, and is_hashed().
+  // Returns the hashes of `nodes`. Returns nothing if they are malformed or outside this segment,
+  // or if the segment is not completely hashed yet.
   [[nodiscard]] std::optional<std::vector<uint64_t>> hashes_of(const TreeNodes& nodes) const;
 
-  // Returns the nodes whose hashes the sender starts the segment with.
+  // Returns the tree nodes whose hashes are sent first for this segment.
   [[nodiscard]] TreeNodes top(unsigned fan_out_bits) const;
 
  private:
@@ -58,7 +59,8 @@ class MerkleSegment {
   std::vector<uint64_t> leaves_;
 };
 
-// The receiver's side: covers the leaves that are equal, and lists the keys of the others.
+// The receiver's side of a Merkle tree comparison. It marks equal leaves as in sync, and sends its
+// keys of the differing leaves.
 class MerkleDescent {
  public:
   // REQUIRES: start.segment_height <= start.bits; `covered` outlives this.
@@ -69,14 +71,14 @@ class MerkleDescent {
         covered_(covered),
         own_(start.bits, start.segment_height, 0) {}
 
-  // Keeps the message for work(). One that is malformed is ignored, and the resync times out.
+  // Queues the message for work(). A malformed message is ignored, so the resync times out.
   void on_hashes(TreeHashes&& message);
 
   [[nodiscard]] bool has_work() const;
-  // Runs one slice. Returns its cost in key lookups; 0 if there is nothing to do now.
+  // Does a bounded amount of work. Returns its cost in key lookups, or 0 if there is no work.
   size_t work();
 
-  // All leaves before this one are covered, or were reported as differing.
+  // Returns the first leaf that has been neither found equal nor reported as differing.
   [[nodiscard]] uint32_t compared() const { return compared_; }
 
  private:
@@ -88,9 +90,9 @@ class MerkleDescent {
   NodeNumber sender_;
   DescentStart start_;
   Covered& covered_;
-  MerkleSegment own_;                        // the segment that is being compared
-  bool is_descended_ = false;                // its leaves that are still uncovered differ
-  std::map<uint32_t, TreeHashes> received_;  // by segment
+  MerkleSegment own_;          // the segment that is being compared
+  bool is_descended_ = false;  // the comparison of `own_` is done; its remaining leaves differ
+  std::map<uint32_t, TreeHashes> received_;  // hashes that await comparison, by segment number
   uint32_t compared_ = 0;
 };
 

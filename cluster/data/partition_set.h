@@ -23,7 +23,7 @@ class PartitionSet {
     all_.push_back(index);
   }
 
-  // Visits and removes all members. What `visit` adds stays for the next call.
+  // Visits and removes all partitions. Those that `visit` adds are kept for the next call.
   template <class Visit>
   void take(const Visit& visit) {
     std::vector<PartitionIndex> taken;
@@ -32,7 +32,7 @@ class PartitionSet {
     for (const PartitionIndex index : taken) visit(index);
     if (!all_.empty()) return;
     taken.clear();
-    all_.swap(taken);  // keeps its capacity
+    all_.swap(taken);  // reuses the allocation
   }
 
  private:

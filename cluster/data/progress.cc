@@ -7,12 +7,14 @@ namespace quoris::data {
 
 namespace {
 
-// Every epoch begins with all replicas out of sync. Those with intact data count for this long, so
-// that a change of epoch refuses no writes. Longer: one that does not return counts for longer.
+// Every epoch begins with all replicas out of sync. Those with intact data still count for
+// min-replicas-to-write for this long, so that a new epoch refuses no writes. A longer time also
+// counts a failed replica for longer.
 constexpr uint64_t kRejoinUs = 1'000'000;
 
-// A replica whose acknowledgement is outstanding for this long is stuck: its disk fails or stalls.
-// Shorter: a slow fsync refuses writes at ALL. Longer: more of them end as uncertain.
+// A replica that takes longer than this to acknowledge a change is considered stuck, and writes at
+// ALL are refused. With a shorter time a slow fsync causes refusals. With a longer one more writes
+// end as -UNCERTAIN.
 constexpr uint64_t kAcknowledgementMaxUs = 1'000'000;
 
 }  // namespace
@@ -47,7 +49,7 @@ void Progress::note_sent(uint64_t count) {
 void Progress::on_acknowledged(NodeNumber from, uint64_t count) {
   QUORIS_PEER_INVARIANT(count <= replica_.state().position.count);
   ReplicaProgress& replica_progress = replica_progress_[from];
-  // The time matters only while more is outstanding; note_sent() sets it otherwise.
+  // Restart the wait if more changes are unacknowledged. Otherwise note_sent() starts it later.
   if (count >= replica_progress.acknowledged && count < replica_.state().position.count) {
     replica_progress.awaited_since_us = context_.now_us();
   }
@@ -127,7 +129,7 @@ bool Progress::are_all_in_sync() const {
          std::ranges::all_of(entry_.future, is_in_sync);
 }
 
-// Whether an in-sync replica has stopped acknowledging. A full send queue explains the delay.
+// Returns true if an in-sync replica has stopped acknowledging, unless its send queue is full.
 bool Progress::is_stuck(NodeNumber node) const {
   const ReplicaProgress& replica_progress = replica_progress_.at(node);
   return replica_progress.acknowledged <= replica_.state().position.count &&
@@ -148,7 +150,8 @@ bool Progress::are_all_replicas_available() const {
   return are_available(entry_.replicas) && are_available(entry_.future);
 }
 
-// The new replicas of a move are needed only once they count, so a move stops no writes.
+// A move's new replicas are required only once they are part of the quorum, so that writes at ALL
+// continue while those replicas resync.
 bool Progress::can_write_all() const {
   return are_available(entry_.replicas) && (!newcomers_count_ || are_available(entry_.future));
 }

@@ -1,5 +1,5 @@
 // Progress: what a primary knows in one epoch about each replica, its own included: whether it is
-// in sync and what it has acknowledged. From that follows what a quorum has.
+// in sync and what it has acknowledged. From this it computes which changes a quorum has.
 //
 // During a move, a quorum is also a majority of the new replicas, once count_newcomers() was
 // called.
@@ -26,14 +26,14 @@ class Progress {
   Progress(Context& context, const Replica& replica, const topology::Partition& entry)
       : context_(context), replica_(replica), entry_(entry) {}
 
-  // `last`: the epoch before this one, which this process led too.
+  // Keeps the replicas' known positions from the previous epoch, which this process also led.
   void inherit(const Progress& last);
-  // The takeover is complete.
+  // Starts tracking the new epoch. Called when the takeover is complete.
   void begin();
 
-  // The replica is out of sync. `count`: its position, if it has reported one.
+  // Marks the node's replica as out of sync. `count` is its position, if it has reported one.
   void note_out_of_sync(NodeNumber node, std::optional<uint64_t> count);
-  // Change number `count` is being sent.
+  // Records that change number `count` is being sent to the replicas.
   void note_sent(uint64_t count);
   void on_acknowledged(NodeNumber from, uint64_t count);
   void count_newcomers();
@@ -41,7 +41,7 @@ class Progress {
   [[nodiscard]] bool do_newcomers_count() const { return newcomers_count_; }
 
   // --- changes ----------------------------------------------------------------------------------
-  // The number of changes when the epoch began, and the time.
+  // Return the partition's change count at the start of the epoch, and the time of that start.
   [[nodiscard]] uint64_t first() const { return first_; }
 
   [[nodiscard]] uint64_t began_us() const { return began_us_; }
@@ -52,24 +52,25 @@ class Progress {
 
   [[nodiscard]] bool is_on_quorum(uint64_t count) const;
   [[nodiscard]] bool is_on_all(uint64_t count) const;
-  // A quorum has answered this round of ReadRounds.
+  // Returns true if a quorum has confirmed, in this round of ReadRounds, that the epoch is current.
   [[nodiscard]] bool is_confirmed(uint64_t round) const;
 
   // --- replicas ---------------------------------------------------------------------------------
   // Returns how many changes the replica has not acknowledged; nothing if it is out of sync.
   [[nodiscard]] std::optional<uint64_t> lag_of(NodeNumber node) const;
-  // Returns the replica's lag by its last report, even from an earlier epoch that this process led.
+  // Returns how many changes the replica lacks by its last report, which may be from an earlier
+  // epoch that this process led.
   [[nodiscard]] uint64_t lacking_at(NodeNumber node) const;
 
   [[nodiscard]] bool has_in_sync(NodeNumber node) const { return lag_of(node).has_value(); }
 
-  // All replicas are in sync, the new ones of a move too.
+  // Returns true if all replicas are in sync, including the new replicas of a move.
   [[nodiscard]] bool are_all_in_sync() const;
-  // All replicas are in sync and reachable, and none has stopped acknowledging.
+  // Returns true if all replicas are in sync, reachable, and acknowledging changes.
   [[nodiscard]] bool are_all_replicas_available() const;
-  // The replicas that a write at ALL needs are in sync, reachable and acknowledging.
+  // Returns true if the replicas that a write at ALL needs are in sync, reachable and responsive.
   [[nodiscard]] bool can_write_all() const;
-  // Counts the replicas beyond a majority that are in sync and reachable.
+  // Returns how many more replicas can fail before the partition loses its majority.
   [[nodiscard]] size_t spare_replicas() const;
   // Returns the other nodes whose replicas are in sync and reachable.
   [[nodiscard]] std::vector<NodeNumber> in_sync_replicas() const;
@@ -80,10 +81,10 @@ class Progress {
 
  private:
   struct ReplicaProgress {
-    uint64_t acknowledged = 0;  // one more than the count, so that 0 means nothing in this epoch
+    uint64_t acknowledged = 0;  // the acknowledged change count plus one; 0 if none in this epoch
     bool is_in_sync = false;
-    std::optional<uint64_t> known;  // the count that it reported last, in any epoch
-    uint64_t awaited_since_us = 0;  // since when its next acknowledgement is outstanding
+    std::optional<uint64_t> known;  // the change count that the replica last reported, in any epoch
+    uint64_t awaited_since_us = 0;  // when the wait for the next acknowledgement began
   };
 
   [[nodiscard]] uint64_t acknowledged_by(NodeNumber node) const;
@@ -99,7 +100,7 @@ class Progress {
   std::map<NodeNumber, ReplicaProgress> replica_progress_;
   uint64_t first_ = 0;
   uint64_t began_us_ = 0;
-  uint64_t on_quorum_ = 0;  // one more than the count, like ReplicaProgress::acknowledged
+  uint64_t on_quorum_ = 0;  // the change count that a quorum has, plus one
   bool newcomers_count_ = false;
 };
 

@@ -92,7 +92,7 @@ std::shared_ptr<ReadVerdict> ReadRepair::check(std::string_view content, size_t 
   if (voters.empty()) return nullptr;
   Executor::ReadKeys read = context_.executor().keys_of(content);
   if (read.keys.empty()) return nullptr;
-  // The primary decides for all: the memory of a value differs between replicas.
+  // The primary decides whether to hash values, because their memory use differs between replicas.
   const uint32_t parts =
       are_cheap_to_hash(context_, index_, read.keys, reply_bytes) ? kAllParts : 0;
   std::vector<uint64_t> hashes = value_hashes(context_, index_, read.keys, parts);
@@ -176,7 +176,7 @@ void ReadRepair::count_votes(Check& check) {
   }
   if (!winners) return;
   if (*winners != own) return step_down(check, *winners);
-  // The replica that is to lead next must stay in sync.
+  // If this node is about to step down, repair no replica: its successor must stay in sync.
   if (outvoted_by_) return;
   for (const auto& [node, vote] : check.votes) {
     if (vote.hashes == own) continue;
@@ -202,7 +202,7 @@ void ReadRepair::step_down(const Check& check, const std::vector<uint64_t>& winn
       keys_that_lost(check.keys, check.votes.at(context_.self()), winners);
   damaged_keys_.insert(lost.begin(), lost.end());
   if (outvoted_by_) return;
-  // The successor is the replica that lost in the fewest keys.
+  // Choose the replica with the fewest wrong values as the next primary.
   size_t fewest = check.keys.size() + 1;
   for (const auto& [node, vote] : check.votes) {
     if (node == context_.self() || !topology::contains(entry_.replicas, node)) continue;
@@ -213,7 +213,7 @@ void ReadRepair::step_down(const Check& check, const std::vector<uint64_t>& winn
   }
   context_.log(fmt::format(
       "Partition {}: a read found that a value in this node's memory differs from that of most "
-      "replicas; another node is to lead",
+      "replicas; transferring the partition to another node",
       raw(index_)));
 }
 

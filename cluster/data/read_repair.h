@@ -1,10 +1,10 @@
 // ReadRepair: compares the keys of a read at ALL on all replicas, and repairs those that differ.
 //
 // Right after the read the primary sends the hashes of its keys, in order with the changes, and
-// each replica votes with its own hashes at the same count. For each key the majority wins; if all
-// replicas have voted and there is none, the primary does. A replica that lost drops the key and
-// resyncs. A primary that lost hands the partition over first, and the client gets the reply of a
-// replica that won.
+// each replica votes with its own hashes at the same position. For each key the majority wins; if
+// all replicas have voted and there is no majority, the primary wins. A replica that lost drops the
+// key and resyncs. A primary that lost hands the partition over first, and the client gets the
+// reply of a replica that won.
 //
 // A reply doesn't wait for votes unless one has differed. The votes precede the map check that
 // confirms the read, so a quorum has voted by then, and the rest can't outvote the primary.
@@ -26,13 +26,13 @@ namespace quoris::data {
 // What the votes so far mean for the reply of a read.
 struct ReadVerdict {
   enum class Kind : uint8_t {
-    stands,    // the primary's reply may leave
-    disputed,  // it waits for more votes
-    replaced,  // `reply` leaves in its place
-    refused,   // nobody has a reply that is known to be right; the coordinator asks again
+    stands,    // the primary's reply may be sent
+    disputed,  // the reply waits for more votes
+    replaced,  // a replica's `reply` is sent instead of the primary's
+    refused,   // no reply is known to be correct, so the coordinator retries
   };
 
-  // Makes the answer follow the verdict.
+  // Replaces the answer's reply, or refuses the read, as the verdict requires.
   void apply_to(Answer& answer);
 
   Kind kind = Kind::stands;
@@ -45,21 +45,21 @@ class ReadRepair {
              const topology::Partition& entry, const Progress& progress)
       : context_(context), index_(index), replica_(replica), entry_(entry), progress_(progress) {}
 
-  // Starts to compare the keys of a read, whose reply has this size. Returns null if there is
-  // nothing to compare.
+  // Starts comparing the keys of a read with the replicas. Returns null if the read has no keys or
+  // no replica can vote.
   std::shared_ptr<ReadVerdict> check(std::string_view content, size_t reply_bytes);
   void on_vote(NodeNumber from, ReadVote&& vote);
   // Stops waiting for replicas that are unreachable or silent.
   void tick();
-  // The epoch is over. Disputed replies are refused.
+  // Called when the epoch ends. Refuses the reads whose replies still wait for votes.
   void end();
 
   [[nodiscard]] bool is_idle() const { return checks_.empty(); }
 
-  // A replica that should lead instead, because a majority has outvoted this node.
+  // Returns the replica that should become the primary if a majority has outvoted this node.
   [[nodiscard]] std::optional<NodeNumber> outvoted_by() const { return outvoted_by_; }
 
-  // The keys in which this node was outvoted.
+  // Returns the keys whose values on this node differ from the majority's.
   [[nodiscard]] std::vector<std::string> damaged_keys() const {
     return {damaged_keys_.begin(), damaged_keys_.end()};
   }
@@ -67,7 +67,7 @@ class ReadRepair {
  private:
   struct Check {
     std::vector<std::string> keys;
-    std::map<NodeNumber, ReadVote> votes;  // this node's too
+    std::map<NodeNumber, ReadVote> votes;  // includes this node's vote
     std::vector<NodeNumber> awaited;
     std::shared_ptr<ReadVerdict> verdict;
     uint64_t since_us = 0;
@@ -85,16 +85,17 @@ class ReadRepair {
   const Replica& replica_;
   const topology::Partition& entry_;
   const Progress& progress_;
-  std::map<uint64_t, Check> checks_;  // those that await a vote
+  std::map<uint64_t, Check> checks_;  // checks that still await a vote, by id
   uint64_t last_id_ = 0;
   std::optional<NodeNumber> outvoted_by_;
   std::set<std::string> damaged_keys_;
 };
 
-// Returns a replica's answer to a check. `is_comparable`: it is in sync at the check's count.
+// Returns a replica's vote in a read repair. `is_comparable` says whether the replica is in sync
+// and at the same position as the primary was.
 [[nodiscard]] ReadVote vote_on(Context& context, const ReadCheck& check, bool is_comparable);
 
-// Returns one hash of all keys of an agreement read; nothing if it names no key.
+// Returns a hash of the values of all keys that a read names, or nothing if it names no key.
 [[nodiscard]] std::optional<uint64_t> hash_of_read(Context& context, PartitionIndex index,
                                                    std::string_view content);
 

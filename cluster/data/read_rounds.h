@@ -1,7 +1,7 @@
 // ReadRounds: confirms for reads at QUORUM that no newer epoch exists.
 //
-// All reads of a turn share one round. At the end of the turn every peer is asked for the version
-// of its map; an answer confirms the round unless it names a map that this node lacks.
+// All reads of an event loop turn share one round. At the end of the turn every peer is asked for
+// the version of its map; an answer confirms the round unless it names a map that this node lacks.
 // Pure. docs/protocol.md, "Replies".
 #pragma once
 
@@ -19,32 +19,32 @@ class ReadRounds {
  public:
   explicit ReadRounds(uint16_t partitions) : waiting_(partitions) {}
 
-  // Returns the round that confirms the reads of this turn.
+  // Adds a read to the current round of map checks, and returns the round's number.
   [[nodiscard]] uint64_t join(PartitionIndex partition) {
     waiting_.add(partition);
     if (!std::exchange(is_open_, true)) ++round_;
     return round_;
   }
 
-  // The partition still waits for an earlier round.
+  // Registers a partition whose reads still wait for an earlier round to be confirmed.
   void await(PartitionIndex partition) { waiting_.add(partition); }
 
-  // Ends the turn. Returns the request to send to all peers, if a read has joined.
+  // Closes the current round. Returns the map check to send to all peers, if a read needs one.
   [[nodiscard]] std::optional<MapCheckRequest> close() {
     if (!std::exchange(is_open_, false)) return std::nullopt;
     return MapCheckRequest{.round = round_};
   }
 
-  // Adds the partitions that may now have replies to release to `woken`.
+  // Records a peer's reply, and adds the partitions whose reads may now be answered to `woken`.
   void on_confirmation(NodeNumber from, const MapCheckReply& confirmation, PartitionSet& woken) {
-    if (confirmation.round == 0) return;  // round 0 only asks for a sign of life
+    if (confirmation.round == 0) return;  // round 0 is only a ping
     confirmed_[from] = confirmation;
     waiting_.take([&woken](PartitionIndex index) { woken.add(index); });
   }
 
   void on_restart(NodeNumber node) { confirmed_.erase(node); }
 
-  // `map`: the version that this node has applied.
+  // Returns true if the node has answered `round` and knows no map newer than version `map`.
   [[nodiscard]] bool has_confirmed(NodeNumber node, uint64_t round, LogIndex map) const {
     const auto found = confirmed_.find(node);
     return found != confirmed_.end() && found->second.round >= round && found->second.map <= map;

@@ -8,14 +8,14 @@ namespace quoris::data {
 
 namespace {
 
-// The bytes requested per round from all nodes together. Less: a node takes longer to get below its
-// limit. More: too much is evicted when several nodes fill up at once.
+// The most bytes that a node asks to have evicted per round. A smaller limit takes longer to get
+// below `maxmemory`. A larger one evicts too much when several nodes fill up at once.
 constexpr uint64_t kRoundBytesMax = uint64_t{16} << 20;
 
-// The interval between rounds. Longer: memory grows more meanwhile. Shorter: more CPU is used.
+// The interval between eviction rounds. A longer one saves CPU, but lets memory grow further.
 constexpr uint64_t kBetweenRoundsUs = 1'000;
 
-// The pause after a round that evicted nothing. Longer: a policy change takes effect later.
+// The pause after a round that evicted nothing. It delays the effect of a new `maxmemory-policy`.
 constexpr uint64_t kRestUs = 100'000;
 
 bool has_replica(const topology::Partition& entry, NodeNumber node) {
@@ -49,7 +49,7 @@ void RemoteEviction::note_excess(uint64_t bytes) {
 void RemoteEviction::begin_round(uint64_t excess) {
   const NodeNumber self = context_.self();
   const std::vector<topology::Partition>& partitions = context_.map().partitions;
-  std::map<NodeNumber, uint64_t> led;  // local bytes, by primary
+  std::map<NodeNumber, uint64_t> led;  // the bytes of this node's replicas, by their primary
   uint64_t all = 0;
   const auto count = static_cast<uint16_t>(partitions.size());
   for (uint16_t i = 0; i < count; ++i) {
@@ -57,7 +57,7 @@ void RemoteEviction::begin_round(uint64_t excess) {
     if (!has_replica(partitions[i], self) || (primary != self && !can_ask(primary))) continue;
     const uint64_t bytes = context_.replica_store().memory(PartitionIndex{i});
     if (primary != self && !partitions_[i]->replica().applies_changes()) {
-      // Evictions would free nothing here, and the resync may free all of it.
+      // Evictions don't reach an out-of-sync replica, and its resync may shrink it, so ignore it.
       excess -= std::min(excess, bytes);
       continue;
     }
@@ -69,7 +69,7 @@ void RemoteEviction::begin_round(uint64_t excess) {
   has_evicted_ = false;
   own_share_ = 0;
   if (excess == 0) return;
-  // If client buffers or the process itself exceed the limit, eviction would delete all data.
+  // If the excess is larger than all data, as with huge client buffers, eviction cannot help.
   const bool is_in_vain = excess >= all;
   const uint64_t wanted = std::min(excess, kRoundBytesMax);
   for (const auto& [primary, bytes] : led) {
@@ -88,8 +88,8 @@ void RemoteEviction::begin_round(uint64_t excess) {
   if (awaited_.empty() || is_in_vain) own_share_ = kAll;
 }
 
-// Skips the nodes that were asked in this round, which already know whether they can evict.
-void RemoteEviction::tell_stuck() {
+// Nodes that were asked to evict in this round are skipped: they know that this node is full.
+void RemoteEviction::announce_stuck() {
   constexpr uint64_t kNoRound = 0;
   for (const topology::Member& member : context_.map().members) {
     const NodeNumber node = member.number;

@@ -37,7 +37,7 @@ class RemoteEviction {
 
   [[nodiscard]] bool awaits_others() const { return !awaited_.empty(); }
 
-  void tell_stuck();
+  void announce_stuck();
 
   [[nodiscard]] std::optional<NodeNumber> next_full() const;
   [[nodiscard]] bool is_replicated_at(NodeNumber node, PartitionIndex partition) const;
@@ -52,16 +52,16 @@ class RemoteEviction {
 
   [[nodiscard]] bool is_full(NodeNumber node) const { return full_.contains(node); }
 
-  // The node's process has ended.
+  // Forgets the eviction state of a node that has restarted.
   void on_restart(NodeNumber node);
 
  private:
   static constexpr uint64_t kAll = std::numeric_limits<uint64_t>::max();
 
-  // Another node that is above its limit.
+  // Another node that is above its memory limit.
   struct FullNode {
     uint64_t round = 0;
-    uint64_t bytes = 0;  // still to be evicted
+    uint64_t bytes = 0;  // the bytes that remain to be evicted for the node
     bool is_asking = false;
     bool is_stuck = false;
   };
@@ -72,7 +72,7 @@ class RemoteEviction {
   Context& context_;
   const Partitions& partitions_;
 
-  // Nodes that consider this one full, and the round in which each was last told.
+  // The nodes that were told that this node is above its memory limit, with the round of that.
   std::map<NodeNumber, uint64_t> told_;
   std::set<NodeNumber> awaited_;  // nodes that have not replied in this round
   uint64_t round_ = 0;

@@ -22,22 +22,23 @@ namespace {
 constexpr uint64_t kAskAgainUs = 20'000;
 constexpr unsigned kTriesMax = 7;
 
-// A resync that is silent for this long is abandoned.
+// A resync is abandoned if the sender is silent for this long.
 constexpr uint64_t kResyncPatienceUs = 5'000'000;
 
-// The limit on changes that wait for an installation. Beyond it they are dropped and requested
-// again.
+// The most bytes of changes that are queued while a resync is installed. Beyond this limit they are
+// dropped and requested again.
 constexpr size_t kLaterBytesMax = size_t{16} << 20;
 
-// The number of deferred changes that one slice applies.
+// The number of queued changes that one call of work() applies.
 constexpr size_t kChangesAtOnce = 1'000;
 
-// A replica that a slow disk has put out of sync catches up when the log has this much room again.
-// Less: with a disk that stays slow, the replica keeps falling out of sync. More: it returns later.
+// A replica that fell out of sync because of a slow disk catches up once the log's write buffer has
+// this much room. With a lower threshold, a disk that stays slow would make the replica flap.
 constexpr uint64_t kRoomToReturn = uint64_t{64} << 20;
 
-// The time that an outvoted primary gets to hand the partition over. Shorter: the majority may drop
-// its correct values first. Longer: a damaged value stays here for longer.
+// After a scrub mismatch, a replica waits this long before dropping its values, in case the primary
+// is the corrupt one and steps down. A shorter wait could drop the majority's correct values. A
+// longer one keeps a corrupt value for longer.
 constexpr uint64_t kMismatchGraceUs = 2'000'000;
 
 // The cost of installing one batch, in key lookups.
@@ -115,7 +116,7 @@ void Replica::give_up_installation() {
   is_late_ = false;
 }
 
-// Abandons the resync. A promised installation still runs to its end.
+// Abandons the resync. An installation that is already committed still runs to its end.
 void Replica::leave_resync() {
   if (resync_ != nullptr) QUORIS_REACHED("data: a resync is abandoned");
   resync_.reset();
@@ -132,10 +133,10 @@ void Replica::report_position(NodeNumber primary) {
   leave_resync();
   is_in_sync_ = false;
   ++request_;
-  if (is_installing()) return;             // tick() reports afterwards
-  if (primary == context_.self()) return;  // a fetch has failed: the takeover chooses again
+  if (is_installing()) return;             // tick() reports the position after the installation
+  if (primary == context_.self()) return;  // this node's takeover chooses another replica to copy
   context_.debug_log(LogTopic::repair,
-                     "partition {}: node {} is told that the copy here is at change {}",
+                     "partition {}: reporting to node {} that this replica is at change {}",
                      raw(index_), raw(primary), state_.position.count);
   asked_us_ = context_.now_us();
   tries_ = std::min(tries_ + 1, kTriesMax);
@@ -147,7 +148,7 @@ void Replica::report_position(NodeNumber primary) {
 
 void Replica::tick(NodeNumber primary) {
   resolve_mismatch(primary);
-  // Without a link the last report is still queued.
+  // While the link is down, the last position report is still queued, so don't repeat it.
   if (is_in_sync_ || installation_ != nullptr || !context_.peers().is_linked(primary)) return;
   if (context_.peers().is_receiving(primary) || context_.log_progress().room() < kRoomToReturn)
     return;
@@ -159,7 +160,7 @@ void Replica::tick(NodeNumber primary) {
 void Replica::drop() {
   if (installation_ != nullptr) give_up_installation();
   ReplicaState none;
-  // A restart replays old map entries, so a claim from a later epoch must be kept.
+  // A restart replays old map entries, so remember what was acknowledged in a later epoch.
   if (state_.claim.synced > epoch_) none.claim = state_.claim;
   if (state_ == none && context_.replica_store().is_empty(index_)) return;
   state_ = none;
@@ -175,7 +176,7 @@ void Replica::drop() {
 }
 
 void Replica::begin_epoch(Epoch epoch) {
-  // An abandoned fetch must not replace the data that this epoch begins with.
+  // Cancel any unfinished resync, which would replace the data that this epoch begins with.
   leave_resync();
   QUORIS_ASSERT(installation_ == nullptr);
   const bool was_partial = state_.completeness == Completeness::partial;
@@ -212,7 +213,7 @@ bool Replica::take(Epoch of, uint64_t count, const std::string& batch) {
   QUORIS_INVARIANT(count == state_.position.count + 1);
   ReplicaStore& replica_store = context_.replica_store();
   replica_store.begin();
-  // An empty batch would leave no record in the log.
+  // Reject an empty batch: it would leave no log record, so recovery would miscount the changes.
   const auto mutations = replica_store.read(index_, batch);
   const bool is_good = !batch.empty() && mutations && replica_store.apply(*mutations);
   const bool is_new_epoch = of != state_.position.synced;
@@ -227,7 +228,7 @@ bool Replica::take(Epoch of, uint64_t count, const std::string& batch) {
   replica_store.end();
   if (context_.is_debug_logged(LogTopic::replication)) {
     context_.debug_log(LogTopic::replication,
-                       "partition {}: change {} has come, {} bytes of epoch {}: {}", raw(index_),
+                       "partition {}: change {} received, {} bytes of epoch {}: {}", raw(index_),
                        count, batch.size(), raw(of),
                        is_good ? format_keys(*mutations) : "it can't be applied");
   }
@@ -237,8 +238,8 @@ bool Replica::take(Epoch of, uint64_t count, const std::string& batch) {
   return true;
 }
 
-// Returns true if the log is full because the disk has stalled. The replica then keeps its position
-// and leaves the stream until there is room (tick()). The primary goes on with the others.
+// Returns true if the log's write buffer is full because the disk has stalled. The replica then
+// stops applying changes until there is room (see tick()), and the primary continues without it.
 bool Replica::is_held_up() {
   if (installation_ != nullptr || context_.log_progress().room() > 0) return false;
   leave_resync();
@@ -270,7 +271,7 @@ void Replica::take_next(Change&& change, NodeNumber primary) {
 
 void Replica::on_changes_dropped(NodeNumber primary) {
   if (installation_ == nullptr) return report_position(primary);
-  // The installation continues. This empty change makes the replica see a gap afterwards.
+  // Let the installation finish. This dummy change then shows a gap, which causes a resync.
   deferred_changes_.clear();
   deferred_bytes_ = 0;
   deferred_changes_.push_back({.where = where(), .count = kMaxPosition.count, .batch = {}});
@@ -286,7 +287,7 @@ void Replica::defer_change(Change&& change) {
   deferred_bytes_ += change.batch.size();
   QUORIS_REACHED("data: a change waits for the installation of a resync");
   if (deferred_bytes_ > QUORIS_LIMIT("data: resyncs go in tiny slices", kLaterBytesMax, 100)) {
-    // The resulting gap triggers a position report.
+    // Drop the queued changes. The replica later sees the gap and asks the primary for them.
     deferred_changes_.clear();
     deferred_bytes_ = change.batch.size();
   }
@@ -299,7 +300,7 @@ void Replica::change_in_resync(const Change& change, NodeNumber primary) {
   if (change.count != resync_->count + 1) return report_position(primary);
   const auto covered = context_.replica_store().read(index_, change.batch, &resync_->covered);
   if (!covered) return fail(primary);
-  // Little data is left after a flush, so a new resync is faster.
+  // Little data is left after a flush, so restarting the resync is faster than continuing it.
   if (std::ranges::any_of(*covered, is_flush)) return report_position(primary);
   resync_->count = change.count;
   if (!apply_resync_batch(*covered)) fail(primary);
@@ -316,9 +317,9 @@ void Replica::on_tail(const TailChange& change) {
   QUORIS_PEER_INVARIANT(state_.completeness != Completeness::partial);
   asked_us_ = context_.now_us();
   if (change.count != state_.position.count + 1) return;
-  // The backlog holds no results. They come at the end, all at once.
+  // Changes from the backlog carry no results for retries. The whole table arrives at the end.
   if (!QUORIS_PLANTED("data: a resync keeps the old result table")) results_.lose();
-  if (!take(change.of, change.count, change.batch)) ++request_;  // tick() asks anew
+  if (!take(change.of, change.count, change.batch)) ++request_;  // tick() requests a new resync
 }
 
 void Replica::begin_resync(uint64_t count, unsigned bits) {
@@ -373,7 +374,7 @@ void Replica::on_descent_start(const DescentStart& start, NodeNumber resync_send
 void Replica::on_tree_hashes(TreeHashes&& message, NodeNumber primary) {
   if (!awaits(message.where.epoch, message.request) || resync_ == nullptr) return;
   asked_us_ = context_.now_us();
-  // The descent must know of every change that these hashes may include.
+  // The hashes are usable only if the replica has seen every change that they may include.
   if (resync_->descent == nullptr || message.count != resync_->count) {
     return report_position(primary);
   }
@@ -436,7 +437,7 @@ void Replica::on_contents(const ScrubHashes& message, NodeNumber primary) {
     own.hashes[i] = leaf.hash;
     if (leaf.hash != message.hashes[i]) differing.push_back(message.from + i);
   }
-  // While one mismatch is pending, others are left to the next pass.
+  // Only one mismatch is handled at a time. The scrub's next pass finds any others again.
   if (differing.empty() || mismatch_) return;
   mismatch_ = ScrubMismatch{
       .bits = message.bits, .leaves = std::move(differing), .since_us = context_.now_us()};
@@ -452,7 +453,7 @@ void Replica::note_mismatch(const ScrubHashes& others) {
 
 void Replica::note_damaged(const std::vector<std::string>& keys) {
   if (keys.empty()) return;
-  // This replaces a mismatch that the scrub has found; its next pass finds that one again.
+  // Discard a pending mismatch from the scrub, whose next pass will find it again.
   if (!mismatch_ || mismatch_->bits != kLeafBitsMax || mismatch_->since_us != 0) {
     mismatch_ = ScrubMismatch{.bits = kLeafBitsMax, .leaves = {}, .since_us = 0};
   }
@@ -489,7 +490,7 @@ void Replica::drop_leaves(const std::vector<uint32_t>& leaves, unsigned bits) {
   replica_store.end();
 }
 
-// Stages the batch, or applies it at once.
+// Stages a batch of the resync, or applies it at once if the old data need not be kept.
 bool Replica::apply_resync_batch(std::span<const store::Mutation> batch) {
   if (batch.empty()) return true;
   if (resync_->staged != nullptr) {
@@ -513,8 +514,7 @@ void Replica::fail(NodeNumber primary) {
 
 void Replica::repair(NodeNumber primary, Divergence divergence) {
   context_.log(
-      fmt::format("Partition {}: this node's copy differs from the primary's; it is brought into "
-                  "line",
+      fmt::format("Partition {}: this node's replica differs from the primary's; starting a resync",
                   raw(index_)));
   divergence_ = divergence;
   fail(primary);
@@ -546,14 +546,14 @@ bool Replica::on_in_sync(const InSync& message, NodeNumber primary) {
   return true;
 }
 
-// Returns false if the installation has failed, or takes more than one slice.
+// Returns true if the resync's data was applied now, and false if that failed or continues later.
 bool Replica::install(const InSync& message) {
   ReplicaStore& replica_store = context_.replica_store();
   if (!QUORIS_PLANTED("data: a resync keeps the old result table")) results_.lose();
   ReplicaState target = message.state;
   target.repair();
-  // The fetched data may lack what this node has acknowledged, and the takeover may never finish.
-  // Only begin_epoch() gives up that claim.
+  // Data fetched in a takeover may lack writes that this node has acknowledged, and the takeover
+  // may never finish. So the replica stays marked as truncated until begin_epoch().
   const bool is_fetched = target.position.synced != epoch_;
   if (is_fetched && state_.claim > target.position)
     target.lose(Completeness::truncated, state_.claim);
@@ -564,7 +564,7 @@ bool Replica::install(const InSync& message) {
   if (resync_ != nullptr || message.is_empty) resync_sender_.forget_changes();
   resync_.reset();
   const std::optional<TombstoneSet> tombstones = std::exchange(tombstones_, std::nullopt);
-  // This happens to a primary that was replaced and did not know it yet.
+  // A replica has diverged if it kept writing as the primary after it had been replaced.
   const bool ran_alone =
       state_.completeness != Completeness::partial && !target.passed(state_.position);
   if (ran_alone) {
@@ -573,7 +573,7 @@ bool Replica::install(const InSync& message) {
                                            tombstones.value_or(TombstoneSet()));
   }
   if (batches.size() > 1) {
-    // Both sets of tombstones are needed: the old data counts until the installation is promised.
+    // Keep the old tombstones too, because the old data stays valid until the installation commits.
     replica_store.begin();
     if (tombstones) context_.hint_delivery().add_tombstones(index_, *tombstones);
     replica_store.end();
@@ -597,7 +597,7 @@ bool Replica::install(const InSync& message) {
   return is_good;
 }
 
-// Records the position that a resync has brought the replica to.
+// Finishes a resync: loads the sender's result table and starts counting from the new position.
 void Replica::arrive() {
   std::optional<ResultSnapshot> results = std::exchange(next_results_, std::nullopt);
   if (QUORIS_PLANTED("data: a resync keeps the old result table") && results_.snapshot()) {
@@ -616,7 +616,7 @@ Replica::Worked Replica::work(NodeNumber primary) {
     if (context_.log_progress().room() == 0) return {};
     const Installation::State progress = installation_->step(state_, context_.now_ms());
     if (tombstones_ && installation_->is_promised()) {
-      // The old data is gone. A tombstone of one of its unreplicated deletes would stop a hint.
+      // Drop the old data's tombstones. One from an unreplicated delete could reject a hint.
       context_.replica_store().begin();
       context_.hint_delivery().replace_tombstones(index_, *tombstones_);
       context_.replica_store().end();
@@ -625,7 +625,7 @@ Replica::Worked Replica::work(NodeNumber primary) {
     if (progress == Installation::State::going_on) return {.lookups = kLookupsPerBatch};
     installation_.reset();
     if (progress == Installation::State::through) arrive();
-    // tick() reports the position, or a takeover continues.
+    // The data was for an earlier epoch. tick() reports the position, or a takeover resumes.
     if (std::exchange(is_late_, false)) return {.lookups = kLookupsPerBatch};
     if (progress == Installation::State::failed) {
       report_position(primary);

@@ -2,10 +2,10 @@
 //
 // A replica applies only the changes of its current epoch, in order and without gaps. When it is
 // out of sync, it reports its position to the primary. It gets the changes that it missed (the
-// tail) if its state is a prefix of the sender's and the backlog still has them. Otherwise a resync
-// compares leaves and transfers what differs (resync_sender.h). Unless the replica is partial, that
-// data is staged and installed at the end (installation.h), because the old data may hold the last
-// copy of an acknowledged write.
+// *tail*) if its history is a prefix of the sender's and the backlog still has them. Otherwise a
+// resync compares Merkle tree leaves and transfers what differs (resync_sender.h). Unless the
+// replica is partial, that data is staged and installed at the end (installation.h), because the
+// old data may hold the last copy of an acknowledged write.
 //
 // Invariants: the persisted state matches the data, also after a crash. The on_* functions validate
 // all that a peer sends except the data itself, and ignore messages of other requests.
@@ -37,36 +37,36 @@ class Replica {
   Replica(const Replica&) = delete;
   Replica& operator=(const Replica&) = delete;
 
-  // Restores the state that recovery found. `is_truncated`: the end of the log may be lost.
+  // Restores the state that recovery found. `is_truncated` means that the log's end may be lost.
   void restore(const ReplicaState& state, bool is_truncated);
-  // Records that the replica had data, and that nothing is known about it.
+  // Records that the replica's data and position are lost, so it may have acknowledged anything.
   void forget();
 
   [[nodiscard]] const ReplicaState& state() const { return state_; }
 
-  // The data is between two positions. The replica reports none until it reaches the second.
+  // Returns true while the data of a resync is being applied. No position is reported meanwhile.
   [[nodiscard]] bool is_installing() const {
     return installation_ != nullptr && installation_->is_promised();
   }
 
-  // Returns the last epoch in which the replica was in sync, counting a promised installation.
+  // Returns the last epoch in which the replica was in sync, or will be after its installation.
   [[nodiscard]] Epoch synced() const {
     return is_installing() ? installation_->target().position.synced : state_.position.synced;
   }
 
-  // The replica follows the change stream of the current epoch.
+  // Returns true if the replica follows the primary's change stream in the current epoch.
   [[nodiscard]] bool is_in_sync() const { return is_in_sync_; }
 
-  // The replica is in sync, and has applied exactly `count` changes.
+  // Returns true if the replica is in sync and has applied exactly `count` changes.
   [[nodiscard]] bool is_at(uint64_t count) const {
     return is_in_sync_ && deferred_changes_.empty() && count == state_.position.count;
   }
 
-  // The replica is receiving or installing a resync.
+  // Returns true while the replica is receiving or installing a resync.
   [[nodiscard]] bool is_resyncing() const { return resync_ != nullptr || installation_ != nullptr; }
 
-  // The primary's changes take effect here as they arrive: the replica is in sync, or a resync
-  // writes straight into it.
+  // Returns true if the primary's changes are applied as they arrive: the replica is in sync, or a
+  // resync writes to it directly instead of staging the data.
   [[nodiscard]] bool applies_changes() const {
     if (resync_ != nullptr) return resync_->staged == nullptr;
     return is_in_sync_ && installation_ == nullptr && deferred_changes_.empty();
@@ -75,13 +75,13 @@ class Replica {
   // --- epochs -----------------------------------------------------------------------------------
   void leave_stream(Epoch epoch);
   void report_position(NodeNumber primary);
-  // Repeats the position report if it has had no effect.
+  // Sends the position to the primary again if the last report has not led to a resync.
   void tick(NodeNumber primary);
   // Drops the data, because a newer map entry no longer lists this node as a replica.
   void drop();
   // Begins the epoch with this replica's data. Only the primary calls it.
   void begin_epoch(Epoch epoch);
-  // Prepares a takeover's fetch from a replica with a higher position. Returns the request number.
+  // Prepares a new primary to copy a more up-to-date replica. Returns the request number.
   uint64_t begin_fetch();
 
   // Returns the time of the last resync request or message.
@@ -93,7 +93,7 @@ class Replica {
   // Records a change that this node made as the primary. Returns its number.
   uint64_t add_own(Bytes batch);
   void on_change(Change&& change, NodeNumber primary);
-  // The primary has dropped changes that were queued for this replica.
+  // Called when the primary has dropped queued changes for this replica, for lack of memory.
   void on_changes_dropped(NodeNumber primary);
 
   // --- resync ------------------------------------------------------------------------------------
@@ -110,22 +110,23 @@ class Replica {
   // majority sends the same, the primary hands the partition over. Otherwise the differing leaves
   // are dropped after a grace period and resynced; a resync alone compares only versions.
   void on_contents(const ScrubHashes& message, NodeNumber primary);
-  // A majority has other values in these leaves. They are dropped once the replica is in sync.
+  // Records leaves in which a majority has other values. They are dropped and resynced as soon as
+  // the replica is in sync.
   void note_mismatch(const ScrubHashes& others);
-  // The same for keys in which a read has outvoted this replica.
+  // Like note_mismatch(), for keys that a read repair has found to be wrong in this replica.
   void note_damaged(const std::vector<std::string>& keys);
-  // Returns true if the resync is complete.
+  // Handles the last message of a resync. Returns true if the resync is now complete.
   [[nodiscard]] bool on_in_sync(const InSync& message, NodeNumber primary);
 
   // --- work in slices ---------------------------------------------------------------------------
   struct Worked {
-    size_t lookups = 0;  // as ResyncSender::work() counts
+    size_t lookups = 0;  // the cost of the work, in key lookups
     bool has_become_in_sync = false;
   };
 
   Worked work(NodeNumber primary);
 
-  // Leaves are due to be dropped, unless a new epoch begins first.
+  // Returns true if leaves with differing values wait to be dropped. A new epoch cancels that.
   [[nodiscard]] bool has_scrub_mismatch() const { return mismatch_.has_value(); }
 
   [[nodiscard]] bool has_work() const {
@@ -145,29 +146,29 @@ class Replica {
 
   // --- the log ----------------------------------------------------------------------------------
   void on_logged(uint64_t generation, uint64_t count, bool is_state_record);
-  // Returns the count that may be acknowledged in this epoch, if there is one.
+  // Returns how many changes are durable and may be acknowledged, or nothing if none may be yet.
   [[nodiscard]] std::optional<uint64_t> acknowledged() const;
 
  private:
   struct Resync {
     Resync(uint64_t at, unsigned bits) : count(at), covered(bits) {}
 
-    uint64_t count;  // the last change that was applied or skipped
+    uint64_t count;  // the number of the last change that was applied or skipped
     Covered covered;
-    uint32_t compared = 0;                   // all leaves before this one have been compared
-    uint32_t until = 0;                      // the end of the last LeafValues
-    std::unique_ptr<StagedBatches> staged;   // null: data is applied as it arrives
-    std::unique_ptr<MerkleDescent> descent;  // null: the sender lists all leaf hashes
+    uint32_t compared = 0;                  // all leaves before this one have been compared
+    uint32_t until = 0;                     // the values of all leaves before this one have arrived
+    std::unique_ptr<StagedBatches> staged;  // null if data is applied as it arrives
+    std::unique_ptr<MerkleDescent> descent;  // null if the sender lists all leaf hashes
   };
 
-  // How the replica was found to differ. It counts as repaired when it is in sync again.
+  // What was found to differ from the primary. The repair is counted once the replica is in sync.
   enum class Divergence : uint8_t { none, versions, values };
 
-  // Leaves that hold other values than the primary's.
+  // Merkle tree leaves whose values differ from the primary's.
   struct ScrubMismatch {
     unsigned bits = 0;
     std::vector<uint32_t> leaves;
-    uint64_t since_us = 0;  // 0: a majority has decided, so there is no grace period
+    uint64_t since_us = 0;  // when the grace period began; 0 if a majority has already decided
   };
 
   [[nodiscard]] bool awaits(Epoch epoch, uint64_t request) const;
@@ -183,7 +184,7 @@ class Replica {
   [[nodiscard]] bool take(Epoch of, uint64_t count, const std::string& batch);
   void take_next(Change&& change, NodeNumber primary);
   void defer_change(Change&& change);
-  // `drops_parts`: the same batch removes the incomplete large values of an aborted resync.
+  // Logs the replica state. With `drops_parts`, also deletes values that a resync left half sent.
   void persist_state(bool drops_parts = false);
   void begin_resync(uint64_t count, unsigned bits);
   void change_in_resync(const Change& change, NodeNumber primary);
@@ -204,25 +205,25 @@ class Replica {
   PartitionIndex index_;
   Divergence divergence_ = Divergence::none;
   bool is_in_sync_ = false;
-  bool is_late_ = false;  // the installation belongs to an earlier epoch or process
+  bool is_late_ = false;  // the installation began in an earlier epoch or before a restart
   bool is_state_durable_ = false;
   unsigned tries_ = 0;
   Epoch epoch_{0};
   ReplicaState state_;
   ResultTable results_;
   ResyncSender resync_sender_;
-  uint64_t request_ = 0;  // of the last PositionReport or Fetch
+  uint64_t request_ = 0;  // the number of the latest PositionReport or Fetch
   uint64_t asked_us_ = 0;
   std::unique_ptr<Resync> resync_;
-  std::optional<TombstoneSet> tombstones_;      // as the resync sent them
-  std::optional<ResultSnapshot> next_results_;  // they replace results_ when the resync ends
+  std::optional<TombstoneSet> tombstones_;      // the tombstones received with the resync
+  std::optional<ResultSnapshot> next_results_;  // replaces results_ when the resync ends
   std::optional<ScrubMismatch> mismatch_;
   std::unique_ptr<Installation> installation_;
-  // Changes that arrived during the installation, or before those were applied.
+  // Changes that wait until a resync is installed, and later changes queued behind them.
   std::deque<Change> deferred_changes_;
   size_t deferred_bytes_ = 0;
 
-  // Counts of different generations are not comparable.
+  // Grows when the change count is reset, so that on_logged() ignores writes from before that.
   uint64_t generation_ = 0;
   uint64_t logged_ = 0;
 };

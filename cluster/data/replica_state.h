@@ -19,20 +19,21 @@ namespace quoris::data {
 
 using member::Position;
 
-// Above every position: the claim of a replica that doesn't know what it has acknowledged.
+// A position above all others. Used as the `claim` of a replica that doesn't know how much it has
+// acknowledged.
 inline constexpr Position kMaxPosition{.synced = Epoch{std::numeric_limits<uint64_t>::max()},
                                        .count = std::numeric_limits<uint64_t>::max()};
 
 // Ordinals are persisted and sent: append only.
 enum class Completeness : uint8_t {
   complete = 1,
-  truncated = 2,  // a prefix whose end may be lost, by a power cut or a damaged log
-  partial = 3,    // not a prefix: nothing received yet, or in the middle of a resync
+  truncated = 2,  // the latest changes may be lost, after a power cut or log damage
+  partial = 3,    // the data matches no position: it is new, or half resynced
 };
 
 struct PastEpoch {
   Epoch epoch{0};
-  uint64_t end = 0;  // the replica's count when that epoch ended
+  uint64_t end = 0;  // the replica's change count when that epoch ended
 
   bool operator==(const PastEpoch&) const = default;
   static constexpr FieldList<&PastEpoch::epoch, &PastEpoch::end> kFields{};
@@ -57,7 +58,7 @@ struct ReplicaState {
   // Moves the replica into the stream of `epoch`. Does nothing if it is there already.
   void enter(Epoch epoch);
 
-  // Marks the replica as incomplete: it may lack what it has acknowledged up to `claimed`.
+  // Marks the replica as truncated or partial: it may lack changes acknowledged up to `claimed`.
   void lose(Completeness to, const Position& claimed);
 
   // Marks the replica as complete: it has all changes up to its position.

@@ -1,8 +1,8 @@
 // ReplicaStateScanner: recovers each replica's state while the log is read.
 //
 // A state record is written when a replica gets in sync or an epoch begins, not with each change.
-// So a replica's count is that of its last record, plus one for each later batch that touches the
-// partition. A batch that contains the partition's record is not counted again.
+// So a replica's count is that of its last record, plus one for each later log batch that touches
+// the partition. A batch that contains the partition's record is not counted again.
 // REQUIRES: on_batch() gets each batch once and in order, starting at a record of every partition,
 // even the batches that a snapshot includes.
 #pragma once

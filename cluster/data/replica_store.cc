@@ -19,14 +19,14 @@ using store::Entry;
 using store::Mutation;
 using store::MutationKind;
 
-// The width of a cursor of Keyspace::scan().
+// The number of bits in a cursor of Keyspace::scan().
 constexpr unsigned kPositionBits = 48;
 
 constexpr uint64_t position_of(uint32_t leaf, unsigned bits) {
   return uint64_t{leaf} << (kPositionBits - bits);
 }
 
-// The keys per scan step over several leaves. Keys past the last leaf are read in vain.
+// The keys per scan step when several leaves are read. Larger steps overshoot the last leaf more.
 constexpr size_t kKeysOfScan = 32;
 
 // Hashes a key with its version. The results are XORed, so each bit must depend on all input bits.
@@ -65,7 +65,7 @@ void ReplicaStore::end() {
 }
 
 bool ReplicaStore::write(const Mutation& mutation) {
-  // The data of a flush is freed in slices.
+  // The last argument makes a flush free its memory incrementally.
   if (!store::apply(store_, mutation, true)) return false;
   if (outbox_.sink() != nullptr) outbox_.emit(mutation);
   return true;
@@ -144,7 +144,7 @@ void ReplicaStore::drop_parts(PartitionIndex partition) {
 }
 
 void ReplicaStore::expect(PartitionIndex partition, size_t keys) {
-  // The estimate comes from a peer and may be wrong. Beyond this the table grows on demand.
+  // Cap the reservation, because the estimate comes from a peer. The table still grows on demand.
   constexpr size_t kExpectedMax = size_t{1} << 20;
   if (is_empty(partition)) store_.db(db_of(partition)).reserve(std::min(keys, kExpectedMax));
 }

@@ -4,10 +4,10 @@
 // (replica_state.h), so that log, snapshot and recovery keep them in order with the data.
 // Everything between begin() and end() is one batch of the log, and is atomic across a crash.
 //
-// A leaf is the range of a partition's keys that share the top bits of their hash. Leaves are the
-// same on every node, because all nodes hash with the cluster's secret. A leaf's hash is the XOR
-// over its keys and their versions. A version identifies one write, so equal hashes mean equal
-// values. Each resync chooses its number of leaves, 2^bits.
+// A Merkle tree leaf is the range of a partition's keys that share the top bits of their hash.
+// Leaves are the same on every node, because all nodes hash with the cluster's secret. A leaf's
+// hash is the XOR over its keys and their versions. A version identifies one write, so equal hashes
+// mean equal values. Each resync chooses its number of leaves, 2^bits.
 //
 // Bytes from peers are checked, never asserted.
 #pragma once
@@ -55,10 +55,10 @@ inline constexpr unsigned kLeafBitsMax = 24;
 // Returns the number of databases that a store needs.
 [[nodiscard]] constexpr size_t databases_of(size_t partitions) { return partitions + 3; }
 
-// The leaves that a resync has brought in sync so far.
+// The set of Merkle tree leaves that a resync has brought in sync so far.
 class Covered {
  public:
-  // No leaf is covered at first. REQUIRES: bits <= kLeafBitsMax.
+  // Starts with none of the 2^bits leaves in sync. REQUIRES: bits <= kLeafBitsMax.
   explicit Covered(unsigned bits)
       : bits_(bits),
         is_covered_(size_t{1} << bits),
@@ -73,8 +73,8 @@ class Covered {
 
   [[nodiscard]] bool has(uint32_t leaf) const { return is_covered_[leaf]; }
 
-  // Returns true if a change of the key with this hash applies. Otherwise records that its leaf has
-  // skipped a change.
+  // Returns true if the leaf of the key with this hash is in sync, so a change to the key applies.
+  // Otherwise records that the leaf has missed a change.
   [[nodiscard]] bool admit_change(uint64_t hash) {
     const uint32_t leaf = leaf_of(hash, bits_);
     if (!is_covered_[leaf]) has_skipped_[leaf] = true;
@@ -100,15 +100,14 @@ class ReplicaStore {
   // REQUIRES: the store has a database for each partition and one more; both outlive this.
   ReplicaStore(store::Store& store, store::Outbox& outbox, uint16_t partitions);
 
-  // Lets listeners of the outbox tell this class's writes from the changes of a primary.
+  // Returns true between begin() and end(), so listeners can tell replicated writes from new ones.
   [[nodiscard]] bool is_writing() const { return is_writing_; }
 
   void begin();
   void end();
 
   // --- between begin() and end() ----------------------------------------------------------------
-  // Returns false if the batch can't be applied; the replica is then partial. `batch` is from
-  // read().
+  // Applies a batch from read(). Returns false on failure, which leaves the replica partial.
   [[nodiscard]] bool apply(std::span<const store::Mutation> batch);
 
   [[nodiscard]] bool apply(PartitionIndex partition, std::string_view batch) {
@@ -120,8 +119,8 @@ class ReplicaStore {
   // Removes the values that a resync has delivered only in part (store/value_parts.h).
   void drop_parts(PartitionIndex partition);
   void keep(PartitionIndex partition, const ReplicaState& state, int64_t now_ms);
-  // Notes are numbered records in the database of the replica states, outside any replica's data.
-  // Returns false if the note is longer than a value may be.
+  // Stores a note: a numbered record in the replica state database, outside the replica's data.
+  // Returns false if the note exceeds the maximum size of a value.
   [[nodiscard]] bool keep_note(PartitionIndex partition, uint64_t number, std::string_view note,
                                int64_t now_ms);
   void drop_note(PartitionIndex partition, uint64_t number);
@@ -142,7 +141,7 @@ class ReplicaStore {
     return store_.db(db_of(partition)).memory();
   }
 
-  // Replicas with the same writes have the same digest.
+  // Returns a hash of all keys and versions. Replicas with the same writes have the same digest.
   [[nodiscard]] uint64_t digest(PartitionIndex partition) const {
     return store_.db(db_of(partition)).digest();
   }
@@ -164,21 +163,21 @@ class ReplicaStore {
                                                   uint32_t from, uint32_t until);
   [[nodiscard]] KeysOfLeaf keys_of(PartitionIndex partition, unsigned bits, uint32_t leaf);
 
-  // The hash of a leaf, including its values.
+  // The hash of a Merkle tree leaf that covers the values too, not only keys and versions.
   struct LeafContent {
     uint64_t hash = 0;
     size_t keys = 0;
-    size_t parts = 1;  // of the largest value (store/content_hash.h)
+    size_t parts = 1;  // the number of parts of the largest value (store/content_hash.h)
   };
 
-  // Hashes part number `part` of each value that has such a part.
+  // Hashes a leaf's values. Large values are hashed in parts, and `part` selects which one.
   [[nodiscard]] LeafContent content_of(PartitionIndex partition, unsigned bits, uint32_t leaf,
                                        uint32_t part);
 
   // Hashes a key with its version and up to `parts` parts of its value. Returns 0 if it is absent.
   [[nodiscard]] uint64_t value_hash(PartitionIndex partition, std::string_view key, size_t parts);
 
-  // Returns the key's leaf among 2^kLeafBitsMax.
+  // Returns the key's leaf in the finest Merkle tree, which has 2^kLeafBitsMax leaves.
   [[nodiscard]] uint32_t smallest_leaf_of(PartitionIndex partition, std::string_view key) const {
     return leaf_of(store_.db(db_of(partition)).hashed(key).hash, kLeafBitsMax);
   }
@@ -199,7 +198,7 @@ class ReplicaStore {
   size_t compare(PartitionIndex partition, unsigned bits, const DifferingLeaves& other,
                  size_t& next, size_t bytes, size_t value_bytes, LeafValues& values);
 
-  // Returns a batch that removes these keys (hashed as in KeysOfLeaf) from uncovered leaves.
+  // Returns a batch that deletes `keys` (hashes, as in KeysOfLeaf) from leaves not yet in sync.
   [[nodiscard]] std::string removal_of(PartitionIndex partition, const Covered& covered,
                                        uint32_t from, uint32_t until, std::vector<uint64_t> keys);
 

@@ -73,7 +73,7 @@ void Replicator::log_replica_states() {
 
 std::optional<LocalRun> Replicator::begin_run(PartitionIndex partition, uint64_t connection,
                                               Level read, Level write, bool is_read) {
-  // Read repair may replace the reply, or have the read sent again.
+  // A read at ALL can't take the local fast path: read repair may replace or retry its reply.
   if (is_read && read == Level::all) return std::nullopt;
   if (!admission_.can_run_in_place(partition, is_read ? Level::one : write)) return std::nullopt;
   const Coordinator::Order order =
@@ -127,13 +127,13 @@ void Replicator::on_map(const topology::ClusterMap& map) {
   context_.set_map(map);
   context_.refresh_lease();
   if (QUORIS_PLANTED("data: a start waits for no lease")) open();
-  // This comes first, because note_boot() sends lost requests again, in the new epoch.
-  if (!QUORIS_PLANTED("data: a repeated read overtakes a hint")) hint_delivery_.look_again();
+  // Send hints first. note_boot() resends lost requests, which must not overtake the hints.
+  if (!QUORIS_PLANTED("data: a repeated read overtakes a hint")) hint_delivery_.send_due_hints();
   for (const topology::Member& member : map.members) {
     if (member.number != context_.self()) note_boot(member.number, member.boot);
   }
   enter_epochs();
-  look_again();
+  resume_waiting();
   receive_all();
 }
 
@@ -155,9 +155,9 @@ void Replicator::enter_epochs() {
   if (!has_same_primaries) invalidations_.lose_track();
 }
 
-void Replicator::look_again() {
+void Replicator::resume_waiting() {
   // Hints go first, because requests may depend on them.
-  hint_delivery_.look_again();
+  hint_delivery_.send_due_hints();
   coordinator_.look_again();
 }
 
@@ -170,7 +170,7 @@ void Replicator::open() {
     context_.touched().add(PartitionIndex{i});
   }
   receive_all();
-  look_again();
+  resume_waiting();
 }
 
 void Replicator::on_link(NodeNumber member, bool is_up) {
@@ -178,7 +178,7 @@ void Replicator::on_link(NodeNumber member, bool is_up) {
   const bool was_up = std::exchange(peer.is_up, is_up);
   if (is_up) {
     peer.pipe.resend();
-    return look_again();
+    return resume_waiting();
   }
   const auto is_led_there = [member](const topology::Partition& entry) {
     return entry.primary.node == member;
@@ -208,7 +208,7 @@ void Replicator::on_withdrawn(NodeNumber from, const Withdrawal& withdrawal) {
 
 bool Replicator::on_frame(NodeNumber from, Frame frame) {
   const topology::ClusterMap& map = context_.map();
-  // The pipe to a removed member is gone, and its last frames may still arrive.
+  // Ignore late frames from a member that has been removed.
   if (from < map.next_number && map.find(from) == nullptr) return true;
   note_boot(from, frame.from);
   const bool is_for_this = frame.to == context_.parts().boot ||
@@ -312,14 +312,14 @@ void Replicator::on_batch(std::span<const store::Mutation> batch) {
   if (std::ranges::all_of(batch, [first](const auto& one) { return one.db == first; })) {
     return on_own_change(first, batch);
   }
-  // A batch over several partitions is a change in each.
+  // A batch that writes to several partitions becomes one change per partition.
   std::map<DbIndex, std::vector<store::Mutation>> by_partition;
   for (const store::Mutation& mutation : batch) by_partition[mutation.db].push_back(mutation);
   for (const auto& [db, mutations] : by_partition) on_own_change(db, mutations);
 }
 
 void Replicator::on_own_change(DbIndex db, std::span<const store::Mutation> batch) {
-  if (raw(db) >= count()) return;  // a hidden database
+  if (raw(db) >= count()) return;  // an internal database, which is not replicated
   invalidations_.note(batch);
   const size_t size_max = persistence::MutationEncoder::size_max(batch);
   if (encoded_.size() < size_max) encoded_.resize(size_max);
@@ -361,7 +361,7 @@ void Replicator::tick() {
   if (!is_anti_entropy_paused_) scrub_.go_on(anti_entropy_interval_us_);
 }
 
-// Partitions take turns, so that each is compared once per interval.
+// Compares partitions round robin, paced so that each is compared once per interval.
 void Replicator::run_next_anti_entropy() {
   const uint64_t now_us = context_.now_us();
   if (anti_entropy_interval_us_ == 0 || is_anti_entropy_paused_ || last_anti_entropy_us_ == 0) {

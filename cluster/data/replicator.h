@@ -1,8 +1,8 @@
-// Replicator: the data path of a node in a cluster. It owns the parts, dispatches messages to them,
-// and drives them.
+// Replicator: the data path of a node in a cluster. It owns the replication components, dispatches
+// messages to them, and drives them.
 //
-// A client's command comes in by submit(), runs at the primary of its keys (here or elsewhere), and
-// ends when as many replicas have its change as its level demands.
+// A client's command enters through submit(), runs at the primary of its keys (here or elsewhere),
+// and ends when as many replicas have its change as its level demands.
 //
 // The caller passes on frames and maps as they come, and calls tick() about forty times a second.
 // Then run() executes what waits here, and Outbox::end_turn() ends the turn: first the log, then
@@ -33,34 +33,35 @@ class Replicator final : public store::BatchListener {
  public:
   using Parts = ReplicatorParts;
 
-  // Once the primary has been silent this long, writes at ONE become hints. Shorter: they do so
-  // during a brief stall. Longer: they wait longer first.
+  // Once the primary has been silent this long, writes at ONE are stored as hints. A shorter time
+  // creates hints during brief stalls. A longer one makes clients wait longer in a failure.
   static constexpr uint64_t kPrimarySilentUs = 500'000;
 
   Replicator(const Parts& parts, uint16_t partitions);
 
-  // Restores the replicas that the store holds, from the states that ReplicaStateScanner has read.
-  // Call it before the first map. `is_truncated`: the end of the log may be lost. `is_forgotten`:
-  // there was data, and nothing is known about it.
+  // Restores the replicas from the states that ReplicaStateScanner has read. Call it before the
+  // first map. `is_truncated` means that the log's end may be lost. `is_forgotten` means that the
+  // node had replicas whose states are now unknown.
   void restore(const std::vector<ReplicaState>& replica_states, bool is_truncated,
                bool is_forgotten);
-  // Logs the state of every replica again, for a reader who starts at this point of the log.
+  // Logs the state of every replica again, so that recovery can start at this point of the log.
   // REQUIRES: no batch of the outbox is open.
   void log_replica_states();
 
   // --- the cluster ------------------------------------------------------------------------------
   void on_map(const topology::ClusterMap& map);
-  // The leader has granted a lease to this process, and the map that it named is applied.
+  // Starts handling data messages. Called once this process has its first lease from the Raft
+  // leader, and has applied the map version named in that lease.
   void open();
   void on_link(NodeNumber member, bool is_up);
   // Returns false if the frame is malformed.
   [[nodiscard]] bool on_frame(NodeNumber from, Frame frame);
-  // Makes another node the primary. Parts::report_drained follows if nothing prevents that.
+  // Starts transferring the partition to `to`. Parts::report_drained is called once it is ready.
   void hand_over(PartitionIndex partition, NodeNumber to);
-  // Returns the other nodes that could take over at once; none if the partition isn't led here.
+  // Returns the nodes that could become the primary now. Empty unless this node is the primary.
   [[nodiscard]] std::vector<NodeNumber> successors(PartitionIndex partition) const;
 
-  // As BusyWatch::grant().
+  // See BusyWatch::grant().
   [[nodiscard]] std::optional<Withdrawal> grant_withdrawal(NodeNumber from, Withdrawal withdrawal) {
     return context_.busy().grant(from, withdrawal);
   }
@@ -99,19 +100,20 @@ class Replicator final : public store::BatchListener {
   [[nodiscard]] Invalidations& invalidations() { return invalidations_; }
 
   // --- anti-entropy -----------------------------------------------------------------------------
-  // As Leadership::start_anti_entropy(). Returns 0 if the partition isn't led here.
+  // Sends the partition's digest to its in-sync replicas, and returns how many there are. Returns 0
+  // if this node is not the primary.
   size_t start_anti_entropy(PartitionIndex partition) {
     return at(partition).is_led_here() ? at(partition).leadership().start_anti_entropy() : 0;
   }
 
-  // Sets Parts::anti_entropy_interval_us.
+  // Sets how often each partition is compared with its replicas. 0 disables anti-entropy.
   void set_anti_entropy_interval(uint64_t us) { anti_entropy_interval_us_ = us; }
 
   void pause_anti_entropy(bool is_paused) { is_anti_entropy_paused_ = is_paused; }
 
   [[nodiscard]] bool is_anti_entropy_paused() const { return is_anti_entropy_paused_; }
 
-  // As Leadership::outvoted_by().
+  // See Leadership::outvoted_by().
   [[nodiscard]] std::optional<NodeNumber> outvoted_by(PartitionIndex partition) const {
     return at(partition).is_led_here() ? at(partition).leadership().outvoted_by() : std::nullopt;
   }
@@ -124,23 +126,23 @@ class Replicator final : public store::BatchListener {
 
   // --- the turn ---------------------------------------------------------------------------------
   void tick();
-  // Executes the requests that have come. Call it before each end of a turn.
+  // Executes the requests that have arrived. Call it before the end of each event loop turn.
   void run();
-  // Work is already waiting for the next turn.
+  // Returns true if work is pending, so the event loop should not sleep.
   [[nodiscard]] bool wants_turn() const;
 
   void on_batch(std::span<const store::Mutation> batch) override;
-  // The log has the turn's writes. Releases replies, and sends.
+  // Sends replies and queued messages. Called after the turn's writes were appended to the log.
   void on_turn_end() override;
 
   // --- status (replicator_status.cc) ------------------------------------------------------------
-  // Counts the partitions whose primary is this node, and that don't serve yet or have a replica
-  // out of sync, as of map version `map`.
+  // The health of the partitions that this node leads, as of map version `map`. `partitions` counts
+  // those that don't serve requests yet or have a replica out of sync.
   struct Behind {
     LogIndex map{0};
     uint32_t partitions = 0;
-    std::optional<uint32_t> spare_replicas{};  // the least of any partition led here
-    bool has_damaged_replicas = false;         // Takeover::is_held_by_damage() of any
+    std::optional<uint32_t> spare_replicas{};  // the minimum of Progress::spare_replicas()
+    bool has_damaged_replicas = false;  // Takeover::is_held_by_damage() is true for some partition
   };
 
   [[nodiscard]] Behind behind() const;
@@ -149,10 +151,10 @@ class Replicator final : public store::BatchListener {
 
   [[nodiscard]] const ReplicationStats& total() const { return context_.stats(); }
 
-  // The bytes of all buffers, the backlog, result tables and tombstones.
+  // Returns the bytes of all buffers, the backlog, result tables and tombstones.
   [[nodiscard]] size_t memory() const;
-  // The part of memory() that Parts::waiting_bytes_max bounds: what waits for a quorum, and what
-  // waits for the member that is furthest behind.
+  // Returns the bytes that count against `replication-buffer-limit`: data that awaits a quorum,
+  // plus the send queue of the member that is furthest behind.
   [[nodiscard]] size_t buffered_bytes() const;
 
   [[nodiscard]] size_t tombstones_memory() const { return hint_delivery_.tombstones().memory(); }
@@ -165,13 +167,13 @@ class Replicator final : public store::BatchListener {
   [[nodiscard]] Partition& at(PartitionIndex index) const { return *partitions_[raw(index)]; }
 
   void note_boot(NodeNumber node, BootNumber boot);
-  // Drops all that belongs to the node's last process.
+  // Drops the requests and subscriptions of a node that has restarted or left the cluster.
   void forget_process(NodeNumber node);
   void enter_epochs();
   // Sends the hints and requests that have waited for a map or a link.
-  void look_again();
+  void resume_waiting();
   void receive_all();
-  // These return false if the message is malformed.
+  // The message handlers return false if the message is malformed.
   [[nodiscard]] bool on_item(NodeNumber from, std::string_view bytes);
   template <class Message>
   [[nodiscard]] bool on(NodeNumber from, Message& message, Item& item);
@@ -192,7 +194,7 @@ class Replicator final : public store::BatchListener {
   AccessSync access_sync_;
   Peers::OnItem on_item_;
 
-  std::string encoded_;  // a buffer for the changes that are made here
+  std::string encoded_;  // a reused buffer for encoding this node's changes
   uint64_t anti_entropy_interval_us_;
   uint64_t last_anti_entropy_us_ = 0;  // when the last digest was sent
   uint16_t next_anti_entropy_ = 0;

@@ -1,4 +1,4 @@
-// What a Replicator gets from the node around it, and its tunable limits.
+// The dependencies that the node passes to a Replicator, and the Replicator's tunable limits.
 #pragma once
 
 #include <cstdint>
@@ -22,24 +22,25 @@ using member::Journal;
 class Network {
  public:
   virtual ~Network() = default;
-  // Returns false if the frame surely does not arrive.
+  // Sends a frame. Returns false if the frame is certain not to arrive.
   [[nodiscard]] virtual bool send(NodeNumber to, const Frame& frame) = 0;
 };
 
 // How finely a resync divides a partition, and how much it does at a time.
 struct ResyncSizes {
-  // Smaller leaves list fewer keys where little differs, but need more hashes. 8 is best when one
-  // key in a hundred differs.
+  // The target number of keys per Merkle tree leaf. Smaller leaves list fewer keys per difference,
+  // but need more hashes. 8 is best when one key in a hundred differs.
   uint32_t keys_of_leaf = 8;
   uint32_t leaves_at_once = 256;
   size_t bytes_at_once = size_t{128} << 10;
-  // Key lookups per turn, about a millisecond. More brings replicas in sync sooner, but delays
-  // clients for longer.
+  // The resync budget per event loop turn, in key lookups (about a millisecond). A larger budget
+  // brings replicas in sync sooner, but delays clients for longer.
   size_t lookups_per_turn = 8'000;
-  // A node of the Merkle tree has 2^fan_out_bits children. More: fewer round trips, more bytes.
+  // A Merkle tree node has 2^fan_out_bits children. A wider tree needs fewer round trips, but sends
+  // more hashes.
   uint8_t fan_out_bits = 4;
-  // A segment has 2^segment_height leaves. More: fewer messages where little differs, but a longer
-  // wait for the first value.
+  // The tree is hashed in segments of 2^segment_height leaves. Larger segments need fewer messages
+  // when little differs, but delay the first value.
   uint8_t segment_height = 12;
 };
 
@@ -47,10 +48,11 @@ struct ReplicatorParts {
   std::function<uint64_t()> now_us;          // monotonic
   std::function<int64_t()> now_ms;           // the cluster time
   std::function<uint64_t()> lease_until_us;  // 0: this node has no lease
-  // All new replicas of a move are in sync. Called once per epoch, so the callee must repeat what
-  // gets lost on the way to the leader. It must not call on_map().
+  // Called when all new replicas of a move are in sync. It is called only once per epoch, so the
+  // callee must retry until the Raft leader has the report. It must not call on_map().
   std::function<void(PartitionIndex, Epoch)> report_move;
-  // The partition has no open request, and can get another primary. The rules above apply too.
+  // Called when the partition has no pending request and can get another primary. The rules for
+  // `report_move` apply here too.
   std::function<void(PartitionIndex, Epoch)> report_drained = {};
   std::function<void(std::string_view)> log;
   store::Store& store;
@@ -67,7 +69,7 @@ struct ReplicatorParts {
   uint64_t anti_entropy_interval_us = 30'000'000;  // the interval of anti-entropy; 0: never
   Log* topics = nullptr;                           // for Context::debug_log(); may be null
   HintStore::PartitionOf partition_of = {};  // maps a key to its partition; unset: by its slot
-  member::BusyPeers* busy = nullptr;         // null: no node is ever busy
+  member::BusyPeers* busy = nullptr;         // null if busy nodes are not tracked
 };
 
 }  // namespace quoris::data

@@ -16,8 +16,8 @@ namespace {
 constexpr size_t kQueuedMax = 10'000;
 constexpr size_t kQueuedBytesMax = size_t{16} << 20;
 
-// How long writes at ALL wait for a replica that is out of sync or unreachable. Longer: fewer are
-// refused when it returns soon. Shorter: the requests behind them wait less.
+// How long a write at ALL waits for a replica that is out of sync or unreachable. A longer wait
+// refuses fewer writes after a brief outage, but also delays the requests behind them.
 constexpr uint64_t kLackingUs = 250'000;
 
 }  // namespace
@@ -27,8 +27,8 @@ void RequestQueue::set_open(bool is_open) {
 }
 
 void RequestQueue::admit(NodeNumber from, const Request& request, bool is_hint) {
-  // A hint's client has its answer, so its next commands would overtake a hint that waits or is
-  // refused. The hint overtakes nothing: its connection had no request open in this partition.
+  // Hints skip the queue. Their client already has its reply, so its next command would overtake a
+  // delayed hint. This is safe, because the client had no pending request in this partition.
   const bool is_urgent = is_hint && !QUORIS_PLANTED("data: a hint waits like a request");
   if (is_open_ && is_urgent) return runner_.run_hint(from, request);
   if (is_open_ && !held_up_.contains(from)) {
@@ -38,7 +38,7 @@ void RequestQueue::admit(NodeNumber from, const Request& request, bool is_hint) 
     if (is_hint) return runner_.run_hint(from, request);
     if (can_run(request.is_read ? Level::one : request.write)) return runner_.run(from, request);
     if (lacks_since_us_ == 0) lacks_since_us_ = context_.now_us();
-    // The write could not succeed, and refusing it before it runs leaves nothing uncertain.
+    // The write cannot reach ALL. Refusing it before it runs spares the client an -UNCERTAIN.
     if (is_replica_given_up()) return context_.refuse(from, request, Outcome::unavailable);
     held_up_.insert(from);
   }
@@ -56,7 +56,7 @@ void RequestQueue::serve_waiting() {
   held_up_.clear();
   waits_for_room_ = false;
   for (const Waiting& one : waiting) {
-    // Admission has checked the room for the reply, but that may have been long ago.
+    // Check again that the reply has buffer space, because the request may have waited for long.
     const bool is_next = is_open_ && !one.is_hint && !held_up_.contains(one.from);
     if (is_next && !has_room_for_reply(context_, gate_, one.from)) {
       held_up_.insert(one.from);
@@ -78,7 +78,7 @@ bool RequestQueue::is_replica_given_up() const {
 void RequestQueue::serve_held_up() {
   if (lacks_since_us_ == 0) return;
   const bool can_go_on = progress_.can_write_all();
-  // This comes first: a replica may be missing again when a write is served, which then waits anew.
+  // Reset the timer before serving, so that a write starts a new wait if a replica fails again.
   if (can_go_on) lacks_since_us_ = 0;
   if (is_open_ && !held_up_.empty() && (can_go_on || is_replica_given_up())) serve_waiting();
 }

@@ -1,7 +1,7 @@
 // RequestQueue: decides whether a request runs at its primary now, waits, or is refused.
 //
 // Requests wait during a takeover and before a handover. A write at ALL waits briefly for a replica
-// that is missing, and so does everything that its node sends after it.
+// that is missing, and so do all later requests from the same coordinator.
 //
 // Invariant: the requests of one node run in the order of their arrival; only a hint may overtake.
 // docs/protocol.md, "Order".
@@ -22,29 +22,29 @@ class RequestQueue {
                RequestRunner& runner)
       : context_(context), progress_(progress), gate_(gate), runner_(runner) {}
 
-  // Requests may run; otherwise they wait. A new queue is closed.
+  // Returns true if requests may run. While the queue is closed, as it is at first, they wait.
   [[nodiscard]] bool is_open() const { return is_open_; }
 
   void set_open(bool is_open);
 
-  // The queue would run a request now. `write`: its level, if it may change something.
+  // Returns true if a request with this write level would run now instead of waiting.
   [[nodiscard]] bool can_run(Level write) const {
     return is_open_ && gate_.has_room() && (write != Level::all || progress_.can_write_all());
   }
 
-  // Nothing waits, and nothing depends on the time.
+  // Returns true if no request waits and no timer runs, so tick() has nothing to do.
   [[nodiscard]] bool is_idle() const { return waiting_.empty() && lacks_since_us_ == 0; }
 
   void admit(NodeNumber from, const Request& request, bool is_hint = false);
   void tick();
-  // Serves the writes at ALL that wait, if their replicas are back or the wait is over.
+  // Serves the waiting writes at ALL if their replicas are back, or refuses them after the timeout.
   void serve_held_up();
 
-  // Drops these requests if they wait here. Returns how many did. `ids` is ascending.
+  // Drops the queued requests with these ids, and returns their number. `ids` must be ascending.
   size_t cancel(NodeNumber from, std::span<const uint64_t> ids);
   void drop_requests_of(NodeNumber node);
   void refuse_all();
-  // Only for a planted bug.
+  // Takes over the queue of the last epoch. Only a planted bug, which tests must catch, calls it.
   void inherit(RequestQueue& last);
 
  private:
@@ -66,9 +66,9 @@ class RequestQueue {
   bool is_open_ = false;
   std::deque<Waiting> waiting_;
   size_t waiting_bytes_ = 0;
-  std::set<NodeNumber> held_up_;  // nodes whose requests wait although the queue is open
-  bool waits_for_room_ = false;   // one of them waits for room for its reply
-  uint64_t lacks_since_us_ = 0;   // since when writes at ALL lack a replica; 0: they don't
+  std::set<NodeNumber> held_up_;  // coordinators whose requests wait although the queue is open
+  bool waits_for_room_ = false;   // a request waits for buffer space for its reply
+  uint64_t lacks_since_us_ = 0;   // when a replica that ALL needs went missing; 0 if none is
 };
 
 }  // namespace quoris::data

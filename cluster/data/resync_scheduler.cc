@@ -9,12 +9,12 @@ namespace quoris::data {
 
 namespace {
 
-// Resyncs to one node at a time. More would only share the same link.
+// The most concurrent resyncs to one node. More would only compete for the same link.
 constexpr size_t kResyncsPerNodeMax = 4;
 
-// While clients are active a slice is this fraction of a turn's work. The pause after it grows with
-// the number of commands between the last two ticks. A longer pause delays clients less, but keeps
-// replicas out of sync for longer.
+// While clients are active, resyncs use only 1/kSlicesOfTurn of their budget at a time and then
+// pause. The pause grows with the number of commands in the last tick. A longer pause delays
+// clients less, but keeps replicas out of sync for longer.
 constexpr size_t kSlicesOfTurn = 4;
 constexpr uint64_t kPausePerCommandUs = 250;
 constexpr uint64_t kPauseMaxUs = 10'000;
@@ -66,7 +66,7 @@ size_t ResyncScheduler::slice_lookups() const {
   return std::max<size_t>(parts_.resyncs.lookups_per_turn / kSlicesOfTurn, 1);
 }
 
-// A long slice earns a longer pause, up to four times the usual one.
+// The pause is proportional to the work done, up to four times the usual pause.
 void ResyncScheduler::note_resync_work(size_t lookups) {
   if (pause_us_ == 0) return;
   const size_t slice = slice_lookups();

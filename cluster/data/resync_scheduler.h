@@ -29,7 +29,7 @@ class ResyncScheduler {
     targets_[to].begun.insert(partition);
   }
 
-  // ResyncSender::begin_requested_resync() is called when the resync may begin.
+  // Queues a resync. ResyncSender::begin_requested_resync() is called when it may begin.
   void queue_resync(PartitionIndex partition, NodeNumber to);
   void begin_queued();
   [[nodiscard]] size_t queued() const;
@@ -37,18 +37,18 @@ class ResyncScheduler {
   void forget(NodeNumber node) { targets_.erase(node); }
 
   // --- how fast they run ------------------------------------------------------------------------
-  // Partition::work() is called from this turn on, until the partition has no work left.
+  // Schedules calls of Partition::work() until the partition has no work left.
   void note_work(PartitionIndex partition);
 
-  // A client's command has run on this node.
+  // Counts a client command on this node. Resyncs slow down while clients are active.
   void note_command() { ++commands_; }
 
-  // False during the pause after a slice.
+  // Returns false while resyncs are paused to leave time for clients.
   [[nodiscard]] bool may_resync() const { return pause_us_ == 0 || lookups_left_ > 0; }
 
-  // A resync has done work that costs this many key lookups.
+  // Charges resync work, measured in key lookups, to the current budget.
   void note_resync_work(size_t lookups);
-  // The bytes of values that one slice sends.
+  // Returns how many bytes of values a resync may send at a time.
   [[nodiscard]] size_t slice_bytes() const;
 
   void tick();
@@ -60,7 +60,7 @@ class ResyncScheduler {
  private:
   struct Target {
     std::deque<PartitionIndex> queued;
-    std::set<PartitionIndex> begun;  // some of them may have ended
+    std::set<PartitionIndex> begun;  // resyncs that were started; some may have ended since
   };
 
   [[nodiscard]] size_t slice_lookups() const;
@@ -70,12 +70,12 @@ class ResyncScheduler {
   const Partitions& partitions_;
   std::map<NodeNumber, Target> targets_;
   std::deque<PartitionIndex> working_;
-  std::vector<bool> is_working_;  // by partition
+  std::vector<bool> is_working_;  // whether each partition is in `working_`
   bool has_work_ = false;
-  uint32_t commands_ = 0;  // since the last tick
-  uint64_t pause_us_ = 0;  // after each slice; 0: no clients are active
+  uint32_t commands_ = 0;  // client commands since the last tick
+  uint64_t pause_us_ = 0;  // the pause after each slice of work; 0 if no clients are active
   uint64_t next_slice_us_ = 0;
-  size_t lookups_left_ = 0;  // in the current slice
+  size_t lookups_left_ = 0;  // the remaining budget of the current slice of work
 };
 
 }  // namespace quoris::data

@@ -15,24 +15,23 @@ namespace {
 // A resync whose receiver is silent for this long is abandoned.
 constexpr uint64_t kResyncSilenceUs = 5'000'000;
 
-// The ranges of leaves in flight. More: the sender waits less, but the receiver may have to hash
-// that many in one turn.
+// How many ranges of leaves may be in flight. With more, the sender waits less, but the receiver
+// may have to hash all of them in one event loop turn.
 constexpr uint32_t kStretchesAhead = 4;
 
-// The same for the segments of a descent: one whose values are sent, one that the receiver
-// compares, and one that is hashed.
+// How many Merkle tree segments may be in flight: one whose values are being sent, one that the
+// receiver is comparing, and one that is being hashed.
 constexpr uint32_t kSegmentsAhead = 3;
 
 // The memory of a backlog entry beyond its batch.
 constexpr size_t kBacklogEntryOverhead = 128;
 
-// The cost of sending, in key lookups. A value counts for as long as its receiver needs to store
-// it.
+// The cost of sending data, in key lookups. A value's cost is the receiver's time to store it.
 constexpr size_t kBytesPerLookup = 128;
 constexpr size_t kLookupsPerValue = 30;
 
-// The limit on changes that wait for the next part of a value. Beyond it the receiver is too slow:
-// the resync is abandoned, and the receiver asks again.
+// The most bytes of changes that may queue behind a partly sent value. Beyond this limit the
+// receiver is too slow, so the resync is abandoned and the receiver requests a new one.
 constexpr size_t kLeafPendingMax = size_t{64} << 20;
 
 }  // namespace
@@ -52,7 +51,7 @@ void ResyncSender::remember(Epoch epoch, Bytes batch) {
   note_change(*batch);
   const size_t bytes = batch->size() + kBacklogEntryOverhead;
   backlog_.push_back({.epoch = epoch, .count = state_.position.count, .batch = std::move(batch)});
-  context_.backlog().add(index_, bytes);  // which may forget it at once
+  context_.backlog().add(index_, bytes);  // may trim the new entry at once
 }
 
 void ResyncSender::note_change(std::string_view batch) {
@@ -146,7 +145,7 @@ void ResyncSender::begin_resync(NodeNumber to, const Asked& asked) {
 }
 
 void ResyncSender::tick() {
-  // Sending a large value may take long.
+  // Don't time out while the send queue is full, because a large value may take long to send.
   for (auto& [to, resync] : resyncs_) {
     if (!context_.peers().has_room(to)) resync.at_us = context_.now_us();
   }
@@ -175,13 +174,13 @@ size_t ResyncSender::work() {
       send_end(to, outgoing.request);
       tails_.erase(tail);
     } else if (done == 0) {
-      // The backlog has dropped the next change.
+      // The next change is no longer in the backlog, so fall back to a resync by leaves.
       tails_.erase(tail);
       request_resync(to, {.request = outgoing.request, .keys = outgoing.keys});
     }
     return done + 1;
   }
-  // A resync doesn't pause for clients if a new primary is waiting for it.
+  // Resyncs are throttled in favour of clients, except when a takeover is waiting for this one.
   const bool can_rest = state_.position.synced == epoch_;
   if (can_rest && !context_.scheduler().may_resync()) return 0;
   for (auto resync = resyncs_.begin(); resync != resyncs_.end(); ++resync) {
@@ -191,7 +190,7 @@ size_t ResyncSender::work() {
     if (resync->second.through == uint32_t{1} << resync->second.bits) {
       context_.hint_delivery().send_tombstones(resync->first, where(), resync->second.request);
       send_end(resync->first, resync->second.request);
-      // A replica acknowledges the end of its installation; a fetching primary does not.
+      // Track a large resync until the replica has installed it. A new primary never reports that.
       const bool is_much = resync->second.bytes > context_.resync_sizes().bytes_at_once;
       if (is_much && state_.position.synced == epoch_) installing_.insert(resync->first);
       resyncs_.erase(resync);
@@ -242,7 +241,7 @@ void ResyncSender::on_differing(NodeNumber from, const DifferingLeaves& message)
 
 size_t ResyncSender::continue_resync(NodeNumber to, Resync& resync) {
   if (!context_.peers().has_room(to)) return 0;
-  // Hashing comes first, so that the round trips of a descent overlap with the values before it.
+  // Hash the next segment first, so that its round trips overlap with sending earlier values.
   if (resync.descends && resync.hashed < uint32_t{1} << resync.bits &&
       resync.hashed - resync.through < kSegmentsAhead << segment_height(resync)) {
     return hash_segment(to, resync);

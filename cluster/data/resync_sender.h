@@ -6,9 +6,9 @@
 // leaf once that leaf was found equal or its values have arrived.
 //
 // A resync handles one range of leaves after another, with several ranges in flight:
-//   LeafHashes ------>                   the hashes at one count
+//   LeafHashes ------>                   the hashes at one position
 //              <------ DifferingLeaves   the leaves that differ, with the receiver's keys
-//   LeafValues ------>                   what the receiver lacks, at a later count
+//   LeafValues ------>                   what the receiver lacks, at a later position
 // InSync ends it. A large value takes several messages (leaf_in_parts.h).
 //
 // A Merkle descent (merkle_tree.h) replaces the LeafHashes, unless most leaves must differ anyway
@@ -31,12 +31,12 @@ namespace quoris::data {
 
 class ResyncSender {
  public:
-  // `state` and `results` are the replica's, and outlive this.
+  // `state` and `results` belong to the local replica, and must outlive this object.
   ResyncSender(Context& context, PartitionIndex index, const ReplicaState& state,
                const ResultTable& results)
       : context_(context), index_(index), state_(state), results_(results) {}
 
-  // Drops all requests. The replicas repeat them in the new epoch.
+  // Drops all resyncs. The replicas request them again in the new epoch.
   void begin_epoch(Epoch epoch);
 
   // --- the backlog -------------------------------------------------------------------------------
@@ -44,15 +44,15 @@ class ResyncSender {
   void remember(Epoch epoch, Bytes batch);
   void forget_oldest();
 
-  // Clears the backlog, because the replica has reached its position without these changes.
+  // Clears the backlog. Used when a resync has replaced the local replica's history.
   void forget_changes() { backlog_.clear(); }
 
   // --- other replicas ----------------------------------------------------------------------------
-  // Starts to bring a replica in sync that has this state and this many keys.
+  // Starts to bring the replica on `to` in sync. `state` and `keys` are what it has reported.
   void bring_in_sync(NodeNumber to, uint64_t request, const ReplicaState& state, uint64_t keys);
   void on_differing(NodeNumber from, const DifferingLeaves& message);
   void on_tree_query(NodeNumber from, const TreeQuery& query);
-  // Starts a resync that had to wait for others.
+  // Starts a resync that ResyncScheduler had queued behind other resyncs.
   void begin_requested_resync(NodeNumber to);
 
   void forget(NodeNumber to) {
@@ -67,7 +67,7 @@ class ResyncSender {
   // Abandons resyncs whose receiver is silent.
   void tick();
 
-  // A resync to the node is running, or the node is still installing one.
+  // Returns true if a resync to the node is running, or the node is still installing one.
   [[nodiscard]] bool resyncs_with(NodeNumber node) const {
     return resyncs_.contains(node) || installing_.contains(node);
   }
@@ -76,7 +76,7 @@ class ResyncSender {
 
   [[nodiscard]] bool is_sending() const { return !tails_.empty() || !resyncs_.empty(); }
 
-  // Runs one slice. Returns its cost in key lookups; 0 if there is nothing to do now.
+  // Does a bounded amount of work. Returns its cost in key lookups, or 0 if there is no work.
   size_t work();
 
  private:
@@ -88,7 +88,7 @@ class ResyncSender {
 
   struct Tail {
     uint64_t request = 0;
-    uint64_t count = 0;  // of the last change that was sent
+    uint64_t count = 0;  // the number of the last change that was sent
     uint64_t keys = 0;
   };
 
@@ -101,20 +101,21 @@ class ResyncSender {
     uint64_t request = 0;
     unsigned bits = 0;
     uint32_t hashed = 0;   // the hashes of all leaves before this one were sent
-    uint32_t told = 0;     // ... and compared by the receiver
-    uint32_t through = 0;  // ... and the values that it lacked were sent
+    uint32_t told = 0;     // the receiver has compared all leaves before this one
+    uint32_t through = 0;  // the missing values of all leaves before this one were sent
     std::deque<DifferingLeaves> differing;
-    size_t next = 0;                              // the next leaf of differing.front()
-    std::unique_ptr<LeafInParts> leaf = nullptr;  // that leaf, if it takes several messages
-    size_t bytes = 0;                             // of the values that were sent
+    size_t next = 0;  // the index of the next leaf to send in differing.front()
+    // The leaf being sent, if it takes several messages.
+    std::unique_ptr<LeafInParts> leaf = nullptr;
+    size_t bytes = 0;  // the total size of the values sent
     uint64_t at_us = 0;
     bool descends = false;
-    std::deque<MerkleSegment> segments = {};  // those that the receiver may still ask about
+    std::deque<MerkleSegment> segments = {};  // hashed subtrees that the receiver may still query
   };
 
   [[nodiscard]] PartitionEpoch where() const { return {.partition = index_, .epoch = epoch_}; }
 
-  // The backlog has all changes after `count`, and they fit into the send queue.
+  // Returns true if the backlog has all changes after `count`, and they fit into the send queue.
   [[nodiscard]] bool has_tail(NodeNumber to, uint64_t count) const;
   void request_resync(NodeNumber to, const Asked& asked);
   void begin_resync(NodeNumber to, const Asked& asked);
@@ -127,8 +128,8 @@ class ResyncSender {
   size_t send_values(NodeNumber to, Resync& resync);
 
   struct Filled {
-    size_t keys = 0;      // that were sent completely
-    size_t elements = 0;  // of large values
+    size_t keys = 0;      // the number of keys that were sent completely
+    size_t elements = 0;  // the number of collection elements sent as parts of large values
   };
 
   [[nodiscard]] Filled fill_values(Resync& resync, LeafValues& values);
@@ -143,8 +144,8 @@ class ResyncSender {
   std::deque<BacklogEntry> backlog_;  // the last changes, without gaps
   std::map<NodeNumber, Tail> tails_;
   std::map<NodeNumber, Resync> resyncs_;
-  std::map<NodeNumber, Asked> asked_;  // resyncs that wait for their turn
-  // Replicas that are installing a large resync, all of which is in their memory.
+  std::map<NodeNumber, Asked> asked_;  // resyncs that are queued in ResyncScheduler
+  // Replicas that have received a large resync, and hold it in memory while they install it.
   std::set<NodeNumber> installing_;
 };
 

@@ -6,8 +6,8 @@ namespace quoris::data {
 
 namespace {
 
-// The key lookups per tick, at about 0.2 us each. Every replica does as many for its primary. More:
-// damage is found sooner. Less: more time is left for clients.
+// The scrub's budget per tick, in key lookups of about 0.2 us each. Every replica does the same
+// work. A larger budget finds corruption sooner, but leaves less time for clients.
 constexpr size_t kLookupsPerTick = 100;
 
 // The cost of one part of a large value, in key lookups.

@@ -20,26 +20,26 @@ namespace quoris::data {
 
 class Scrub {
  public:
-  // Both outlive this.
+  // `context` and `partitions` must outlive this object.
   Scrub(Context& context, const Partitions& partitions)
       : context_(context), partitions_(partitions) {}
 
-  // Runs one slice; call it each tick. A pass begins `every_us` after the last one began, or when
-  // that one ends if it takes longer. 0 turns the scrub off.
+  // Scrubs a few leaves; call it on each tick. A pass over all data starts every `every_us`, or as
+  // soon as the previous pass ends if that takes longer. 0 disables the scrub.
   void go_on(uint64_t every_us);
 
  private:
-  // Returns the cost in key lookups.
+  // Hashes the next leaves and sends the hashes to the replicas. Returns the cost in key lookups.
   size_t read_some(PartitionIndex index);
   void next_partition();
 
   Context& context_;
   const Partitions& partitions_;
-  size_t partition_ = 0;   // past the last partition when the pass is complete
-  uint32_t position_ = 0;  // a leaf, if there were 2^kLeafBitsMax of them
+  size_t partition_ = 0;   // the partition being scrubbed; past the end between passes
+  uint32_t position_ = 0;  // the scrub's cursor, as a leaf number out of 2^kLeafBitsMax
   uint32_t part_ = 0;
   uint64_t began_us_ = 0;
-  size_t debt_ = 0;  // lookups that are charged to later ticks
+  size_t debt_ = 0;  // work done beyond the budget, which later ticks make up for
 };
 
 }  // namespace quoris::data

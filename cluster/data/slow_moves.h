@@ -1,8 +1,8 @@
-// A fault point that spans several parts of the data path: moves are slow.
+// Fault injection for the simulator that slows down partition moves.
 //
-// A small partition moves in milliseconds, so few requests meet a move. With this point the primary
-// waits before it counts the new replicas, they keep falling behind, and reads go to the replicas
-// first.
+// A small partition moves in milliseconds, so few requests meet a move. With this fault the primary
+// waits before it adds the new replicas to the quorum, those replicas keep falling behind, and
+// reads go to the replicas first.
 #pragma once
 
 #include <cstdint>
@@ -15,10 +15,10 @@ namespace quoris::data {
 
 inline constexpr std::string_view kSlowMovePoint = "data: a move is slow";
 
-// The primary waits this long after the epoch has begun.
+// During a slowed move, the new replicas join the quorum only this long after the epoch began.
 inline constexpr uint64_t kSlowMoveUs = 300'000;
 
-// Always false outside the simulator.
+// Returns true if the simulator is slowing down this partition's move.
 [[nodiscard]] inline bool is_slow_move(const topology::Partition& entry) {
   return FaultPoints::installed != nullptr && entry.is_moving() &&
          FaultPoints::installed->fires(kSlowMovePoint);

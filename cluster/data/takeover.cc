@@ -15,12 +15,13 @@ namespace quoris::data {
 
 namespace {
 
-// A fetch is given up after this long without progress. The time doubles with each failure, up to
-// 8 s, because a large value may be on its way.
+// Copying from another replica is abandoned after this long without progress. The timeout doubles
+// with each failure, up to 8 s, because a large value may be in transit.
 constexpr uint64_t kFetchSilenceUs = 250'000;
 constexpr unsigned kFetchDoublings = 5;
 
-// The node was given up: a takeover goes on without it, even if that loses writes.
+// Returns true if the node was removed by force or replaced. A takeover doesn't wait for such a
+// node, even if that loses writes.
 bool is_gone(const topology::ClusterMap& map, NodeNumber node) {
   const topology::Member* member = map.find(node);
   if (member == nullptr || topology::is_given_up(map, *member)) return true;
@@ -55,7 +56,7 @@ Takeover::Choice Takeover::choose(bool with_truncated) const {
   for (const auto& [node, state] : replica_states) {
     if (state->completeness == Completeness::partial || (!state->is_complete() && !with_truncated))
       continue;
-    // Among equals the primary's own replica wins, because it needs no fetch.
+    // On a tie, prefer the new primary's own replica, because then nothing has to be copied.
     const bool is_better = is_above(state->position, choice.position) || node == context_.self();
     if (choice.best != NodeNumber{0} &&
         (is_above(choice.position, state->position) || !is_better)) {
@@ -66,7 +67,8 @@ Takeover::Choice Takeover::choose(bool with_truncated) const {
   }
   for (const auto& [node, state] : replica_states) {
     ++choice.answered;
-    // A damaged replica counts if the best one has all that it may have acknowledged.
+    // An incomplete replica counts if the best replica has every write that it may have
+    // acknowledged.
     const bool counts = state->is_complete() ||
                         (choice.best != NodeNumber{0} && state->claim <= choice.position) ||
                         QUORIS_PLANTED("data: a shortened copy counts in a takeover");
@@ -93,8 +95,8 @@ void Takeover::decide() {
   }
 }
 
-// Only removed nodes have not answered, and every majority includes a replica that vouches for all
-// it has acknowledged. With an even number of replicas half of them are enough for that.
+// Returns true if only removed nodes have not answered, and at least half of the replicas are known
+// to have lost no acknowledged write. Every majority includes one replica of that half.
 bool Takeover::can_skip_removed(const Choice& choice) const {
   const size_t replicas = entry_.replicas.size();
   return choice.answered + choice.removed == replicas && 2 * choice.sure >= replicas;
@@ -104,7 +106,8 @@ bool Takeover::is_held_by_damage() const {
   return phase_ == Phase::gathering && choose(false).damaged > 0;
 }
 
-// Too few replicas are sure to have all acknowledged writes, and no other one will answer.
+// The last resort when no majority is sure to have all acknowledged writes and no other replica
+// will answer: continues with the best replica, and logs the possible loss.
 void Takeover::choose_the_rest(size_t lacking) {
   if (replica_.state().claim != Position())
     QUORIS_REACHED("data: a takeover lacks a complete majority");
@@ -112,7 +115,7 @@ void Takeover::choose_the_rest(size_t lacking) {
     return position_report.second.state.claim != Position();
   });
   const Choice choice = choose(true);
-  // A majority of removed nodes may have answered writes that no other node has heard of.
+  // If a majority of the replicas was removed, they may have acknowledged writes that are now lost.
   const auto gone = static_cast<size_t>(std::ranges::count_if(
       entry_.replicas, [this](NodeNumber node) { return is_gone(context_.map(), node); }));
   const bool is_lost = choice.best != NodeNumber{0} || had_data ||
@@ -120,8 +123,8 @@ void Takeover::choose_the_rest(size_t lacking) {
   if (is_lost && lacking > entry_.replicas.size() / 2) {
     ++context_.stats().losses;
     context_.log(
-        fmt::format("Partition {}: no copy is sure to have all that was answered; the best "
-                    "one that is left was taken",
+        fmt::format("Partition {}: acknowledged writes may be lost; continuing with the most "
+                    "up-to-date remaining replica",
                     raw(index_)));
   }
   if (choice.best != NodeNumber{0}) return take(choice);
@@ -130,7 +133,7 @@ void Takeover::choose_the_rest(size_t lacking) {
 }
 
 void Takeover::take(const Choice& choice) {
-  // All other replicas will discard what the chosen one lacks.
+  // Other replicas will discard what the chosen one lacks, so no complete replica may be ahead.
   const auto loses_nothing = [&](NodeNumber node) {
     const auto position_report = position_reports_.find(node);
     if (node != context_.self() && position_report == position_reports_.end()) return true;
@@ -170,7 +173,7 @@ void Takeover::tick() {
   if (context_.now_us() <= replica_.heard_us() + patience_us) return;
   QUORIS_REACHED("data: a fetch times out");
   ++failed_fetches_;
-  // The silent node has to report its position again.
+  // Discard the silent node's report, so that it is chosen again only if it sends a new one.
   position_reports_.erase(source_);
   phase_ = Phase::gathering;
 }

@@ -16,9 +16,9 @@ namespace quoris::data {
 class Takeover {
  public:
   enum class Phase : uint8_t {
-    gathering,  // the positions of the replicas
-    fetching,   // from the node with the highest position
-    complete,   // this node's replica is the one to lead with
+    gathering,  // collecting the positions of the replicas
+    fetching,   // copying the data of the node with the highest position
+    complete,   // this node's replica is up to date, so the epoch can begin
   };
 
   Takeover(Context& context, PartitionIndex index, Replica& replica,
@@ -27,12 +27,13 @@ class Takeover {
 
   [[nodiscard]] Phase phase() const { return phase_; }
 
-  // What each replica last said about itself in this epoch.
+  // Returns the latest position report of each replica in this epoch.
   [[nodiscard]] const std::map<NodeNumber, PositionReport>& position_reports() const {
     return position_reports_;
   }
 
-  // The takeover waits, and a replica that has answered may have lost acknowledged writes.
+  // Returns true if the takeover is waiting, and a replica that has answered may have lost
+  // acknowledged writes.
   [[nodiscard]] bool is_held_by_damage() const;
 
   void on_position_report(NodeNumber from, const PositionReport& message) {
@@ -41,22 +42,22 @@ class Takeover {
 
   void on_fetched();
   void on_restart(NodeNumber node);
-  // Gives up a fetch that makes no progress.
+  // Abandons copying from another replica if that makes no progress.
   void tick();
   // Moves on to the next phase if enough replicas have answered.
   void decide();
 
  private:
-  // The best replica among those that answered, and whether they are enough.
+  // The most up-to-date replica among those that answered, and the counts that decide a quorum.
   struct Choice {
     NodeNumber best{0};
     Position position;
-    size_t counted = 0;  // towards a majority
+    size_t counted = 0;  // replicas that count towards the majority
     size_t answered = 0;
     size_t lacking = 0;
-    size_t removed = 0;  // did not answer; removed, but not given up
-    size_t sure = 0;     // answered, and acknowledged nothing that the best one lacks
-    size_t damaged = 0;  // answered, and may have lost what they acknowledged
+    size_t removed = 0;  // replicas that did not answer and were removed without FORCE
+    size_t sure = 0;     // replicas that acknowledged nothing that the best one lacks
+    size_t damaged = 0;  // replicas that may have lost acknowledged writes
   };
 
   [[nodiscard]] Choice choose(bool with_truncated) const;
@@ -70,7 +71,7 @@ class Takeover {
   const topology::Partition& entry_;
   Phase phase_ = Phase::gathering;
   std::map<NodeNumber, PositionReport> position_reports_;
-  NodeNumber source_{0};  // of the fetch
+  NodeNumber source_{0};  // the node whose replica is being copied
   unsigned failed_fetches_ = 0;
 };
 

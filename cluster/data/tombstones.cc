@@ -14,13 +14,13 @@ namespace {
 using store::Mutation;
 using store::MutationKind;
 
-// A note is encoded as the key of a delete in the state database, whose real keys are numbers. So
-// it is written to the log, but leaves nothing in the store.
+// A tombstone record is logged as the delete of a key with this prefix in the replica state
+// database, whose real keys are numbers. So it reaches the log, but leaves nothing in the store.
 constexpr char kNoteMark = '!';
 
-// A slice of an installation is recognized by the delete of its staged batch. The keys that it
-// discards were not deleted by a client: a tombstone for one would stop the hint that wrote it when
-// that is sent again. The real tombstones come with the resync.
+// Returns true if the batch installs resync data, which shows in the delete of its staged copy.
+// Keys that a resync discards get no tombstones: no client deleted them, and a tombstone would
+// reject a resent hint. The real tombstones arrive with the resync.
 bool is_installation_slice(std::span<const Mutation> batch, size_t state_db) {
   return std::ranges::any_of(batch, [state_db](const Mutation& mutation) {
     return raw(mutation.db) == state_db && mutation.kind == MutationKind::remove &&

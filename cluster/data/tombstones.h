@@ -3,8 +3,8 @@
 //
 // A replica derives tombstones from the changes that it applies, so all replicas have the same
 // ones. A resync transfers only live keys, so it also brings all of the sender's tombstones. The
-// state is persisted as notes in the log. on_batch() sees each batch at run time, and each batch of
-// the log at startup.
+// state is persisted as special records (*notes*) in the log. on_batch() sees each batch at run
+// time, and each batch of the log at startup.
 //
 // Keys are identified by their hash under the cluster's secret. A collision (1 in 2^64) could lose
 // a hint.
@@ -45,23 +45,24 @@ class Tombstones {
 
   [[nodiscard]] size_t memory() const { return keys_ * kKeyBytes; }
 
-  // Returns the members that had announced a floor by the last forget(), and so support hints.
+  // Returns the members that were known to support hints at the last forget().
   [[nodiscard]] const std::vector<NodeNumber>& speakers() const { return told_.speakers; }
 
-  // Returns the `until` of the last forget().
+  // Returns the version up to which tombstones have been purged.
   [[nodiscard]] store::Version forgotten_until() const { return store::Version{told_.until}; }
 
   // --- notes: written to the log, and applied when on_batch() sees them --------------------------
-  // Write them between ReplicaStore::begin() and end(). `version`: any version of this node.
+  // Call these between ReplicaStore::begin() and end(). `version` may be any version of this node.
 
   // whole() returns all tombstones of the partition; keep() replaces them.
   [[nodiscard]] TombstoneSet whole(PartitionIndex partition) const;
   void keep(store::Outbox& outbox, store::Version version, PartitionIndex partition,
             const TombstoneSet& tombstones) const;
-  // Purges the tombstones up to `until`. All `speakers` have promised to send no hint that old.
+  // Purges the tombstones up to `until`. `speakers` are the members that have promised to send no
+  // hint that old.
   void forget(store::Outbox& outbox, store::Version version, store::Version until,
               const std::vector<NodeNumber>& speakers) const;
-  // Logs the whole state again, for a reader that starts at this point of the log.
+  // Logs all tombstones again, so that recovery can start at this point of the log.
   void keep_all(store::Outbox& outbox, store::Version version) const;
 
  private:
@@ -69,7 +70,7 @@ class Tombstones {
 
   struct Memory {
     uint64_t all = 0;  // every absent key counts as deleted at this version
-    std::unordered_map<uint64_t, uint64_t> keys;  // versions by hash
+    std::unordered_map<uint64_t, uint64_t> keys;  // the version of each delete, by key hash
   };
 
   struct Kept {

@@ -14,12 +14,12 @@ namespace quoris::data {
 
 namespace {
 
-// The longest pause. The next epoch takes the leader one commit. Longer: fewer requests are
-// interrupted when that is slow. Shorter: the partition stands still for less when none comes.
+// How long requests are paused for a transfer, which needs one Raft commit. A longer pause
+// interrupts fewer requests when the commit is slow, but stalls the partition when it fails.
 constexpr uint64_t kRequestPauseUs = 1'000'000;
 
-// After a handover that failed, requests run for this long before the next one. Shorter: the
-// partition stands still for more of the time when none succeeds.
+// After a failed transfer, requests are served for this long before the next attempt, so that
+// repeated failures don't stall the partition most of the time.
 constexpr uint64_t kBetweenPausesUs = 3'000'000;
 
 }  // namespace
@@ -39,7 +39,7 @@ bool Transfer::end_expired_pause() {
 void Transfer::hand_over(NodeNumber to) {
   if (is_pausing_) return;
   if (pause_until_us_ != 0 && context_.now_us() < pause_until_us_ + kBetweenPausesUs) return;
-  // The partition would stand still until that replica is in sync.
+  // Transferring to an out-of-sync replica would stall the partition until it has caught up.
   if (!progress_.has_in_sync(to)) return;
   pause();
   hands_over_ = true;
@@ -52,7 +52,7 @@ void Transfer::advance() {
 }
 
 void Transfer::advance_handover() {
-  // A write at ONE may have been answered although no other replica has it yet.
+  // Wait until a quorum has every answered write, because a write at ONE may exist only here.
   if (!hands_over_ || !gate_.empty() || !progress_.is_on_quorum(gate_.answered())) return;
   hands_over_ = false;
   const auto& report_drained = context_.parts().report_drained;
@@ -72,7 +72,7 @@ void Transfer::advance_move() {
   const bool have_all = is_majority(awaited, has(gate_.answered())) ||
                         QUORIS_PLANTED("data: a move ends before newcomers have what was answered");
   if (!have_all) return;
-  // If this node stays the primary, open replies carry over into the next epoch.
+  // Pause only if the primary changes. Otherwise pending replies carry over into the next epoch.
   if (!topology::contains(entry_.future, context_.self())) {
     if (pause_until_us_ == 0) pause();
     if (is_pausing_ && !gate_.empty()) return;

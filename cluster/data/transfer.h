@@ -18,14 +18,15 @@ class Transfer {
            Progress& progress, const ReplyGate& gate)
       : context_(context), index_(index), entry_(entry), progress_(progress), gate_(gate) {}
 
-  // New requests wait for the next epoch.
+  // Returns true while new requests are held back for the next epoch.
   [[nodiscard]] bool pauses_requests() const { return is_pausing_; }
 
-  // Does nothing unless that node's replica is in sync. ReplicatorParts::report_drained follows.
+  // Starts transferring the partition to `to`, if that node's replica is in sync.
+  // ReplicatorParts::report_drained is called once all pending requests are answered.
   void hand_over(NodeNumber to);
-  // Called when replies have left, or replicas have acknowledged.
+  // Continues the transfer. Called when replies were sent or replicas have acknowledged changes.
   void advance();
-  // Returns true if a pause has just ended because no new epoch came.
+  // Resumes requests if no new epoch has begun in time. Returns true if it has resumed them.
   [[nodiscard]] bool end_expired_pause();
 
  private:
@@ -38,7 +39,7 @@ class Transfer {
   const topology::Partition& entry_;
   Progress& progress_;
   const ReplyGate& gate_;
-  uint64_t pause_until_us_ = 0;  // 0: there has been no pause in this epoch
+  uint64_t pause_until_us_ = 0;  // when the pause ends; 0 if there was none in this epoch
   bool is_pausing_ = false;
   bool hands_over_ = false;
   bool is_move_reported_ = false;

@@ -16,7 +16,7 @@
 
 namespace quoris::data {
 
-// The highest version accepted from another node. A node stamps above every version that it has
+// The highest version accepted from another node. A node's new versions exceed all that it has
 // seen, so the last weeks of the clock's range are reserved to keep versions from running out.
 inline constexpr store::Version kVersionMax{~(uint64_t{1} << 54)};
 
@@ -24,7 +24,7 @@ inline constexpr store::Version kVersionMax{~(uint64_t{1} << 54)};
 class EncodedWrites final : public store::MutationSink {
  public:
   // Appends to `out`, which must outlive this object and have no other writer meanwhile. A caller
-  // that encodes much at once passes `breath`, to account for the work.
+  // that encodes much data passes `breath`, so that heartbeats are still served meanwhile.
   explicit EncodedWrites(std::string& out, Breath* breath = nullptr) : out_(out), breath_(breath) {}
 
   // Starts a batch that can be decoded on its own. REQUIRES: `out` is empty.

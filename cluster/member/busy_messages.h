@@ -10,7 +10,8 @@
 
 namespace quoris::member {
 
-// Repeated while the sender is busy, and sent once more at the end.
+// Announces that a long command blocks the sender. It is repeated until the command ends, and sent
+// once more then.
 struct BusyNotice {
   BootNumber boot{0};
   bool is_busy = false;
@@ -34,7 +35,8 @@ struct WithdrawReply {
   static constexpr FieldList<&WithdrawReply::withdrawal> kFields{};
 };
 
-// Names one script of one process, so that a late message kills no other.
+// Asks a node to kill a script. It names the process and the script, so that a delayed message
+// cannot kill a later script.
 struct KillScript {
   BootNumber boot{0};
   uint64_t script = 0;

@@ -13,15 +13,16 @@ namespace quoris::member {
 
 namespace {
 
-// A node is busy after this time without a turn, and repeats its notice at this interval. Shorter:
-// ordinary slow commands cause messages. Longer: more of a request's timeout passes unnoticed.
+// A node counts as busy once its event loop has been blocked for this long, and repeats its notice
+// at this interval. A shorter time sends notices for ordinary slow commands. A longer one uses up
+// more of a request's timeout before that timeout is paused.
 constexpr uint64_t kBusyNoticeUs = 100'000;
 
-// A notice expires after this time. Shorter: a late notice makes a busy node look lost. Longer: a
-// busy node that dies delays its requests for longer.
+// A busy notice expires after this time. With a shorter time, a late notice makes a busy node look
+// failed. With a longer one, a busy node that dies delays its requests for longer.
 constexpr uint64_t kBusyNoticeLifeUs = 5 * kBusyNoticeUs;
 
-// With fewer replicas, no majority is left to take over.
+// A busy primary can fail over only with this many replicas, so that the others form a majority.
 constexpr uint8_t kFailoverReplicasMin = 3;
 
 template <class Message>

@@ -1,8 +1,9 @@
 // BusyNodes: notifies the other members while a long command blocks this node's loop, and tracks
 // their notices. This distinguishes a busy node from a failed one.
 //
-// A node is busy when its loop has run only breaths (member.h) and no turn for a while. A frozen
-// node runs neither, so it sends nothing. Any message may be lost: notices repeat, and expire.
+// A long command yields periodically to serve the control link (a *breath*, see member.h). A node
+// is busy when it has done only that for a while. A frozen node doesn't yield, so it sends nothing.
+// Any message may be lost: notices repeat, and expire.
 // docs/protocol.md, "Busy nodes".
 #pragma once
 
@@ -38,7 +39,7 @@ class BusyNodes final : public BusyPeers {
     LongScript script;
   };
 
-  // Decides whether to grant a coordinator's withdrawal. It is also called during breaths.
+  // Decides whether a coordinator may cancel its unread requests. Also called during long commands.
   using Grant = std::function<std::optional<Withdrawal>(NodeNumber, const Withdrawal&)>;
 
   // All arguments outlive this.
@@ -46,11 +47,11 @@ class BusyNodes final : public BusyPeers {
       : clock_(clock), links_(links), control_(control) {}
 
   // --- this node --------------------------------------------------------------------------------
-  // Called when a turn of the node's loop begins or ends. The node is never busy before the first.
+  // Called when an event loop turn begins or ends. The node is never busy before the first call.
   void note_turn();
   void note_breath();
 
-  // Describes the running script, before each of its breaths. `script.number` is assigned here.
+  // Describes the running script. Called each time the script yields. Assigns `script.number`.
   void note_script(const LongScript& script);
   // Lets other nodes take over this node's partitions until the script ends. Returns false if the
   // failover has already begun, or if the partitions have too few replicas for one.
@@ -61,13 +62,13 @@ class BusyNodes final : public BusyPeers {
 
   // --- other nodes ------------------------------------------------------------------------------
   [[nodiscard]] std::vector<RemoteScript> scripts() const;
-  // Sends the request once. It may be lost.
+  // Asks another node to kill a script. The message is sent once and may be lost.
   void kill(const RemoteScript& target, bool is_forced);
   [[nodiscard]] bool was_killed(const RemoteScript& target) const;
 
   void set_grant(Grant grant) { grant_ = std::move(grant); }
 
-  // Returns the withdrawals that primaries have granted since the last call, the latest of each.
+  // Returns each primary's latest confirmation of cancelled requests since the last call.
   [[nodiscard]] std::map<NodeNumber, Withdrawal> take_granted() {
     return std::exchange(granted_, {});
   }
@@ -98,11 +99,11 @@ class BusyNodes final : public BusyPeers {
   control::Control& control_;
   Grant grant_;
 
-  bool is_turning_ = false;     // the node's loop has turned since the last breath
-  uint64_t held_since_us_ = 0;  // the first breath since then; 0: none
+  bool is_turning_ = false;     // the event loop has run since a long command last yielded
+  uint64_t held_since_us_ = 0;  // when the current long command first yielded; 0 if none has
   bool is_busy_ = false;
   uint64_t busy_us_ = 0;     // total time spent busy
-  uint64_t counted_us_ = 0;  // busy_us_ covers the time until then
+  uint64_t counted_us_ = 0;  // the time up to which busy_us_ has been updated
   uint64_t noticed_us_ = 0;
 
   LongScript script_;

@@ -1,7 +1,8 @@
 // DataPath: the interface through which Member drives a node's replication.
 //
-// All calls come from a turn of the node's loop, never from a breath (member.h). on_map() is called
-// before the first frame. Events since the last turn are delivered before this turn's frames.
+// All calls come from the node's event loop, never while a long command yields (member.h). on_map()
+// is called before the first frame. Events since the last turn are delivered before this turn's
+// frames.
 // After a start, frames arrive before on_lease(). They must not be handled as data until then, or
 // this node could acknowledge changes to a primary that it had already stopped following.
 #pragma once
@@ -20,7 +21,7 @@ class DataPath {
  public:
   virtual ~DataPath() = default;
 
-  // Returns the data path's message types, which all use the data and bulk links. They are part of
+  // Returns the data path's message types, which use only the data and bulk links. They are part of
   // AllMessages (messages.h), which checks that names are unique.
   [[nodiscard]] virtual std::span<const bus::RowInfo> messages() const = 0;
 
@@ -42,7 +43,7 @@ class DataPath {
   // the grant, `map_version`, has been applied and passed to on_map().
   virtual void on_lease(LogIndex map_version) = 0;
 
-  // Called after all events of the turn. The messages that it sends are flushed when it returns.
+  // Called after all events of an event loop turn. Messages that it sends are flushed on return.
   virtual void run_turn() = 0;
   // Returns true if there is work to do or to send even without new input.
   [[nodiscard]] virtual bool wants_turn() const = 0;

@@ -9,8 +9,8 @@
 
 namespace quoris::member {
 
-// `time_us` is Member::time_us(). While it is unknown, the result precedes every version and every
-// expiry time, so nothing expires, and a new version only follows the newest known one.
+// Converts Member::time_us() to milliseconds. While the cluster time is unknown, returns a time
+// before all versions and expiry times, so nothing expires and new versions only count upwards.
 [[nodiscard]] constexpr int64_t data_time_ms(std::optional<int64_t> time_us) {
   return time_us ? *time_us / int64_t{kUsPerMs} : store::kVersionEpochMs;
 }

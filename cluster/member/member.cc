@@ -17,7 +17,7 @@ Member::Member(const Parts& parts, const control::Options& options)
                                                  options.bus)),
       clock_(parts.env.clock) {}
 
-// Stopping the bus drops its links without notifying control.
+// Stops the bus first, which drops its links without calling back into Control.
 Member::~Member() { bus().stop(); }
 
 Result<std::unique_ptr<Member>> Member::open(const Parts& parts, const control::Options& options,

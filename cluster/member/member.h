@@ -1,7 +1,7 @@
 // Member: a node's membership in a cluster. It ties together the bus, control and the data path.
 //
 // open() bootstraps a cluster, resumes as the member that the directory names, or prepares to join.
-// start() begins to connect to other nodes. The program and the simulator build it the same way.
+// start() begins to connect to other nodes. The server and the simulator construct it the same way.
 //
 // The loop of its Env drives it: run_turn() after each read, with timers and disk jobs in between.
 // While a long command blocks the node's loop, Member's loop runs separately in *breaths*, between
@@ -54,15 +54,15 @@ using control::StartConfig;
 class Member final : public TurnHandler {
  public:
   struct Parts {
-    Env env;  // of the loop that runs Member
+    Env env;  // the environment of the event loop that runs Member
     Transport& transport;
     Log& log;
-    std::string directory;  // open and locked
+    std::string directory;  // the data directory, already opened and locked
     std::string identity;   // the directory's id, 40 hexadecimal digits
     std::string program;    // version of this build
     // Called when the process must exit, for example because another process uses its data, the
     // node was removed, or its address belongs to another node. Called once, never from inside a
-    // call to Member or during a breath.
+    // call to Member or while a long command yields.
     std::function<void(const std::string& why)> on_fatal;
   };
 
@@ -127,7 +127,7 @@ class Member final : public TurnHandler {
   [[nodiscard]] std::vector<NodeNumber> members_of_first_release() const;
   // Returns true if a member ran release 0.1.0 when it was last connected, even if it is down now.
   [[nodiscard]] bool has_seen_first_release() const;
-  // Stops admitting nodes of release 0.1.0, because this node holds `what`.
+  // Stops admitting nodes of release 0.1.0, because this node holds `what`, which they cannot read.
   void exclude_first_release(std::string_view what);
   // Returns true if map `version` predates this process's first lease, or it has had no lease yet.
   [[nodiscard]] bool is_from_before(LogIndex version) const;
@@ -147,12 +147,12 @@ class Member final : public TurnHandler {
 
   // --- actions -----------------------------------------------------------------------------------
   // Proposes a map change to the current leader. `done` is called when the change is applied here,
-  // refused or abandoned, but never from inside this call or during a breath.
+  // refused or abandoned, but never from inside this call or while a long command yields.
   void propose(const topology::MapChange& change, ProposalDone done);
 
   // Reports that all new replicas of a moving partition are in sync. The switch to them is proposed
-  // repeatedly until the epoch ends. Call it once per epoch, from a turn of the node's loop. A
-  // turn's reports are proposed together in Member's next turn, or later if they `can_wait`.
+  // repeatedly until the epoch ends. Call it once per epoch, from the node's event loop. Reports
+  // are batched into one proposal, and are held back for longer if `can_wait`.
   void report_move(PartitionIndex partition, Epoch epoch, bool can_wait = false);
 
   // Adds an address to contact while joining. Fails if this node is already a member.
@@ -164,7 +164,7 @@ class Member final : public TurnHandler {
 
   // Announces whether this node currently declines to be the primary of any partition.
   void decline_partitions(bool declines);
-  // Announces whether this node holds hints. It is not removed before it has delivered them.
+  // Announces whether this node holds hints. A node is not removed until its hints are delivered.
   void set_has_hints(bool owes);
 
   // Sets the key count that other nodes display for this one. Called by the node's timer.
@@ -205,7 +205,7 @@ class Member final : public TurnHandler {
 
   void propose_switches();
 
-  // Declared in dependency order.
+  // These members are declared in dependency order, so that they are destroyed in reverse.
   std::unique_ptr<Switchboard> switchboard_;
   std::unique_ptr<control::Control> control_;
   std::unique_ptr<BusyNodes> busy_;

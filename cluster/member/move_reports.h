@@ -1,5 +1,5 @@
-// MoveReports: the moves that this node, as their primary, has found ready to complete. Each is
-// kept until the map shows that it has ended.
+// MoveReports: the partition moves that this node, as the primary, has found ready to complete.
+// Each is kept until the map shows that it has ended.
 //
 // Reports that arrive during a proposal go into the next one. Partitions that are ready together
 // thus cost one Raft entry, and their new primaries are chosen together, evenly. Reports that delay
@@ -23,11 +23,11 @@ namespace quoris::member {
 
 class MoveReports {
  public:
-  // The interval at which a report is proposed again. Shorter: a move that waits for a new primary
-  // ends sooner. Longer: fewer Raft entries that change nothing.
+  // The interval at which a completed move is proposed again. A shorter one ends a move sooner when
+  // it waits for a new primary, but adds Raft entries that change nothing.
   static constexpr uint64_t kRepeatUs = 100'000;
 
-  // The batching interval for reports that can wait.
+  // How long reports are collected into one proposal if no request is waiting for them.
   static constexpr uint64_t kGatherUs = 250'000;
 
   // Reports that all new replicas of the partition are in sync in this epoch. `can_wait` means that
@@ -47,7 +47,7 @@ class MoveReports {
  private:
   struct Report {
     Epoch epoch{0};
-    uint64_t due_us = 0;  // 0: it was never proposed
+    uint64_t due_us = 0;  // when to propose the report again; 0 if it was never proposed
     bool can_wait = false;
   };
 
@@ -55,7 +55,7 @@ class MoveReports {
 
   std::map<PartitionIndex, Report> reports_;
   bool is_under_way_ = false;
-  uint64_t gathered_us_ = 0;  // when the reports that can wait are due
+  uint64_t gathered_us_ = 0;  // when the next batch of non-urgent reports is due
 };
 
 }  // namespace quoris::member

@@ -13,7 +13,7 @@ struct Notification {
   // Ordinals are on the wire: append only. A node closes the link if it receives an unknown kind.
   enum class Kind : uint8_t {
     message = 1,        // `text` was published on the channel `subject`
-    shard_message = 2,  // the same for a shard channel
+    shard_message = 2,  // like `message`, for a shard channel
     filled = 3,         // the key `subject` is ready for blocked clients
     question = 4,       // report the state of the key `subject`; `text` names the requester
     report = 5,         // `text` is the answer to a query

@@ -13,14 +13,14 @@ namespace quoris::member {
 
 namespace {
 
-// The interval between checks, and the most partitions that one check transfers for balance. Faster
-// and more: balance is restored sooner, but more requests wait at the same time.
+// The interval between checks, and the most partitions that one check transfers for balance. A
+// faster pace restores balance sooner, but makes more requests wait at the same time.
 constexpr uint64_t kBetweenUs = 100'000;
 constexpr size_t kForBalanceAtOnce = 128;
 
 // The pause before balancing: a base time plus a time per member. It lets gossip report a node that
-// declines partitions, and lets a new process become able to serve. Shorter: partitions may return
-// to a stopping node, which aborts requests, or go to one that is starting. Longer: later balance.
+// declines partitions, and lets a restarted node get ready. With a shorter pause, partitions may go
+// to a node that is stopping or starting, which fails requests.
 constexpr uint64_t kToldUs = 600'000;
 constexpr uint64_t kToldForEachUs = 20'000;
 
@@ -30,7 +30,7 @@ void PrimaryTransfers::give_all(bool gives_all) {
   if (gives_all == gives_all_) return;
   gives_all_ = gives_all;
   member_.decline_partitions(gives_all);
-  looked_us_ = 0;
+  checked_us_ = 0;
   balanced_ = LogIndex{0};
 }
 
@@ -48,10 +48,10 @@ void PrimaryTransfers::note_map(uint64_t now_us) {
   rests_until_us_ = now_us + kToldUs + map.members.size() * kToldForEachUs;
 }
 
-void PrimaryTransfers::look(data::Replicator& replicator, uint64_t now_us) {
+void PrimaryTransfers::check(data::Replicator& replicator, uint64_t now_us) {
   note_map(now_us);
-  if (looked_us_ != 0 && now_us < looked_us_ + kBetweenUs) return;
-  looked_us_ = now_us;
+  if (checked_us_ != 0 && now_us < checked_us_ + kBetweenUs) return;
+  checked_us_ = now_us;
   // Without a leader no new primary can be committed, so draining would only delay requests.
   if (member_.leader() == topology::kNoNode) return;
   wanted_.clear();

@@ -26,11 +26,11 @@ class PrimaryTransfers {
   // `member` outlives this.
   explicit PrimaryTransfers(Member& member) : member_(member) {}
 
-  // Sets whether all partitions are transferred, or only those that balance or repair requires.
+  // Sets whether to transfer all partitions away, or only those that balance or repair requires.
   void give_all(bool gives_all);
 
   // Starts draining the partitions that are to be transferred. Call it after Replicator::on_map().
-  void look(data::Replicator& replicator, uint64_t now_us);
+  void check(data::Replicator& replicator, uint64_t now_us);
 
   // Records that a partition has drained. Called from Replicator::Parts::report_drained.
   void note_drained(PartitionIndex partition, Epoch epoch);
@@ -49,10 +49,10 @@ class PrimaryTransfers {
 
   Member& member_;
   bool gives_all_ = false;
-  uint64_t looked_us_ = 0;
+  uint64_t checked_us_ = 0;
   LogIndex seen_{0};                            // the map version at the last check
   size_t led_ = 0;                              // partitions led by this node in that map
-  uint64_t rests_until_us_ = 0;                 // no balancing before this time
+  uint64_t rests_until_us_ = 0;                 // balancing is paused until this time
   LogIndex balanced_{0};                        // the last map version found to be balanced
   std::vector<topology::PrimaryStep> wanted_;   // the transfers chosen at the last check
   std::vector<topology::PrimaryStep> drained_;  // drained transfers, not yet proposed

@@ -20,11 +20,11 @@ namespace quoris::member {
 
 class Readiness {
  public:
-  // How long a replica may be out of sync, or the node without a lease. Covers the election of a
-  // leader and a takeover. Longer: a node that is cut off keeps its clients for longer.
+  // How long the node stays ready while a replica is out of sync or the lease is missing. It covers
+  // an election and a takeover. With a longer time, an isolated node keeps its clients for longer.
   static constexpr uint64_t kGraceUs = 2'000'000;
 
-  // Called several times a second while the node has a lease. `replicator` has entered `map`.
+  // Called several times a second while the node has a lease. `replicator` must have applied `map`.
   void update(const topology::ClusterMap& map, NodeNumber self, const data::Replicator& replicator,
               uint64_t now_us);
 
@@ -33,8 +33,8 @@ class Readiness {
   }
 
  private:
-  bool has_received_replicas_ = false;   // stays true once no move to this node is pending
-  LogIndex planned_{0};                  // the version of the map that was checked for such moves
+  bool has_received_replicas_ = false;  // stays true once no move to this node is pending
+  LogIndex planned_{0};  // the last map version that was checked for moves to this node
   std::vector<uint64_t> good_until_us_;  // when each partition's grace period ends
   uint64_t ready_until_us_ = 0;          // the minimum of good_until_us_
 };

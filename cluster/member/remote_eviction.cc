@@ -10,7 +10,7 @@ uint64_t RemoteEviction::own_share() const { return remote_eviction_.own_share()
 
 bool RemoteEviction::awaits_others() const { return remote_eviction_.awaits_others(); }
 
-void RemoteEviction::tell_stuck() { remote_eviction_.tell_stuck(); }
+void RemoteEviction::announce_stuck() { remote_eviction_.announce_stuck(); }
 
 std::optional<NodeNumber> RemoteEviction::next_full() const { return remote_eviction_.next_full(); }
 

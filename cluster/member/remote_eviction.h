@@ -21,14 +21,14 @@ class RemoteEviction {
       : remote_eviction_(remote_eviction) {}
 
   // --- this node is full ------------------------------------------------------------------------
-  // Records how many bytes this node is above its memory limit, or 0. Cheap between two rounds.
+  // Records how many bytes this node is above its memory limit, or 0. It is cheap to call often.
   void note_excess(uint64_t bytes);
-  // Returns how many bytes to evict from partitions led here. At 0 the rest is up to other nodes.
+  // Returns how many bytes to evict from the partitions that this node leads.
   [[nodiscard]] uint64_t own_share() const;
   // Returns true while other nodes are evicting for this one.
   [[nodiscard]] bool awaits_others() const;
-  // Tells the nodes not asked to evict that this node can evict nothing. Call after note_excess().
-  void tell_stuck();
+  // Tells the other nodes that this node is full and can evict nothing. Call after note_excess().
+  void announce_stuck();
 
   // --- other nodes are full ----------------------------------------------------------------------
   // Returns a full node for which a key should be evicted now, if any.
@@ -37,7 +37,7 @@ class RemoteEviction {
   [[nodiscard]] bool is_replicated_at(NodeNumber node, PartitionIndex partition) const;
   // Records that no key can be evicted that would help `node`.
   void note_stuck(NodeNumber node);
-  // Replies to the nodes whose eviction requests are fulfilled. Call it after the evicting batch.
+  // Replies to the nodes whose eviction requests are fulfilled. Call it after the evictions.
   void answer();
   // Returns false if the partition has a replica on a full node and nothing can be evicted for it.
   [[nodiscard]] bool may_grow(PartitionIndex partition) const;

@@ -23,7 +23,8 @@ RecoveredReplicas ReplicaRecovery::take(const persistence::DataDirectory& direct
   const bool is_first_life = boot <= BootNumber{1} || !directory.has_served();
   const bool is_clean = identity.clean_end.has_value();
   const bool was_unlogged = directory.was_unlogged();
-  // Whole epochs may be missing. An interrupted start may not have logged that fact yet.
+  // Whole epochs may be missing if the last process ran without a log, or crashed during its start
+  // before it could record such a gap.
   const bool may_lack_epochs = was_unlogged || identity.awaited == Awaited::starting;
   const bool lost_power =
       !is_clean && !directory.is_same_boot() && identity.awaited != Awaited::synced;
@@ -31,7 +32,7 @@ RecoveredReplicas ReplicaRecovery::take(const persistence::DataDirectory& direct
   RecoveredReplicas found{.replica_states = state_scanner_.replica_states(),
                           .tombstones = std::move(tombstones_)};
   if (is_first_life) return found;
-  // A log repair may drop changes anywhere, so the replica is no longer a prefix of the stream.
+  // Repairing a log may drop changes anywhere, so the replicas' positions are no longer valid.
   found.is_forgotten = report.log.follows_repair || !state_scanner_.has_states();
   found.is_truncated = may_lack_epochs || lost_power || report.log.torn_bytes > 0;
   found.was_unlogged = was_unlogged;

@@ -16,13 +16,13 @@
 
 namespace quoris::member {
 
-// For data::Replicator::restore().
+// The result of recovery, which is passed to data::Replicator::restore().
 struct RecoveredReplicas {
   std::vector<data::ReplicaState> replica_states;
   bool is_truncated = false;  // the end of the log may be lost
   bool is_forgotten = false;  // the node had data, but its state is unknown
   bool was_unlogged = false;  // the node applied changes without logging them
-  std::optional<data::Tombstones> tombstones = std::nullopt;  // as read from the log
+  std::optional<data::Tombstones> tombstones = std::nullopt;  // the tombstones read from the log
 };
 
 class ReplicaRecovery {
@@ -30,7 +30,7 @@ class ReplicaRecovery {
   ReplicaRecovery(uint16_t partitions, HashSecret secret)
       : partitions_(partitions), state_scanner_(partitions), tombstones_(partitions, secret) {}
 
-  // Makes recovery pass each batch to this object, which must outlive it. Call it before recovery.
+  // Makes recovery pass each log batch to this object, which must outlive the recovery.
   void watch(persistence::Recovery::Options& recovery);
 
   // Returns true if the log contains replica state records.

@@ -24,35 +24,35 @@ namespace quoris::member {
 
 namespace {
 
-// The timer interval for takeovers, resyncs and requests. Shorter: a failover ends sooner, but an
-// idle node with many partitions does more work.
+// The timer interval for takeovers, resyncs and request timeouts. A shorter one ends a failover
+// sooner, but makes an idle node with many partitions do more work.
 constexpr uint64_t kTickUs = 25'000;
 
-// Ticks between scans of all partitions. Fewer: other nodes see this node's progress sooner, but an
-// idle node does more work.
-constexpr uint32_t kTicksBetweenLooks = 4;
+// The number of ticks between status scans of all partitions. Scanning more often shows this node's
+// progress to others sooner, but makes an idle node do more work.
+constexpr uint32_t kTicksBetweenScans = 4;
 
-// How long a stopping node waits for others to take over. Longer: more transfers complete when the
-// leader or a disk is slow. Shorter: a quicker shutdown when the leader is silent.
+// How long a stopping node waits for others to take over its partitions. A longer wait completes
+// more transfers when the leader or a disk is slow, but delays shutdown if the leader is down.
 constexpr uint64_t kLeaveUs = 1'000'000;
 
-// How long a failed disk must accept writes before it counts as healthy. Shorter: partitions come
-// back sooner. Longer: intermittent failures don't move them back and forth.
+// How long a failed disk must accept writes before it counts as healthy. A longer time keeps an
+// unreliable disk from moving partitions back and forth, but delays their return.
 constexpr uint64_t kWellUs = 5'000'000;
 
-// After this time without hearing a majority, requests are refused at once. Shorter: a leader
-// election fails requests that it would only have delayed. Longer: clients wait in vain.
+// After this time without hearing a majority, requests are refused at once. With a shorter time, an
+// ordinary election would fail requests. With a longer one, clients would wait in vain.
 constexpr uint64_t kSilentMaxUs = 1'000'000;
 
-// Extra time allowed after a link comes up. The lease arrives over the link to the leader, which
-// may take this long to reconnect (bus_options.h, backoff_max_us).
+// The extra time to wait for a lease after a link comes up. The lease arrives over the link to the
+// Raft leader, which may take this long to reconnect (backoff_max_us in bus_options.h).
 constexpr uint64_t kLeaderBackUs = 1'000'000;
 
-// The limit on frames buffered before begin(), from all members together; the rest are dropped.
-// Smaller: a loading node uses less memory. Larger: other nodes have less to resend afterwards.
+// The most bytes of frames that are buffered before begin(); the rest are dropped. A larger buffer
+// costs memory while the node loads its data, but other nodes have less to resend.
 constexpr size_t kEarlyBytesMax = size_t{16} << 20;
 
-// For the simulator: every resync takes many messages and turns.
+// Tiny resync sizes for the simulator, so that every resync takes many messages and turns.
 constexpr data::ResyncSizes kTinySlices = {.keys_of_leaf = 2,
                                            .leaves_at_once = 4,
                                            .bytes_at_once = 256,
@@ -60,8 +60,9 @@ constexpr data::ResyncSizes kTinySlices = {.keys_of_leaf = 2,
                                            .fan_out_bits = 1,
                                            .segment_height = 2};
 
-// `speaks`: the newest protocol version that the sender and this node know.
-void note_program(data::Frame& frame, uint16_t speaks) {
+// Marks whether the frame's sender is newer than release 0.1.0. `speaks` is the newest bus protocol
+// version that both nodes know.
+void note_peer_version(data::Frame& frame, uint16_t speaks) {
   frame.is_after_first_release = speaks >= bus::kVersionAfterFirstRelease;
 }
 
@@ -113,7 +114,7 @@ void Replication::begin(const Loaded& loaded) {
   const bool is_first = parts_.member.map().is_merging() && !has_recovered_replicas();
   RecoveredReplicas found;
   if (is_first) {
-    // This must happen before the first replica state record is logged.
+    // Move the old keys out of database 0 before a state record makes it a replica.
     standalone_keys_.move_to_standalone_db(loaded.now_ms);
     // Without its complete log, the node cannot tell whether it has had replicas before.
     const bool is_sure =
@@ -134,7 +135,7 @@ void Replication::start(RecoveredReplicas found) {
   QUORIS_ASSERT(replicator_ == nullptr);
   const topology::ClusterMap& map = parts_.member.map();
   QUORIS_ASSERT(map.shares_data());
-  parts_.member.set_has_hints(true);  // until keeps_something() is first checked
+  parts_.member.set_has_hints(true);  // assumed until keeps_something() is first checked
   frames_ = std::make_unique<Frames>(*this);
   replicator_ = std::make_unique<data::Replicator>(
       data::Replicator::Parts{
@@ -215,8 +216,8 @@ bool Replication::is_cut_off() const {
   return is_silent_ && !parts_.member.has_lease() && !parts_.member.is_held_back() && !hears_leader;
 }
 
-// In the breaths of a long command the member may have got a newer map, and a lease for it. The
-// replicator enters that map with the next turn.
+// Returns 0 while the replicator is behind the member's map, as it can be after a long command. The
+// lease is valid only for the newer map, which the replicator applies in the next turn.
 uint64_t Replication::lease_until_us() const {
   return parts_.member.map().version == entered_map_ ? parts_.member.lease_until_us() : 0;
 }
@@ -229,7 +230,7 @@ bool Replication::can_move_later(PartitionIndex partition) const {
 
 void Replication::tick() {
   const uint64_t now_us = parts_.env.clock.monotonic_ns() / kNsPerUs;
-  // A term begins only when a majority has granted pre-votes. Its election may take several rounds.
+  // A new Raft term proves contact with a majority, because it needs a majority of pre-votes.
   const Term term = parts_.member.term();
   const bool is_electing = std::exchange(term_, term) != term;
   const bool is_heard = is_electing || parts_.member.has_lease() || parts_.member.is_held_back();
@@ -245,7 +246,7 @@ void Replication::receive() {
   if (replicator_ == nullptr) return;
   parts_.member.busy().note_turn();
   if (!std::exchange(has_events_, false)) return;
-  // The next tick tries again.
+  // Fault injection: leave the events queued until the next tick.
   if (QUORIS_FAULT_POINT("member: maps and frames are handled late")) return;
   entered_map_ = parts_.member.map().version;
   replicator_->on_map(parts_.member.map());
@@ -257,7 +258,7 @@ void Replication::receive() {
     if (!replicator_->on_frame(from, std::move(frame))) malformed_from_.insert(from);
   }
   for (Routes::Arrived& arrived : routes_->take_frames()) {
-    note_program(arrived.frame, arrived.speaks);
+    note_peer_version(arrived.frame, arrived.speaks);
     if (!replicator_->on_frame(arrived.from, std::move(arrived.frame)))
       routes_->reject(arrived.from);
   }
@@ -266,7 +267,7 @@ void Replication::receive() {
   }
   if (std::exchange(is_tick_due_, false)) {
     replicator_->tick();
-    if (++ticks_ % kTicksBetweenLooks == 0) {
+    if (++ticks_ % kTicksBetweenScans == 0) {
       const data::Replicator::Behind behind = replicator_->behind();
       parts_.member.set_behind(behind.map, behind.partitions);
       parts_.member.set_redundancy(behind.spare_replicas, behind.has_damaged_replicas);
@@ -280,7 +281,7 @@ void Replication::receive() {
   hand_over();
 }
 
-// A route through a relay counts as a link.
+// Reports link changes to the replicator. A route through a relay counts as a link.
 void Replication::follow_links() {
   for (const LinkChange& link : std::exchange(links_, {})) {
     routes_->on_link(link.member, link.is_up);
@@ -288,14 +289,14 @@ void Replication::follow_links() {
   }
   for (const auto& [member, is_up] : routes_->take_route_changes()) {
     parts_.log.write(LogLevel::verbose, "cluster: node {} {}", raw(member),
-                     is_up ? "is reached by way of another node" : "is not reached any more");
+                     is_up ? "is reached through a relay" : "is no longer reachable");
     replicator_->on_link(member, is_up);
   }
 }
 
-// A departing member is removed once it has no replicas, no hints and no clients awaiting replies.
-// A member that is not departing always returns true, because the leader may learn of a departure,
-// and check this flag, before the member itself does.
+// Returns true if this node must not be removed yet: it has replicas, hints, or clients awaiting
+// replies. It also returns true if the node is not departing, because the Raft leader may learn of
+// a departure, and check this flag, before the node itself does.
 bool Replication::keeps_something() const {
   const topology::ClusterMap& map = parts_.member.map();
   const NodeNumber number = parts_.member.number();
@@ -315,10 +316,10 @@ void Replication::hand_over() {
   const uint64_t now_us = parts_.env.clock.monotonic_ns() / kNsPerUs;
   if (is_disk_failing_ && now_us >= well_from_us_) {
     is_disk_failing_ = false;
-    parts_.log.write(LogLevel::notice, "the disk is well again: this node leads partitions again");
+    parts_.log.write(LogLevel::notice, "the disk has recovered: this node leads partitions again");
   }
   primary_transfers_->give_all(is_leaving_ || is_disk_failing_);
-  primary_transfers_->look(*replicator_, now_us);
+  primary_transfers_->check(*replicator_, now_us);
   primary_transfers_->propose();
   if (left_ == nullptr || (now_us < leave_by_us_ && !primary_transfers_->is_through())) return;
   std::exchange(left_, nullptr)();
@@ -344,9 +345,9 @@ void Replication::note_disk(bool is_well) {
   if (std::exchange(is_disk_failing_, true)) return;
   has_disk_failed_ = true;
   has_events_ = true;
-  parts_.log.write(LogLevel::warning,
-                   "the disk takes no writes: other nodes take over what this one leads, if theirs "
-                   "are well");
+  parts_.log.write(
+      LogLevel::warning,
+      "the disk takes no writes: transferring this node's partitions to healthy replicas");
 }
 
 void Replication::run() {
@@ -401,10 +402,10 @@ Status Replication::on_message(const bus::Sender& from, bus::Words words) {
   auto message = bus::Channel<DataMessages>::decode(from, words);
   if (!message) return message.error();
   if (malformed_from_.erase(from.number) > 0) {
-    return Error{Errc::corrupt, "a TURN before this one made no sense"};
+    return Error{Errc::corrupt, "an earlier TURN message was malformed"};
   }
   if (has_begun() && missed_.erase(from.number) > 0) {
-    return Error{Errc::limit_exceeded, "there was no room for a TURN before this one"};
+    return Error{Errc::limit_exceeded, "an earlier TURN message was dropped for lack of memory"};
   }
   if (auto* notification = std::get_if<Notification>(&*message)) {
     if (!has_begun()) return ok();
@@ -418,13 +419,13 @@ Status Replication::on_message(const bus::Sender& from, bus::Words words) {
   }
   data::Frame& frame = std::get<data::Frame>(*message);
   if (!has_begun() && !keeps_early(from.number, frame)) return ok();
-  note_program(frame, from.speaks);
+  note_peer_version(frame, from.speaks);
   arrived_.push_back({.from = from.number, .frame = std::move(frame)});
   has_events_ = true;
   return ok();
 }
 
-// Once a sender's frame is dropped, so are its later ones. It resends them after reconnecting.
+// After one frame is dropped, the sender's later frames are too. It resends them on reconnecting.
 bool Replication::keeps_early(NodeNumber from, const data::Frame& frame) {
   const size_t bytes = sizeof(frame) + frame.parts.size();
   if (early_bytes_ + bytes > kEarlyBytesMax) missed_.insert(from);

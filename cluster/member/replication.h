@@ -58,7 +58,7 @@ struct RecoveredReplicas;
 class Replication final : public DataPath, public store::BatchListener {
  public:
   struct Parts {
-    Env env;  // of the node's loop
+    Env env;  // the environment of the node's event loop
     Log& log;
     Member& member;
     store::Store& store;
@@ -91,7 +91,7 @@ class Replication final : public DataPath, public store::BatchListener {
     const persistence::DataDirectory* directory = nullptr;     // null: no data directory
     const persistence::Recovery::Report* recovered = nullptr;  // null: nothing was read
     bool is_logged = false;                                    // the node keeps a log
-    int64_t now_ms = 0;                                        // data_time.h
+    int64_t now_ms = 0;                                        // the result of data_time_ms()
   };
 
   // Starts replication. REQUIRES: the data is loaded, the map shares data, the store has
@@ -104,7 +104,7 @@ class Replication final : public DataPath, public store::BatchListener {
   // REQUIRES: has_begun(), no batch of the outbox is open.
   void log_replica_states();
 
-  // Returns the keys from before the cluster shared data, which the key merge hands over.
+  // Returns the keys that the node held before it joined, which still have to be sent to primaries.
   [[nodiscard]] StandaloneKeys& standalone_keys() { return standalone_keys_; }
 
   // --- clients ----------------------------------------------------------------------------------
@@ -144,9 +144,9 @@ class Replication final : public DataPath, public store::BatchListener {
   [[nodiscard]] bool are_all_replicas_available(PartitionIndex partition) const;
   // Counts the other replicas that satisfy min-replicas-to-write. REQUIRES: is_led_here().
   [[nodiscard]] size_t good_replicas(PartitionIndex partition, uint64_t lag_max_us) const;
-  // Returns true if this node has a lease and its replicas are in sync, short gaps aside.
+  // Returns true if this node has a lease and its replicas are in sync, ignoring brief lapses.
   [[nodiscard]] bool is_ready() const;
-  // Returns true if a frame from the current process of `node` has arrived.
+  // Returns true if a data message has arrived from `node` since that node last started.
   [[nodiscard]] bool has_heard(NodeNumber node) const;
 
   [[nodiscard]] ReplicationStatus status() const;
@@ -186,7 +186,7 @@ class Replication final : public DataPath, public store::BatchListener {
   // Returns true if a data link has a long send queue and its peer does not count as stalled yet.
   [[nodiscard]] bool has_congested_link();
 
-  // Returns true if notify_all() has added to such a queue since the last call.
+  // Returns true if notify_all() has added to a congested send queue since the last call.
   [[nodiscard]] bool take_congested_notification() {
     return std::exchange(has_congested_notification_, false);
   }
@@ -202,14 +202,14 @@ class Replication final : public DataPath, public store::BatchListener {
   // Executes the locally submitted requests. Call it before the outbox's turn ends.
   void run();
 
-  // Returns true once this process has been granted a lease. Until then it may be a removed node.
+  // Returns true once this process has had a lease, which proves that it is still a member.
   [[nodiscard]] bool is_let_in() const { return is_leased_; }
 
   // Returns true if the node has had no lease for a second because it hears no majority, unless a
   // leader or a link has just come back and a lease may follow.
   [[nodiscard]] bool is_cut_off() const;
 
-  // Called when the log has acknowledged more. The next turn handles whatever waited for that.
+  // Called when more of the log is durable. Replies that waited for that leave in the next turn.
   void log_advanced() { has_events_ = true; }
 
   [[nodiscard]] bool has_work() const;
@@ -223,7 +223,7 @@ class Replication final : public DataPath, public store::BatchListener {
   void on_map(const topology::ClusterMap& map) override;
   void on_lease(LogIndex map_version) override;
 
-  // Does nothing: the node's turn follows and does all the work.
+  // Does nothing, because receive() and run() do the work in the node's own event loop turn.
   void run_turn() override {}
 
   [[nodiscard]] bool wants_turn() const override { return false; }
@@ -245,7 +245,7 @@ class Replication final : public DataPath, public store::BatchListener {
 
   void start(RecoveredReplicas found);
   [[nodiscard]] bool send(NodeNumber to, const data::Frame& frame);
-  // Sends over the direct link, never through a relay.
+  // Sends a notification over the direct link to `to`, never through a relay.
   [[nodiscard]] bool send_notification(NodeNumber to, const Notification& notification);
   void follow_links();
   // Returns true if a frame that arrives before begin() should be buffered.
@@ -253,7 +253,8 @@ class Replication final : public DataPath, public store::BatchListener {
   void tick();
   [[nodiscard]] bool keeps_something() const;
   [[nodiscard]] uint64_t lease_until_us() const;
-  // Returns true if the partition has keys and keeps serving requests until its move ends.
+  // Returns true if the end of the partition's move is not urgent: the partition has keys, and this
+  // node stays a replica, so requests are served meanwhile.
   [[nodiscard]] bool can_move_later(PartitionIndex partition) const;
   void hand_over();
 
@@ -302,13 +303,14 @@ class Replication final : public DataPath, public store::BatchListener {
   bool has_disk_failed_ = false;
   uint64_t well_from_us_ = 0;  // when the disk counts as healthy again
 
-  // When the node last had a lease, was held back, or began. A new link moves this into the future.
+  // When the node last had a lease or heard a majority. A new link sets it to a time in the future,
+  // as a grace period.
   uint64_t leased_us_ = 0;
-  Term term_{0};            // at the last tick
-  bool is_silent_ = false;  // at the last tick, leased_us_ was more than kSilentMaxUs ago
+  Term term_{0};            // the Raft term at the last tick
+  bool is_silent_ = false;  // no majority had been heard for kSilentMaxUs at the last tick
 
   std::set<NodeNumber> malformed_from_;  // members whose last frame was malformed
-  bool has_sent_ = false;                // something was sent in this turn of the outbox
+  bool has_sent_ = false;                // a frame was sent in this event loop turn
 };
 
 }  // namespace quoris::member

@@ -10,9 +10,9 @@ namespace quoris::member {
 
 namespace {
 
-// Publishers wait this long for a link whose queue stays long. Then its node counts as stalled, and
-// loses the messages that the queue has no room for. Longer: a frozen node stops publishers for
-// longer. Shorter: subscribers behind a slow link lose messages sooner.
+// Publishers wait this long for a congested link. After that the peer counts as stalled, and
+// messages that don't fit into its queue are dropped. A longer wait lets a frozen node block
+// publishers for longer. A shorter one loses messages sooner on a slow link.
 constexpr uint64_t kCongestedMaxUs = 500'000;
 
 }  // namespace

@@ -31,12 +31,13 @@ class Requests {
   // Drops the pending reads of a connection that has closed.
   void abandon_reads(uint64_t connection);
 
-  // Returns true if the connection has open requests for the partition, not counting probes.
+  // Returns true if the connection has pending requests in the partition, other than WAIT's probes.
   [[nodiscard]] bool has_open_command(PartitionIndex partition, uint64_t connection) const;
-  // Returns true if one of those open requests may write.
+  // Returns true if the connection has a pending request in the partition that may write.
   [[nodiscard]] bool has_open_write(PartitionIndex partition, uint64_t connection) const;
-  // Call it before storing a hint for the connection. Its earlier reads are no longer sent to a
-  // primary, because they would run after the write. REQUIRES: !has_open_write().
+  // Call it before storing a hint for the connection. The connection's pending reads are then not
+  // resent, because they would see the later write.
+  // REQUIRES: !has_open_write().
   void note_hint(PartitionIndex partition, uint64_t connection);
   // Returns true if the partition's primary is unreachable or has not answered for a while.
   [[nodiscard]] bool is_silent(PartitionIndex partition) const;
@@ -47,11 +48,12 @@ class Requests {
   [[nodiscard]] std::optional<LocalRun> begin_run(PartitionIndex partition, uint64_t connection,
                                                   Level read, Level write, bool is_read);
 
-  // Call it after the command. Returns true if the reply may be sent; otherwise settle_later() must
-  // be the next call. `now_us` may be any time since the command ran.
+  // Call it after running a command locally. Returns true if its reply may be sent now. Otherwise
+  // settle_later() must be called next. `now_us` may be any time since the command ran.
   [[nodiscard]] bool is_settled(PartitionIndex partition, const LocalRun& run, uint64_t now_us);
-  // Makes the command an open request. `ended` gets an empty reply if the original reply is valid,
-  // or a new one if the command ran again after a failover. A command without content never reruns.
+  // Waits until a locally run command meets its consistency level. `ended` gets an empty reply if
+  // the original reply is valid, or a new one if the command ran again after a failover. A command
+  // without `content` is never run again.
   void settle_later(Command command, const LocalRun& run, Ended ended);
 
   // --- hinted handoff ----------------------------------------------------------------------------

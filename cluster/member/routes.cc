@@ -11,15 +11,15 @@ namespace quoris::member {
 
 namespace {
 
-// The prefix of a routed payload. A real report begins with a number, and these bytes encode none
-// (base/field_codec.h), so older builds without routes ignore the payload as a malformed report.
+// The prefix that marks a `report` notification as a relayed message. A real report begins with a
+// number, and these bytes encode none (base/field_codec.h), so older builds ignore the message.
 constexpr std::string_view kMark{"\x80\x00", 2};
 
-// How many candidate relays are probed at a time. More: a route is found sooner when few members
-// can relay.
+// How many candidate relays are probed at a time. Probing more finds a route sooner when few
+// members can relay, but costs more messages.
 constexpr size_t kAskedAtOnce = 3;
 
-// The boot number fills the high bits of a generation, so generations grow across restarts.
+// A route's generation number has the boot number in its high bits, so it grows across restarts.
 constexpr unsigned kGenerationsPerBoot = 32;
 
 }  // namespace
@@ -193,7 +193,7 @@ void Routes::on_echo(NodeNumber from, const Echo& echo, NodeNumber by) {
   route.probed_bytes = std::min(route.probed_bytes, route.on_way);
 }
 
-// Ignores frames of an earlier generation, and all frames after a lost one.
+// Accepts only the next frame in sequence. After a loss, frames are ignored until the route resets.
 void Routes::on_relayed_frame(NodeNumber from, RelayedFrame relayed) {
   Incoming& known = incoming_[from];
   if (relayed.generation > known.generation) known = {.generation = relayed.generation};

@@ -2,9 +2,9 @@
 //
 // Without routes, one broken link would make all keys whose primary is at its other end
 // unreachable. While a link is down, data frames go to a relay, which forwards them over its own
-// link. There is never a second relay. The relay carries the frames of the pipe between the two
-// processes (data/pipe.h), not single requests. So each request runs once and in order on any path,
-// and a request that has timed out is not sent.
+// link. There is never a second relay. The relay carries the frames of the ordered stream between
+// the two processes (data/pipe.h), not single requests. So each request runs once and in order on
+// any path, and a request that has timed out is not sent.
 //
 // A route counts as a link while its probes are answered. Frames are numbered: a probe says how
 // many were sent, and its echo how many arrived. If one was lost, a new *generation* begins, and
@@ -33,13 +33,14 @@ namespace quoris::member {
 
 class Routes {
  public:
-  // The probe interval. Shorter: a broken link delays clients less, but a dead member causes more
-  // probes.
+  // The interval at which routes are probed. A shorter one finds a relay sooner after a link
+  // breaks, but sends more probes for a dead member.
   static constexpr uint64_t kProbeUs = 100'000;
-  // A route is closed after this time without an echo. Shorter: the search for another one starts
-  // sooner. Longer: a busy member keeps its route.
+  // A route is closed if its probes go unanswered for this long. A shorter time finds another relay
+  // sooner, but a busy member may lose its route.
   static constexpr uint64_t kSilentUs = 1'000'000;
-  // Smaller: large values take longer. Larger: they occupy the relay's link for longer at a time.
+  // The most bytes in flight on one route. A larger window transfers large values faster, but
+  // occupies the relay's link for longer at a time.
   static constexpr size_t kWindowBytes = size_t{1} << 20;
 
   struct Self {
@@ -70,7 +71,8 @@ class Routes {
   void notify(NodeNumber to, const Notification& notification);
 
   // --- events since the last call ----------------------------------------------------------------
-  // Returns (member, true) for a new route or generation, and (member, false) for a lost route.
+  // Returns (member, true) for a new or reset route, and (member, false) for a lost
+  // one.
   [[nodiscard]] std::vector<std::pair<NodeNumber, bool>> take_route_changes() {
     return std::exchange(route_changes_, {});
   }
@@ -87,7 +89,7 @@ class Routes {
     return std::exchange(notifications_, {});
   }
 
-  // Rejects a malformed frame, which makes its sender resend.
+  // Called for a malformed frame. Reports the sender's frames as lost, so that it resends them.
   void reject(NodeNumber from) { incoming_[from].received = 0; }
 
  private:
@@ -163,7 +165,7 @@ class Routes {
   uint64_t now_us_ = 0;
   uint64_t last_generation_ = 0;
   std::set<NodeNumber> linked_;
-  std::map<NodeNumber, Route> routes_;  // to members without a link
+  std::map<NodeNumber, Route> routes_;  // routes to the members that have no direct link
   std::map<NodeNumber, Incoming> incoming_;
   std::vector<std::pair<NodeNumber, bool>> route_changes_;
   std::vector<Arrived> arrived_;

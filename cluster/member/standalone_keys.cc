@@ -12,8 +12,8 @@ namespace quoris::member {
 
 namespace {
 
-// The total size of one slice. Larger: fewer rounds, each of which waits for an fsync. Smaller: the
-// node's loop is blocked for less time, and requests stay small.
+// The most bytes of keys and values sent at a time. Larger slices need fewer rounds, each of which
+// waits for an fsync, but they block the event loop for longer.
 constexpr size_t kSliceBytes = size_t{2} << 20;
 // Entries scanned between size checks. A larger step over large values would stall the node.
 constexpr size_t kScanStep = 16;
@@ -36,7 +36,7 @@ DbIndex StandaloneKeys::standalone_db() const { return data::standalone_db_of(pa
 uint64_t StandaloneKeys::size() const { return store_.db(standalone_db()).size(); }
 
 void StandaloneKeys::move_to_standalone_db(int64_t now_ms) {
-  // The swap may already be done, if the node crashed right after it.
+  // There is nothing to do if there are no keys, or if they were moved before a crash.
   if (store_.db(DbIndex{0}).size() == 0 || size() > 0) return;
   const auto change = [&](store::MutationKind kind, DbIndex db) {
     const store::Mutation mutation{

@@ -30,7 +30,7 @@ class StandaloneKeys {
   StandaloneKeys(const Member& member, store::Store& store, store::Outbox& outbox)
       : member_(member), store_(store), outbox_(outbox) {}
 
-  // Moves the keys out of database 0, which becomes a partition. `now_ms`: see data_time.h.
+  // Moves the keys out of database 0, which becomes a partition. `now_ms` is from data_time_ms().
   // REQUIRES: the map shares data, and the node has no replicas yet.
   void move_to_standalone_db(int64_t now_ms);
 

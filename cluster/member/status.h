@@ -1,7 +1,7 @@
 // Cluster status for commands and INFO: plain data that Member fills in for one command.
 //
 // Commands show the map through topology's own structs; these structs add what the map doesn't
-// hold. Do not keep them: the map may change during the breaths of a long command.
+// hold. Do not keep them: the map may change whenever a long command yields.
 #pragma once
 
 #include <cstddef>
@@ -35,8 +35,8 @@ struct MemberStatus {
 // The cluster as one node currently sees it. A standalone node, or one that has not joined yet,
 // sees only itself, without slots.
 struct ClusterView {
-  const topology::ClusterMap* shared = nullptr;  // null: use `lone`
-  topology::ClusterMap lone;                     // a non-member's map, with only itself
+  const topology::ClusterMap* shared = nullptr;  // the cluster's map; if null, `lone` is used
+  topology::ClusterMap lone;  // the map of a node outside any cluster, which lists only that node
   NodeNumber self = topology::kNoNode;
   NodeNumber leader = topology::kNoNode;  // kNoNode if none is known
   std::vector<MemberStatus> statuses;     // one per entry of map().members, in order
@@ -60,16 +60,16 @@ struct NodeLoad {
 struct MemberDetails {
   std::optional<uint64_t> incarnation{};
   std::optional<uint64_t> lease_left_ms{};   // only the leader knows it for other members
-  std::optional<int64_t> clock_offset_us{};  // its wall clock minus this node's
+  std::optional<int64_t> clock_offset_us{};  // the member's wall clock minus this node's
   std::optional<uint64_t> round_trip_us{};
   std::optional<uint64_t> map_version{};  // the version that the member has applied
   std::optional<uint64_t> keys{};         // the member's key count
-  std::optional<uint32_t> behind{};       // partitions it leads with a replica out of sync
+  std::optional<uint32_t> behind{};  // partitions that the member leads with a replica out of sync
   std::optional<NodeLoad> load{};
   std::string_view raft = "none";  // "voter", "learner" or "none"
-  // In-sync replicas beyond a majority, in the weakest partition that the member leads.
+  // How many more replicas can fail before a partition that the member leads loses its majority.
   std::optional<uint32_t> spare_replicas{};
-  // A takeover there waits because replicas may have lost acknowledged writes (a power cut).
+  // True if a takeover on the member is waiting because replicas may have lost acknowledged writes.
   bool has_damaged_replicas = false;
 };
 
@@ -128,7 +128,7 @@ struct ReplicationStatus {
   uint64_t reads_agreed = 0;     // reads that replicas answered while the primary was silent
   uint64_t retries = 0;          // requests sent again after their primary was lost
   size_t memory = 0;             // Replication::memory()
-  size_t backlog_bytes = 0;      // the part of it that is the replication backlog
+  size_t backlog_bytes = 0;      // the part of `memory` that is the replication backlog
   bool may_store_hints = false;  // this node may accept writes as hints
   size_t pending_hints = 0;
   uint64_t lost_writes = 0;  // writes that lost a conflict

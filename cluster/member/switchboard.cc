@@ -82,13 +82,13 @@ Status Switchboard::on_message(const bus::Sender& from, bus::Words words) {
 
 // --- events for the data path --------------------------------------------------------------------
 
-bool Switchboard::may_tell_lease() const {
+bool Switchboard::may_report_lease() const {
   const std::optional<LogIndex> named = control_->first_lease_map();
   return !is_lease_told_ && named && *named <= control_->map().version;
 }
 
 bool Switchboard::has_events() const {
-  return !link_events_.empty() || control_->map().version != told_map_ || may_tell_lease();
+  return !link_events_.empty() || control_->map().version != told_map_ || may_report_lease();
 }
 
 void Switchboard::dispatch_events() {
@@ -98,7 +98,7 @@ void Switchboard::dispatch_events() {
     told_map_ = map.version;
     data_->on_map(map);
   }
-  if (may_tell_lease()) {
+  if (may_report_lease()) {
     is_lease_told_ = true;
     data_->on_lease(*control_->first_lease_map());
   }

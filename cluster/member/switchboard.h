@@ -2,7 +2,7 @@
 //
 // Frames are dispatched by message name. The data path's frames are checked for the right link,
 // BusyNodes gets its own, and control gets the rest. The data path receives link, queue, map and
-// lease events only during a turn, never during a breath, regardless of when they occurred.
+// lease events only from the event loop; events that occur while a long command yields are queued.
 #pragma once
 
 #include <map>
@@ -61,7 +61,7 @@ class Switchboard final : private bus::BusOwner {
   void on_room(bus::PeerId peer, bus::LinkKind link) override;
 
   [[nodiscard]] bool has_events() const;
-  [[nodiscard]] bool may_tell_lease() const;
+  [[nodiscard]] bool may_report_lease() const;
   void dispatch_events();
 
   bus::Bus bus_;

@@ -48,10 +48,6 @@ PartitionIndex ClusterMap::partition_of(Slot slot) const {
   return topology::partition_of(slot, static_cast<uint32_t>(partitions.size()));
 }
 
-NodeNumber ClusterMap::primary_of(Slot slot) const {
-  return partitions[raw(partition_of(slot))].primary.node;
-}
-
 bool contains(const std::vector<NodeNumber>& nodes, NodeNumber node) {
   return std::ranges::binary_search(nodes, node);
 }

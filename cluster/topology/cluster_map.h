@@ -177,7 +177,6 @@ struct ClusterMap {
 
   // REQUIRES: is_founded().
   [[nodiscard]] PartitionIndex partition_of(Slot slot) const;
-  [[nodiscard]] NodeNumber primary_of(Slot slot) const;
 
   bool operator==(const ClusterMap&) const = default;
   static constexpr FieldList<&ClusterMap::version, &ClusterMap::name, &ClusterMap::id,

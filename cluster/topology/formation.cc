@@ -7,8 +7,8 @@
 
 #include "base/planted.h"
 #include "base/text.h"
+#include "cluster/topology/operator_settings.h"
 #include "cluster/topology/planner.h"
-#include "cluster/topology/wishes.h"
 
 namespace quoris::topology {
 

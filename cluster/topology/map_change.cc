@@ -464,34 +464,6 @@ std::optional<MapChange> decode_change(std::string_view bytes) {
   return decode_fields<MapChange>(bytes);
 }
 
-std::string_view to_string(Refusal refusal) {
-  switch (refusal) {
-    case Refusal::late:
-      return "late";
-    case Refusal::not_founded:
-      return "not founded";
-    case Refusal::already_founded:
-      return "already founded";
-    case Refusal::invalid:
-      return "invalid";
-    case Refusal::unknown_member:
-      return "unknown member";
-    case Refusal::name_taken:
-      return "name taken";
-    case Refusal::no_number:
-      return "no number";
-    case Refusal::transition:
-      return "no such transition";
-    case Refusal::still_needed:
-      return "still needed";
-    case Refusal::too_few:
-      return "too few replicas";
-    case Refusal::too_many:
-      return "too many";
-  }
-  return "unknown";
-}
-
 Result<Applied, Refused> apply(ClusterMap& map, LogIndex index, const MapChange& change) {
   QUORIS_ASSERT(index > map.version);
   map.version = index;

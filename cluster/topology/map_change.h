@@ -271,8 +271,6 @@ enum class Refusal : uint8_t {
   too_many,        // settings
 };
 
-[[nodiscard]] std::string_view to_string(Refusal refusal);
-
 struct Refused {
   Refusal why{};
   std::string message;  // for people

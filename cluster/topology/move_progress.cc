@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/units.h"
-#include "cluster/topology/wishes.h"
+#include "cluster/topology/operator_settings.h"
 
 namespace quoris::topology {
 
@@ -25,9 +25,9 @@ uint64_t divide_up(uint64_t what, uint64_t by) { return (what + by - 1) / by; }
 
 }  // namespace
 
-bool MoveFigures::is_over() const {
-  return left == 0 &&
-         std::ranges::all_of(members, [](const MovingCopies& copies) { return copies.left == 0; });
+bool MoveStats::is_over() const {
+  return left == 0 && std::ranges::all_of(
+                          members, [](const MovingReplicas& copies) { return copies.left == 0; });
 }
 
 void MoveProgress::on_map(const ClusterMap& map, uint64_t now_us, uint64_t keys) {
@@ -52,20 +52,20 @@ void MoveProgress::on_map(const ClusterMap& map, uint64_t now_us, uint64_t keys)
   keys_per_second_ = std::max<uint64_t>(made * keys * kSecondUs / (now_us - began_us_), 1);
 }
 
-MoveFigures MoveProgress::figures(const ClusterMap& map, const Plan& plan, uint64_t keys) const {
+MoveStats MoveProgress::figures(const ClusterMap& map, const Plan& plan, uint64_t keys) const {
   return compare(before_, map, plan, keys);
 }
 
-MoveFigures MoveProgress::forecast(const ClusterMap& map, const Plan& plan, uint64_t keys) const {
+MoveStats MoveProgress::forecast(const ClusterMap& map, const Plan& plan, uint64_t keys) const {
   return compare({}, map, plan, keys);
 }
 
-MoveFigures MoveProgress::compare(const Table& before, const ClusterMap& map, const Plan& plan,
-                                  uint64_t keys) const {
+MoveStats MoveProgress::compare(const Table& before, const ClusterMap& map, const Plan& plan,
+                                uint64_t keys) const {
   Table after;
   for (const Partition& partition : map.partitions) after.push_back(partition.settled());
   for (const PlaceStep& move : plan.moves) after[raw(move.partition)] = move.replicas;
-  MoveFigures figures{.is_paused = are_moves_paused(map)};
+  MoveStats figures{.is_paused = are_moves_paused(map)};
   figures.members.resize(map.members.size());
   for (size_t i = 0; i < after.size(); ++i) {
     const std::vector<NodeNumber>& now = map.partitions[i].replicas;
@@ -77,7 +77,7 @@ MoveFigures MoveProgress::compare(const Table& before, const ClusterMap& map, co
       const bool was_here = contains(then, number);
       const bool is_here = contains(now, number);
       const bool departs = map.members[member].departs;
-      MovingCopies& copies = figures.members[member];
+      MovingReplicas& copies = figures.members[member];
       copies.done += (departs ? was_here && !is_here : is_here && !was_here) ? 1 : 0;
       copies.left += (departs ? is_here : !is_here && contains(after[i], number)) ? 1 : 0;
     }

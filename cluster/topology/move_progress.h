@@ -16,17 +16,17 @@
 namespace quoris::topology {
 
 // Of one member: copies that it gets, or, where it is to go, gives away.
-struct MovingCopies {
+struct MovingReplicas {
   size_t done = 0;
   size_t left = 0;
 };
 
-struct MoveFigures {
+struct MoveStats {
   bool is_paused = false;
   size_t done = 0;  // copies that were made in this round of moves
   size_t left = 0;  // ... that have yet to be
   uint64_t seconds_left = 0;
-  std::vector<MovingCopies> members{};  // of the map's, in their order
+  std::vector<MovingReplicas> members{};  // of the map's, in their order
 
   // No copy is to be made or given away.
   [[nodiscard]] bool is_over() const;
@@ -41,16 +41,16 @@ class MoveProgress {
   void on_map(const ClusterMap& map, uint64_t now_us, uint64_t keys);
 
   // `plan`: all of it, made of this map.
-  [[nodiscard]] MoveFigures figures(const ClusterMap& map, const Plan& plan, uint64_t keys) const;
+  [[nodiscard]] MoveStats figures(const ClusterMap& map, const Plan& plan, uint64_t keys) const;
 
   // The same for a map that is not so (yet): nothing of it was done.
-  [[nodiscard]] MoveFigures forecast(const ClusterMap& map, const Plan& plan, uint64_t keys) const;
+  [[nodiscard]] MoveStats forecast(const ClusterMap& map, const Plan& plan, uint64_t keys) const;
 
  private:
   using Table = std::vector<std::vector<NodeNumber>>;  // nodes of each partition
 
-  [[nodiscard]] MoveFigures compare(const Table& before, const ClusterMap& map, const Plan& plan,
-                                    uint64_t keys) const;
+  [[nodiscard]] MoveStats compare(const Table& before, const ClusterMap& map, const Plan& plan,
+                                  uint64_t keys) const;
 
   Table before_;  // R when the round began; empty: there was none
   uint64_t began_us_ = 0;

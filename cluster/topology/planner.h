@@ -23,10 +23,6 @@
 
 namespace quoris::topology {
 
-// How many partitions move at once. More end a plan sooner, and cost the present owners more of
-// their time for clients.
-inline constexpr size_t kMovesAtOnceDefault = 16;
-
 inline constexpr size_t kAllAtOnce = std::numeric_limits<size_t>::max();
 
 struct Plan {

@@ -4,7 +4,7 @@
 #include <iterator>
 #include <tuple>
 
-#include "cluster/topology/wishes.h"
+#include "cluster/topology/operator_settings.h"
 
 namespace quoris::topology {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/hash.h"
-#include "cluster/topology/wishes.h"
+#include "cluster/topology/operator_settings.h"
 
 namespace quoris::topology {
 

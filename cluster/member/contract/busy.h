@@ -10,14 +10,14 @@
 namespace quoris::member {
 
 enum class Activity : uint8_t {
-  normal,   // or unknown
+  normal,   // the node is not busy, or its state is unknown
   busy,     // a long command holds the node, which is alive but serves no data
   blocked,  // busy with a script that has run past busy-reply-threshold
 };
 
-// A script that holds its node's loop.
+// A script that is blocking its node's event loop.
 struct LongScript {
-  uint64_t number = 0;  // unique in its process; 0: no script
+  uint64_t number = 0;  // unique within the process; 0 if no script runs
   bool is_function = false;
   bool has_written = false;
   bool is_past_threshold = false;
@@ -29,9 +29,9 @@ struct LongScript {
       kFields{};
 };
 
-// Requests that a coordinator takes back from a blocked primary, by their positions in the pipe
-// between these two processes. The coordinator asks for all up to `last`. The primary sets `after`
-// to the last position that it has begun to handle, and will refuse the requests in between.
+// A range of requests that a coordinator cancels at a primary blocked by a script. Requests are
+// identified by their sequence numbers between the two processes. The coordinator sets `last`. The
+// primary sets `after` to the last one that it has begun to handle, and refuses those in between.
 struct Withdrawal {
   BootNumber coordinator{0};
   BootNumber primary{0};
@@ -53,7 +53,7 @@ class BusyPeers {
   // Returns false if all other nodes are Activity::normal.
   [[nodiscard]] virtual bool is_any_busy() const = 0;
   [[nodiscard]] virtual Activity activity_of(NodeNumber node) const = 0;
-  // Sends the request once. It may be lost.
+  // Asks a blocked primary to cancel its unread requests. The message is sent once and may be lost.
   virtual void withdraw(NodeNumber primary, const Withdrawal& withdrawal) = 0;
 };
 

@@ -1,9 +1,9 @@
 // Conflicts: a log of acknowledged writes that lost to other writes, so that no loss is silent.
 //
-// A write that arrives too late is recorded in the memory of the key's primary. After a change of
-// primaries, the log may also list a write that was applied and then overwritten in normal order. A
-// write that a former primary acknowledged at ONE, and that a resync later discards from its
-// replica, is recorded on that replica's node.
+// A write that arrives after a newer one is recorded in memory on the key's primary. After a change
+// of primaries, the log may also list a write that was applied and then overwritten in normal
+// order. A write that a former primary acknowledged at ONE, and that a resync later discards from
+// its replica, is recorded on that replica's node.
 // Limits: the last kMax conflicts, and the first kPreviewBytes of each value.
 #pragma once
 

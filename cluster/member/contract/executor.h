@@ -39,7 +39,7 @@ struct ChangedKeys {
   static constexpr FieldList<&ChangedKeys::is_all, &ChangedKeys::keys> kFields{};
 };
 
-// Changes made by commands go through the outbox.
+// The commands that an Executor runs must report their changes to the store's outbox.
 class Executor {
  public:
   virtual ~Executor() = default;
@@ -65,7 +65,7 @@ class Executor {
 
   struct ReadKeys {
     std::vector<std::string> keys;
-    bool can_replica_answer = false;  // by read()
+    bool can_replica_answer = false;  // Executor::read() can answer the command
   };
 
   // Returns the keys that a read names, so that their values can be compared between replicas.
@@ -75,8 +75,8 @@ class Executor {
   // changed the partition, by expiry or eviction.
   [[nodiscard]] virtual bool has_only_read() const { return false; }
 
-  // Returns a part of `content` that is the same in all requests of a connection. Connections that
-  // get the same text wait in one queue when there is no room for their replies.
+  // Returns a part of `content` that identifies the client's connection. Requests with the same
+  // result share one queue while they wait for buffer space for their replies.
   [[nodiscard]] virtual std::string_view client_of(std::string_view /*content*/) const {
     return {};
   }
@@ -95,7 +95,7 @@ class Executor {
   // Returns the run number of the request that execute() has just run, or 0 if it is not traced.
   [[nodiscard]] virtual uint64_t take_traced() { return 0; }
 
-  // Called when the reply to that traced run is sent.
+  // Called when the reply of a traced request is sent. `run` is from take_traced().
   virtual void on_answered(uint64_t /*run*/) {}
 };
 

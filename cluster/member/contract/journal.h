@@ -10,7 +10,7 @@ namespace quoris::member {
 class Journal {
  public:
   virtual ~Journal() = default;
-  // Returns the log position that covers all changes of completed turns.
+  // Returns the log position that covers all changes of completed event loop turns.
   [[nodiscard]] virtual uint64_t appended() const = 0;
   // Returns the position up to which changes are as durable as `appendfsync` requires.
   [[nodiscard]] virtual uint64_t acknowledged() const = 0;

@@ -15,12 +15,12 @@ namespace quoris::member {
 // Ordinals are on the wire: append only.
 enum class Outcome : uint8_t {
   done = 1,         // the reply is available
-  refused = 2,      // it did not run, and may be retried
-  uncertain = 3,    // it may have run, or may still take effect
+  refused = 2,      // the request did not run, and may be retried
+  uncertain = 3,    // the request may have run, or may still take effect
   unavailable = 4,  // like refused, but retries would fail for a while
   busy = 5,         // like unavailable, because a script blocks a node; never on the wire
-  // The last two answer a retry, and only the coordinator sees them.
-  overtaken = 6,  // it did not run, and a later request of its connection did
+  // These two outcomes answer only retries, and the coordinator never passes them on.
+  overtaken = 6,  // the request did not run, but a later one of its connection did
   unknown = 7,    // the primary can't tell whether an earlier attempt has run
 };
 
@@ -36,16 +36,16 @@ struct Command {
   Level write = Level::quorum;
   bool is_read = false;  // the command is read-only
   std::string content;   // opaque bytes for the Executor
-  // For a read that replicas may also answer: its only key, or a flag that it has several keys.
+  // Used if replicas may answer the read: `key` is its only key, or `has_keys` says it has several.
   std::string key = {};
   bool has_keys = false;
-  // A probe only checks the replicas' progress, and may outlive the wait that started it.
+  // True for the internal reads of WAIT and similar commands, which may outlive their command.
   bool is_probe = false;
   uint64_t timeout_us = kRequestUs;
   Attachments attachments = {};  // what `content` refers to by name, each once
 };
 
-// Receives a command's outcome. Called from a turn, never from inside the submitting call.
+// Receives a command's outcome. It is called later from the event loop, never during submit().
 using Ended = std::function<void(Outcome outcome, std::string&& reply)>;
 
 // A command on the local fast path: it runs at once, because its client's node is the primary.
@@ -53,8 +53,8 @@ struct LocalRun {
   uint64_t before = 0;  // the partition's change count before the command
   Level read = Level::quorum;
   Level write = Level::quorum;
-  bool is_read = false;  // by command type, even if it changes data
-  bool is_first = true;  // its connection has no open request in the partition
+  bool is_read = false;  // the command is flagged read-only, though it may expire keys
+  bool is_first = true;  // the connection has no pending request in the partition
 };
 
 }  // namespace quoris::member

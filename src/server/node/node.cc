@@ -104,7 +104,7 @@ void Node::look_for_cluster() {
 void Node::release_replies() {
   connections_.replies().release();
   if (!tracer_->runs().empty()) [[unlikely]]
-    tracer_->runs().look();
+    tracer_->runs().poll();
   if (shared_data() != nullptr) shared_data_->replication().log_advanced();
 }
 
@@ -119,7 +119,7 @@ uint64_t Node::script_memory() {
 
 // Loads the ACL users from the cluster map, so that they apply to the very first client.
 void Node::before_accept() {
-  if (map_watch_ != nullptr) map_watch_->users.look();
+  if (map_watch_ != nullptr) map_watch_->users.refresh();
 }
 
 void Node::on_close(Session& session) {
@@ -138,7 +138,7 @@ void Node::run_turn() {
   update_formation_gate();
   in_turn_ = true;
   runtime_.begin_turn();
-  if (map_watch_ != nullptr) map_watch_->look();
+  if (map_watch_ != nullptr) map_watch_->refresh();
   if (runtime_.cluster() != nullptr) replicaof_->begin_turn();
   SharedData* const shared = shared_data();
   if (runtime_.is_merging()) [[unlikely]]
@@ -227,7 +227,7 @@ void Node::tick() {
   look_for_cluster();
   update_formation_gate();
   look_for_merge();
-  if (map_watch_ != nullptr) map_watch_->users.look();  // also where nobody asks anything
+  if (map_watch_ != nullptr) map_watch_->users.refresh();  // also where nobody asks anything
   if (runtime_.cluster() != nullptr) {
     runtime_.cluster()->set_keys(held_keys(modules_));
     runtime_.cluster()->set_load({.memory = storage_.counted_memory(),

@@ -79,7 +79,7 @@ void Node::leave(bool now) {
 void Node::dismiss_clients() {
   runtime_.enter(StopPhase::leaving);
   runtime_.edge().stop_listening();
-  cluster_admin_->master_switches().tell_of_end();
+  cluster_admin_->master_switches().announce_exit();
   connections_.clients().dismiss();
 }
 

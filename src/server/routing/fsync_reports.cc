@@ -27,7 +27,7 @@ struct ReplicaPosition {
 
 struct FsyncReport {
   NodeNumber node{0};
-  bool is_durable = false;  // false: the node keeps no log, or its disk fails
+  bool is_durable = false;  // false if the node keeps no log or its disk is failing
   std::vector<ReplicaPosition> replicas;
 
   static constexpr FieldList<&FsyncReport::node, &FsyncReport::is_durable, &FsyncReport::replicas>

@@ -1,4 +1,4 @@
-// The step that WAITAOF adds to WAIT in a cluster: which replicas have fsynced a client's writes.
+// WAITAOF in a cluster: finds out which replicas have fsynced a client's writes.
 //
 // A node notes the positions of its replicas, fsyncs its log, and then reports these positions. The
 // first position that a partition's primary reports is the target: it includes every write that was
@@ -34,7 +34,7 @@ class FsyncTally {
   // after that.
   FsyncTally(const topology::ClusterMap& map, const std::vector<PartitionIndex>& partitions);
 
-  // `answers`: the reports of one round, one per node.
+  // Adds one round of reports, one per node, and returns how many replicas have fsynced the writes.
   [[nodiscard]] AckCount count(const std::vector<std::string>& answers);
 
  private:
@@ -47,7 +47,7 @@ class FsyncTally {
   std::map<PartitionIndex, Target> targets_;
 };
 
-// Answers Notification::Kind::fsync.
+// Answers another node's WAITAOF query: fsyncs the log, then reports the replicas' positions.
 void answer_fsync(Runtime& runtime, Storage& storage, SharedData& shared,
                   const member::Notification& question);
 

@@ -96,8 +96,8 @@ bool HintedHandoff::is_any_open(const Session& session,
   });
 }
 
-// On a node that is cut off, open reads are abandoned in favour of the hint. Open writes are not:
-// they may be in flight, and run if the network partition ends in time.
+// On an isolated node, pending reads are abandoned in favour of the hint. Pending writes are not,
+// because they may be in flight and run when the network partition ends.
 bool HintedHandoff::would_pass(const Session& session,
                                const std::vector<std::string_view>& keys) const {
   if (!replication_.is_cut_off()) return is_any_open(session, keys);
@@ -127,12 +127,12 @@ bool HintedHandoff::write(Session& session, const command::Command& command, Arg
   const BlindWrite kind = command.spec->blind_write;
   const bool is_put = is_blind_put(kind, arguments);
   if (!is_put && kind != BlindWrite::remove) return false;
-  // Only the primary can count its replicas.
+  // Store no hint if min-replicas-to-write is set, because only the primary can check it.
   if (!replication_.requests().may_store_hints() || requires_replicas(runtime_.values()))
     return false;
   if (!runtime_.knows_time()) [[unlikely]] {
-    // No expiry time can be computed. The stamp would lose against all that was written while this
-    // node was away, so the write goes to its primary if there is any way to it.
+    // Without the cluster time no expiry can be computed, and the hint's version would lose to
+    // every write made while this node was down. So use the primary unless this node is isolated.
     if (sets_expiry(kind, arguments) || !replication_.is_cut_off()) return false;
   }
   const std::vector<std::string_view> keys = keys_in(command, arguments);
@@ -162,7 +162,7 @@ void HintedHandoff::put(Session& session, const command::Command& command, Argum
   storage_.outbox().begin();
   run_in(requests.hint_database(), session, command, arguments, reply);
   if (reply.errors() == errors) {
-    // An expiry time in the past leaves no key.
+    // A write whose expiry time is in the past stores no key, so turn it into a delete hint.
     store::Keyspace& hints = storage_.store().db(requests.hint_database());
     for (const std::string_view key : keys_in(command, arguments)) {
       if (hints.find(hints.hashed(key)) == nullptr) requests.add_delete_hint(key, {});
@@ -198,7 +198,7 @@ void HintedHandoff::remove(Session& session, const command::Command& command, Ar
     for (size_t i = 0; i < keys.size(); ++i) {
       const bool was_seen = were_seen[i];
       if (is_any_away({keys[i]})) {
-        // No primary would answer, so this node's view decides.
+        // The primary is unreachable, so the local data decides whether the key counts as deleted.
         requests.add_delete_hint(keys[i], {});
         note(was_seen);
       } else {
@@ -236,7 +236,7 @@ bool HintedHandoff::read(Session& session, const command::Command& command, Argu
   if (keys.empty() || (keys.size() > 1 && !is_of_many) || !is_any_away(keys)) return false;
   // The patterns of SORT_RO may name keys of other partitions.
   if (reads_unnamed_keys(command)) return false;
-  // On a node that is cut off the answer may be stale in any case.
+  // Don't overtake the connection's pending requests, unless this node is isolated anyway.
   if (!replication_.is_cut_off() && is_any_open(session, keys)) return false;
   std::vector<DbIndex> databases;
   for (const std::string_view key : keys) {

@@ -41,8 +41,8 @@ class HintedHandoff {
         exec_(exec),
         replication_(replication) {}
 
-  // Returns false, having done nothing, if the command needs its primary. Otherwise its reply is
-  // written or comes later. REQUIRES: it is a data command.
+  // Serves a data command without its primary, replying now or later. Returns false, having done
+  // nothing, if the command needs the primary.
   [[nodiscard]] bool run(Session& session, const command::Command& command, Arguments arguments,
                          resp::ReplyWriter& reply);
 
@@ -58,18 +58,18 @@ class HintedHandoff {
 
   [[nodiscard]] PartitionIndex partition_of(std::string_view key) const;
   [[nodiscard]] bool is_any_away(const std::vector<std::string_view>& keys) const;
-  // True if the connection has an open request in the partition of one of the keys.
+  // Returns true if the connection has a pending request in the partition of one of the keys.
   [[nodiscard]] bool is_any_open(const Session& session,
                                  const std::vector<std::string_view>& keys) const;
-  // True if a hint for one of the keys would overtake such a request.
+  // Returns true if a hint for one of the keys would overtake a pending request of the connection.
   [[nodiscard]] bool would_pass(const Session& session,
                                 const std::vector<std::string_view>& keys) const;
   // True if one of the keys has a replica on a node whose memory is full.
   [[nodiscard]] bool is_any_full(const std::vector<std::string_view>& keys) const;
-  // Returns the database with this node's view of the key, if it has a hint or a complete replica.
+  // Returns the database to read the key from locally: that of its hint, or of a complete replica.
   [[nodiscard]] std::optional<DbIndex> seen_in(std::string_view key) const;
   [[nodiscard]] bool is_seen(std::string_view key) const;
-  // Runs the command on that database on behalf of the session.
+  // Runs the command on database `db` on behalf of the session.
   void run_in(DbIndex db, Session& session, const command::Command& command, Arguments arguments,
               resp::ReplyWriter& reply);
 

@@ -17,15 +17,15 @@ namespace quoris::server {
 
 namespace {
 
-// Time is counted in checks, so that a node that was frozen gets the whole grace period to renew
-// its lease.
+// The interval between checks. The grace period is counted in checks instead of clock time, so that
+// a node that was frozen gets the whole period to renew its lease.
 constexpr uint64_t kIsolationCheckNs = 100 * kNsPerMs;
 
-// The grace period: 3 s. Shorter: an election that needs a second round disconnects the subscribers
-// of all nodes. Longer: clients of a node that is cut off wait longer.
+// A node is isolated after 3 s without a lease. With a shorter time, an election that needs two
+// rounds would disconnect all subscribers. With a longer one, clients wait longer in vain.
 constexpr uint32_t kChecksUntilIsolated = 30;
 
-// A sweep visits all sessions. Its interval also paces subscribers that reconnect at once.
+// Sessions are swept on every fifth check, which also paces subscribers that reconnect at once.
 constexpr uint32_t kChecksPerSweep = 5;
 
 }  // namespace
@@ -69,7 +69,7 @@ void Isolation::fail_waits() {
 void Isolation::disconnect_subscribers() {
   for (Session* const session : connections_.clients().all()) {
     if (!session->is_subscribed() || session->consistency.read == Level::any) continue;
-    // A RESP3 subscriber may be blocked as well. It gets that reply first.
+    // A RESP3 subscriber may also be in a blocking command. It is closed after that has replied.
     if (session->closing() || session->is_blocked()) continue;
     runtime_.log().write(LogLevel::verbose,
                          "closing subscriber id={}: this node is cut off from the majority",

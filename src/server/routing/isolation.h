@@ -1,5 +1,5 @@
-// Isolation: sends away the clients that would wait in vain on a node that is cut off from the
-// majority, so that they connect to another node.
+// Isolation: fails or disconnects the clients that would wait in vain on a node that is cut off
+// from the majority, so that they connect to another node.
 //
 // Commands fail by themselves on such a node, but blocked clients and subscribers send none. While
 // the node is isolated, blocked clients get an error and subscribers are disconnected. A new
@@ -32,7 +32,7 @@ class Isolation {
             Router& router)
       : runtime_(runtime), connections_(connections), replication_(replication), router_(router) {}
 
-  // Called in every turn. REQUIRES: no command runs.
+  // Fails waiting clients if the node is isolated. Call it in every turn, outside any command.
   void check();
 
   // True if the node is cut off or declared down, and has had no lease for longer than an election.

@@ -34,7 +34,7 @@ std::string_view take_element(std::string_view& bytes) {
   return element;
 }
 
-// `refusal` is the error of one part. Its claim that nothing was done is false for the whole.
+// Turns one part's `refusal` into the error of a command whose other parts were done.
 std::string done_in_part(std::string_view refusal) {
   constexpr std::string_view kClaim = " nothing was done:";
   std::string reason(refusal.substr(1));
@@ -95,7 +95,7 @@ int64_t number_of(std::string_view reply) {
 
 std::string array_header(size_t count) { return '*' + std::to_string(count) + "\r\n"; }
 
-// For example "*2\r\n$2\r\n17\r\n*1\r\n$3\r\nkey\r\n".
+// Parses a SCAN reply such as "*2\r\n$2\r\n17\r\n*1\r\n$3\r\nkey\r\n".
 ScanReply scan_reply_of(std::string_view reply) {
   std::string_view rest = after_header(reply);
   const std::string_view digits = after_header(take_element(rest));

@@ -1,6 +1,6 @@
 // Merges the responses of several partitions into one reply. Pure.
 //
-// Primaries answer in RESP, and the row of a command determines the form: an integer, OK, or an
+// Primaries answer in RESP, and the command's table row determines the form: an integer, OK, or an
 // array of bulk strings and nulls.
 #pragma once
 
@@ -16,8 +16,8 @@
 
 namespace quoris::server {
 
-// Returns the error that stands for all parts, if any has failed. A write is uncertain as a whole
-// if any part is uncertain, or if only some parts were done.
+// Returns the command's error if any of its parts has failed. A write is uncertain as a whole if
+// any part is uncertain, or if only some parts were done.
 [[nodiscard]] std::optional<std::string> error_of(Responses parts, bool is_write);
 
 // Returns the reply, or the error, of a command that was split. If `positions` is given, the n-th

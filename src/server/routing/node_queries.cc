@@ -33,7 +33,7 @@ std::vector<NodeNumber> NodeQueries::answering_nodes() const {
 
 void NodeQueries::ask(Notification::Kind kind, std::string_view subject,
                       const std::vector<NodeNumber>& nodes, Ended ended, uint64_t answer_time_us) {
-  // A late answer to an earlier process of this node must not match.
+  // Query numbers include the boot number, so that a late answer from before a restart is ignored.
   constexpr unsigned kBootShift = 40;
   const uint64_t number = (uint64_t{raw(runtime_.cluster()->boot())} << kBootShift) | ++last_;
   open_[number] = {.nodes = nodes.size(), .heard = {}, .answers = {}, .ended = std::move(ended)};

@@ -25,7 +25,7 @@ class NodeQueries {
   NodeQueries(Runtime& runtime, member::Replication& replication)
       : runtime_(runtime), replication_(replication) {}
 
-  // The default timeout. Longer: slow nodes are included. Shorter: less waiting for a dead node.
+  // The default timeout. A longer one includes slow nodes, but waits longer for a dead node.
   static constexpr uint64_t kAnswerTimeUs = 500'000;
 
   // Returns the members that are not down.

@@ -25,7 +25,7 @@ class ClusterObserver {
   virtual void on_hot_keys(const member::Notification& question) = 0;
 
   // Called in each turn, after the messages from other nodes have been handled.
-  virtual void look() = 0;
+  virtual void refresh() = 0;
 };
 
 class Notifier {

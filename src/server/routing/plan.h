@@ -22,15 +22,16 @@ namespace quoris::server {
 
 // A request for the primary of one partition.
 struct Request {
-  member::Command command;              // the Driver fills in its connection
-  std::optional<AskedAt> counted = {};  // its place in the statistics; empty for internal requests
-  bool is_ordered = true;               // false: the connection's other requests don't wait for it
+  member::Command command;  // the Driver fills in its connection
+  // The level that statistics count it under; empty if internal.
+  std::optional<AskedAt> counted = {};
+  bool is_ordered = true;  // if false, the connection's other requests don't wait for this one
 
-  // A request on behalf of a client. `content` is a RemoteRequest (remote_request.h).
+  // Returns a request on behalf of a client. `content` is a RemoteRequest (remote_request.h).
   [[nodiscard]] static Request of(const Consistency& levels, PartitionIndex partition, bool is_read,
                                   std::string content);
 
-  // An internal read that finds out how far the replicas are. Hints don't wait for it.
+  // Returns an internal read that waits for the replicas to catch up. Hints may overtake it.
   [[nodiscard]] static Request probe(Level level, PartitionIndex partition, std::string content);
 
   // Lets replicas answer this read while the primary is silent.
@@ -60,7 +61,7 @@ namespace step {
 
 // Sends requests. The plan gets all responses at once, in the order of the requests.
 struct Send {
-  std::vector<Request> requests;  // none: the plan waits for its timeout
+  std::vector<Request> requests;  // if empty, the plan waits for its timeout
 };
 
 // Asks all nodes for an fsync. The plan gets the reports that arrive in time (fsync_reports.h).
@@ -72,7 +73,7 @@ struct Pause {
   uint64_t us = 0;
 };
 
-// Calls the plan again before the commands of the next turn, when it may run commands itself.
+// Calls the plan again at the start of the next event loop turn, where it may run local commands.
 struct NextTurn {};
 
 struct Reply {
@@ -86,20 +87,20 @@ using Step = std::variant<step::Send, step::AskFsync, step::Pause, step::NextTur
 // Returns the step that sends one request.
 [[nodiscard]] Step send_one(Request request);
 
-// What a plan may look at during one call.
+// The inputs that a plan may read during one call.
 struct PlanContext {
   const Caller& client;
-  Consistency levels;  // when the command arrived; the connection may have others by now
+  Consistency levels;  // the connection's consistency levels when the command arrived
   const topology::ClusterMap& map;
   Rng& rng;
-  // This node, if the client visits each node by itself (cluster-client-mode slots).
+  // Set to this node if the client queries each node separately (cluster-client-mode slots).
   std::optional<NodeNumber> only_primary = {};
 
   [[nodiscard]] uint32_t partition_count() const {
     return static_cast<uint32_t>(map.partitions.size());
   }
 
-  // Returns the partitions that a command without keys is about, in ascending order.
+  // Returns the partitions that a keyless command such as DBSIZE covers, in ascending order.
   [[nodiscard]] std::vector<PartitionIndex> scope() const;
 };
 
@@ -111,7 +112,7 @@ class Plan {
   // A plan may outlive the node: its destructor must not use references to it.
   virtual ~Plan() = default;
 
-  // Called while the command's arguments are still valid.
+  // Returns the first step. The command's arguments are valid only during this call.
   [[nodiscard]] virtual Step start(const PlanContext& context) = 0;
   [[nodiscard]] virtual Step next(const PlanContext& context, Responses responses) = 0;
 
@@ -119,7 +120,7 @@ class Plan {
   // needs this, or later commands would overtake it.
   [[nodiscard]] virtual bool holds_connection() const { return true; }
 
-  // The reply when the timeout given to Driver::run() expires.
+  // Returns the reply to send when the timeout given to Driver::run() expires.
   [[nodiscard]] virtual std::string timeout_reply() const { return {}; }
 
   // Called instead of next() if the client has gone.

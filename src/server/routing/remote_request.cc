@@ -9,14 +9,14 @@ namespace quoris::server {
 
 namespace {
 
-// Bits of the flags.
+// The bits of a request's flags byte.
 constexpr uint8_t kResp3 = 1;
 constexpr uint8_t kNoTouch = 2;
 constexpr uint8_t kNumbered = 4;
 constexpr uint8_t kBound = 8;
 constexpr uint8_t kTraced = 16;
 
-// A small command fits without a second allocation.
+// The initial capacity of a request. A small command fits without a second allocation.
 constexpr size_t kUsualBytes = 95;
 
 }  // namespace

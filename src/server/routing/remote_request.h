@@ -25,14 +25,14 @@ enum class RemoteRequestKind : uint8_t {
   command = 1,      // the words of one command
   transaction = 2,  // the number of watched keys, each key and version, then each command's words
   versions = 3,     // the keys whose versions WATCH needs
-  // The number of the asking node; 0 for a first attempt, or for a retry the awaited type plus 1
-  // and the key to try; then the command's words. A retry without words is a poll: it runs
-  // nothing, and its answer `waits` if the key is empty.
+  // A blocking command. The content is the requesting node's number; then 0 for a first attempt, or
+  // the awaited type plus 1 and the key for a retry; then the command's words. A retry without
+  // words is a poll: it runs nothing, and its answer has `waits` set if the key is empty.
   blocking = 4,
-  // One word: writes that were made elsewhere (cluster/member/standalone_keys.h). The reply is
-  // empty unless they are malformed.
+  // The content is one word with encoded keys to merge (cluster/member/standalone_keys.h). The
+  // reply is empty unless they are malformed.
   writes = 5,
-  debug_object = 6,  // a key
+  debug_object = 6,  // the key to inspect
   in_sync = 8,       // no content; the reply is kInSyncReply if all replicas are in sync
   // Two words: a LinkStamp, and a request of the REPLICAOF link. The reply is a LinkAnswer
   // (server/exec/link_protocol.h).
@@ -43,8 +43,8 @@ inline constexpr std::string_view kInSyncReply = "1";
 
 // The answer to RemoteRequestKind::transaction.
 struct TransactionAnswer {
-  bool ran = false;                  // true: one reply per command; false: one null or error
-  std::vector<std::string> replies;  // in the client's protocol
+  bool ran = false;  // if true, there is one reply per command; otherwise one null or error
+  std::vector<std::string> replies;  // encoded in the client's RESP version
 
   static constexpr FieldList<&TransactionAnswer::ran, &TransactionAnswer::replies> kFields{};
 };
@@ -109,7 +109,7 @@ class RemoteRequestReader {
 
   [[nodiscard]] std::string_view name() const { return name_; }
 
-  // Caller::number_for_others().
+  // Returns the client's id, as given by Caller::number_for_others().
   [[nodiscard]] uint64_t client() const { return client_; }
 
   // The user whose ACL rules apply while the request runs, if the client is restricted.
@@ -126,7 +126,7 @@ class RemoteRequestReader {
 
   [[nodiscard]] uint64_t number();
   [[nodiscard]] std::string_view word();
-  // Replaces what is in `all`.
+  // Reads a list of words, replacing the contents of `all`.
   void words(std::vector<std::string_view>& all);
 
  private:

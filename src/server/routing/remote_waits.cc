@@ -16,17 +16,19 @@ namespace quoris::server {
 
 namespace {
 
-// Less: a lost notification is made up for sooner. More: long waits cause fewer requests.
+// The interval at which blocked clients poll their keys. A shorter one recovers from a lost
+// notification sooner, but causes more requests during long waits.
 constexpr uint64_t kPollWaitsUs = 1'000'000;
 
-// The delay of XREADGROUP CLAIM, as in Redis with the default `hz`. Less: more requests.
+// The polling interval of XREADGROUP with CLAIM. It matches Redis with the default `hz`.
 constexpr uint64_t kRetryClaimsUs = 100'000;
 
 }  // namespace
 
 // --- on the client's node -----------------------------------------------------------------------
 
-// Its reply is empty if the client blocks: the wait writes the real one.
+// The first attempt of a blocking command. If the client blocks, this plan's reply is empty and the
+// real one is written when the wait ends.
 class RemoteWaits::FirstAttempt final : public Plan {
  public:
   FirstAttempt(RemoteWaits& waits, Session& session, uint64_t ticket)
@@ -136,7 +138,7 @@ void RemoteWaits::schedule_claims() {
   }));
 }
 
-// Every reader polls, and the head of every queue.
+// Polls for every client blocked in XREAD, and for the first client of every other queue.
 void RemoteWaits::poll(bool claims_only) {
   WaitIndex::Queue polling;
   for (const auto& [key, waiters] : waits_.index().queues()) {
@@ -158,12 +160,12 @@ void RemoteWaits::Wait::note_filled(std::string_view key) {
 }
 
 void RemoteWaits::Wait::note_poll(std::string_view key) {
-  // Only the command itself can tell whether a stream has something for it.
+  // A stream is polled by retrying the command, because only it can detect new entries.
   if (queue.type == store::Type::stream) return note_filled(key);
   if (std::ranges::find(to_poll, key) == to_poll.end()) to_poll.emplace_back(key);
 }
 
-// A head whose request is in flight keeps its place, and retries when it has the response.
+// If the first client has a request in flight, it keeps its place and retries after the response.
 void RemoteWaits::wake_queue(std::string_view key, const QueueId& queue, uint64_t after) {
   while (const auto next = waits_.index().next({.name = key, .type = queue.type}, after)) {
     after = next->ticket;
@@ -184,7 +186,7 @@ void RemoteWaits::wake(std::string_view key) {
   std::set<QueueId> queues;
   waits_.index().for_each_queue({}, key,
                                 [&](const WaitKey& awaited, const WaitIndex::Queue& waiters) {
-                                  // Only a stream has readers, or more than one queue.
+                                  // Only streams have several queues, or XREAD clients.
                                   if (awaited.type != store::Type::stream) {
                                     queues.insert({.type = awaited.type});
                                     return;
@@ -202,12 +204,12 @@ void RemoteWaits::wake(std::string_view key) {
   for (const QueueId& queue : queues) wake_queue(key, queue);
 }
 
-// The key that was filled first replaces all keys of the command. Never ends a wait by itself.
+// Retries the command with only the key that became ready first. Never unblocks the client itself.
 void RemoteWaits::retry(SessionId id) {
   Session& session = *connections_.clients().find(id);
   Wait& wait = waits_.at(id);
   if (wait.is_in_flight || (wait.filled.empty() && wait.to_poll.empty())) return;
-  if (session.is_leaving()) return;  // an element would be lost with it
+  if (session.is_leaving()) return;  // an element popped for a closing client would be lost
   if (!wait.is_read() && runtime_.refuses_writes_of(session)) return;
   wait.is_in_flight = true;
   wait.is_poll = wait.filled.empty();
@@ -221,7 +223,8 @@ void RemoteWaits::retry(SessionId id) {
   };
   const std::string refusal =
       exec_.rights().refusal(session, Rights::Way::direct, *wait.request.command, wait.arguments());
-  if (!refusal.empty()) {  // deferred: the next client retries then, and may be refused as well
+  // Fail from a timer to avoid recursion: the next client then retries and may be refused too.
+  if (!refusal.empty()) {
     static_cast<void>(runtime_.env().timers.schedule(0, [ended, refusal] {
       ended(member::Outcome::uncertain, fmt::format("-{}\r\n", refusal));
     }));
@@ -256,7 +259,7 @@ void RemoteWaits::on_response(SessionId id, uint64_t ticket, member::Outcome out
     wait.note_filled(wait.asked);
   }
   if (outcome == member::Outcome::unavailable && !wait.is_reader()) {
-    // Its level lacks a replica, which the clients behind it may not need.
+    // This client's consistency level can't be met, but the clients behind it may use a lower one.
     wake_queue(wait.asked, wait.queue, ticket);
   }
   if (const auto reason = session.blocked().interruption) {
@@ -273,14 +276,14 @@ void RemoteWaits::serve(SessionId id, std::string&& reply) {
   std::vector<std::string> keys;
   if (!wait.is_reader()) wait.for_each_key([&](std::string_view key) { keys.emplace_back(key); });
   connections_.clients().unblock(*connections_.clients().find(id), UnblockReason::ready);
-  // The keys may hold more than this client took.
+  // Wake the next clients, because the keys may hold more elements.
   for (const std::string& key : keys) wake_queue(key, queue);
 }
 
 void RemoteWaits::forget(SessionId id) {
   const Wait wait = waits_.take(id);
   if (wait.is_reader()) return;
-  // The next client of the queue takes over its retries in the node's next turn.
+  // Pass this client's pending wake-ups on to the next client in the queue.
   const NodeNumber self = runtime_.cluster()->number();
   if (wait.may_take()) shared_.notifier().notify_key_ready(self, wait.asked);
   for (const std::string& key : wait.filled) shared_.notifier().notify_key_ready(self, key);

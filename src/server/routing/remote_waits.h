@@ -58,8 +58,8 @@ class RemoteWaits final : public store::KeyWaiters {
   // Handles a primary's notification that the key was filled.
   void wake(std::string_view key);
 
-  // Ends all waits with an error, because this node is isolated. A wait for which a primary may be
-  // taking an element ends when that request does.
+  // Fails all blocked clients, because this node is isolated. A client for which a primary may be
+  // popping an element is unblocked only when that request ends.
   void fail_all();
 
   // --- on the primary ---------------------------------------------------------------------------
@@ -73,7 +73,7 @@ class RemoteWaits final : public store::KeyWaiters {
 
   static constexpr size_t kInterestsMax = 100'000;
 
-  // What the clients of one queue have in common, besides a key.
+  // Identifies a queue of blocked clients among the queues of one key.
   struct QueueId {
     store::Type type = store::Type::string;
     std::string group{};  // the consumer group of a stream
@@ -86,7 +86,7 @@ class RemoteWaits final : public store::KeyWaiters {
     PartitionIndex partition{0};
     QueueId queue{};
     std::deque<std::string> filled{};   // keys to retry, in the order in which they were filled
-    std::deque<std::string> to_poll{};  // keys to poll after those
+    std::deque<std::string> to_poll{};  // keys to poll once `filled` is empty
     bool is_in_flight = false;
     bool is_poll = false;  // the latest request only polls
     std::string asked{};   // the key of the latest request
@@ -96,7 +96,7 @@ class RemoteWaits final : public store::KeyWaiters {
 
     [[nodiscard]] bool may_take() const { return is_in_flight && !is_poll; }
 
-    // True if it reads a stream without a group. It takes nothing from others, so it has no queue.
+    // Returns true for XREAD, which consumes nothing and so doesn't queue behind other clients.
     [[nodiscard]] bool is_reader() const {
       return queue.type == store::Type::stream && queue.group.empty();
     }
@@ -117,7 +117,7 @@ class RemoteWaits final : public store::KeyWaiters {
   void schedule_poll();
   void schedule_claims();
   void poll(bool claims_only);
-  // Lets the head of the queue retry the key. Tickets up to `after` are skipped.
+  // Makes the first client in the queue retry the key. Skips tickets up to `after`.
   void wake_queue(std::string_view key, const QueueId& queue, uint64_t after = 0);
 
   Runtime& runtime_;
@@ -127,7 +127,7 @@ class RemoteWaits final : public store::KeyWaiters {
   Router& router_;
   WaitTable<Wait> waits_;
   // The commands whose first attempt is in flight, by ticket, and indexed by all of their words.
-  // They note which of those were filled, because a notification may overtake their response.
+  // They record which keys become ready, because a notification may overtake their response.
   std::map<uint64_t, Wait> starting_;
   WaitIndex starting_index_;
   uint64_t last_ticket_ = 0;

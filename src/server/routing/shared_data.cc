@@ -47,7 +47,7 @@ void SharedData::receive(ClusterObserver& observer) {
   replication_.receive();
   storage_.memory_limit().evict_for_replicas();
   notifier_.receive(observer);
-  observer.look();
+  observer.refresh();
   isolation_.check();
   router_.driver().begin_turn();
   backpressure_.begin_commands();
@@ -58,7 +58,7 @@ void SharedData::receive(ClusterObserver& observer) {
 // Without a log, every change counts as durable at once.
 uint64_t SharedData::appended() const { return raw(storage_.durability().end_of_turn()); }
 
-// During a key merge, only fsynced changes count: the sender deletes its durable copy on the reply.
+// While standalone keys are merged, wait for the fsync: their sender deletes them on the reply.
 uint64_t SharedData::acknowledged() const {
   return runtime_.is_merging() ? synced() : raw(storage_.durability().acknowledged());
 }

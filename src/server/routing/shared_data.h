@@ -45,7 +45,7 @@ class SharedData final : private member::Journal {
     return replication_.has_recovered_replicas();
   }
 
-  // REQUIRES: is_wanted(), and all that Replication::begin() asks for.
+  // Starts replication. REQUIRES: is_wanted(), and the preconditions of Replication::begin().
   void begin();
 
   [[nodiscard]] bool has_begun() const { return replication_.has_begun(); }

@@ -64,7 +64,7 @@ class WatchPlan final : public Plan {
   Storage& storage_;
   Session& session_;
   std::span<const std::string_view> arguments_;  // valid during start() only
-  std::vector<std::vector<std::string>> keys_;   // of each request
+  std::vector<std::vector<std::string>> keys_;   // the keys of each request
 };
 
 class ExecPlan final : public Plan {
@@ -193,7 +193,7 @@ std::optional<PartitionIndex> transaction_partition(Session& session, uint32_t p
   session.transaction()->for_each([&](const command::Command& command, auto arguments) {
     if (!is_about_data(command)) return;
     const auto keys = command::find_keys(command, arguments);
-    // A data command without keys is about the whole database.
+    // A data command without keys, such as FLUSHDB, spans all slots.
     is_one = is_one && keys && !keys->empty();
     if (!keys) return;
     for (const command::FoundKey& key : *keys) note(arguments[key.position]);

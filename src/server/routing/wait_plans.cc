@@ -45,14 +45,14 @@ class ReplicaWaitPlan final : public Plan {
     }
     known_.replicas = static_cast<int64_t>(level_ == Level::all ? replicas : replicas / 2 + 1) - 1;
     if (wait_.is_met_by(known_)) return step::Reply{timeout_reply()};
-    // The client wants more replicas than there are.
+    // If ALL was not enough, the client wants more replicas than exist, so wait for the timeout.
     if (std::exchange(level_, Level::all) == Level::all) return step::Send{};
     return start(context);
   }
 
   [[nodiscard]] std::string timeout_reply() const override {
     ByteChain bytes;
-    resp::ReplyWriter reply(bytes, resp::Protocol::resp2);  // RESP3 has the same bytes
+    resp::ReplyWriter reply(bytes, resp::Protocol::resp2);  // the reply is the same in RESP3
     wait_.write_reply(reply, known_);
     std::string text;
     bytes.copy_to(text);
@@ -60,8 +60,8 @@ class ReplicaWaitPlan final : public Plan {
   }
 
  private:
-  // Each round doubles the time for an answer, so that a slow disk counts eventually, and the pause
-  // before the next round, so that a wait for more replicas than there are costs little.
+  // Each round doubles the answer timeout, so that a slow disk is counted eventually. It also
+  // doubles the pause between rounds, so that waiting for more replicas than exist costs little.
   static constexpr unsigned kDoublingsMax = 5;
   static constexpr uint64_t kFirstPauseUs = 10 * kUsPerMs;
 
@@ -88,7 +88,7 @@ class ReplicaWaitPlan final : public Plan {
   bool is_paused_ = false;
 };
 
-// Probes all partitions. If some are not in sync, it polls one of them until that one is, and then
+// Probes all partitions. If some are out of sync, polls one of them until it is in sync, and then
 // probes the rest again.
 class ConvergencePlan final : public Plan {
  public:
@@ -100,7 +100,7 @@ class ConvergencePlan final : public Plan {
   }
 
   Step next(const PlanContext& context, Responses responses) override {
-    if (responses.empty()) return probe(context, 1);  // after a pause
+    if (responses.empty()) return probe(context, 1);  // a pause has ended, so poll again
     std::vector<PartitionIndex> left;
     for (size_t i = 0; i < left_.size(); ++i) {
       if (i < responses.size() && cannot_tell(responses[i])) return step::Reply{kCannotTell};
@@ -115,12 +115,12 @@ class ConvergencePlan final : public Plan {
   [[nodiscard]] std::string timeout_reply() const override { return ":0\r\n"; }
 
  private:
-  // Shorter: the reply comes sooner, at the cost of more probes.
+  // The polling interval. A shorter one answers sooner, but sends more probes.
   static constexpr uint64_t kPollUs = 20'000;
 
   static constexpr const char* kCannotTell =
-      "-ERR a primary runs an earlier version of Quoris and can't tell whether its copies have "
-      "everything\r\n";
+      "-ERR a primary runs an earlier version of Quoris and can't tell whether its replicas are in "
+      "sync\r\n";
 
   static bool cannot_tell(const Response& response) {
     return response.outcome == member::Outcome::done && response.is_error();
@@ -131,7 +131,7 @@ class ConvergencePlan final : public Plan {
                       RemoteRequestWriter(RemoteRequestKind::in_sync, context.client).take());
   }
 
-  std::vector<PartitionIndex> left_;  // not known to have converged
+  std::vector<PartitionIndex> left_;  // the partitions not yet known to be in sync
 };
 
 }  // namespace

@@ -15,9 +15,9 @@ namespace quoris::server {
 
 // The arguments of WAIT or WAITAOF.
 struct ReplicaWait {
-  bool needs_fsync = false;  // WAITAOF
+  bool needs_fsync = false;  // true for WAITAOF
   AckCount wanted;
-  int64_t timeout_ms = 0;  // 0: none
+  int64_t timeout_ms = 0;  // 0 means no timeout
 
   [[nodiscard]] bool is_met_by(const AckCount& count) const {
     return count.primaries >= wanted.primaries && count.replicas >= wanted.replicas;

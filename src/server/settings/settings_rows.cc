@@ -169,8 +169,8 @@ constexpr SettingRow kRows[] = {
          "Memory for data and clients, in bytes. 0: no limit. Above it commands that can need "
          "memory evict keys as `maxmemory-policy` allows, or are refused with `-OOM`; reads and "
          "deletes go on. Leave room between it and the machine's memory: the allocator's waste, "
-         "and what waits for the disk (at most 256 MB), come on top. In a cluster the copies of "
-         "what other nodes lead count too: above its limit a node has their primaries evict, or "
+         "and what waits for the disk (at most 256 MB), come on top. In a cluster the replicas of "
+         "other nodes' partitions count too: above its limit a node has their primaries evict, or "
          "refuse writes. So give all nodes the same. In a cluster only keys and scripts count; "
          "buffers come on top, bounded by `repl-backlog-size`, `replication-buffer-limit`, "
          "`client-output-buffer-limit` and `maxmemory-clients`."},
@@ -474,8 +474,7 @@ constexpr SettingRow kRows[] = {
                     .allowed = "`ANY`, `ONE`, `QUORUM`, `ALL`, `STRONG`, or `READ level WRITE "
                                "level`"},
      .help = "Consistency levels that a new connection starts with; CONSISTENCY changes them per "
-             "connection. Alone, a node holds every copy there is, and all levels mean the "
-             "same."},
+             "connection. On a standalone node all levels mean the same."},
 
     {.name = "notify-keyspace-events",
      .group = SettingGroup::commands,
@@ -562,15 +561,15 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable | in_map,
      .kind = Text{.field = &V::rack, .rule = Text::Rule::name},
-     .help = "What this node may fail together with: a rack, a room, a zone. Copies of the same "
-             "data go to different ones as far as there are some. Once the node has joined, "
-             "CONFIG SET on it changes it, and copies move."},
+     .help = "This node's failure domain: a rack, a room, a zone. Replicas of a partition go to "
+             "different racks where possible. Once the node has joined, "
+             "CONFIG SET on it changes it, and replicas move."},
     {.name = "weight",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable | in_map,
      .kind = Integer{.field = &V::weight, .low = 0, .high = topology::kWeightMax},
      .help = "Share of the data that this node takes: one of weight 2 holds twice as much as one "
-             "of weight 1. Once the node has joined, CONFIG SET on it changes it, and copies "
+             "of weight 1. Once the node has joined, CONFIG SET on it changes it, and replicas "
              "move. 0: 1, or what the node has."},
     {.name = "replication-factor",
      .group = SettingGroup::cluster,
@@ -578,11 +577,10 @@ constexpr SettingRow kRows[] = {
      .kind =
          Integer{
              .field = &V::replication_factor, .low = 0, .high = topology::kReplicationFactorMax},
-     .help =
-         "Copies of each key that the cluster keeps as soon as it has as many nodes; said by "
-         "the founder. CONFIG SET on any node changes it, and copies are made or dropped. More "
-         "copies survive more failures, and cost memory and traffic for each write. 0: 3, or what "
-         "the cluster has."},
+     .help = "Replicas of each key that the cluster keeps as soon as it has as many nodes; set by "
+             "the founder. CONFIG SET on any node changes it, and replicas are added or dropped. "
+             "More replicas survive more failures, and cost memory and traffic for each write. 0: "
+             "3, or what the cluster has."},
     {.name = "partitions",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable,
@@ -612,7 +610,7 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::cluster,
      .flags = in_map,
      .kind = Integer{.field = &V::min_replicas_max_lag_s, .low = 0, .high = INT32_MAX},
-     .help = "Seconds that a replica may owe an acknowledgement and still count for "
+     .help = "Seconds that a replica may be late with an acknowledgement and still count for "
              "`min-replicas-to-write`. 0 turns that check off."},
     {.name = "enable-fault-command",
      .group = SettingGroup::cluster,
@@ -639,9 +637,9 @@ constexpr SettingRow kRows[] = {
     {.name = "repl-backlog-size",
      .group = SettingGroup::cluster,
      .kind = MemorySize{.field = &V::repl_backlog_size, .low = 1, .high = kUint64Max},
-     .help = "Memory for the last changes of this node's partitions, on top of `maxmemory`. "
-             "A copy that comes back gets what it missed from there. One that missed more compares "
-             "its keys, which takes longer and costs both nodes time."},
+     .help = "Size of the replication backlog, on top of `maxmemory`. A replica that comes back "
+             "gets the changes that it missed from there. One that missed more needs a resync, "
+             "which takes longer and costs both nodes time."},
     {.name = "replication-buffer-limit",
      .group = SettingGroup::cluster,
      .flags = not_in_redis,
@@ -653,11 +651,10 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,
      .kind = Integer{.field = &V::repair_interval_s, .low = 0, .high = 86'400},
-     .help =
-         "Seconds in which each copy is compared once with its primary's. One that differs gets "
-         "what it should have, and the log tells. It costs some bytes for each partition. Values "
-         "in memory are read again and compared as well, as many as a few milliseconds a second "
-         "allow. 0: never."},
+     .help = "Seconds between anti-entropy checks of each replica. One that differs from its "
+             "primary is repaired, and that is logged. A check costs a few bytes for each "
+             "partition. A scrub also rereads and compares the values in memory, for a few "
+             "milliseconds a second. 0: never."},
     {.name = "rebalance-rate",
      .alias = "moves-per-second",
      .group = SettingGroup::cluster,
@@ -665,7 +662,7 @@ constexpr SettingRow kRows[] = {
      .kind = Integer{.field = &V::moves_per_second, .low = 0, .high = int64_t{topology::kSlots}},
      .help =
          "Partitions that may begin to move in a second, in the whole cluster, when nodes join or "
-         "leave or a setting wants copies elsewhere. Fewer: clients notice less, and it takes "
+         "leave or a setting changes the placement. Fewer: clients notice less, and it takes "
          "longer. 0: as many as can, in slices of a millisecond between the commands of clients."},
 
     // --- monitoring ---

@@ -18,8 +18,6 @@ uint64_t InstantaneousRate::per_second() const {
   return sum / kSamples;
 }
 
-void InstantaneousRate::reset() { *this = InstantaneousRate(); }
-
 uint64_t RecentMax::max(int64_t now_s) const {
   uint64_t largest = 0;
   for (const Second& second : seconds_) {

@@ -34,7 +34,6 @@ class InstantaneousRate {
   // `total` is the counter's present value.
   void sample(uint64_t total, uint64_t now_us);
   [[nodiscard]] uint64_t per_second() const;
-  void reset();
 
  private:
   static constexpr size_t kSamples = 16;
@@ -92,14 +91,11 @@ class RecentLatency {
 // What CONFIG RESETSTAT leaves alone.
 struct LastingStats {
   uint64_t peak_memory = 0;
-  int64_t peak_memory_at_s = 0;
   RecentMax recent_input;   // memory of one client's query buffer
   RecentMax recent_output;  // memory of the replies that wait for one client
 
-  void note_memory(uint64_t used, int64_t now_s) {
-    if (used <= peak_memory) return;
-    peak_memory = used;
-    peak_memory_at_s = now_s;
+  void note_memory(uint64_t used) {
+    if (used > peak_memory) peak_memory = used;
   }
 };
 

@@ -83,7 +83,8 @@ bool MemoryLimit::make_room() {
   if (!may_evict_now()) return true;
   const Outcome outcome = evict();
   if (outcome == Outcome::running) go_on_later();
-  if (outcome == Outcome::stuck && remote_eviction() != nullptr) remote_eviction()->tell_stuck();
+  if (outcome == Outcome::stuck && remote_eviction() != nullptr)
+    remote_eviction()->announce_stuck();
   return outcome != Outcome::stuck;
 }
 

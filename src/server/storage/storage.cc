@@ -141,7 +141,7 @@ uint64_t Storage::uncounted_memory() const {
 
 void Storage::note_memory() {
   NodeStats& stats = runtime_.stats();
-  stats.lasting.note_memory(used_memory(), runtime_.now_us() / 1'000'000);
+  stats.lasting.note_memory(used_memory());
   const bool over = over_memory_limit();
   if (over && stats.over_memory_since_us == 0) stats.over_memory_since_us = runtime_.now_us();
   if (!over && stats.over_memory_since_us != 0) {

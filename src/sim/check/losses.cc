@@ -23,7 +23,7 @@ constexpr uint64_t kRecoveredLookUs = 100'000;
 std::optional<PartitionIndex> partition_taken_in_doubt(std::string_view line) {
   constexpr std::string_view kBegins = "Partition ";
   if (!line.starts_with(kBegins)) return std::nullopt;
-  if (line.find("no copy is sure to have all") == std::string_view::npos) return std::nullopt;
+  if (line.find("acknowledged writes may be lost") == std::string_view::npos) return std::nullopt;
   const std::string_view number = line.substr(kBegins.size(), line.find(':') - kBegins.size());
   return PartitionIndex{static_cast<uint16_t>(parse_int64(number).value_or(0))};
 }

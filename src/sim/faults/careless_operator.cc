@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/units.h"
-#include "cluster/topology/wishes.h"
+#include "cluster/topology/operator_settings.h"
 #include "sim/cluster_looks.h"
 
 namespace quoris::sim {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/text.h"
-#include "cluster/topology/wishes.h"
+#include "cluster/topology/operator_settings.h"
 #include "sim/clients/scripted_client.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/scenario.h"

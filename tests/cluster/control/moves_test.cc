@@ -7,7 +7,7 @@
 #include <string>
 
 #include "cluster/control/move_rate.h"
-#include "cluster/topology/wishes.h"
+#include "cluster/topology/operator_settings.h"
 #include "tests/cluster/control/shared_world.h"
 
 namespace quoris::control::testing {
@@ -15,7 +15,7 @@ namespace {
 
 using topology::ClusterMap;
 using topology::MapChange;
-using topology::Wish;
+using topology::PlacementSetting;
 using Next = std::function<std::optional<MapChange>(const ClusterMap&)>;
 
 // Asked for until the leader's map has it.
@@ -47,7 +47,7 @@ Next departing(std::string name, bool departs) {
   };
 }
 
-void wish(SharedWorld& shared, const Wish& wished) {
+void wish(SharedWorld& shared, const PlacementSetting& wished) {
   have(shared, [&](const ClusterMap& map) { return note_before(map, wished); });
   have(shared, [&](const ClusterMap& map) -> std::optional<MapChange> {
     if (present_value(map, wished) == wished.value) return std::nullopt;
@@ -67,7 +67,8 @@ void cancel(SharedWorld& shared) {
     for (const NodeNumber number : topology::going_members(map)) {
       return departing(map.find(number)->name, false)(map);
     }
-    for (const Wish& before : topology::wishes_before(map)) return change_to(before);
+    for (const PlacementSetting& before : topology::previous_placement(map))
+      return change_to(before);
     return std::nullopt;
   });
 }
@@ -112,11 +113,12 @@ TEST_CASE("moves: whichever node dies at whatever step, a cancelled wish leaves 
   const size_t before = copies(shared);
   if (kind == "leave") have(shared, departing("n4", true));
   if (kind == "weight") {
-    wish(shared,
-         {.kind = Wish::Kind::weight, .node = shared.map().find_name("n4")->number, .value = "4"});
+    wish(shared, {.kind = PlacementSetting::Kind::weight,
+                  .node = shared.map().find_name("n4")->number,
+                  .value = "4"});
   }
   if (kind == "factor") {
-    wish(shared, {.kind = Wish::Kind::replication_factor, .node = {}, .value = "4"});
+    wish(shared, {.kind = PlacementSetting::Kind::replication_factor, .node = {}, .value = "4"});
   }
   shared.world.advance_ms(at_ms);
   const size_t leader = shared.world.leader();
@@ -128,7 +130,7 @@ TEST_CASE("moves: whichever node dies at whatever step, a cancelled wish leaves 
   shared.rest(4, 60'000);
   CHECK(copies(shared) == before);
   CHECK(shared.map().replication_in_force == 3);
-  CHECK(topology::wishes_before(shared.map()).empty());
+  CHECK(topology::previous_placement(shared.map()).empty());
 }
 
 TEST_CASE("moves: a pause holds over a change of leaders, and no wish is lost", "[control]") {
@@ -164,8 +166,9 @@ TEST_CASE("moves: a replication factor that goes down and up again while leaders
   shared.rest(4);
   fill(shared);
   for (const uint8_t factor : std::initializer_list<uint8_t>{2, 4, 3}) {
-    wish(shared,
-         {.kind = Wish::Kind::replication_factor, .node = {}, .value = fmt::format("{}", factor)});
+    wish(shared, {.kind = PlacementSetting::Kind::replication_factor,
+                  .node = {},
+                  .value = fmt::format("{}", factor)});
     const size_t leader = shared.world.leader();
     shared.kill(leader);
     shared.world.advance_ms(2'000);
@@ -175,7 +178,7 @@ TEST_CASE("moves: a replication factor that goes down and up again while leaders
     CHECK(shared.map().replication_in_force == factor);
     CHECK(copies(shared) == size_t{32} * factor);
   }
-  CHECK(topology::forget_wishes(shared.map()).empty());
+  CHECK(topology::obsolete_placement_settings(shared.map()).empty());
 }
 
 TEST_CASE("moves: not more begin in a second than is set", "[control]") {

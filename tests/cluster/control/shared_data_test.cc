@@ -4,7 +4,7 @@
 #include <catch2/catch.hpp>
 #include <string>
 
-#include "cluster/topology/wishes.h"
+#include "cluster/topology/operator_settings.h"
 #include "tests/cluster/control/shared_world.h"
 
 namespace quoris::control::testing {

@@ -76,8 +76,8 @@ TEST_CASE("views: states as NODES names them, hosts as clients are told", "[topo
 TEST_CASE("cluster map: keys find their primary by slot", "[topology]") {
   const TestCluster cluster = sample();
   REQUIRE(cluster.map.partition_of(Slot{4096}) == PartitionIndex{1});
-  REQUIRE(cluster.map.primary_of(Slot{4095}) == node(2));
-  REQUIRE(cluster.map.primary_of(Slot{4096}) == node(1));
+  REQUIRE(cluster.map.find(cluster.map.partition_of(Slot{4095}))->primary.node == node(2));
+  REQUIRE(cluster.map.find(cluster.map.partition_of(Slot{4096}))->primary.node == node(1));
 }
 
 }  // namespace quoris::topology

@@ -25,7 +25,7 @@ void require_refused(TestCluster& cluster, const MapChange& change, Refusal why)
   const Result<Applied, Refused> result = cluster.propose(change);
   REQUIRE_FALSE(result.has_value());
   CAPTURE(result.error().message);
-  REQUIRE(to_string(result.error().why) == to_string(why));
+  REQUIRE(result.error().why == why);
   REQUIRE_FALSE(result.error().message.empty());
   skip(expected, cluster.map.version);
   REQUIRE(cluster.map == expected);

@@ -24,7 +24,7 @@ TEST_CASE("log-debug replication: tells a write's way", "[server]") {
   int came = 0;
   for (const size_t index : {0, 1, 2}) {
     made += tells(index, "was made, ") ? 1 : 0;
-    came += tells(index, "has come, ") ? 1 : 0;
+    came += tells(index, "received, ") ? 1 : 0;
     CHECK(tells(index, "the log here has all up to change"));
   }
   CHECK(made == 1);

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/topology/wishes.h"
+#include "cluster/topology/operator_settings.h"
 #include "tests/server/cluster/three_members.h"
 
 namespace quoris::server::map_users_test {

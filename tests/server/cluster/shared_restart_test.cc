@@ -61,7 +61,7 @@ class Cluster : public Members {
     const auto& lines = machine.log_lines();
     return std::any_of(lines.begin() + static_cast<std::ptrdiff_t>(lines_before), lines.end(),
                        [](const std::string& line) {
-                         return line.find("no copy is sure to have all") != std::string::npos;
+                         return line.find("acknowledged writes may be lost") != std::string::npos;
                        });
   }
 

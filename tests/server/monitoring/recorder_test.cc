@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/topology/wishes.h"
+#include "cluster/topology/operator_settings.h"
 #include "tests/server/cluster/three_members.h"
 #include "tests/server/node_fixture.h"
 

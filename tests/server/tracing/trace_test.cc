@@ -20,8 +20,9 @@ TEST_CASE("trace: a node's own steps stand in their order", "[server][trace]") {
                   {.event = TraceEvent::began, .at_us = 12},
                   {.event = TraceEvent::ended, .at_us = 13},
                   {.event = TraceEvent::answered, .at_us = 20}}) ==
-        Lines{"MICROSECONDS  WHAT", "           0  the request is there", "          12  it runs",
-              "          13  it has run", "          20  the reply leaves"});
+        Lines{"MICROSECONDS  WHAT", "           0  request received",
+              "          12  execution started", "          13  execution finished",
+              "          20  reply sent"});
 }
 
 TEST_CASE("trace: the way to another node is half of what neither has seen", "[server][trace]") {
@@ -34,11 +35,10 @@ TEST_CASE("trace: the way to another node is half of what neither has seen", "[s
                                  {.event = TraceEvent::answered, .node = kPrimary, .at_us = 200},
                                  {.event = static_cast<TraceEvent>(99), .node = kPrimary}}};
   CHECK(lines_of({part}, kAsker, &name_of, 0) ==
-        Lines{"MICROSECONDS  NODE  WHAT", "           0  n1    the request is there",
-              "          10  n1    it goes to n2, the primary of partition 17",
-              "         110  n2    the request is there",
-              "         260  n1    the copy has the change", "         310  n2    the reply leaves",
-              "         410  n1    the reply is back"});
+        Lines{"MICROSECONDS  NODE  WHAT", "           0  n1    request received",
+              "          10  n1    forwarded to n2, the primary of partition 17",
+              "         110  n2    request received", "         260  n1    replica acknowledged",
+              "         310  n2    reply sent", "         410  n1    reply received"});
 }
 
 TEST_CASE("trace: of many parts the slowest are shown", "[server][trace]") {
@@ -53,13 +53,13 @@ TEST_CASE("trace: of many parts the slowest are shown", "[server][trace]") {
   const Lines lines = lines_of(std::move(parts), kAsker, &name_of, 0);
   CHECK(lines.size() == 1 + 2 + 3 * 2);
   CHECK(lines[2] == "           0  n1    64 partitions are asked, the slowest 3 are shown");
-  CHECK(lines.back() == "         163  n1    the reply is back");
+  CHECK(lines.back() == "         163  n1    reply received");
 }
 
 TEST_CASE("trace: what is sent nowhere was answered where it came", "[server][trace]") {
   CHECK(lines_of({}, kAsker, &name_of, 15) == Lines{"MICROSECONDS  NODE  WHAT",
-                                                    "           0  n1    the request is there",
-                                                    "          15  n1    it is answered here"});
+                                                    "           0  n1    request received",
+                                                    "          15  n1    answered by this node"});
 }
 
 TEST_CASE("trace: its number travels behind the request, which stays as it was",
@@ -86,7 +86,7 @@ TEST_CASE("TRACE alone: the reply, then the lines", "[server][trace]") {
   TestClient client = node.connect();
   const std::string set = client.ask({"TRACE", "SET", "k", "v"});
   CHECK(set.starts_with("*2\r\n+OK\r\n*5\r\n+MICROSECONDS  WHAT\r\n"));
-  CHECK(set.ends_with("  the reply leaves\r\n"));
+  CHECK(set.ends_with("  reply sent\r\n"));
   CHECK(client.ask({"TRACE", "get", "k"}).starts_with("*2\r\n$1\r\nv\r\n*5\r\n"));
   CHECK(client.ask({"TRACE", "INCR", "k"}).starts_with("*2\r\n-ERR value is not an integer"));
   CHECK(client.ask({"TRACE", "GET"}).starts_with("*2\r\n-ERR wrong number of arguments"));
@@ -114,7 +114,7 @@ std::string trace(ThreeMembers& members, size_t asked,
   DurableMachine::Client client = members.machine(asked).connect();
   members.machine(asked).send(client, words);
   static_cast<void>(
-      members.run_until([&] { return has(client.record->received, "the reply is back"); }, 5'000));
+      members.run_until([&] { return has(client.record->received, "reply received"); }, 5'000));
   std::string reply = client.received();
   client.handler->on_closed();
   members.run(1);
@@ -127,13 +127,14 @@ TEST_CASE("TRACE on three nodes: tells of the primary, its log and each copy", "
     const std::string set = trace(members, asked, {"TRACE", "SET", "foo", "v"});
     CHECK(set.starts_with("*2\r\n+OK\r\n"));
     CHECK(has(set, "the primary of partition"));
-    CHECK(has(set, "it has run"));
-    const size_t first = set.find("the copy has the change");
+    CHECK(has(set, "execution finished"));
+    const size_t first = set.find("replica acknowledged");
     REQUIRE(first != std::string::npos);
-    CHECK(set.find("the copy has the change", first + 1) != std::string::npos);
+    CHECK(set.find("replica acknowledged", first + 1) != std::string::npos);
     const std::string get = trace(members, asked, {"TRACE", "GET", "foo"});
     CHECK(get.starts_with("*2\r\n$1\r\nv\r\n"));
-    CHECK_FALSE(has(get, "the change"));
+    CHECK_FALSE(has(get, "change written"));
+    CHECK_FALSE(has(get, "acknowledged"));
   }
   CHECK(has(trace(members, 0, {"TRACE", "DBSIZE"}), "8 partitions are asked"));
 }
@@ -144,7 +145,7 @@ TEST_CASE("TRACE: a copy that is gone is told of, and nobody waits for long", "[
   members.run(5'000);
   const std::string set = trace(members, 0, {"TRACE", "SET", "foo", "v"});
   CHECK(set.starts_with("*2\r\n+OK\r\n"));
-  CHECK(has(set, "the copy lacks the change still"));
+  CHECK(has(set, "replica has not acknowledged yet"));
 }
 
 TEST_CASE("HOTKEYS on three nodes: any node tells of all", "[server][hotkeys]") {

@@ -30,7 +30,7 @@ struct PartitionsAtRisk {
 PartitionsAtRisk partitions_at_risk(const ClusterMap& map,
                                     const std::vector<member::MemberDetails>& details,
                                     NodeNumber node) {
-  std::vector<NodeNumber> gone;     // once the node is removed
+  std::vector<NodeNumber> gone;     // the removed nodes, including `node`
   std::vector<NodeNumber> awaited;  // the nodes in `gone` whose loss has not been accepted
   for (const topology::Member& member : map.members) {
     if (member.number != node && !is_removed(map, member)) continue;

@@ -31,8 +31,8 @@ class ClusterAdmin final : public ClusterObserver {
     answer_hot_keys(node_, question);
   }
 
-  void look() override {
-    master_switches_.look();
+  void refresh() override {
+    master_switches_.refresh();
     master_queries_.check();
   }
 

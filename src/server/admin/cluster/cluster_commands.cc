@@ -32,7 +32,7 @@ void reply_kept(NodeContext& context, ClusterReplies::Kind kind) {
   const auto write = [&node, kind](resp::ReplyWriter& reply, const ClusterView& view) {
     node.cluster_replies.write(kind, view, reply);
   };
-  // NODES does not wait: its flags tell the client that the master is failing.
+  // CLUSTER NODES replies at once, because its flags tell the client that the master is failing.
   if (kind != ClusterReplies::Kind::nodes) return reply_with_living_master(context, write);
   write(context.reply(), cluster_view_for(node, context.session().stream()));
 }
@@ -244,21 +244,21 @@ void handle_cluster_help(NodeContext& context) {
   if (clustered(context) == nullptr) return;
   static constexpr auto kLines = std::to_array<std::string_view>({
       "CANCEL",
-      "    Takes back LEAVE, and changes of weights, racks and the replication factor under way.",
+      "    Cancels pending LEAVE, REMOVE, and changes of weights, racks or replication factor.",
       "COUNTKEYSINSLOT <slot>",
-      "    How many keys of a slot this node holds itself. Looks at every key.",
+      "    Counts this node's keys in the slot. Scans every key.",
       "FAILOVER [<node>]",
-      "    Hands Raft's leadership from this node to another voter.",
+      "    Transfers Raft leadership from this node to another voter.",
       "GETKEYSINSLOT <slot> <count>",
-      "    Up to so many of them. Looks at every key.",
+      "    Lists up to <count> of this node's keys in the slot. Scans every key.",
       "INFO",
-      "    State and figures; INFO cluster, raft and gossip have more.",
+      "    State and statistics; INFO cluster, raft and gossip have more.",
       "JOIN [<host>:<port>|<host> <port>]",
-      "    Come in by a member's cluster port, or stay after all after LEAVE.",
+      "    Joins a cluster through a member's cluster port, or cancels this node's LEAVE.",
       "KEYSLOT <key>",
       "    The slot of a key.",
       "LEAVE [<node>]",
-      "    This node, or another, goes once it holds nothing any more.",
+      "    Decommissions this node or another: it leaves once its replicas have moved.",
       "LINKS",
       "    The open connections from and to other nodes.",
       "MYID",

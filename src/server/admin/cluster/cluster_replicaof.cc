@@ -64,7 +64,7 @@ void begin_cluster_source(NodeContext& context, const HostPort& address) {
       if (*was_followed) return std::nullopt;
       return topology::SetSetting{.name = name, .value = format_source(wanted)};
     }
-    // This change is a no-op, but it is refused if this node's map is stale.
+    // Propose a no-op, which the Raft leader refuses if this node's map is stale.
     if (*was_followed) return while_source_unchanged(map, name, *map.find_setting(name));
     return claim_link(map, wanted, cluster.number(), cluster.boot());
   };

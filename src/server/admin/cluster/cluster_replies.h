@@ -61,7 +61,7 @@ class ClusterReplies {
   // Writes the reply from the cache, rebuilding it first if it is stale.
   void write(Kind kind, const ClusterView& view, resp::ReplyWriter& reply);
 
-  // Returns how many times a reply had to be built.
+  // Returns how many times a reply had to be built because it was not cached.
   [[nodiscard]] uint64_t made() const { return made_; }
 
  private:

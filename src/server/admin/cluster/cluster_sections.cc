@@ -106,7 +106,7 @@ void write_cluster_section(Modules& node, InfoWriter& out) {
   }
   out.add("cluster_partitions_moving", moving);
   if (cluster->is_member()) {
-    const topology::MoveFigures moves = node.map_watch->moves.figures();
+    const topology::MoveStats moves = node.map_watch->moves.stats();
     out.add(Aliased{"cluster_rebalancing", "cluster_moves"},
             moves.is_paused ? "paused" : "running");
     out.add(Aliased{"cluster_replicas_created", "cluster_copies_made"}, moves.done);
@@ -124,7 +124,7 @@ void write_cluster_section(Modules& node, InfoWriter& out) {
 
 namespace {
 
-// These lines contain field names of their own, so an alias changes more than the line's name.
+// These lines have field names inside their values, so they are written once per set of names.
 void write_replica_lines(const member::Replication& replication, const topology::ClusterMap& map,
                          const LocalReplicaCounts& local, InfoWriter& out) {
   constexpr Aliased kReplicas{"replicas", "copies"};

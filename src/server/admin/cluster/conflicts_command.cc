@@ -92,14 +92,13 @@ void handle_conflicts_reset(NodeContext& context) {
 void handle_conflicts_help(NodeContext& context) {
   static constexpr auto kLines = std::to_array<std::string_view>({
       "GET [<count>]",
-      "    The newest conflicts that this node knows of (10 of them): writes that lost here, or "
-      "that",
-      "    it had to give up. Each has the key and both writes: the beginning of the value, its",
+      "    Lists this node's newest conflicts (10 by default): writes that lost to newer ones, or",
+      "    that a resync discarded. Each has the key and both writes: the start of the value, its",
       "    version, and the node and time (in milliseconds since 1970) that stamped it.",
       "LEN",
-      "    How many there are.",
+      "    Returns the number of logged conflicts.",
       "RESET",
-      "    Forgets them.",
+      "    Clears the conflict log.",
   });
   command::reply_help(context.reply(), "CONFLICTS", kLines);
 }

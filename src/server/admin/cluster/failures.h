@@ -20,8 +20,8 @@ inline constexpr std::string_view kNothingStops = "-";
 [[nodiscard]] size_t failures_tolerated(const member::ClusterView& view,
                                         const std::vector<member::MemberDetails>& details);
 
-// Returns the same for the time when all pending topology changes are done: departing members are
-// gone, and the others hold as many of the wanted replicas as they can.
+// Like failures_tolerated(), for the time when all pending topology changes are done: departing
+// members are gone, and the others hold as many of the wanted replicas as they can.
 [[nodiscard]] size_t failures_tolerated_then(const topology::ClusterMap& map);
 
 // Counts the partitions that have a majority of their replicas on removed nodes.

@@ -86,8 +86,8 @@ std::optional<std::string> present_removal_cost(Modules& node, NodeNumber number
   return removal_cost(view.map(), details_of_members(node, view), number);
 }
 
-// The loss that FORCE accepts includes the members removed earlier, so FORCE gives those up too. A
-// member that is only leaving is never given up by the removal of another.
+// Returns the map changes that remove a member. FORCE also gives up the members removed earlier,
+// because the accepted data loss includes them. It never gives up a member that is only leaving.
 std::vector<ChangeStep> removal_steps(const ClusterMap& seen, NodeNumber number, bool is_forced) {
   std::vector<ChangeStep> steps{
       [number](const ClusterMap& map) { return topology::mark_removed(map, number); },
@@ -150,8 +150,8 @@ void handle_cluster_leave(NodeContext& context) {
   const ChangeStep mark = [number = member->number](const ClusterMap& map) {
     return topology::mark_leaving(map, number);
   };
-  // The mark is applied first: a member that departs without it counts as removed. The second
-  // proposal makes the member depart even if the client does not wait.
+  // Mark the member as leaving first, because one that departs without the mark counts as removed.
+  // The second proposal makes the member depart even if the client does not wait.
   const ChangeStep departure = depart(member->number, true);
   if (const auto change = mark(cluster->map())) {
     cluster->propose(

@@ -11,7 +11,7 @@
 #include "cluster/member/member.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/map_check.h"
-#include "cluster/topology/wishes.h"
+#include "cluster/topology/operator_settings.h"
 #include "command/args.h"
 #include "command/errors.h"
 #include "command/help.h"
@@ -31,7 +31,7 @@ namespace errors = command::errors;
 using command::is;
 using topology::ClusterMap;
 using topology::MemberState;
-using topology::Wish;
+using topology::PlacementSetting;
 
 constexpr std::string_view kNothingToCancel =
     "ERR there is nothing to cancel: no node is to leave, and no change of a weight, a rack or the "
@@ -50,19 +50,19 @@ std::string not_planned(std::string_view word) {
 void plan_help(resp::ReplyWriter& reply) {
   static constexpr auto kLines = std::to_array<std::string_view>({
       "JOIN <node>",
-      "    A node of that name comes, or takes the place of the one that is down.",
+      "    The node joins, or replaces the node of that name that is down.",
       "LEAVE <node>",
-      "    The node goes once others hold what it holds.",
+      "    The node leaves once its replicas have moved to other nodes.",
       "RACK <node> <rack>",
-      "    The node stands in that rack.",
+      "    The node moves to that rack.",
       "REMOVE <node>",
-      "    The node is lost for good.",
-      "REPLICATION-FACTOR <copies>",
-      "    So many copies of each key are kept.",
+      "    The node fails permanently and is removed.",
+      "REPLICATION-FACTOR <replicas>",
+      "    The number of replicas of each key changes.",
       "WEIGHT <node> <weight>",
-      "    The node holds so much, compared with others.",
-      "Several may follow each other: CLUSTER PLAN JOIN node4 WEIGHT node4 2",
-      "    Nothing is changed. Without any the reply tells what moves as things are.",
+      "    The node's relative share of the data changes.",
+      "Changes can be combined: CLUSTER PLAN JOIN node4 WEIGHT node4 2",
+      "    This is a dry run. Without arguments it shows the current rebalancing.",
   });
   command::reply_help(reply, "CLUSTER PLAN", kLines);
 }
@@ -97,7 +97,8 @@ class Supposition {
     if (!is_known) return not_planned(kind);
     if (next_ == words_.size()) return std::string(errors::kSyntax);
     if (is_factor) {
-      return take_number({.kind = Wish::Kind::replication_factor}, topology::kReplicationFactorMax);
+      return take_number({.kind = PlacementSetting::Kind::replication_factor},
+                         topology::kReplicationFactorMax);
     }
     const std::string_view word = words_[next_++];
     if (is_join) return join(word);
@@ -107,13 +108,14 @@ class Supposition {
     if (is_remove) return lose(*member);
     if (next_ == words_.size()) return std::string(errors::kSyntax);
     if (is_weight) {
-      return take_number({.kind = Wish::Kind::weight, .node = member->number},
+      return take_number({.kind = PlacementSetting::Kind::weight, .node = member->number},
                          topology::kWeightMax);
     }
     const std::string_view rack = words_[next_++];
     if (!rack.empty() && !topology::is_name(rack)) return std::string(kBadRack);
-    return apply(topology::change_to(
-        {.kind = Wish::Kind::rack, .node = member->number, .value = std::string(rack)}));
+    return apply(topology::change_to({.kind = PlacementSetting::Kind::rack,
+                                      .node = member->number,
+                                      .value = std::string(rack)}));
   }
 
   // Adds a node with weight 1 and no rack; later arguments may change both. It replaces a member of
@@ -156,12 +158,12 @@ class Supposition {
     return error.empty() ? depart(member) : error;
   }
 
-  [[nodiscard]] std::string take_number(Wish wish, int64_t most) {
+  [[nodiscard]] std::string take_number(PlacementSetting placement, int64_t most) {
     const auto number =
         command::integer_argument(words_[next_++], 1, most, errors::not_between(1, most));
     if (!number) return number.error();
-    wish.value = fmt::to_string(*number);
-    return apply(change_to(wish));
+    placement.value = fmt::to_string(*number);
+    return apply(change_to(placement));
   }
 
   [[nodiscard]] topology::SeenMember seen(const topology::Member& member) const {
@@ -212,10 +214,10 @@ void handle_cluster_cancel(NodeContext& context) {
   for (const NodeNumber member : topology::going_members(cluster->map())) {
     steps.push_back(depart(member, false));
   }
-  for (const Wish& wish : topology::wishes_before(cluster->map())) {
-    steps.emplace_back([wish](const ClusterMap& map) -> std::optional<topology::MapChange> {
-      if (present_value(map, wish) == wish.value) return std::nullopt;
-      return change_to(wish);
+  for (const PlacementSetting& placement : topology::previous_placement(cluster->map())) {
+    steps.emplace_back([placement](const ClusterMap& map) -> std::optional<topology::MapChange> {
+      if (present_value(map, placement) == placement.value) return std::nullopt;
+      return change_to(placement);
     });
   }
   if (steps.empty()) return context.reply().error(kNothingToCancel);

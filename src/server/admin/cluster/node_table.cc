@@ -7,8 +7,8 @@
 
 #include "base/host_port.h"
 #include "cluster/topology/formation.h"
+#include "cluster/topology/operator_settings.h"
 #include "cluster/topology/planner.h"
-#include "cluster/topology/wishes.h"
 #include "server/admin/cluster/change_costs.h"
 #include "server/admin/cluster/failures.h"
 #include "server/admin/cluster/reply_fields.h"
@@ -29,8 +29,8 @@ std::string percent(uint32_t part, size_t whole) {
   return fmt::format("{:.1f}%", 100.0 * part / static_cast<double>(whole));
 }
 
-topology::MovingCopies moving_replicas_of(const topology::MoveFigures& moves, size_t member) {
-  return member < moves.members.size() ? moves.members[member] : topology::MovingCopies();
+topology::MovingReplicas moving_replicas_of(const topology::MoveStats& moves, size_t member) {
+  return member < moves.members.size() ? moves.members[member] : topology::MovingReplicas();
 }
 
 void write_nodes(resp::ReplyWriter& reply, const ClusterMap& map,
@@ -41,8 +41,8 @@ void write_nodes(resp::ReplyWriter& reply, const ClusterMap& map,
 
 // Returns text such as "120/384 9s": the member's finished and total replica moves, and the time
 // left for the whole cluster.
-std::string describe_moves(const topology::MoveFigures& moves, size_t member) {
-  const topology::MovingCopies replicas = moving_replicas_of(moves, member);
+std::string describe_moves(const topology::MoveStats& moves, size_t member) {
+  const topology::MovingReplicas replicas = moving_replicas_of(moves, member);
   const size_t all = replicas.done + replicas.left;
   if (all == 0) return moves.is_paused ? "paused" : "-";
   const std::string left =
@@ -69,7 +69,7 @@ std::string_view role_of(const ClusterView& view, const Member& member) {
   return is_alone || leads ? "LEADER" : "FOLLOWER";
 }
 
-std::vector<std::string> node_table(const ClusterView& view, const topology::MoveFigures& moves,
+std::vector<std::string> node_table(const ClusterView& view, const topology::MoveStats& moves,
                                     const std::vector<std::string_view>& effects) {
   std::vector<std::vector<std::string>> rows{{"NODE ID", "ADDRESS", "ROLE", "STATE"}};
   const bool has_moves = moves.is_paused || !moves.is_over();
@@ -90,7 +90,7 @@ std::vector<std::string> node_table(const ClusterView& view, const topology::Mov
 
 void write_nodes_full(resp::ReplyWriter& reply, const ClusterView& view,
                       const std::vector<member::MemberDetails>& details,
-                      const topology::MoveFigures& moves) {
+                      const topology::MoveStats& moves) {
   const std::vector<Member>& members = view.map().members;
   const std::vector<Holding> holdings = topology::holdings(view.map());
   const size_t tolerated = failures_tolerated(view, details);
@@ -143,7 +143,7 @@ std::vector<std::string> ring_table(const ClusterView& view,
                     percent(holding.replica, replicas),
                     keys[i] ? fmt::format("{}", *keys[i]) : "-"});
   }
-  constexpr size_t kTexts = 2;  // NODE ID, ADDRESS
+  constexpr size_t kTexts = 2;  // the text columns: NODE ID and ADDRESS
   return align_columns(rows, kTexts);
 }
 
@@ -163,7 +163,7 @@ PlanState plan_state(const ClusterMap& map, const PlanStatus& shown) {
     if (is_needed && !is_up) are_all_up = false;
     if (map.members[i].state == topology::MemberState::down) state.down += holdings[i].replica;
     if (holdings[i].primary == 0) continue;
-    // A count that a node made with an older map is not valid for this map.
+    // Use a member's count of out-of-sync partitions only if it was made with the current map.
     const bool is_known =
         state.behind && details[i].behind && details[i].map_version == raw(map.version);
     state.behind = is_known ? std::optional(*state.behind + *details[i].behind) : std::nullopt;

@@ -24,7 +24,7 @@ namespace quoris::server {
 // shows how many replicas have moved to each node, or off a leaving one. `moves` must match the
 // view's map. `effects` comes from effects_of_failures() and is shown if any failure has an effect.
 [[nodiscard]] std::vector<std::string> node_table(
-    const ClusterView& view, const topology::MoveFigures& moves = {},
+    const ClusterView& view, const topology::MoveStats& moves = {},
     const std::vector<std::string_view>& effects = {});
 
 // Returns LEADER or FOLLOWER. A standalone node is its own leader.
@@ -34,7 +34,7 @@ namespace quoris::server {
 // partitions-replica counts all of a member's replicas, including those where it is the primary.
 void write_nodes_full(resp::ReplyWriter& reply, const ClusterView& view,
                       const std::vector<member::MemberDetails>& details,
-                      const topology::MoveFigures& moves = {});
+                      const topology::MoveStats& moves = {});
 
 // Returns the RING table. For each member it shows the primaries, all replicas, incoming replicas,
 // the share of the cluster's replicas, and the keys. `keys` has the count that each member
@@ -44,7 +44,7 @@ void write_nodes_full(resp::ReplyWriter& reply, const ClusterView& view,
 
 struct PlanStatus {
   topology::Plan plan{};                         // the complete plan
-  topology::MoveFigures moves{};                 // the progress of that plan
+  topology::MoveStats moves{};                   // the progress of `plan`
   std::vector<member::MemberDetails> details{};  // one per member, in map order
   bool is_in_touch = false;            // this node reaches a majority; required for "settled"
   std::vector<NodeNumber> suspects{};  // up in the map, but not answering; sorted

@@ -19,9 +19,9 @@ namespace errors = command::errors;
 using command::is;
 
 // Returns the rebalancing progress, which is empty if this node is standalone or not admitted yet.
-topology::MoveFigures moves_of(Modules& node) {
+topology::MoveStats moves_of(Modules& node) {
   const bool is_member = node.runtime.cluster() != nullptr && node.runtime.cluster()->is_member();
-  return is_member ? node.map_watch->moves.figures() : topology::MoveFigures();
+  return is_member ? node.map_watch->moves.stats() : topology::MoveStats();
 }
 
 }  // namespace
@@ -30,7 +30,7 @@ void handle_nodes(NodeContext& context) {
   ClusterView view = cluster_view(context.node());
   fill_own_address(context.session().stream(), view);
   Modules& node = context.node();
-  const topology::MoveFigures moves = moves_of(node);
+  const topology::MoveStats moves = moves_of(node);
   const std::vector<member::MemberDetails> details = details_of_members(node, view);
   if (context.count() == 1) {
     const auto effects = effects_of_failures(view, details);

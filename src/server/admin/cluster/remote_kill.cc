@@ -21,7 +21,7 @@ namespace {
 
 using RemoteScript = member::BusyNodes::RemoteScript;
 
-// Poll interval of a kill. Shorter answers sooner, but repeats the request more often.
+// The interval at which a remote kill is checked and resent. A shorter one answers sooner.
 constexpr uint64_t kKillPollUs = 10'000;
 
 struct RemoteKill {

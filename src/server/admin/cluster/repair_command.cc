@@ -91,15 +91,15 @@ void handle_repair_status(NodeContext& context) {
 void handle_repair_help(NodeContext& context) {
   static constexpr auto kLines = std::to_array<std::string_view>({
       "NOW [<partition>]",
-      "    Has the copies of this node's partitions compared with its own, on the nodes that hold",
-      "    them. Returns how many copies that are.",
+      "    Starts anti-entropy for the partitions that this node leads.",
+      "    Returns the number of replicas that are compared.",
       "PAUSE",
-      "    Ends the regular comparison of the partitions that this node leads, until RESUME.",
+      "    Pauses periodic anti-entropy for the partitions that this node leads.",
       "RESUME",
-      "    Takes it up again.",
+      "    Resumes periodic anti-entropy.",
       "STATUS",
-      "    Shows how many copies of this node were compared since its start, and how many of them",
-      "    differed and were brought into line.",
+      "    Shows how many replicas on this node were compared since its start, and how many",
+      "    differed and were repaired.",
   });
   command::reply_help(context.reply(), "REPAIR", kLines);
 }

@@ -235,7 +235,7 @@ void handle_memory_help(NodeContext& context) {
       "DOCTOR",
       "    What looks wrong about the memory in use, in plain words.",
       "MALLOC-STATS",
-      "    The allocator's own figures.",
+      "    The allocator's own statistics.",
       "PURGE",
       "    Give memory that was freed back to the system.",
       "STATS",

@@ -25,7 +25,7 @@ struct Waiter {
   std::vector<ChangeStep> steps;
   std::function<void(const ChangeDone&)> then;
   size_t next = 0;
-  int tries_left = 0;  // for the current step
+  int tries_left = 0;  // retries left for the current step
   bool has_changed = false;
   bool is_from_source = false;  // the session applies the stream of a REPLICAOF source
   std::string error{};          // empty if all steps were applied
@@ -37,9 +37,9 @@ void end(const std::shared_ptr<Waiter>& waiter, std::string error) {
   Session* session = waiter->node.connections.clients().find(waiter->session);
   if (session == nullptr || !session->is_blocked()) return;
   // Apply the new map now, so that the client's next command sees the change.
-  waiter->node.map_watch->settings.look();
-  waiter->node.map_watch->functions.look();
-  waiter->node.map_watch->users.look();
+  waiter->node.map_watch->settings.refresh();
+  waiter->node.map_watch->functions.refresh();
+  waiter->node.map_watch->users.refresh();
   waiter->error = std::move(error);
   waiter->node.connections.clients().unblock(*session, UnblockReason::ready);
 }
@@ -68,7 +68,7 @@ void on_result(const std::shared_ptr<Waiter>& waiter, const member::ProposalResu
 void go_on(const std::shared_ptr<Waiter>& waiter) {
   member::Member& cluster = *waiter->node.runtime.cluster();
   if (waiter->is_from_source) {
-    // The session is closed when its link ends.
+    // Stop if the REPLICAOF link has ended, which closes its session.
     const Session* const session = waiter->node.connections.clients().find(waiter->session);
     if (session == nullptr || session->closing()) return;
   }

@@ -57,7 +57,7 @@ bool fits(const LibrarySet& set) {
 
 }  // namespace
 
-void MapFunctions::look() {
+void MapFunctions::refresh() {
   const ClusterMap& map = cluster_.map();
   if (map.version == seen_ || node_.exec.scripts().is_running()) return;
   seen_ = map.version;

@@ -29,7 +29,7 @@ class MapFunctions {
   MapFunctions(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
   // Loads the libraries of a newer map. Does nothing while a script or function runs.
-  void look();
+  void refresh();
 
   // Writes the libraries into the map. The client is answered once this node has applied them.
   void change(NodeContext& context, const script::LibrarySet& next,
@@ -39,7 +39,7 @@ class MapFunctions {
   Modules& node_;
   member::Member& cluster_;
   LogIndex seen_{0};
-  std::string heads_;  // the library head settings, as last applied
+  std::string heads_;  // the map settings that list the libraries, as last applied
 };
 
 // Converts a standalone node's libraries into map settings for a cluster that it bootstraps.

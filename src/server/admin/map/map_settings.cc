@@ -9,7 +9,7 @@
 
 #include "cluster/member/member.h"
 #include "cluster/topology/formation.h"
-#include "cluster/topology/wishes.h"
+#include "cluster/topology/operator_settings.h"
 #include "server/admin/map/map_changes.h"
 #include "server/admin/map/map_users.h"
 #include "server/admin/modules.h"
@@ -19,13 +19,16 @@ namespace quoris::server {
 namespace {
 
 using topology::ClusterMap;
-using topology::Wish;
+using topology::PlacementSetting;
 
 // Returns the topology change for a setting that causes rebalancing, or nullopt for other settings.
-std::optional<Wish> wish_of(const SettingRow& row, NodeNumber self) {
-  if (row.name == "replication-factor") return Wish{.kind = Wish::Kind::replication_factor};
-  if (row.name == "weight") return Wish{.kind = Wish::Kind::weight, .node = self};
-  if (row.name == "rack") return Wish{.kind = Wish::Kind::rack, .node = self};
+std::optional<PlacementSetting> placement_setting_of(const SettingRow& row, NodeNumber self) {
+  if (row.name == "replication-factor")
+    return PlacementSetting{.kind = PlacementSetting::Kind::replication_factor};
+  if (row.name == "weight")
+    return PlacementSetting{.kind = PlacementSetting::Kind::weight, .node = self};
+  if (row.name == "rack")
+    return PlacementSetting{.kind = PlacementSetting::Kind::rack, .node = self};
   return std::nullopt;
 }
 
@@ -42,7 +45,8 @@ std::string default_value(const SettingRow& row) {
 // Returns the setting's value in the map, or nullopt if each node uses its own value.
 std::optional<std::string> value_in_map(const ClusterMap& map, const SettingRow& row,
                                         NodeNumber self) {
-  if (const std::optional<Wish> wish = wish_of(row, self)) return present_value(map, *wish);
+  if (const std::optional<PlacementSetting> placement = placement_setting_of(row, self))
+    return present_value(map, *placement);
   if (const std::string* value = map.find_setting(name_in_map(row))) return *value;
   // The leader reads these settings only from the map, so a missing entry means the default.
   if (name_in_map(row) == topology::kMoveRateSetting ||
@@ -57,17 +61,17 @@ bool says_something(const SettingRow& row, std::string_view value) {
   return !row.is_fixed() || value != default_value(row);
 }
 
-std::vector<ChangeStep> steps_to(const Wish& wish) {
-  return {[wish](const ClusterMap& map) { return note_before(map, wish); },
-          [wish](const ClusterMap& map) -> std::optional<topology::MapChange> {
-            if (present_value(map, wish) == wish.value) return std::nullopt;
-            return change_to(wish);
+std::vector<ChangeStep> steps_to(const PlacementSetting& placement) {
+  return {[placement](const ClusterMap& map) { return note_before(map, placement); },
+          [placement](const ClusterMap& map) -> std::optional<topology::MapChange> {
+            if (present_value(map, placement) == placement.value) return std::nullopt;
+            return change_to(placement);
           }};
 }
 
 }  // namespace
 
-void MapSettings::look() {
+void MapSettings::refresh() {
   const ClusterMap& map = cluster_.map();
   if (map.version == seen_ || map.find(cluster_.number()) == nullptr) return;
   const bool is_first = std::exchange(seen_, map.version) == LogIndex{0};
@@ -117,17 +121,17 @@ bool set_in_map(NodeContext& context, std::span<const Settings::Change> changes)
     return true;
   }
   const SettingRow& row = *find_setting(shared->name);
-  std::optional<Wish> wish = wish_of(row, cluster->number());
-  if (wish && wish->kind != Wish::Kind::rack && *value == "0") {
+  std::optional<PlacementSetting> placement = placement_setting_of(row, cluster->number());
+  if (placement && placement->kind != PlacementSetting::Kind::rack && *value == "0") {
     return refuse("argument must be at least 1");
   }
   if (row.name == topology::kMinReplicasSetting && *value != "0" &&
       !cluster->members_of_first_release().empty()) {
     return refuse("a member runs an older version, which would ignore it");
   }
-  if (wish) {
-    wish->value = *value;
-    change_map(context, steps_to(*wish));
+  if (placement) {
+    placement->value = *value;
+    change_map(context, steps_to(*placement));
   } else {
     const topology::SetSetting change{.name = std::string(name_in_map(row)), .value = *value};
     change_map(context,
@@ -139,7 +143,7 @@ bool set_in_map(NodeContext& context, std::span<const Settings::Change> changes)
 std::vector<topology::Setting> settings_to_found_with(const Settings& settings) {
   std::vector<topology::Setting> found{topology::forming_marker()};
   for (const SettingRow& row : setting_rows()) {
-    const bool is_of_all = row.has(in_map) && !wish_of(row, topology::kNoNode);
+    const bool is_of_all = row.has(in_map) && !placement_setting_of(row, topology::kNoNode);
     if (!is_of_all || !settings.is_given(row.name)) continue;
     found.push_back(
         {.name = std::string(name_in_map(row)), .value = format_setting(row, settings.values())});

@@ -27,7 +27,7 @@ class MapSettings {
   MapSettings(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
   // Applies the settings of a newer map. REQUIRES: no data command is running.
-  void look();
+  void refresh();
 
  private:
   Modules& node_;

@@ -9,7 +9,7 @@
 #include "access/password.h"
 #include "access/user_lines.h"
 #include "cluster/member/member.h"
-#include "cluster/topology/wishes.h"
+#include "cluster/topology/operator_settings.h"
 #include "command/errors.h"
 #include "server/admin/map/map_changes.h"
 #include "server/admin/modules.h"
@@ -43,7 +43,7 @@ bool has_users(const ClusterMap& map) {
   return map.find_setting(topology::kUsersSetting) != nullptr;
 }
 
-// Once this is set, the cluster admits no version that cannot parse per-user rates or levels.
+// Returns a step that bars nodes too old to parse per-user rate limits or consistency levels.
 ChangeStep begin_rates() { return set_to(std::string(topology::kUserRatesSetting), "yes"); }
 
 // Returns the total size of all users' ACL lines.
@@ -57,7 +57,7 @@ size_t bytes_of_users(const ClusterMap& map) {
 
 }  // namespace
 
-void MapUsers::look() {
+void MapUsers::refresh() {
   const ClusterMap& map = cluster_.map();
   // Permissions must not change under a running command or script.
   const bool is_busy = node_.exec.scripts().is_running() || node_.storage.outbox().is_open();
@@ -133,7 +133,7 @@ struct MapUsers::Draft {
   std::string name;
   std::vector<std::string> rules;
   std::string line{};      // the ACL line from the last time that the rules were applied
-  bool has_rates = false;  // User::has_rate_or_levels()
+  bool has_rates = false;  // the result of User::has_rate_or_levels()
   std::string problem{};   // the error, if the user cannot be changed
 };
 

@@ -37,7 +37,7 @@ class MapUsers {
   MapUsers(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
   // Applies the users of a newer map. Does nothing while a command or a script runs.
-  void look();
+  void refresh();
 
   // Applies ACL SETUSER rules to a user. They apply to the user's latest entry in the map, so
   // concurrent clients do not overwrite each other's changes.

@@ -17,11 +17,11 @@ struct MapWatch {
         users(node, cluster) {}
 
   // REQUIRES: no data command is running.
-  void look() {
-    settings.look();
-    moves.look();
-    functions.look();
-    users.look();
+  void refresh() {
+    settings.refresh();
+    moves.refresh();
+    functions.refresh();
+    users.refresh();
   }
 
   MapSettings settings;

@@ -4,7 +4,7 @@
 
 #include "base/units.h"
 #include "cluster/member/member.h"
-#include "cluster/topology/wishes.h"
+#include "cluster/topology/operator_settings.h"
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/keyspace_figures.h"
 
@@ -20,7 +20,7 @@ bool may_be_moving(const topology::ClusterMap& map) {
 
 }  // namespace
 
-void MoveWatch::look() {
+void MoveWatch::refresh() {
   const topology::ClusterMap& map = cluster_.map();
   if (map.version == seen_) return;
   seen_ = map.version;
@@ -34,14 +34,14 @@ const topology::Plan& MoveWatch::plan() {
   return plan_;
 }
 
-topology::MoveFigures MoveWatch::figures() {
+topology::MoveStats MoveWatch::stats() {
   const topology::ClusterMap& map = cluster_.map();
   const bool is_needed = planned_ == map.version || may_be_moving(map);
   return progress_.figures(map, is_needed ? plan() : topology::Plan(), keys_per_replica());
 }
 
-topology::MoveFigures MoveWatch::forecast(const topology::ClusterMap& map,
-                                          const topology::Plan& plan) const {
+topology::MoveStats MoveWatch::forecast(const topology::ClusterMap& map,
+                                        const topology::Plan& plan) const {
   return progress_.forecast(map, plan, keys_per_replica());
 }
 

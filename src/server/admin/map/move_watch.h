@@ -19,15 +19,15 @@ class MoveWatch {
   MoveWatch(Modules& node, const member::Member& cluster) : node_(node), cluster_(cluster) {}
 
   // Updates the progress from a newer map.
-  void look();
+  void refresh();
 
   // Returns the complete plan for the current map.
   [[nodiscard]] const topology::Plan& plan();
-  [[nodiscard]] topology::MoveFigures figures();
+  [[nodiscard]] topology::MoveStats stats();
 
   // Estimates the rebalancing for a hypothetical map.
-  [[nodiscard]] topology::MoveFigures forecast(const topology::ClusterMap& map,
-                                               const topology::Plan& plan) const;
+  [[nodiscard]] topology::MoveStats forecast(const topology::ClusterMap& map,
+                                             const topology::Plan& plan) const;
 
  private:
   [[nodiscard]] uint64_t keys_per_replica() const;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/topology/wishes.h"
+#include "cluster/topology/operator_settings.h"
 
 namespace quoris::server {
 namespace {

@@ -42,7 +42,7 @@ MemoryFigures memory_figures(Modules& node) {
     figures.allocator.resident = figures.resident;
   }
   LastingStats& lasting = node.runtime.stats().lasting;
-  lasting.note_memory(figures.used, node.runtime.now_us() / 1'000'000);
+  lasting.note_memory(figures.used);
   figures.peak = lasting.peak_memory;
   for (const Session* session : node.connections.clients().all())
     figures.clients += session->memory();

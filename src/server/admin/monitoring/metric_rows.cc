@@ -187,7 +187,7 @@ constexpr auto kNodeMetrics = std::to_array<Metric>({
      .value =
          [](const Scrape& scrape) { return as_number(scrape.node.connections.clients().count()); }},
     {.name = "redis_blocked_clients",
-     .help = "Clients that wait for a key, for copies or for the end of a pause.",
+     .help = "Clients that wait for a key, for replicas or for the end of a pause.",
      .value =
          [](const Scrape& scrape) {
            return as_number(scrape.node.connections.clients().blocked_count());

@@ -35,7 +35,7 @@ Histogram client_latency(Modules& node) {
 PlanStatus present_plan(Modules& node, const ClusterView& view) {
   MoveWatch& watch = node.map_watch->moves;
   PlanStatus shown{.plan = watch.plan(),
-                   .moves = watch.figures(),
+                   .moves = watch.stats(),
                    .details = details_of_members(node, view),
                    .is_in_touch = node.runtime.cluster()->has_lease()};
   for (size_t i = 0; i < view.statuses.size(); ++i) {

@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
-#include "cluster/topology/wishes.h"
+#include "cluster/topology/operator_settings.h"
 #include "server/admin/cluster/failures.h"
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/node_figures.h"

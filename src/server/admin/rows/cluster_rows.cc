@@ -136,47 +136,47 @@ constexpr auto kJoinArguments = std::to_array<Argument>({{.name = "member",
                                                           .flags = Argument::optional,
                                                           .arguments = kJoinForms}});
 
-constexpr auto kJoinWish = std::to_array<Argument>({
+constexpr auto kJoinChange = std::to_array<Argument>({
     word("join", "JOIN"),
     {.name = "node"},
 });
 
-constexpr auto kLeaveWish = std::to_array<Argument>({
+constexpr auto kLeaveChange = std::to_array<Argument>({
     word("leave", "LEAVE"),
     {.name = "node"},
 });
 
-constexpr auto kRemoveWish = std::to_array<Argument>({
+constexpr auto kRemoveChange = std::to_array<Argument>({
     word("remove", "REMOVE"),
     {.name = "node"},
 });
 
-constexpr auto kWeightWish = std::to_array<Argument>({
+constexpr auto kWeightChange = std::to_array<Argument>({
     word("weight", "WEIGHT"),
     {.name = "node"},
     {.name = "weight", .type = ArgumentType::integer},
 });
 
-constexpr auto kRackWish = std::to_array<Argument>({
+constexpr auto kRackChange = std::to_array<Argument>({
     word("rack", "RACK"),
     {.name = "node"},
     {.name = "rack"},
 });
 
-constexpr auto kWishes = std::to_array<Argument>({
-    {.name = "join", .type = ArgumentType::block, .arguments = kJoinWish},
-    {.name = "leave", .type = ArgumentType::block, .arguments = kLeaveWish},
-    {.name = "remove", .type = ArgumentType::block, .arguments = kRemoveWish},
-    {.name = "weight", .type = ArgumentType::block, .arguments = kWeightWish},
-    {.name = "rack", .type = ArgumentType::block, .arguments = kRackWish},
+constexpr auto kPlanChanges = std::to_array<Argument>({
+    {.name = "join", .type = ArgumentType::block, .arguments = kJoinChange},
+    {.name = "leave", .type = ArgumentType::block, .arguments = kLeaveChange},
+    {.name = "remove", .type = ArgumentType::block, .arguments = kRemoveChange},
+    {.name = "weight", .type = ArgumentType::block, .arguments = kWeightChange},
+    {.name = "rack", .type = ArgumentType::block, .arguments = kRackChange},
     {.name = "factor", .type = ArgumentType::integer, .token = "REPLICATION-FACTOR"},
 });
 
 constexpr auto kPlanArguments =
-    std::to_array<Argument>({{.name = "wish",
+    std::to_array<Argument>({{.name = "change",
                               .type = ArgumentType::oneof,
                               .flags = Argument::optional | Argument::multiple,
-                              .arguments = kWishes}});
+                              .arguments = kPlanChanges}});
 
 constexpr auto kPauseOrResume = std::array{word("pause", "PAUSE"), word("resume", "RESUME")};
 
@@ -314,7 +314,7 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .group = CommandGroup::cluster,
      .since = "0.1.0",
      .complexity = "O(N), N being the partitions; the answer comes once the map says so",
-     .summary = "Takes back the wishes from which moves come: LEAVE, weights, racks, factor.",
+     .summary = "Cancels pending topology changes: LEAVE, weights, racks, replication factor.",
      .node_handler = &handle_cluster_cancel},
     not_ours_report("COUNT-FAILURE-REPORTS", kNodeIdArgument, "3.0.0"),
     {.name = "COUNTKEYSINSLOT",
@@ -334,7 +334,7 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .group = CommandGroup::cluster,
      .since = "3.0.0",
      .complexity = "O(1)",
-     .summary = "Hands Raft's leadership from this node to another voter, or to the best one.",
+     .summary = "Transfers Raft leadership from this node to the given voter, or to the best one.",
      .arguments = kOptionalNode,
      .node_handler = &handle_cluster_failover},
     not_ours("FLUSHSLOTS", 2, {}, "3.0.0"),
@@ -364,7 +364,7 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .group = CommandGroup::cluster,
      .since = "0.1.0",
      .complexity = "O(1); the answer of a member that stays comes once the map says so",
-     .summary = "Comes into a cluster by one of its members, or takes LEAVE back.",
+     .summary = "Joins a cluster through one of its members, or cancels LEAVE.",
      .arguments = kJoinArguments,
      .node_handler = &handle_cluster_join},
     {.name = "KEYSLOT",
@@ -382,7 +382,7 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .group = CommandGroup::cluster,
      .since = "0.1.0",
      .complexity = "O(1); the answer comes once the map says so",
-     .summary = "Lets this node or another go, once others hold what it holds.",
+     .summary = "Decommissions this node or another, after moving its replicas.",
      .arguments = kOptionalNode,
      .node_handler = &handle_cluster_leave},
     since_7(report("LINKS", "Lists the open connections with other nodes.", &handle_cluster_links)),
@@ -445,7 +445,7 @@ constexpr auto kClusterRows = std::to_array<CommandSpec>({
      .group = CommandGroup::cluster,
      .since = "3.0.0",
      .complexity = "That of the subcommand",
-     .summary = "Tells of the cluster and changes who belongs to it.",
+     .summary = "Shows the cluster's state and changes its membership.",
      .subcommands = kClusterSubcommands},
     {.name = "ASKING",
      .arity = 1,

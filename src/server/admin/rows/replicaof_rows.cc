@@ -39,7 +39,7 @@ constexpr CommandSpec copy_of(std::string_view name, std::string_view since) {
   row.group = CommandGroup::server;
   row.since = since;
   row.complexity = "O(1)";
-  row.summary = "Makes the server a copy of another one that goes on, or ends that.";
+  row.summary = "Makes the server a replica of a running Redis, or ends the replication.";
   row.arguments = kSource;
   row.node_handler = &handle_replicaof;
   return row;

@@ -12,8 +12,8 @@ namespace quoris::server {
 
 namespace {
 
-// The longest delay of a reply. It covers a failover that needs an election. Shorter sends clients
-// to a dead node; longer makes them wait longer when only the link to the master is broken.
+// The longest delay of a reply, which covers a failover with an election. A shorter delay sends
+// clients to a dead node. A longer one stalls them when only the link to the master is broken.
 constexpr uint64_t kMasterDoubtMaxNs = 2'500 * kNsPerMs;
 
 bool is_master_in_doubt(const ClusterView& view) {

@@ -19,7 +19,7 @@ std::string host_and_port(const topology::Member& member) {
 
 }  // namespace
 
-void MasterSwitches::look() {
+void MasterSwitches::refresh() {
   const topology::ClusterMap& map = cluster_.map();
   if (map.version == seen_) return;
   if (master_.empty()) master_ = host_and_port(*map.find(topology::client_master(map)));
@@ -34,7 +34,7 @@ void MasterSwitches::announce_master() {
   const topology::ClusterMap& map = cluster_.map();
   const std::string former =
       std::exchange(master_, host_and_port(*map.find(topology::client_master(map))));
-  if (former != master_ && sole_master(node_) != topology::kNoNode) tell(former, master_);
+  if (former != master_ && sole_master(node_) != topology::kNoNode) publish_switch(former, master_);
 }
 
 void MasterSwitches::announce_lost_members() {
@@ -49,7 +49,7 @@ void MasterSwitches::announce_lost_members() {
   const auto self = living_.find(cluster_.number());
   if (self == living_.end() || sole_master(node_) != topology::kNoNode) return;
   for (const auto& [number, address] : living) {
-    if (!living_.contains(number)) tell(address, self->second);
+    if (!living_.contains(number)) publish_switch(address, self->second);
   }
 }
 
@@ -71,17 +71,17 @@ void MasterSwitches::resign() {
   }
 }
 
-void MasterSwitches::tell_of_end() {
-  look();
+void MasterSwitches::announce_exit() {
+  refresh();
   const NodeNumber master = sole_master(node_);
   if (master != topology::kNoNode && master != cluster_.number()) return;
   const auto self = living_.find(cluster_.number());
   const topology::Member* const next = successor();
   if (self == living_.end() || next == nullptr) return;
-  tell(self->second, host_and_port(*next));
+  publish_switch(self->second, host_and_port(*next));
 }
 
-void MasterSwitches::tell(const std::string& from, const std::string& to) {
+void MasterSwitches::publish_switch(const std::string& from, const std::string& to) {
   for (const std::string& name : master_names(cluster_.map())) {
     node_.exec.pubsub().deliver("+switch-master", fmt::format("{} {} {}", name, from, to));
   }

@@ -24,22 +24,22 @@ class MasterSwitches {
   // `node` and `cluster` must outlive this object.
   MasterSwitches(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
-  // Announces the switches since the last call.
-  void look();
+  // Publishes the master switches that have happened since the last call.
+  void refresh();
 
   // Called when shutdown begins. If this node is the client master it proposes a successor, so that
   // clients are directed there by the time this node disconnects them.
   void resign();
 
   // Called just before exit. If clients see this node as a master, announces a switch to another.
-  void tell_of_end();
+  void announce_exit();
 
  private:
   void announce_master();
   void announce_lost_members();
   // Returns another member that is up and healthy, or null if there is none.
   [[nodiscard]] const topology::Member* successor() const;
-  void tell(const std::string& from, const std::string& to);
+  void publish_switch(const std::string& from, const std::string& to);
 
   Modules& node_;
   member::Member& cluster_;

@@ -23,21 +23,21 @@ struct TraceLine {
 std::string_view what_is(TraceEvent event) {
   switch (event) {
     case TraceEvent::arrived:
-      return "the request is there";
+      return "request received";
     case TraceEvent::began:
-      return "it runs";
+      return "execution started";
     case TraceEvent::ended:
-      return "it has run";
+      return "execution finished";
     case TraceEvent::written:
-      return "the change is written to the log";
+      return "change written to the log";
     case TraceEvent::synced:
-      return "the log is synced";
+      return "log fsynced";
     case TraceEvent::copied:
-      return "the copy has the change";
+      return "replica acknowledged";
     case TraceEvent::answered:
-      return "the reply leaves";
+      return "reply sent";
     case TraceEvent::awaited:
-      return "the copy lacks the change still";
+      return "replica has not acknowledged yet";
   }
   return {};
 }
@@ -83,9 +83,9 @@ std::vector<std::string> lines_of(const std::vector<TraceStep>& steps) {
 std::vector<std::string> lines_of(std::vector<TracePart> parts, NodeNumber self,
                                   const NameOfNode& name_of, uint64_t ended_us) {
   const std::string here = name_of(self);
-  std::vector<TraceLine> lines = {{.at_us = 0, .node = here, .what = "the request is there"}};
+  std::vector<TraceLine> lines = {{.at_us = 0, .node = here, .what = "request received"}};
   if (parts.empty()) {
-    lines.push_back({.at_us = ended_us, .node = here, .what = "it is answered here"});
+    lines.push_back({.at_us = ended_us, .node = here, .what = "answered by this node"});
   }
   if (parts.size() > kShownParts) {
     lines.push_back({.at_us = 0,
@@ -97,12 +97,12 @@ std::vector<std::string> lines_of(std::vector<TracePart> parts, NodeNumber self,
   }
   for (const TracePart& part : parts) {
     const bool is_here = part.to == self;
-    lines.push_back(
-        {.at_us = part.sent_us,
-         .node = here,
-         .what = fmt::format("{} the primary of partition {}",
-                             is_here ? "it stays at" : "it goes to " + name_of(part.to) + ",",
-                             raw(part.partition))});
+    lines.push_back({.at_us = part.sent_us,
+                     .node = here,
+                     .what = fmt::format("{} the primary of partition {}",
+                                         is_here ? "handled by this node,"
+                                                 : "forwarded to " + name_of(part.to) + ",",
+                                         raw(part.partition))});
     const uint64_t arrival_us = arrival_of(part);
     for (const TraceStep& step : part.steps) {
       const std::string_view what = what_is(step.event);
@@ -111,7 +111,7 @@ std::vector<std::string> lines_of(std::vector<TracePart> parts, NodeNumber self,
                        .node = name_of(step.node),
                        .what = std::string(what)});
     }
-    lines.push_back({.at_us = part.back_us, .node = here, .what = "the reply is back"});
+    lines.push_back({.at_us = part.back_us, .node = here, .what = "reply received"});
   }
   return trace_table(std::move(lines), true);
 }

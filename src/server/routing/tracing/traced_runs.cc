@@ -12,8 +12,8 @@ namespace quoris::server {
 
 namespace {
 
-// After the reply, a run waits for replicas for one to two times this long. Longer: slow replicas
-// are shown. Shorter: TRACE answers sooner while a replica is down.
+// After the reply, a trace waits for the replicas for one to two times this long. A longer wait
+// shows slower replicas, but delays the reply of TRACE while a replica is down.
 constexpr uint64_t kPatienceUs = 250'000;
 
 // A run whose reply has not been sent after this many periods of kPatienceUs is ended.
@@ -80,7 +80,7 @@ void TracedRuns::note_answered(uint64_t number) {
   const auto found = runs_.find(number);
   if (found == runs_.end()) return;
   // Record the acknowledgements of this turn first, because they released the reply.
-  look_at_copies(found->second);
+  poll_replicas(found->second);
   found->second.is_answered = true;
   add(found->second, TraceEvent::answered);
 }
@@ -89,20 +89,20 @@ void TracedRuns::end_turn() {
   for (auto& [number, run] : runs_) {
     if (run.has_ended && !run.log_end) run.log_end = storage_.durability().end_of_turn();
   }
-  look();
+  poll();
 }
 
-void TracedRuns::look() {
+void TracedRuns::poll() {
   for (auto at = runs_.begin(); at != runs_.end();) {
     const auto run = at++;
     if (!run->second.log_end) continue;
-    look_at_log(run->second);
-    look_at_copies(run->second);
+    poll_log(run->second);
+    poll_replicas(run->second);
     if (is_complete(run->second)) finish(run);
   }
 }
 
-void TracedRuns::look_at_log(Run& run) {
+void TracedRuns::poll_log(Run& run) {
   const Durability& durability = storage_.durability();
   const persistence::AppendLog* const log = durability.log();
   const bool is_logged = log != nullptr && runtime_.values().appendonly && run.has_changed;
@@ -121,7 +121,7 @@ void TracedRuns::look_at_log(Run& run) {
   }
 }
 
-void TracedRuns::look_at_copies(Run& run) {
+void TracedRuns::poll_replicas(Run& run) {
   if (run.replicas.empty()) return;
   const member::Replication& replication = *runtime_.replication();
   const member::LocalReplica replica = replication.replica(*run.partition);

@@ -1,6 +1,6 @@
 // TracedRuns: records the log and replica progress of traced requests that run on this node.
 //
-// look() polls the log and the replicas in each turn while a run is open, so untraced requests cost
+// poll() polls the log and the replicas in each turn while a run is open, so untraced requests cost
 // nothing. A run ends when its reply is sent, its change is as durable as required, and all
 // replicas have the change; or when it times out.
 //
@@ -49,7 +49,7 @@ class TracedRuns {
 
   // Called at the end of a turn, when the turn's changes have their log positions.
   void end_turn();
-  void look();
+  void poll();
 
  private:
   using Position = persistence::LogPosition;
@@ -61,7 +61,7 @@ class TracedRuns {
     bool has_ended = false;
     bool has_changed = false;
     bool is_answered = false;
-    bool was_answered = false;  // is_answered at the previous timer check
+    bool was_answered = false;  // the value of is_answered at the previous timer check
     bool is_written = false;
     bool is_synced = false;
     unsigned patience = 0;  // periods of kPatienceUs that have passed
@@ -78,8 +78,8 @@ class TracedRuns {
   void wait_for(uint64_t number);
   void add(Run& run, TraceEvent event, NodeNumber node);
   void add(Run& run, TraceEvent event);
-  void look_at_log(Run& run);
-  void look_at_copies(Run& run);
+  void poll_log(Run& run);
+  void poll_replicas(Run& run);
   [[nodiscard]] bool is_complete(const Run& run) const;
   void finish(Runs::iterator run);
 

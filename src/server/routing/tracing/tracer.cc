@@ -46,7 +46,7 @@ void Tracer::end(SlotId slot) {
   trace.ended_us = since(trace);
   if (trace.run != 0) return runs_.end(trace.run, !storage_.outbox().open_batch().empty());
   if (runtime_.replication() != nullptr) return answer_if_complete(number);
-  // TracedRuns refused the run because too many are open.
+  // The request was not traced, because TracedRuns is at its limit.
   answer(trace, {});
   traces_.erase(number);
 }
@@ -82,7 +82,7 @@ void Tracer::note_back(uint64_t number, size_t part) {
   answer_if_complete(number);
 }
 
-void Tracer::tell(NodeNumber requester, TraceReport&& report) {
+void Tracer::send_report(NodeNumber requester, TraceReport&& report) {
   if (requester == NodeNumber{0}) return take(std::move(report));
   member::Replication& replication = *runtime_.replication();
   replication.notify(

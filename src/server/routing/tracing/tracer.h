@@ -33,7 +33,7 @@ class Tracer {
         storage_(storage),
         connections_(connections),
         runs_(runtime, storage, [this](NodeNumber requester, TraceReport&& report) {
-          tell(requester, std::move(report));
+          send_report(requester, std::move(report));
         }) {}
 
   // --- on the client's node
@@ -69,7 +69,7 @@ class Tracer {
 
   [[nodiscard]] uint64_t since(const Trace& trace) const;
   void note_back(uint64_t number, size_t part);
-  void tell(NodeNumber requester, TraceReport&& report);
+  void send_report(NodeNumber requester, TraceReport&& report);
   void take(TraceReport&& report);
   void answer_if_complete(uint64_t number);
   void answer(const Trace& trace, const std::vector<std::string>& lines);

@@ -1,4 +1,4 @@
-#include "cluster/topology/wishes.h"
+#include "cluster/topology/operator_settings.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>
@@ -23,7 +23,7 @@ TestCluster cluster_of(uint16_t members, uint8_t factor = 3) {
 }
 
 // As CONFIG SET does it.
-void wish(TestCluster& cluster, const Wish& wished) {
+void wish(TestCluster& cluster, const PlacementSetting& wished) {
   if (const auto note = note_before(cluster.map, wished)) cluster.must(*note);
   cluster.must(change_to(wished));
 }
@@ -33,13 +33,14 @@ void cancel(TestCluster& cluster) {
   for (const NodeNumber number : going_members(cluster.map)) {
     cluster.must(SetDeparting{.member = cluster.seen(number), .departs = false});
   }
-  for (const Wish& before : wishes_before(cluster.map)) cluster.must(change_to(before));
+  for (const PlacementSetting& before : previous_placement(cluster.map))
+    cluster.must(change_to(before));
   const CancelMoves moves = cancel_all_moves(cluster.map);
   if (!moves.steps.empty()) cluster.must(moves);
 }
 
 void forget(TestCluster& cluster) {
-  for (const MapChange& change : forget_wishes(cluster.map)) cluster.must(change);
+  for (const MapChange& change : obsolete_placement_settings(cluster.map)) cluster.must(change);
 }
 
 uint32_t copies_of(const ClusterMap& map, uint16_t number) {
@@ -52,7 +53,7 @@ TEST_CASE("wishes: a node of more weight gets more, and gives it back when that 
           "[topology]") {
   TestCluster cluster = cluster_of(4, 2);
   const uint32_t before = copies_of(cluster.map, 4);
-  wish(cluster, {.kind = Wish::Kind::weight, .node = node(4), .value = "3"});
+  wish(cluster, {.kind = PlacementSetting::Kind::weight, .node = node(4), .value = "3"});
   CHECK(weight_of(cluster.map, *cluster.map.find(node(4))) == 3);
   cluster.settle_with_data(8);
   CHECK(copies_of(cluster.map, 4) > before * 3 / 2);
@@ -60,13 +61,13 @@ TEST_CASE("wishes: a node of more weight gets more, and gives it back when that 
   CHECK(weight_of(cluster.map, *cluster.map.find(node(4))) == 1);
   cluster.settle_with_data(8);
   CHECK(copies_of(cluster.map, 4) <= 36);  // its share is 32
-  CHECK(wishes_before(cluster.map).empty());
+  CHECK(previous_placement(cluster.map).empty());
 }
 
 TEST_CASE("wishes: another rack counts where copies are placed", "[topology]") {
   TestCluster cluster = cluster_of(4, 2);
   for (const NodeNumber number : testing::nodes({3, 4})) {
-    wish(cluster, {.kind = Wish::Kind::rack, .node = number, .value = "r2"});
+    wish(cluster, {.kind = PlacementSetting::Kind::rack, .node = number, .value = "r2"});
   }
   cluster.settle_with_data(64);
   for (const Partition& partition : cluster.map.partitions) {
@@ -77,7 +78,8 @@ TEST_CASE("wishes: another rack counts where copies are placed", "[topology]") {
 TEST_CASE("wishes: what is cancelled is all since the cluster was settled last", "[topology]") {
   TestCluster cluster = cluster_of(5);
   const auto factor = [](std::string value) {
-    return Wish{.kind = Wish::Kind::replication_factor, .node = {}, .value = std::move(value)};
+    return PlacementSetting{
+        .kind = PlacementSetting::Kind::replication_factor, .node = {}, .value = std::move(value)};
   };
   wish(cluster, factor("4"));
   wish(cluster, factor("5"));
@@ -88,33 +90,34 @@ TEST_CASE("wishes: what is cancelled is all since the cluster was settled last",
   CHECK(make_plan(cluster.map).is_settled());
   // The note that is left says what is so, and serves the next wish.
   wish(cluster, factor("2"));
-  CHECK(wishes_before(cluster.map).front().value == "3");
+  CHECK(previous_placement(cluster.map).front().value == "3");
   cluster.settle_with_data(64);
   forget(cluster);
-  CHECK(wishes_before(cluster.map).empty());
-  CHECK(forget_wishes(cluster.map).empty());
+  CHECK(previous_placement(cluster.map).empty());
+  CHECK(obsolete_placement_settings(cluster.map).empty());
 }
 
 TEST_CASE("wishes: a note without its wish, as its author may die in between, means nothing",
           "[topology]") {
   TestCluster cluster = cluster_of(3);
-  const Wish weight{.kind = Wish::Kind::weight, .node = node(2), .value = "4"};
+  const PlacementSetting weight{
+      .kind = PlacementSetting::Kind::weight, .node = node(2), .value = "4"};
   cluster.must(*note_before(cluster.map, weight));
-  CHECK(wishes_before(cluster.map).empty());
+  CHECK(previous_placement(cluster.map).empty());
   CHECK_FALSE(note_before(cluster.map, weight));
   cluster.must(change_to(weight));
-  REQUIRE(wishes_before(cluster.map).size() == 1);
-  CHECK(wishes_before(cluster.map)[0].value == "1");
+  REQUIRE(previous_placement(cluster.map).size() == 1);
+  CHECK(previous_placement(cluster.map)[0].value == "1");
 }
 
 TEST_CASE("wishes: nothing is kept of members that have gone", "[topology]") {
   TestCluster cluster = cluster_of(4);
-  wish(cluster, {.kind = Wish::Kind::weight, .node = node(4), .value = "2"});
+  wish(cluster, {.kind = PlacementSetting::Kind::weight, .node = node(4), .value = "2"});
   cluster.depart(node(4));
   CHECK(going_members(cluster.map) == testing::nodes({4}));
   cluster.settle();
   REQUIRE(cluster.map.members.size() == 3);
-  CHECK(wishes_before(cluster.map).empty());
+  CHECK(previous_placement(cluster.map).empty());
   forget(cluster);
   CHECK(cluster.map.settings.empty());
 }
@@ -128,7 +131,7 @@ TEST_CASE("wishes: a value that makes no sense counts as none", "[topology]") {
   cluster.must(SetSetting{.name = "before-", .value = value});
   CHECK(weight_of(cluster.map, *cluster.map.find(node(2))) == 1);
   CHECK(moves_per_second(cluster.map) == (value == "17" ? 17U : 0U));
-  CHECK(wishes_before(cluster.map).empty());
+  CHECK(previous_placement(cluster.map).empty());
 }
 
 TEST_CASE("wishes: a pause takes back what moves, and lets nodes go that hold nothing",

@@ -1,4 +1,4 @@
-// Wishes: what operators want of the whole cluster, beside who belongs to it.
+// The cluster-wide settings that operators keep in the map, apart from membership.
 //
 // The replication factor is a field of the map. All else stands among the map's settings: whether
 // partitions may move and how many a second, what a node's weight and rack are to be since it has
@@ -34,7 +34,7 @@ inline constexpr std::string_view kMoveRateSetting = "moves-per-second";
 
 // --- nodes --------------------------------------------------------------------------------------
 
-// As it was wished last, else as the member has joined.
+// Return the value that was set last, or else the one that the member joined with.
 [[nodiscard]] uint8_t weight_of(const ClusterMap& map, const Member& member);
 [[nodiscard]] std::string rack_of(const ClusterMap& map, const Member& member);
 
@@ -51,9 +51,9 @@ inline constexpr std::string_view kUsersSetting = "acl-users";
 // It is there since a user of the map has had a rate or consistency levels.
 inline constexpr std::string_view kUserRatesSetting = "acl-rates";
 
-// --- wishes that make partitions move -----------------------------------------------------------
+// --- settings that cause rebalancing ------------------------------------------------------------
 
-struct Wish {
+struct PlacementSetting {
   enum class Kind : uint8_t { replication_factor, weight, rack };
 
   Kind kind = Kind::replication_factor;
@@ -61,23 +61,24 @@ struct Wish {
   std::string value{};
 };
 
-// What the map has in the place of the wish's value.
-[[nodiscard]] std::string present_value(const ClusterMap& map, const Wish& wish);
+// Returns the setting's current value in the map.
+[[nodiscard]] std::string present_value(const ClusterMap& map, const PlacementSetting& placement);
 
 // The note of what is so now. Nothing: there is one, of the time when the cluster was settled.
-[[nodiscard]] std::optional<MapChange> note_before(const ClusterMap& map, const Wish& wish);
+[[nodiscard]] std::optional<MapChange> note_before(const ClusterMap& map,
+                                                   const PlacementSetting& placement);
 
 // REQUIRES: the value is valid.
-[[nodiscard]] MapChange change_to(const Wish& wish);
+[[nodiscard]] MapChange change_to(const PlacementSetting& placement);
 
-// Wishes that take back those under way.
-[[nodiscard]] std::vector<Wish> wishes_before(const ClusterMap& map);
+// Returns the previous values, which cancel the changes that are under way.
+[[nodiscard]] std::vector<PlacementSetting> previous_placement(const ClusterMap& map);
 
 // Members that are to go and could stay: LEAVE or REMOVE was asked for, and nobody has their name.
 [[nodiscard]] std::vector<NodeNumber> going_members(const ClusterMap& map);
 
-// Removes notes, and what was wished of members that have gone. For a cluster whose wishes are all
-// carried out.
-[[nodiscard]] std::vector<MapChange> forget_wishes(const ClusterMap& map);
+// Returns changes that delete the previous values, and the settings of members that have left.
+// Used once rebalancing is complete.
+[[nodiscard]] std::vector<MapChange> obsolete_placement_settings(const ClusterMap& map);
 
 }  // namespace quoris::topology
