@@ -15,7 +15,7 @@
 namespace quoris::persistence {
 
 // The highest format version of such a file that this release reads.
-inline constexpr uint64_t kRecordFormatMax = 3;
+inline constexpr uint64_t kRecordFormatMax = 4;
 
 struct Record {
   std::vector<std::pair<std::string, std::string>> fields;

@@ -243,8 +243,7 @@ Status Recovery::end_log() {
   report_.log = scan_->end();
   if (report_.log.damage) return damage_error(report_.files, report_.log);
   report_.log_bytes = distance(from(), std::max(from(), report_.log.end));
-  for (size_t i = 0; i < store_.databases(); ++i) {
-    const DbIndex index{static_cast<uint16_t>(i)};
+  for (const DbIndex index : store_.created()) {
     if (index == options_.imposing) continue;
     const store::Keyspace& db = store_.db(index);
     report_.keys += db.size();

@@ -75,8 +75,9 @@ SnapshotWriter::SnapshotWriter(Disk& disk, store::Store& store, Options options,
                     .version = store.versions().last(),
                     .wall_ms = options_.wall_ms,
                     .entries = {}};
-  for (size_t i = 0; i < store.databases(); ++i) {
-    head.entries.push_back(store.db(DbIndex{static_cast<uint16_t>(i)}).size());
+  for (const DbIndex db : store.created()) {
+    if (raw(db) >= head.entries.size()) head.entries.resize(size_t{raw(db)} + 1);
+    head.entries[raw(db)] = store.db(db).size();
   }
   add_frame(FrameType::snapshot_head, {}, encode_snapshot_head(head));
 }

@@ -21,11 +21,11 @@ from transcript import CaseFile, Player
 
 NODES = int(os.environ.get("CASES_NODES", "3"))
 
-# What a cluster doesn't have, or has otherwise: other databases, its mode, copies, a log that can't
-# be turned off, scripts that a node forgets and others know.
+# What a cluster doesn't have, or has otherwise: its mode, replicas, a log that can't be turned off,
+# scripts that a node forgets and others know.
 NOT_IN_A_CLUSTER = re.compile(
-    r"\b(SELECT|MOVE|SWAPDB|HELLO|WAIT|WAITAOF|databases|appendonly|no-cluster|SCRIPT FLUSH)\b"
-    r"|cluster-enabled|\bCOPY\b.*\bDB\b", re.IGNORECASE)
+    r"\b(HELLO|WAIT|WAITAOF|appendonly|no-cluster|SCRIPT FLUSH)\b"
+    r"|cluster-enabled", re.IGNORECASE)
 
 # In these files and sections it counts where a command runs: in settings, figures, pauses, what a
 # script was refused, and events of one's own commands, which come before the reply only there.

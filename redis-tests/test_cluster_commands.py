@@ -93,7 +93,7 @@ class BesideRedis(Founder):
 
     def test_what_cluster_clients_say_before_they_begin(self):
         for arguments in (("READONLY",), ("READWRITE",), ("ASKING",), ("READONLY", "x"),
-                          ("SELECT", "0"), ("SELECT", "1"), ("SELECT", "x")):
+                          ("SELECT", "0"), ("SELECT", "x")):
             self.same(*arguments)
 
     def test_a_transaction_has_its_keys_in_one_slot(self):

@@ -112,7 +112,7 @@ class OfOneNode(Restoring):
         self.refused("WRONGPASS", copy, *to, "--user", "alice", "--password", "secret")
         self.refused("--to", copy)
         self.refused("which directories", *to)
-        member = self.cluster(1).nodes[0]
+        member = self.cluster(1, "--cluster-client-mode", "slots").nodes[0]
         self.refused("database 9", copy, "--to", member.address)
         self.assertIn("restored 2 keys", self.run_restore(
             copy, *to, environment={"REDISCLI_AUTH": "secret"}).stdout)

@@ -53,6 +53,10 @@ std::optional<Notice> refuse_first_release(const topology::ClusterMap& map,
                                       "after the cluster has formed",
                                       peer.node.name)};
   }
+  if (map.uses_databases()) {
+    return refuse_older(peer,
+                        "doesn't know numbered databases, which the nodes of this cluster hold");
+  }
   const std::string* const replicas = map.find_setting(topology::kMinReplicasSetting);
   if (replicas == nullptr || *replicas == "0") return std::nullopt;
   return refuse_older(peer, "would ignore the cluster's min-replicas-to-write");

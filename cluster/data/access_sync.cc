@@ -83,20 +83,26 @@ void AccessSync::work() {
     if (spent_ >= (scan.is_full ? kScannedOfTickForNewReplica : kScannedOfTick)) return;
     // Skip replicas that are unreachable or far behind. They get a full scan later.
     std::erase_if(scan.receivers, [this](NodeNumber node) { return !can_send_to(node); });
-    if (!scan.receivers.empty()) scan_some(partition);
-    if (scan.cursor != 0 && !scan.receivers.empty()) continue;
+    if (!scan.receivers.empty() && scan_some(partition)) continue;
     scan.is_running = false;
     running_.pop_front();
   }
 }
 
-void AccessSync::scan_some(PartitionIndex partition) {
+// Returns true if there is more to scan.
+bool AccessSync::scan_some(PartitionIndex partition) {
   Scan& scan = scans_[raw(partition)];
+  const store::PartitionLayout& layout = context_.replica_store().layout();
+  const auto keyspace = [&] {
+    return store_.find(layout.keyspace(partition, DbIndex{scan.database}));
+  };
   const store::AccessPolicy& policy = store_.access();
   const int64_t now_ms = context_.now_ms();
   const uint64_t since_s = (context_.now_us() - scan.since_us) / kUsPerSecond + 1;
-  AccessClocks clocks{
-      .partition = partition, .is_lfu = policy.mode == store::AccessMode::lfu, .keys = {}};
+  AccessClocks clocks{.partition = partition,
+                      .is_lfu = policy.mode == store::AccessMode::lfu,
+                      .keys = {},
+                      .database = DbIndex{scan.database}};
   ++spent_;
   const auto visit = [&](const store::Entry& entry) {
     ++spent_;
@@ -106,10 +112,16 @@ void AccessSync::scan_some(PartitionIndex partition) {
     clocks.keys.push_back({.key = std::string(entry.key()),
                            .usage = store::usage_of(policy, entry.access(), now_ms)});
   };
-  scan.cursor = store_.db(DbIndex{raw(partition)}).scan(scan.cursor, kScannedOfMessage, visit);
-  if (clocks.keys.empty()) return;
-  const Item item(std::move(clocks));
-  for (const NodeNumber node : scan.receivers) context_.peers().send(node, item);
+  scan.cursor = keyspace()->scan(scan.cursor, kScannedOfMessage, visit);
+  if (!clocks.keys.empty()) {
+    const Item item(std::move(clocks));
+    for (const NodeNumber node : scan.receivers) context_.peers().send(node, item);
+  }
+  if (scan.cursor != 0) return true;
+  while (store_.has_created_on_demand() && ++scan.database < layout.databases()) {
+    if (keyspace() != nullptr) return true;
+  }
+  return false;
 }
 
 void AccessSync::on_restart(NodeNumber node) {
@@ -120,10 +132,10 @@ bool AccessSync::on_clocks(const AccessClocks& clocks) {
   if (raw(clocks.partition) >= scans_.size()) return false;
   const store::AccessPolicy& policy = store_.access();
   if (clocks.is_lfu != (policy.mode == store::AccessMode::lfu)) return true;
-  store::Keyspace& keyspace = store_.db(DbIndex{raw(clocks.partition)});
   const int64_t now_ms = context_.now_ms();
   for (const KeyUsage& one : clocks.keys) {
-    store::Entry* const entry = keyspace.find(keyspace.hashed(one.key));
+    store::Entry* const entry =
+        context_.replica_store().find(clocks.partition, clocks.database, one.key);
     if (entry == nullptr) continue;
     entry->set_access(store::hotter_access(policy, entry->access(), one.usage, now_ms));
   }

@@ -47,6 +47,7 @@ class AccessSync {
   struct Scan {
     // Nodes that have all access clocks, or get them from the running scan.
     std::vector<NodeNumber> receivers;
+    uint16_t database = 0;
     uint64_t cursor = 0;
     uint64_t began_us = 0;
     uint64_t since_us = 0;  // keys that were last used before this are skipped
@@ -61,7 +62,7 @@ class AccessSync {
   void plan(PartitionIndex partition);
   // Scans and sends until the budget of this tick is spent.
   void work();
-  void scan_some(PartitionIndex partition);
+  [[nodiscard]] bool scan_some(PartitionIndex partition);
 
   Context& context_;
   store::Store& store_;

@@ -38,25 +38,30 @@ HintDelivery::HintDelivery(const Parts& parts)
     : context_(parts.context),
       store_(parts.store),
       outbox_(parts.outbox),
-      db_(hint_db_of(parts.partitions)),
-      hints_(parts.store, db_, parts.partition_of),
+      layout_(parts.partitions),
+      hints_(parts.store, layout_, parts.partition_of),
       tombstones_(parts.partitions, parts.store.db(DbIndex{0}).secret()) {}
 
 void HintDelivery::restore(Tombstones&& tombstones, bool is_doubtful) {
   tombstones_ = std::move(tombstones);
-  if (is_doubtful && store_.db(db_).size() > 0) {
-    context_.log("Discarding this node's hints: its log does not show whether they were delivered");
-    const store::Mutation flush{.kind = store::MutationKind::flush,
-                                .db = db_,
-                                .version = store_.versions().next(context_.now_ms()),
-                                .key = {},
-                                .value = {}};
-    outbox_.begin();
-    store::apply(store_, flush);
-    outbox_.emit(flush);
-    outbox_.end();
+  for (uint16_t number = 0; is_doubtful && number < layout_.databases(); ++number) {
+    discard_hints(database(DbIndex{number}));
   }
   hints_.restore();
+}
+
+void HintDelivery::discard_hints(DbIndex keyspace) {
+  if (store_.find(keyspace) == nullptr || store_.db(keyspace).size() == 0) return;
+  context_.log("Discarding this node's hints: its log does not show whether they were delivered");
+  const store::Mutation flush{.kind = store::MutationKind::flush,
+                              .db = keyspace,
+                              .version = store_.versions().next(context_.now_ms()),
+                              .key = {},
+                              .value = {}};
+  outbox_.begin();
+  store::apply(store_, flush);
+  outbox_.emit(flush);
+  outbox_.end();
 }
 
 // --- hints stored on this node -------------------------------------------------------------------
@@ -72,9 +77,9 @@ bool HintDelivery::may_take() const {
   });
 }
 
-void HintDelivery::remove(std::string_view key, Ended ended) {
+void HintDelivery::remove(std::string_view key, Ended ended, DbIndex number) {
   const store::Mutation mutation{.kind = store::MutationKind::put_string,
-                                 .db = db_,
+                                 .db = database(number),
                                  .encoding = store::Encoding::raw,
                                  .version = store_.versions().next(context_.now_ms()),
                                  .expire_at_ms = HintStore::kRemovedAtMs,
@@ -195,7 +200,7 @@ void HintDelivery::forget_settled() {
     // No attempt may still be in flight: it could arrive after the key's tombstone is purged.
     QUORIS_PEER_INVARIANT(write->confirmed == write->attempt);
     const store::Mutation mutation{.kind = store::MutationKind::remove,
-                                   .db = db_,
+                                   .db = database(write->database),
                                    .version = version,
                                    .key = write->key,
                                    .value = {}};
@@ -217,19 +222,20 @@ void HintDelivery::end_awaited() {
 // --- hints received as the primary ---------------------------------------------------------------
 
 bool HintDelivery::take(PartitionIndex partition, std::string_view batch) {
-  const auto db = static_cast<DbIndex>(raw(partition));
   mutations_.clear();
   // A malformed hint is acknowledged without being applied, or its sender would retry forever.
   if (!persistence::decode_batches(batch, mutations_) || mutations_.empty()) return false;
   const store::Mutation& write = mutations_.front();
   const auto is_of_key = [&write](const auto& mutation) { return mutation.key == write.key; };
   if (write.version > kVersionMax || !std::ranges::all_of(mutations_, is_of_key)) return false;
+  const DbIndex db = write.db;
+  if (layout_.partition_of(db) != partition || raw(db) >= store_.databases()) return false;
   store_.versions().observe(write.version);
   store::Keyspace& keyspace = store_.db(db);
   const store::HashedKey key = keyspace.hashed(write.key);
   const store::Entry* present = keyspace.find(key);
   const bool was_there = present != nullptr && !present->is_expired(context_.now_ms());
-  const store::Version removed = tombstones_.of(partition, key.hash);
+  const store::Version removed = tombstones_.of(partition, key.hash, layout_.number_of(db));
   if (present == nullptr && write.version <= removed) {
     QUORIS_REACHED("data: a tombstone stops a hint");
     note_lost(write, side_of(nullptr, removed));
@@ -258,7 +264,20 @@ void HintDelivery::note_lost(const store::Mutation& write, ConflictSide kept) {
 
 void HintDelivery::note_given_up(PartitionIndex partition, const std::vector<std::string>* batches,
                                  const TombstoneSet& tombstones) {
-  store::Keyspace& keyspace = store_.db(static_cast<DbIndex>(raw(partition)));
+  note_given_up(DbIndex{raw(partition)}, batches, {.all = tombstones.all, .keys = tombstones.keys});
+  const DatabaseTombstones none;
+  for (uint16_t number = 1; number < layout_.databases(); ++number) {
+    const DbIndex db = layout_.keyspace(partition, DbIndex{number});
+    if (store_.find(db) == nullptr) continue;
+    const auto own =
+        std::ranges::find(tombstones.numbered, DbIndex{number}, &DatabaseTombstones::number);
+    note_given_up(db, batches, own == tombstones.numbered.end() ? none : *own);
+  }
+}
+
+void HintDelivery::note_given_up(DbIndex db, const std::vector<std::string>* batches,
+                                 const DatabaseTombstones& tombstones) {
+  store::Keyspace& keyspace = store_.db(db);
   const auto removal_of = [&](std::string_view key) {
     const uint64_t hash = keyspace.hashed(key).hash;
     const auto known = std::ranges::lower_bound(tombstones.keys, hash, {}, &KeyVersion::hash);
@@ -281,6 +300,7 @@ void HintDelivery::note_given_up(PartitionIndex partition, const std::vector<std
     mutations_.clear();
     if (!persistence::decode_batches(batch, mutations_)) return;
     for (const store::Mutation& change : mutations_) {
+      if (change.db != db) continue;
       if (change.kind == store::MutationKind::remove) {
         kept.try_emplace(std::string(change.key), removal_of(change.key));
       } else if (says_all(change.kind)) {
@@ -311,9 +331,13 @@ void HintDelivery::note_given_up(const store::Entry& entry, const ConflictSide& 
 void HintDelivery::send_tombstones(NodeNumber to, const PartitionEpoch& where, uint64_t request) {
   if (!context_.peers().has_heard(to)) return;
   if (QUORIS_PLANTED("data: a walk brings no memory of removals")) return;
-  context_.peers().send(to, ResyncTombstones{.where = where,
-                                             .request = request,
-                                             .tombstones = tombstones_.whole(where.partition)});
+  TombstoneSet all = tombstones_.whole(where.partition);
+  const NumberedTombstones numbered{
+      .where = where, .request = request, .databases = std::exchange(all.numbered, {})};
+  context_.peers().send(
+      to, ResyncTombstones{.where = where, .request = request, .tombstones = std::move(all)});
+  if (numbered.databases.empty() || !context_.peers().is_after_first_release(to)) return;
+  context_.peers().send(to, numbered);
 }
 
 void HintDelivery::replace_tombstones(PartitionIndex partition, const TombstoneSet& tombstones) {
@@ -324,6 +348,7 @@ void HintDelivery::add_tombstones(PartitionIndex partition, const TombstoneSet& 
   TombstoneSet both = tombstones_.whole(partition);
   both.all = std::max(both.all, tombstones.all);
   both.keys.insert(both.keys.end(), tombstones.keys.begin(), tombstones.keys.end());
+  both.numbered.insert(both.numbered.end(), tombstones.numbered.begin(), tombstones.numbered.end());
   replace_tombstones(partition, both);
 }
 
@@ -394,9 +419,9 @@ void HintDelivery::on_batch(std::span<const store::Mutation> batch) {
   tombstones_.on_batch(batch);
   uint64_t oldest = 0;
   for (const store::Mutation& mutation : batch) {
-    if (mutation.db != db_) [[likely]]
+    if (!layout_.is_hints(mutation.db)) [[likely]]
       continue;
-    const HintStore::Change change = hints_.note(mutation.key);
+    const HintStore::Change change = hints_.note(layout_.number_of(mutation.db), mutation.key);
     if (change.now != 0) static_cast<void>(send_hint(change.now, true));
     const bool is_over = change.before != 0 && change.before != change.now;
     if (is_over && (oldest == 0 || change.before < oldest)) oldest = change.before;

@@ -58,8 +58,10 @@ class HintDelivery {
   void restore(Tombstones&& tombstones, bool is_doubtful);
 
   // --- hints stored on this node -----------------------------------------------------------------
-  // Returns the hint database. A command that writes to it creates a hint.
-  [[nodiscard]] DbIndex database() const { return db_; }
+  // A command that writes to this keyspace creates a hint for database `number`.
+  [[nodiscard]] DbIndex database(DbIndex number = DbIndex{0}) const {
+    return layout_.hints(number);
+  }
 
   // Returns true if this node may store hints.
   [[nodiscard]] bool may_take() const;
@@ -69,7 +71,7 @@ class HintDelivery {
 
   // Stores a hint that deletes the key. `ended`, if set, is called in a later turn.
   // REQUIRES: a batch of the outbox is open.
-  void remove(std::string_view key, Ended ended);
+  void remove(std::string_view key, Ended ended, DbIndex number = DbIndex{0});
 
   [[nodiscard]] const HintStore& hints() const { return hints_; }
 
@@ -135,6 +137,9 @@ class HintDelivery {
   void take_answer(const Answer& answer);
   void take_delayed_answers();
   void note_lost(const store::Mutation& write, ConflictSide kept);
+  void discard_hints(DbIndex keyspace);
+  void note_given_up(DbIndex db, const std::vector<std::string>* batches,
+                     const DatabaseTombstones& tombstones);
   void note_given_up(const store::Entry& entry, const ConflictSide& kept);
   // Returns false if the hint can't be sent now.
   bool send_hint(uint64_t stamp, bool is_first);
@@ -148,7 +153,7 @@ class HintDelivery {
   Context& context_;
   store::Store& store_;
   store::Outbox& outbox_;
-  DbIndex db_;
+  store::PartitionLayout layout_;
   HintStore hints_;
   Tombstones tombstones_;
   Conflicts conflicts_;

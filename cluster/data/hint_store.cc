@@ -4,45 +4,50 @@
 #include <utility>
 #include <vector>
 
+#include "base/planted.h"
 #include "cluster/data/whole_writes.h"
 
 namespace quoris::data {
 
-HintStore::HintStore(store::Store& store, DbIndex db, PartitionOf partition_of)
-    : store_(store), db_(db), partition_of_(std::move(partition_of)) {}
+HintStore::HintStore(store::Store& store, store::PartitionLayout layout, PartitionOf partition_of)
+    : store_(store), layout_(layout), partition_of_(std::move(partition_of)) {}
 
 void HintStore::restore() {
-  std::vector<std::string> keys;
-  uint64_t cursor = 0;
-  do {
-    cursor = store_.db(db_).scan(
-        cursor, 1, [&keys](const store::Entry& entry) { keys.emplace_back(entry.key()); });
-  } while (cursor != 0);
-  for (const std::string& key : keys) note(key);
+  for (uint16_t number = 0; number < layout_.databases(); ++number) {
+    store::Keyspace* const keyspace = store_.find(layout_.hints(DbIndex{number}));
+    if (keyspace == nullptr) continue;
+    keyspace->for_each([&](const store::Entry& entry) {
+      note(DbIndex{number}, entry.key());
+      return true;
+    });
+  }
 }
 
-HintStore::Change HintStore::note(std::string_view key) {
+HintStore::Change HintStore::note(DbIndex database, std::string_view key) {
   Change change;
-  const auto known = stamps_.find(key);
-  if (known != stamps_.end()) {
+  Stamps& stamps = stamps_.at(raw(database));
+  const auto known = stamps.find(key);
+  if (known != stamps.end()) {
     change.before = known->second;
     note_hint_sent(known->second);
     writes_.erase(known->second);
-    stamps_.erase(known);
+    stamps.erase(known);
   }
-  store::Keyspace& keyspace = store_.db(db_);
+  store::Keyspace& keyspace = store_.db(layout_.hints(database));
   const store::Entry* entry = keyspace.find(keyspace.hashed(key));
   if (entry == nullptr) return change;
   change.now = raw(entry->version());
-  writes_[change.now] = {.key = std::string(key), .partition = partition_of_(key)};
-  stamps_.emplace(key, change.now);
+  writes_[change.now] = {
+      .key = std::string(key), .database = database, .partition = partition_of_(key)};
+  stamps.emplace(key, change.now);
   await(change.now);
   return change;
 }
 
-uint64_t HintStore::stamp_of(std::string_view key) const {
-  const auto found = stamps_.find(key);
-  return found == stamps_.end() ? 0 : found->second;
+uint64_t HintStore::stamp_of(DbIndex database, std::string_view key) const {
+  const Stamps& stamps = stamps_.at(raw(database));
+  const auto found = stamps.find(key);
+  return found == stamps.end() ? 0 : found->second;
 }
 
 HintStore::Write* HintStore::find(uint64_t stamp) {
@@ -51,9 +56,10 @@ HintStore::Write* HintStore::find(uint64_t stamp) {
 }
 
 std::string HintStore::batch_of(const Write& write) const {
-  store::Keyspace& keyspace = store_.db(db_);
+  store::Keyspace& keyspace = store_.db(layout_.hints(write.database));
   const store::Entry& entry = *keyspace.find(keyspace.hashed(write.key));
-  const auto db = static_cast<DbIndex>(raw(write.partition));
+  const bool forgets = QUORIS_PLANTED("data: a hint forgets its database");
+  const DbIndex db = layout_.keyspace(write.partition, forgets ? DbIndex{0} : write.database);
   std::string batch;
   EncodedWrites writes(batch);
   if (entry.expire_at_ms() == kRemovedAtMs) {

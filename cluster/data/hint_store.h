@@ -1,13 +1,15 @@
 // HintStore: the writes that this node has accepted and that their primaries have not confirmed.
 //
-// Hints are stored under their keys in a separate database, so the log, snapshots and recovery
-// cover them. They are created by running ordinary commands on that database. Only the newest hint
-// of a key is kept. A hinted delete is an empty value that expired long ago, so reads find nothing.
+// Hints are stored under their keys in a separate keyspace for each numbered database, so the log,
+// snapshots and recovery cover them. They are created by running ordinary commands on that
+// keyspace. Only the newest hint of a key is kept. A hinted delete is an empty value that expired
+// long ago, so reads find nothing.
 //
-// Invariant: each key of the database is indexed once, by the version of its write (its *stamp*).
+// Invariant: each key of a keyspace is indexed once, by the version of its write (its *stamp*).
 // Limit: the node's `maxmemory`.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -16,6 +18,7 @@
 #include <string_view>
 #include <utility>
 
+#include "store/partition_layout.h"
 #include "store/store.h"
 
 namespace quoris::data {
@@ -27,6 +30,7 @@ class HintStore {
 
   struct Write {
     std::string key;
+    DbIndex database{0};  // as clients number it
     PartitionIndex partition{0};
     // The attempt number and the epoch of the latest send. `attempt` is 0 if it was never sent.
     uint32_t attempt = 0;
@@ -37,8 +41,8 @@ class HintStore {
 
   using PartitionOf = std::function<PartitionIndex(std::string_view key)>;
 
-  // REQUIRES: the store has the database, and outlives this object.
-  HintStore(store::Store& store, DbIndex db, PartitionOf partition_of);
+  // REQUIRES: the store outlives this object.
+  HintStore(store::Store& store, store::PartitionLayout layout, PartitionOf partition_of);
 
   // Indexes the hints that are in the database at startup.
   void restore();
@@ -50,12 +54,14 @@ class HintStore {
   };
 
   // Updates the index after a batch has written or deleted the key in the hint database.
-  Change note(std::string_view key);
+  Change note(DbIndex database, std::string_view key);
 
-  [[nodiscard]] bool has(std::string_view key) const { return stamps_.contains(key); }
+  [[nodiscard]] bool has(DbIndex database, std::string_view key) const {
+    return stamps_.at(raw(database)).contains(key);
+  }
 
   // Returns the version of the key's hint, or 0 if the key has no hint.
-  [[nodiscard]] uint64_t stamp_of(std::string_view key) const;
+  [[nodiscard]] uint64_t stamp_of(DbIndex database, std::string_view key) const;
 
   [[nodiscard]] size_t size() const { return writes_.size(); }
 
@@ -98,10 +104,11 @@ class HintStore {
 
  private:
   store::Store& store_;
-  DbIndex db_;
+  store::PartitionLayout layout_;
   PartitionOf partition_of_;
   std::map<uint64_t, Write> writes_;  // by hint version
-  std::map<std::string, uint64_t, std::less<>> stamps_;
+  using Stamps = std::map<std::string, uint64_t, std::less<>>;
+  std::array<Stamps, store::PartitionLayout::kDatabasesMax> stamps_;  // by database and key
   std::set<Waiting> waiting_;
 };
 

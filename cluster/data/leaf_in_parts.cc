@@ -12,17 +12,22 @@ constexpr size_t kStartsMax = 2;
 
 }  // namespace
 
-store::ValueParts& LeafInParts::parts_of(const store::Entry& entry) {
-  const auto known = std::ranges::find(values_, entry.key(), &store::ValueParts::key);
+std::vector<store::ValueParts>::iterator LeafInParts::find(DbIndex db, std::string_view key) {
+  return std::ranges::find_if(
+      values_, [&](const store::ValueParts& one) { return one.db() == db && one.key() == key; });
+}
+
+store::ValueParts& LeafInParts::parts_of(DbIndex db, const store::Entry& entry) {
+  const auto known = find(db, entry.key());
   if (known != values_.end()) return *known;
-  return values_.emplace_back(static_cast<DbIndex>(raw(partition_)), entry);
+  return values_.emplace_back(db, entry);
 }
 
 void LeafInParts::on_change(std::span<const store::Mutation> batch) {
   for (const store::Mutation& mutation : batch) {
     // A flush makes the receiver start a new resync, so drop the partly sent values.
     if (mutation.kind == store::MutationKind::flush) values_.clear();
-    const auto value = std::ranges::find(values_, mutation.key, &store::ValueParts::key);
+    const auto value = find(mutation.db, mutation.key);
     if (value == values_.end() || value->change(mutation, writes_)) continue;
     if (value->told() != store::kNoVersion) {
       writes_.emit({.kind = store::MutationKind::remove,
@@ -43,16 +48,16 @@ bool LeafInParts::fill(const Sizes& sizes, LeafValues& values) {
     if (removed_.insert(key).second) values.removed.push_back(key);
   }
   elements_ = 0;
-  std::vector<const store::Entry*> short_ones;
+  std::vector<ReplicaStore::Stored> short_ones;
   bool is_through = true;
-  for (const store::Entry* const entry : differing.lacking) {
+  for (const auto& [db, entry] : differing.lacking) {
     if (!store::ValueParts::is_longer(*entry, sizes.value)) {
-      short_ones.push_back(entry);
+      short_ones.push_back({.db = db, .entry = entry});
       continue;
     }
-    store::ValueParts& value = parts_of(*entry);
+    store::ValueParts& value = parts_of(db, *entry);
     if (value.starts() > kStartsMax) {
-      short_ones.push_back(entry);
+      short_ones.push_back({.db = db, .entry = entry});
       continue;
     }
     if (!value.is_through(*entry)) {
@@ -66,9 +71,7 @@ bool LeafInParts::fill(const Sizes& sizes, LeafValues& values) {
     if (!is_through) break;
   }
   if (is_through) {
-    for (const store::Entry* const entry : short_ones) {
-      writes_.add(*entry, static_cast<DbIndex>(raw(partition_)), entry->version());
-    }
+    for (const auto& [db, entry] : short_ones) writes_.add(*entry, db, entry->version());
     keys_ = differing.lacking.size();
   }
   values.batch = std::exchange(batch_, {});

@@ -52,7 +52,8 @@ class LeafInParts {
   [[nodiscard]] size_t pending() const;
 
  private:
-  [[nodiscard]] store::ValueParts& parts_of(const store::Entry& entry);
+  [[nodiscard]] std::vector<store::ValueParts>::iterator find(DbIndex db, std::string_view key);
+  [[nodiscard]] store::ValueParts& parts_of(DbIndex db, const store::Entry& entry);
 
   ReplicaStore& replica_store_;
   PartitionIndex partition_;

@@ -322,10 +322,24 @@ struct KeyVersion {
   static constexpr FieldList<&KeyVersion::hash, &KeyVersion::version> kFields{};
 };
 
-// The tombstones of one replica (tombstones.h).
+// The tombstones of a replica in one database other than 0.
+struct DatabaseTombstones {
+  DbIndex number{0};
+  uint64_t all = 0;
+  std::vector<KeyVersion> keys;
+
+  bool operator==(const DatabaseTombstones&) const = default;
+  static constexpr FieldList<&DatabaseTombstones::number, &DatabaseTombstones::all,
+                             &DatabaseTombstones::keys>
+      kFields{};
+};
+
+// The tombstones of one replica (tombstones.h). `all` and `keys` are those of database 0.
 struct TombstoneSet {
   uint64_t all = 0;  // every absent key counts as deleted at this version
   std::vector<KeyVersion> keys;
+  // Encoded separately, because release 0.1.0 doesn't know them.
+  std::vector<DatabaseTombstones> numbered = {};
 
   bool operator==(const TombstoneSet&) const = default;
   static constexpr FieldList<&TombstoneSet::all, &TombstoneSet::keys> kFields{};
@@ -339,6 +353,17 @@ struct ResyncTombstones {
 
   static constexpr FieldList<&ResyncTombstones::where, &ResyncTombstones::request,
                              &ResyncTombstones::tombstones>
+      kFields{};
+};
+
+// Follows ResyncTombstones if other databases have tombstones (bus::kVersionAfterFirstRelease).
+struct NumberedTombstones {
+  PartitionEpoch where;
+  uint64_t request = 0;
+  std::vector<DatabaseTombstones> databases;
+
+  static constexpr FieldList<&NumberedTombstones::where, &NumberedTombstones::request,
+                             &NumberedTombstones::databases>
       kFields{};
 };
 
@@ -465,8 +490,10 @@ struct AccessClocks {
   PartitionIndex partition{0};
   bool is_lfu = false;
   std::vector<KeyUsage> keys;
+  DbIndex database{0};
 
-  static constexpr FieldList<&AccessClocks::partition, &AccessClocks::is_lfu, &AccessClocks::keys>
+  static constexpr FieldList<&AccessClocks::partition, &AccessClocks::is_lfu, &AccessClocks::keys,
+                             &AccessClocks::database>
       kFields{};
 };
 
@@ -547,10 +574,11 @@ struct ReadCheck {
   std::vector<std::string> keys;
   std::vector<uint64_t> hashes;
   std::string content;  // the read, for a replica that differs to answer; empty if it can't
+  DbIndex database{0};  // of the keys
 
   static constexpr FieldList<&ReadCheck::where, &ReadCheck::id, &ReadCheck::count,
                              &ReadCheck::parts, &ReadCheck::keys, &ReadCheck::hashes,
-                             &ReadCheck::content>
+                             &ReadCheck::content, &ReadCheck::database>
       kFields{};
 };
 
@@ -617,7 +645,7 @@ using Item =
                  InvalidationSubscription, ChangedKeys, AccessClocks, Cancellation,
                  ChangeWithResults, ResyncResults, RetryableRequest, RequestFloor, DescentStart,
                  TreeQuery, TreeHashes, ReadCheck, ReadVote, RepairKeys, HashedReplicaReadReply,
-                 ReadDifference, AttachmentDefinition, RequestWithAttachments>;
+                 ReadDifference, AttachmentDefinition, RequestWithAttachments, NumberedTombstones>;
 
 // The ordinal of a message on the wire.
 template <class Message, size_t kFrom = 0>

@@ -264,6 +264,11 @@ void Partition::on(NodeNumber /*from*/, ResyncTombstones& message) {
 }
 
 template <>
+void Partition::on(NodeNumber /*from*/, NumberedTombstones& message) {
+  replica_.on_tombstones(std::move(message));
+}
+
+template <>
 void Partition::on(NodeNumber from, Digest& message) {
   if (leadership_ == nullptr && from == entry_.primary.node) replica_.on_digest(message, from);
 }
@@ -318,10 +323,12 @@ void Partition::on(NodeNumber from, ReplicaReadRequest& message) {
   if (!is_replica() || !is_in_sync || !is_logged) return;
   // Values may be large, so a long send queue skips the reply. The coordinator asks again.
   if (from != context_.self() && !context_.peers().has_room(from)) return;
+  const DbIndex database = context_.executor().database_of(message.content);
+  const store::Version version = context_.replica_store().version_of(index_, database, message.key);
   ReplicaReadReply answer{.where = message.where,
                           .id = message.id,
                           .position = replica_.state().position,
-                          .version = raw(context_.replica_store().version_of(index_, message.key)),
+                          .version = raw(version),
                           .reply = {}};
   if (!context_.executor().read(index_, message.content, answer.reply)) return;
   answer.value_hash = hash_of_read(context_, index_, message.content);

@@ -21,23 +21,22 @@ constexpr size_t kHashedBytesPerReplyByte = 32;
 
 constexpr uint32_t kAllParts = std::numeric_limits<uint32_t>::max();
 
-bool are_cheap_to_hash(Context& context, PartitionIndex index, const std::vector<std::string>& keys,
-                       size_t reply_bytes) {
-  store::Keyspace& keyspace = context.parts().store.db(DbIndex{raw(index)});
+bool are_cheap_to_hash(Context& context, PartitionIndex index, DbIndex database,
+                       const std::vector<std::string>& keys, size_t reply_bytes) {
   size_t bytes = 0;
   for (const std::string& key : keys) {
-    const store::Entry* const entry = keyspace.find(keyspace.hashed(key));
+    const store::Entry* const entry = context.replica_store().find(index, database, key);
     if (entry != nullptr) bytes += entry->memory();
   }
   return bytes <= kHashedBytesOfRead + kHashedBytesPerReplyByte * reply_bytes;
 }
 
-std::vector<uint64_t> value_hashes(Context& context, PartitionIndex index,
+std::vector<uint64_t> value_hashes(Context& context, PartitionIndex index, DbIndex database,
                                    const std::vector<std::string>& keys, size_t parts) {
   std::vector<uint64_t> hashes;
   hashes.reserve(keys.size());
   for (const std::string& key : keys) {
-    hashes.push_back(context.replica_store().value_hash(index, key, parts));
+    hashes.push_back(context.replica_store().value_hash(index, database, key, parts));
   }
   return hashes;
 }
@@ -65,7 +64,7 @@ ReadVote vote_on(Context& context, const ReadCheck& check, bool is_comparable) {
   ReadVote vote{.where = check.where, .id = check.id, .hashes = {}, .reply = {}};
   if (!is_comparable && !QUORIS_PLANTED("data: a replica votes at another position")) return vote;
   const PartitionIndex index = check.where.partition;
-  vote.hashes = value_hashes(context, index, check.keys, check.parts);
+  vote.hashes = value_hashes(context, index, check.database, check.keys, check.parts);
   if (vote.hashes == check.hashes || check.content.empty()) return vote;
   std::string reply;
   if (context.executor().read(index, check.content, reply)) vote.reply = std::move(reply);
@@ -75,9 +74,10 @@ ReadVote vote_on(Context& context, const ReadCheck& check, bool is_comparable) {
 std::optional<uint64_t> hash_of_read(Context& context, PartitionIndex index,
                                      std::string_view content) {
   const std::vector<std::string> keys = context.executor().keys_of(content).keys;
-  if (keys.empty() || !are_cheap_to_hash(context, index, keys, 0)) return std::nullopt;
+  const DbIndex database = context.executor().database_of(content);
+  if (keys.empty() || !are_cheap_to_hash(context, index, database, keys, 0)) return std::nullopt;
   uint64_t sum = 0;
-  for (const uint64_t hash : value_hashes(context, index, keys, kAllParts)) sum += hash;
+  for (const uint64_t hash : value_hashes(context, index, database, keys, kAllParts)) sum += hash;
   return sum;
 }
 
@@ -92,17 +92,19 @@ std::shared_ptr<ReadVerdict> ReadRepair::check(std::string_view content, size_t 
   if (voters.empty()) return nullptr;
   Executor::ReadKeys read = context_.executor().keys_of(content);
   if (read.keys.empty()) return nullptr;
+  const DbIndex database = context_.executor().database_of(content);
   // The primary decides whether to hash values, because their memory use differs between replicas.
   const uint32_t parts =
-      are_cheap_to_hash(context_, index_, read.keys, reply_bytes) ? kAllParts : 0;
-  std::vector<uint64_t> hashes = value_hashes(context_, index_, read.keys, parts);
+      are_cheap_to_hash(context_, index_, database, read.keys, reply_bytes) ? kAllParts : 0;
+  std::vector<uint64_t> hashes = value_hashes(context_, index_, database, read.keys, parts);
   const Item message = ReadCheck{.where = {.partition = index_, .epoch = entry_.epoch},
                                  .id = ++last_id_,
                                  .count = replica_.state().position.count,
                                  .parts = parts,
                                  .keys = read.keys,
                                  .hashes = hashes,
-                                 .content = read.can_replica_answer ? std::string(content) : ""};
+                                 .content = read.can_replica_answer ? std::string(content) : "",
+                                 .database = database};
   for (const NodeNumber node : voters) peers.send(node, message);
   Check& open = checks_[last_id_];
   open.keys = std::move(read.keys);

@@ -326,7 +326,10 @@ void Replica::begin_resync(uint64_t count, unsigned bits) {
   resync_ = std::make_unique<Resync>(count, bits);
   // A leaf holds between keys_of_leaf keys and twice as many.
   const size_t keys_of_leaf = size_t{context_.resync_sizes().keys_of_leaf} * 3 / 2;
-  context_.replica_store().expect(index_, keys_of_leaf << bits);
+  // With several databases it is unknown which of them the keys are in.
+  if (!context_.map().uses_databases()) {
+    context_.replica_store().expect(index_, keys_of_leaf << bits);
+  }
   const bool is_kept = state_.completeness != Completeness::partial &&
                        !QUORIS_PLANTED("data: a walk changes the old copy");
   if (is_kept)
@@ -408,6 +411,11 @@ void Replica::on_values(const LeafValues& values, NodeNumber primary) {
 
 void Replica::on_tombstones(const ResyncTombstones& message) {
   if (awaits(message.where.epoch, message.request)) tombstones_ = message.tombstones;
+}
+
+void Replica::on_tombstones(NumberedTombstones&& message) {
+  if (!awaits(message.where.epoch, message.request) || !tombstones_) return;
+  tombstones_->numbered = std::move(message.databases);
 }
 
 void Replica::on_results(ResyncResults&& message) {

@@ -103,6 +103,7 @@ class Replica {
   void on_tree_hashes(TreeHashes&& message, NodeNumber primary);
   void on_values(const LeafValues& values, NodeNumber primary);
   void on_tombstones(const ResyncTombstones& message);
+  void on_tombstones(NumberedTombstones&& message);
   void on_results(ResyncResults&& message);
   // Compares the primary's digest with the local one, and starts a resync if they differ.
   void on_digest(const Digest& message, NodeNumber primary);

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/field_codec.h"
+#include "base/planted.h"
 #include "cluster/data/whole_writes.h"
 #include "persistence/mutation_codec.h"
 #include "store/content_hash.h"
@@ -34,6 +35,11 @@ uint64_t mix(uint64_t hash, uint64_t version) {
   return mix_bits((hash ^ (version * 0x9E3779B97F4A7C15ULL)) + version);
 }
 
+// Makes a key's hash differ between databases. That of database 0 stays as it is.
+uint64_t in_database(uint64_t hash, DbIndex number) {
+  return hash + raw(number) * 0xD6E8FEB86659FD93ULL;
+}
+
 std::string name_of(PartitionIndex partition) { return std::to_string(raw(partition)); }
 
 std::string name_of(PartitionIndex partition, uint64_t note) {
@@ -48,8 +54,39 @@ unsigned leaf_bits_for(uint64_t keys, uint32_t keys_of_leaf) {
 }
 
 ReplicaStore::ReplicaStore(store::Store& store, store::Outbox& outbox, uint16_t partitions)
-    : store_(store), outbox_(outbox), partitions_(partitions) {
+    : store_(store), outbox_(outbox), layout_(partitions) {
   QUORIS_ASSERT(store.databases() > partitions);
+}
+
+template <class Visit>
+void ReplicaStore::for_each_keyspace(PartitionIndex partition, const Visit& visit) const {
+  visit(db_of(partition), store_.db(db_of(partition)));
+  if (!store_.has_created_on_demand()) return;
+  for (uint16_t number = 1; number < layout_.databases(); ++number) {
+    const DbIndex db = layout_.keyspace(partition, DbIndex{number});
+    if (store::Keyspace* const keyspace = store_.find(db)) visit(db, *keyspace);
+  }
+}
+
+size_t ReplicaStore::size(PartitionIndex partition) const {
+  size_t keys = 0;
+  for_each_keyspace(partition, [&](DbIndex, const store::Keyspace& one) { keys += one.size(); });
+  return keys;
+}
+
+size_t ReplicaStore::memory(PartitionIndex partition) const {
+  size_t bytes = 0;
+  for_each_keyspace(partition, [&](DbIndex, const store::Keyspace& one) { bytes += one.memory(); });
+  return bytes;
+}
+
+uint64_t ReplicaStore::digest(PartitionIndex partition) const {
+  uint64_t sum = 0;
+  // Each database has an odd factor of its own. An empty one adds nothing.
+  for_each_keyspace(partition, [&](DbIndex db, const store::Keyspace& one) {
+    sum += one.digest() * (2 * uint64_t{raw(layout_.number_of(db))} + 1);
+  });
+  return sum;
 }
 
 void ReplicaStore::begin() {
@@ -102,9 +139,15 @@ void ReplicaStore::drop_note(PartitionIndex partition, uint64_t number) {
   QUORIS_ASSERT(is_good);
 }
 
-store::Version ReplicaStore::version_of(PartitionIndex partition, std::string_view key) {
-  store::Keyspace& keyspace = store_.db(db_of(partition));
-  const Entry* const entry = keyspace.find(keyspace.hashed(key));
+Entry* ReplicaStore::find(PartitionIndex partition, DbIndex number, std::string_view key) {
+  if (raw(number) >= layout_.databases()) return nullptr;
+  store::Keyspace* const keyspace = store_.find(layout_.keyspace(partition, number));
+  return keyspace == nullptr ? nullptr : keyspace->find(keyspace->hashed(key));
+}
+
+store::Version ReplicaStore::version_of(PartitionIndex partition, DbIndex number,
+                                        std::string_view key) {
+  const Entry* const entry = find(partition, number, key);
   return entry == nullptr ? store::kNoVersion : entry->version();
 }
 
@@ -118,29 +161,33 @@ std::optional<std::string> ReplicaStore::note(PartitionIndex partition, uint64_t
 
 void ReplicaStore::clear(PartitionIndex partition) {
   QUORIS_ASSERT(is_writing_);
-  if (is_empty(partition)) return;
-  const bool is_good = write({.kind = MutationKind::flush,
-                              .db = db_of(partition),
-                              .version = store_.versions().next(0),
-                              .key = {},
-                              .value = {}});
-  QUORIS_ASSERT(is_good);
+  for_each_keyspace(partition, [this](DbIndex db, const store::Keyspace& keyspace) {
+    if (keyspace.size() == 0) return;
+    const bool is_good = write({.kind = MutationKind::flush,
+                                .db = db,
+                                .version = store_.versions().next(0),
+                                .key = {},
+                                .value = {}});
+    QUORIS_ASSERT(is_good);
+  });
 }
 
 void ReplicaStore::drop_parts(PartitionIndex partition) {
-  std::vector<std::string> keys;
-  store_.db(db_of(partition)).for_each([&keys](const Entry& entry) {
-    if (store::is_part_version(entry.version())) keys.emplace_back(entry.key());
-    return true;
+  for_each_keyspace(partition, [&](DbIndex db, store::Keyspace& keyspace) {
+    std::vector<std::string> keys;
+    keyspace.for_each([&keys](const Entry& entry) {
+      if (store::is_part_version(entry.version())) keys.emplace_back(entry.key());
+      return true;
+    });
+    for (const std::string& key : keys) {
+      const bool is_good = write({.kind = MutationKind::remove,
+                                  .db = db,
+                                  .version = version_of(partition, layout_.number_of(db), key),
+                                  .key = key,
+                                  .value = {}});
+      QUORIS_ASSERT(is_good);
+    }
   });
-  for (const std::string& key : keys) {
-    const bool is_good = write({.kind = MutationKind::remove,
-                                .db = db_of(partition),
-                                .version = version_of(partition, key),
-                                .key = key,
-                                .value = {}});
-    QUORIS_ASSERT(is_good);
-  }
 }
 
 void ReplicaStore::expect(PartitionIndex partition, size_t keys) {
@@ -156,8 +203,9 @@ std::optional<std::span<const Mutation>> ReplicaStore::read(PartitionIndex parti
                                                             Covered* covered) {
   mutations_.clear();
   if (!persistence::decode_batches(batch, mutations_)) return std::nullopt;
-  const auto is_odd = [partition](const Mutation& mutation) {
-    return mutation.db != db_of(partition) || mutation.kind == MutationKind::swap ||
+  const auto is_odd = [this, partition](const Mutation& mutation) {
+    return layout_.partition_of(mutation.db) != partition ||
+           raw(mutation.db) >= store_.databases() || mutation.kind == MutationKind::swap ||
            mutation.version > kVersionMax;
   };
   if (std::ranges::any_of(mutations_, is_odd)) return std::nullopt;
@@ -179,33 +227,36 @@ bool ReplicaStore::apply(std::span<const Mutation> batch) {
 // --- leaves -------------------------------------------------------------------------------------
 
 void ReplicaStore::for_each_in(PartitionIndex partition, unsigned bits, uint32_t from,
-                               uint32_t until,
-                               const std::function<void(Entry&, uint64_t hash)>& visit) {
-  store::Keyspace& keyspace = store_.db(db_of(partition));
+                               uint32_t until, const std::function<void(const InLeaf&)>& visit) {
   const size_t at_once = until - from > 1 ? kKeysOfScan : 1;
   const uint64_t end = position_of(until, bits);
-  uint64_t cursor = position_of(from, bits);
-  do {
-    cursor = keyspace.scan(cursor, at_once, [&](Entry& entry) {
-      const uint64_t hash = keyspace.hashed(entry.key()).hash;
-      if (leaf_of(hash, bits) >= from && leaf_of(hash, bits) < until) visit(entry, hash);
-    });
-  } while (cursor != 0 && cursor < end);
+  for_each_keyspace(partition, [&](DbIndex db, store::Keyspace& keyspace) {
+    const DbIndex number = layout_.number_of(db);
+    if (number != DbIndex{0} && QUORIS_PLANTED("data: a resync covers only database 0")) return;
+    uint64_t cursor = position_of(from, bits);
+    do {
+      cursor = keyspace.scan(cursor, at_once, [&](const Entry& entry) {
+        const uint64_t hash = keyspace.hashed(entry.key()).hash;
+        const uint32_t leaf = leaf_of(hash, bits);
+        if (leaf >= from && leaf < until) visit({{db, &entry}, leaf, in_database(hash, number)});
+      });
+    } while (cursor != 0 && cursor < end);
+  });
 }
 
 std::vector<uint64_t> ReplicaStore::leaf_hashes(PartitionIndex partition, unsigned bits,
                                                 uint32_t from, uint32_t until) {
   std::vector<uint64_t> hashes(until - from);
-  for_each_in(partition, bits, from, until, [&](Entry& entry, uint64_t hash) {
-    hashes[leaf_of(hash, bits) - from] ^= mix(hash, raw(entry.version()));
+  for_each_in(partition, bits, from, until, [&](const InLeaf& key) {
+    hashes[key.leaf - from] ^= mix(key.hash, raw(key.entry->version()));
   });
   return hashes;
 }
 
 KeysOfLeaf ReplicaStore::keys_of(PartitionIndex partition, unsigned bits, uint32_t leaf) {
   KeysOfLeaf found{.leaf = leaf, .keys = {}};
-  for_each_in(partition, bits, leaf, leaf + 1, [&](Entry& entry, uint64_t hash) {
-    found.keys.push_back(mix(hash, raw(entry.version())));
+  for_each_in(partition, bits, leaf, leaf + 1, [&](const InLeaf& key) {
+    found.keys.push_back(mix(key.hash, raw(key.entry->version())));
   });
   return found;
 }
@@ -214,25 +265,26 @@ ReplicaStore::LeafContent ReplicaStore::content_of(PartitionIndex partition, uns
                                                    uint32_t leaf, uint32_t part) {
   LeafContent content;
   const HashSecret secret = store_.db(db_of(partition)).secret();
-  for_each_in(partition, bits, leaf, leaf + 1, [&](Entry& entry, uint64_t hash) {
+  for_each_in(partition, bits, leaf, leaf + 1, [&](const InLeaf& key) {
+    const Entry& entry = *key.entry;
     const size_t parts = store::content_parts(entry);
     content.parts = std::max(content.parts, parts);
     if (part >= parts) return;
     ++content.keys;
-    content.hash ^= mix(hash ^ store::content_hash(entry, secret, part), raw(entry.version()));
+    content.hash ^= mix(key.hash ^ store::content_hash(entry, secret, part), raw(entry.version()));
   });
   return content;
 }
 
-uint64_t ReplicaStore::value_hash(PartitionIndex partition, std::string_view key, size_t parts) {
-  store::Keyspace& keyspace = store_.db(db_of(partition));
-  const store::HashedKey hashed = keyspace.hashed(key);
-  const Entry* const entry = keyspace.find(hashed);
+uint64_t ReplicaStore::value_hash(PartitionIndex partition, DbIndex number, std::string_view key,
+                                  size_t parts) {
+  const Entry* const entry = find(partition, number, key);
   if (entry == nullptr) return 0;
+  const HashSecret secret = store_.db(db_of(partition)).secret();
   const size_t all = store::content_parts(*entry);
-  uint64_t hash = mix(hashed.hash + all, raw(entry->version()));
+  uint64_t hash = mix(hash_bytes(key, secret) + all, raw(entry->version()));
   for (size_t part = 0; part < std::min(all, parts); ++part) {
-    hash = mix(hash, store::content_hash(*entry, keyspace.secret(), part));
+    hash = mix(hash, store::content_hash(*entry, secret, part));
   }
   return hash;
 }
@@ -243,12 +295,12 @@ ReplicaStore::LeafDifference ReplicaStore::difference(PartitionIndex partition, 
   std::vector<uint64_t> known = other.keys;
   std::ranges::sort(known);
   std::vector<uint64_t> found;
-  for_each_in(partition, bits, other.leaf, other.leaf + 1, [&](Entry& entry, uint64_t hash) {
-    const uint64_t own = mix(hash, raw(entry.version()));
+  for_each_in(partition, bits, other.leaf, other.leaf + 1, [&](const InLeaf& key) {
+    const uint64_t own = mix(key.hash, raw(key.entry->version()));
     if (std::ranges::binary_search(known, own)) {
       found.push_back(own);
     } else {
-      differing.lacking.push_back(&entry);
+      differing.lacking.push_back({.db = key.db, .entry = key.entry});
     }
   });
   std::ranges::sort(found);
@@ -259,8 +311,8 @@ ReplicaStore::LeafDifference ReplicaStore::difference(PartitionIndex partition, 
 size_t ReplicaStore::compare(PartitionIndex partition, unsigned bits, const DifferingLeaves& other,
                              size_t& next, size_t bytes, size_t value_bytes, LeafValues& values) {
   EncodedWrites encoded(values.batch, &store_.breath());
-  const auto is_longer = [value_bytes](const Entry* entry) {
-    return store::ValueParts::is_longer(*entry, value_bytes);
+  const auto is_longer = [value_bytes](const Stored& one) {
+    return store::ValueParts::is_longer(*one.entry, value_bytes);
   };
   size_t sent = 0;
   for (; next < other.leaves.size(); ++next) {
@@ -268,7 +320,7 @@ size_t ReplicaStore::compare(PartitionIndex partition, unsigned bits, const Diff
     if (values.batch.size() >= bytes) return sent;
     const LeafDifference leaf = difference(partition, bits, other.leaves[next]);
     if (std::ranges::any_of(leaf.lacking, is_longer)) return sent;
-    for (const Entry* entry : leaf.lacking) encoded.add(*entry, db_of(partition), entry->version());
+    for (const auto& [db, entry] : leaf.lacking) encoded.add(*entry, db, entry->version());
     sent += leaf.lacking.size();
     std::ranges::copy(leaf.removed, std::back_inserter(values.removed));
   }
@@ -284,10 +336,11 @@ std::string ReplicaStore::removal_of(PartitionIndex partition, const Covered& co
   EncodedWrites encoded(batch);
   for (uint32_t leaf = from; leaf < until; ++leaf) {
     if (covered.has(leaf)) continue;
-    for_each_in(partition, covered.bits(), leaf, leaf + 1, [&](Entry& entry, uint64_t hash) {
-      if (!std::ranges::binary_search(keys, mix(hash, raw(entry.version())))) return;
+    for_each_in(partition, covered.bits(), leaf, leaf + 1, [&](const InLeaf& key) {
+      const Entry& entry = *key.entry;
+      if (!std::ranges::binary_search(keys, mix(key.hash, raw(entry.version())))) return;
       encoded.emit({.kind = MutationKind::remove,
-                    .db = db_of(partition),
+                    .db = key.db,
                     .version = entry.version(),
                     .key = entry.key(),
                     .value = {}});

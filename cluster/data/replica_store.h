@@ -1,13 +1,15 @@
 // ReplicaStore: how the data path reads and changes the partitions that this node holds.
 //
-// Each partition is a database of the store. One more database holds the replica states
-// (replica_state.h), so that log, snapshot and recovery keep them in order with the data.
+// A partition has a keyspace of the store for each numbered database (store/partition_layout.h).
+// One more keyspace holds the replica states (replica_state.h), so that log, snapshot and recovery
+// keep them in order with the data.
 // Everything between begin() and end() is one batch of the log, and is atomic across a crash.
 //
-// A Merkle tree leaf is the range of a partition's keys that share the top bits of their hash.
-// Leaves are the same on every node, because all nodes hash with the cluster's secret. A leaf's
-// hash is the XOR over its keys and their versions. A version identifies one write, so equal hashes
-// mean equal values. Each resync chooses its number of leaves, 2^bits.
+// A Merkle tree leaf is the range of a partition's keys, in all databases, that share the top bits
+// of their hash. Leaves are the same on every node, because all nodes hash with the cluster's
+// secret. A leaf's hash is the XOR over its keys, their databases and their versions. A version
+// identifies one write, so equal hashes mean equal values. Each resync chooses its number of
+// leaves, 2^bits.
 //
 // Bytes from peers are checked, never asserted.
 #pragma once
@@ -23,6 +25,7 @@
 #include "cluster/data/messages.h"
 #include "cluster/data/replica_state.h"
 #include "store/outbox.h"
+#include "store/partition_layout.h"
 #include "store/store.h"
 
 namespace quoris::data {
@@ -41,9 +44,9 @@ inline constexpr unsigned kLeafBitsMax = 24;
   return static_cast<DbIndex>(partitions);
 }
 
-// The database of this node's hints (hint_store.h).
+// The database of this node's hints for database 0 (hint_store.h).
 [[nodiscard]] constexpr DbIndex hint_db_of(uint16_t partitions) {
-  return static_cast<DbIndex>(partitions + 1U);
+  return store::PartitionLayout(partitions).hints(DbIndex{0});
 }
 
 // The database of the node's standalone keys, until they are merged into the cluster. This database
@@ -52,8 +55,10 @@ inline constexpr unsigned kLeafBitsMax = 24;
   return static_cast<DbIndex>(partitions + 2U);
 }
 
-// Returns the number of databases that a store needs.
-[[nodiscard]] constexpr size_t databases_of(size_t partitions) { return partitions + 3; }
+// Returns the number of databases that a store needs from the start.
+[[nodiscard]] constexpr size_t databases_of(size_t partitions) {
+  return store::PartitionLayout(static_cast<uint16_t>(partitions)).fixed();
+}
 
 // The set of Merkle tree leaves that a resync has brought in sync so far.
 class Covered {
@@ -130,24 +135,25 @@ class ReplicaStore {
   void expect(PartitionIndex partition, size_t keys);
 
   // --- reading ----------------------------------------------------------------------------------
-  [[nodiscard]] size_t size(PartitionIndex partition) const {
-    return store_.db(db_of(partition)).size();
-  }
+  [[nodiscard]] const store::PartitionLayout& layout() const { return layout_; }
+
+  // Returns the number of keys in all databases.
+  [[nodiscard]] size_t size(PartitionIndex partition) const;
 
   [[nodiscard]] bool is_empty(PartitionIndex partition) const { return size(partition) == 0; }
 
   // Returns the bytes of keys and values.
-  [[nodiscard]] size_t memory(PartitionIndex partition) const {
-    return store_.db(db_of(partition)).memory();
-  }
+  [[nodiscard]] size_t memory(PartitionIndex partition) const;
 
   // Returns a hash of all keys and versions. Replicas with the same writes have the same digest.
-  [[nodiscard]] uint64_t digest(PartitionIndex partition) const {
-    return store_.db(db_of(partition)).digest();
-  }
+  [[nodiscard]] uint64_t digest(PartitionIndex partition) const;
+
+  // Returns null if the key is absent from database `number`, or there is no such database.
+  [[nodiscard]] store::Entry* find(PartitionIndex partition, DbIndex number, std::string_view key);
 
   // Returns kNoVersion if the key is absent.
-  [[nodiscard]] store::Version version_of(PartitionIndex partition, std::string_view key);
+  [[nodiscard]] store::Version version_of(PartitionIndex partition, DbIndex number,
+                                          std::string_view key);
 
   [[nodiscard]] std::optional<std::string> note(PartitionIndex partition, uint64_t number);
 
@@ -175,17 +181,23 @@ class ReplicaStore {
                                        uint32_t part);
 
   // Hashes a key with its version and up to `parts` parts of its value. Returns 0 if it is absent.
-  [[nodiscard]] uint64_t value_hash(PartitionIndex partition, std::string_view key, size_t parts);
+  [[nodiscard]] uint64_t value_hash(PartitionIndex partition, DbIndex number, std::string_view key,
+                                    size_t parts);
 
   // Returns the key's leaf in the finest Merkle tree, which has 2^kLeafBitsMax leaves.
   [[nodiscard]] uint32_t smallest_leaf_of(PartitionIndex partition, std::string_view key) const {
     return leaf_of(store_.db(db_of(partition)).hashed(key).hash, kLeafBitsMax);
   }
 
+  struct Stored {
+    DbIndex db{0};  // the keyspace
+    const store::Entry* entry = nullptr;
+  };
+
   // The entries that another replica lacks in a leaf, and the keys that it must remove. The
   // pointers are valid until the next write.
   struct LeafDifference {
-    std::vector<const store::Entry*> lacking;
+    std::vector<Stored> lacking;
     std::vector<uint64_t> removed;
   };
 
@@ -207,16 +219,25 @@ class ReplicaStore {
     return static_cast<DbIndex>(raw(partition));
   }
 
-  [[nodiscard]] DbIndex state_db() const { return state_db_of(partitions_); }
+  [[nodiscard]] DbIndex state_db() const { return state_db_of(layout_.partitions()); }
 
   [[nodiscard]] bool write(const store::Mutation& mutation);
   [[nodiscard]] bool write_beside(const std::string& name, std::string_view value, int64_t now_ms);
+  // Calls visit(index, keyspace) for each of the partition's keyspaces that exists.
+  template <class Visit>
+  void for_each_keyspace(PartitionIndex partition, const Visit& visit) const;
+
+  struct InLeaf : Stored {
+    uint32_t leaf = 0;
+    uint64_t hash = 0;  // of the key and its database
+  };
+
   void for_each_in(PartitionIndex partition, unsigned bits, uint32_t from, uint32_t until,
-                   const std::function<void(store::Entry&, uint64_t hash)>& visit);
+                   const std::function<void(const InLeaf&)>& visit);
 
   store::Store& store_;
   store::Outbox& outbox_;
-  uint16_t partitions_;
+  store::PartitionLayout layout_;
   bool is_writing_ = false;
   std::vector<store::Mutation> mutations_;
 };

@@ -307,30 +307,36 @@ void Replicator::admit(NodeNumber from, Request&& request) {
 
 void Replicator::on_batch(std::span<const store::Mutation> batch) {
   hint_delivery_.on_batch(batch);
-  if (context_.replica_store().is_writing()) return;
-  const DbIndex first = batch.front().db;
-  if (std::ranges::all_of(batch, [first](const auto& one) { return one.db == first; })) {
-    return on_own_change(first, batch);
+  const store::PartitionLayout& layout = context_.replica_store().layout();
+  const PartitionIndex first = layout.partition_of(batch.front().db);
+  bool is_one_partition = true;
+  for (const store::Mutation& mutation : batch) {
+    if (raw(mutation.db) >= layout.fixed()) [[unlikely]]
+      context_.parts().store.need_format(store::DataFormat::databases);
+    is_one_partition = is_one_partition && layout.partition_of(mutation.db) == first;
   }
+  if (context_.replica_store().is_writing()) return;
+  if (is_one_partition) return on_own_change(first, batch);
   // A batch that writes to several partitions becomes one change per partition.
-  std::map<DbIndex, std::vector<store::Mutation>> by_partition;
-  for (const store::Mutation& mutation : batch) by_partition[mutation.db].push_back(mutation);
-  for (const auto& [db, mutations] : by_partition) on_own_change(db, mutations);
+  std::map<PartitionIndex, std::vector<store::Mutation>> by_partition;
+  for (const store::Mutation& mutation : batch) {
+    by_partition[layout.partition_of(mutation.db)].push_back(mutation);
+  }
+  for (const auto& [partition, mutations] : by_partition) on_own_change(partition, mutations);
 }
 
-void Replicator::on_own_change(DbIndex db, std::span<const store::Mutation> batch) {
-  if (raw(db) >= count()) return;  // an internal database, which is not replicated
+void Replicator::on_own_change(PartitionIndex partition, std::span<const store::Mutation> batch) {
+  if (raw(partition) >= count()) return;  // an internal database, which is not replicated
   invalidations_.note(batch);
   const size_t size_max = persistence::MutationEncoder::size_max(batch);
   if (encoded_.size() < size_max) encoded_.resize(size_max);
   persistence::MutationEncoder encoder;
   const char* const end = encoder.encode(batch, encoded_.data());
   const std::string_view bytes(encoded_.data(), static_cast<size_t>(end - encoded_.data()));
-  const PartitionIndex partition{raw(db)};
   at(partition).on_own_change(std::make_shared<const std::string>(bytes));
   if (context_.is_debug_logged(LogTopic::replication)) {
     context_.debug_log(LogTopic::replication,
-                       "partition {}: change {} was made, {} bytes in epoch {}: {}", raw(db),
+                       "partition {}: change {} was made, {} bytes in epoch {}: {}", raw(partition),
                        at(partition).replica().state().position.count, bytes.size(),
                        raw(at(partition).entry().epoch), format_keys(batch));
   }

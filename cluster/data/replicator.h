@@ -179,7 +179,7 @@ class Replicator final : public store::BatchListener {
   [[nodiscard]] bool on(NodeNumber from, Message& message, Item& item);
   [[nodiscard]] bool on_request(NodeNumber from, Request&& request);
   void admit(NodeNumber from, Request&& request);
-  void on_own_change(DbIndex db, std::span<const store::Mutation> batch);
+  void on_own_change(PartitionIndex partition, std::span<const store::Mutation> batch);
   void run_next_anti_entropy();
 
   Partitions partitions_;

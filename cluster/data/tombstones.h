@@ -1,4 +1,4 @@
-// Tombstones: the deleted keys of each partition and the versions of their deletes. They are kept
+// Tombstones: the deleted keys of each keyspace and the versions of their deletes. They are kept
 // while an older hint for the key may still arrive, which would otherwise revive the key.
 //
 // A replica derives tombstones from the changes that it applies, so all replicas have the same
@@ -8,14 +8,16 @@
 //
 // Keys are identified by their hash under the cluster's secret. A collision (1 in 2^64) could lose
 // a hint.
-// Limit: above kKeysMax tombstones, a partition with more than its share merges its older half into
+// Limit: above kKeysMax tombstones, a keyspace with more than its share merges its older half into
 // one tombstone for all absent keys. An older hint for an absent key then goes to the conflict log.
 // docs/protocol.md, "Hints".
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <span>
 #include <unordered_map>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -23,6 +25,7 @@
 #include "base/hash.h"
 #include "cluster/data/messages.h"
 #include "store/outbox.h"
+#include "store/partition_layout.h"
 
 namespace quoris::data {
 
@@ -37,7 +40,8 @@ class Tombstones {
   void on_batch(std::span<const store::Mutation> batch);
 
   // Returns the version at which an absent key was deleted, or kNoVersion if it has no tombstone.
-  [[nodiscard]] store::Version of(PartitionIndex partition, uint64_t hash) const;
+  [[nodiscard]] store::Version of(PartitionIndex partition, uint64_t hash,
+                                  DbIndex number = DbIndex{0}) const;
 
   [[nodiscard]] bool is_empty() const { return keys_ == 0 && newest_of_all_ == 0; }
 
@@ -87,11 +91,25 @@ class Tombstones {
     static constexpr FieldList<&Told::until, &Told::speakers> kFields{};
   };
 
+  // Follows a Kept, which has dropped the partition's tombstones in all databases.
+  struct KeptNumbered {
+    PartitionIndex partition{0};
+    std::vector<DatabaseTombstones> databases;
+
+    static constexpr FieldList<&KeptNumbered::partition, &KeptNumbered::databases> kFields{};
+  };
+
   // Ordinals are persisted: append only.
-  using Note = std::variant<Kept, Told>;
+  using Note = std::variant<Kept, Told, KeptNumbered>;
+
+  using Numbered = std::map<std::pair<PartitionIndex, DbIndex>, Memory>;
 
   void write(store::Outbox& outbox, store::Version version, const Note& note) const;
   void read(std::string_view text);
+  void load(const Kept& kept);
+  void load(const KeptNumbered& kept);
+  void load(const Told& told);
+  [[nodiscard]] Memory& memory_of(DbIndex keyspace);
   void remember(Memory& memory, uint64_t hash, uint64_t version);
   void remember_all(Memory& memory, uint64_t version);
   void drop_until(Memory& memory, uint64_t version);
@@ -99,7 +117,9 @@ class Tombstones {
 
   HashSecret secret_;
   size_t keys_max_;
-  std::vector<Memory> partitions_;
+  store::PartitionLayout layout_;
+  std::vector<Memory> partitions_;  // database 0
+  Numbered numbered_;               // the other databases that have tombstones
   size_t keys_ = 0;
   uint64_t newest_of_all_ = 0;  // the highest Memory::all
   Told told_;

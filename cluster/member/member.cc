@@ -1,5 +1,6 @@
 #include "cluster/member/member.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/units.h"
@@ -104,6 +105,21 @@ std::vector<NodeNumber> Member::members_of_first_release() const {
 
 bool Member::has_seen_first_release() const {
   return control_->has_seen_member_before(bus::kVersionAfterFirstRelease);
+}
+
+bool Member::are_all_upgraded() const {
+  return std::ranges::all_of(map().members, [this](const topology::Member& member) {
+    return member.number == number() ||
+           control_->speaks(member.number, bus::kVersionAfterFirstRelease);
+  });
+}
+
+void Member::note_databases() {
+  if (!std::exchange(holds_databases_, true)) exclude_first_release("numbered databases");
+  if (is_proposing_databases_ || map().uses_databases() || !has_lease()) return;
+  is_proposing_databases_ = true;
+  propose(topology::SetSetting{.name = std::string(topology::kDatabasesSetting), .value = "yes"},
+          [this](const ProposalResult& /*result*/) { is_proposing_databases_ = false; });
 }
 
 void Member::exclude_first_release(std::string_view what) {

@@ -127,6 +127,14 @@ class Member final : public TurnHandler {
   [[nodiscard]] std::vector<NodeNumber> members_of_first_release() const;
   // Returns true if a member ran release 0.1.0 when it was last connected, even if it is down now.
   [[nodiscard]] bool has_seen_first_release() const;
+  // Returns true if every other member has been connected, and ran a later release than 0.1.0.
+  [[nodiscard]] bool are_all_upgraded() const;
+
+  // Returns true if a database other than 0 has been written to, here or according to the map.
+  [[nodiscard]] bool uses_databases() const { return holds_databases_ || map().uses_databases(); }
+
+  // Records in the map that this node holds such a write. Call it in each turn from then on.
+  void note_databases();
   // Stops admitting nodes of release 0.1.0, because this node holds `what`, which they cannot read.
   void exclude_first_release(std::string_view what);
   // Returns true if map `version` predates this process's first lease, or it has had no lease yet.
@@ -209,6 +217,8 @@ class Member final : public TurnHandler {
   std::unique_ptr<Switchboard> switchboard_;
   std::unique_ptr<control::Control> control_;
   std::unique_ptr<BusyNodes> busy_;
+  bool holds_databases_ = false;
+  bool is_proposing_databases_ = false;
 
   Clock& clock_;
   MoveReports moves_;

@@ -14,12 +14,14 @@ struct Notification {
   enum class Kind : uint8_t {
     message = 1,        // `text` was published on the channel `subject`
     shard_message = 2,  // like `message`, for a shard channel
-    filled = 3,         // the key `subject` is ready for blocked clients
+    filled = 3,         // the key `subject` is ready; `text`: its database, unless that is 0
     question = 4,       // report the state of the key `subject`; `text` names the requester
     report = 5,         // `text` is the answer to a query
     hot_keys = 6,       // report the `subject` most used keys; `text` names the requester
     traced = 7,         // `text` is the trace report of a request that the sender ran
     fsync = 8,          // fsync the log and report replica positions; `text` names the requester
+    // Like `question`; the first byte of `subject` is the key's database. Release 0.1.0 lacks it.
+    question_in_database = 9,
   };
 
   Kind kind = Kind::message;

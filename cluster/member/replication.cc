@@ -97,8 +97,6 @@ Replication::~Replication() = default;
 
 // --- startup -------------------------------------------------------------------------------------
 
-size_t Replication::databases_of(size_t partitions) { return data::databases_of(partitions); }
-
 void Replication::watch(persistence::Recovery::Options& recovery) {
   recovery_ = std::make_unique<ReplicaRecovery>(
       static_cast<uint16_t>(parts_.member.map().partitions.size()),
@@ -225,7 +223,7 @@ uint64_t Replication::lease_until_us() const {
 bool Replication::can_move_later(PartitionIndex partition) const {
   const topology::Partition* const entry = parts_.member.map().find(partition);
   return entry != nullptr && topology::contains(entry->future, parts_.member.number()) &&
-         parts_.store.db(DbIndex{raw(partition)}).size() > 0;
+         !data::ReplicaStore(parts_.store, parts_.outbox, partitions_).is_empty(partition);
 }
 
 void Replication::tick() {

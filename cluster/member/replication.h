@@ -40,6 +40,7 @@
 #include "persistence/data_directory.h"
 #include "persistence/recovery.h"
 #include "store/outbox.h"
+#include "store/partition_layout.h"
 
 namespace quoris::data {
 class Network;
@@ -77,9 +78,6 @@ class Replication final : public DataPath, public store::BatchListener {
   Replication& operator=(const Replication&) = delete;
 
   // --- startup -----------------------------------------------------------------------------------
-  // Returns how many databases the store needs: one per partition, plus the internal ones.
-  [[nodiscard]] static size_t databases_of(size_t partitions);
-
   // Makes recovery collect the replica states. REQUIRES: the node is a member.
   void watch(persistence::Recovery::Options& recovery);
 
@@ -95,7 +93,7 @@ class Replication final : public DataPath, public store::BatchListener {
   };
 
   // Starts replication. REQUIRES: the data is loaded, the map shares data, the store has
-  // databases_of() databases, and the log (if there is one) already listens to the outbox.
+  // a store::PartitionLayout, and the log (if there is one) already listens to the outbox.
   void begin(const Loaded& loaded);
 
   [[nodiscard]] bool has_begun() const { return replicator_ != nullptr; }
@@ -122,6 +120,15 @@ class Replication final : public DataPath, public store::BatchListener {
   // Returns true if this node is the partition's primary: commands, expiry and eviction may change
   // the partition only here. Returns false if the partition does not exist.
   [[nodiscard]] bool is_led_here(PartitionIndex partition) const;
+
+  // See the methods of the same names in store::PartitionLayout.
+  [[nodiscard]] DbIndex keyspace(PartitionIndex partition, DbIndex number) const {
+    return store::PartitionLayout(partitions_).keyspace(partition, number);
+  }
+
+  [[nodiscard]] PartitionIndex partition_of(DbIndex keyspace) const {
+    return store::PartitionLayout(partitions_).partition_of(keyspace);
+  }
 
   // --- memory -----------------------------------------------------------------------------------
   // Returns the bytes in the replication backlog, in send buffers, and in data received for local

@@ -51,14 +51,16 @@ void Requests::settle_later(Command command, const LocalRun& run, Ended ended) {
 
 bool Requests::may_store_hints() const { return replicator_.hint_delivery().may_take(); }
 
-DbIndex Requests::hint_database() const { return replicator_.hint_delivery().database(); }
-
-bool Requests::has_hint(std::string_view key) const {
-  return replicator_.hint_delivery().hints().has(key);
+DbIndex Requests::hint_database(DbIndex number) const {
+  return replicator_.hint_delivery().database(number);
 }
 
-void Requests::add_delete_hint(std::string_view key, Removed ended) {
-  replicator_.hint_delivery().remove(key, std::move(ended));
+bool Requests::has_hint(DbIndex number, std::string_view key) const {
+  return replicator_.hint_delivery().hints().has(number, key);
+}
+
+void Requests::add_delete_hint(DbIndex number, std::string_view key, Removed ended) {
+  replicator_.hint_delivery().remove(key, std::move(ended), number);
 }
 
 // --- client-side caching -------------------------------------------------------------------------

@@ -58,16 +58,16 @@ class Requests {
 
   // --- hinted handoff ----------------------------------------------------------------------------
   [[nodiscard]] bool may_store_hints() const;
-  // Returns the database in which a write is stored as a hint.
-  [[nodiscard]] DbIndex hint_database() const;
-  [[nodiscard]] bool has_hint(std::string_view key) const;
+  // Returns the keyspace in which a write to database `number` is stored as a hint.
+  [[nodiscard]] DbIndex hint_database(DbIndex number) const;
+  [[nodiscard]] bool has_hint(DbIndex number, std::string_view key) const;
 
   // Receives whether the key existed, or nothing if the primary has not answered yet.
   using Removed = std::function<void(std::optional<bool> was_there)>;
 
   // Stores a hint that deletes the key. `ended`, if set, is called in a later turn.
   // REQUIRES: a batch of the outbox is open.
-  void add_delete_hint(std::string_view key, Removed ended);
+  void add_delete_hint(DbIndex number, std::string_view key, Removed ended);
 
   // --- client-side caching -----------------------------------------------------------------------
   // Tells other nodes whether this node needs invalidations for client-side caching.

@@ -52,9 +52,8 @@ void StandaloneKeys::move_to_standalone_db(int64_t now_ms) {
   };
   outbox_.begin();
   // A standalone node had several databases. Any keys left in the others have expired.
-  const auto databases = static_cast<uint16_t>(store_.databases());
-  for (uint16_t i = 1; i < databases; ++i) {
-    if (store_.db(DbIndex{i}).size() > 0) change(store::MutationKind::flush, DbIndex{i});
+  for (const DbIndex db : store_.created()) {
+    if (db != DbIndex{0} && store_.db(db).size() > 0) change(store::MutationKind::flush, db);
   }
   change(store::MutationKind::swap, DbIndex{0});
   outbox_.end();

@@ -138,6 +138,9 @@ inline constexpr std::string_view kSharedData = "shared";
 // own (merge.h). Until that is done clients see no data.
 inline constexpr std::string_view kMergingData = "merging";
 
+// Is set, for good, after the first write outside database 0. Release 0.1.0 can't join then.
+inline constexpr std::string_view kDatabasesSetting = "numbered-databases";
+
 struct ClusterMap {
   LogIndex version{0};  // of the entry of Raft's log that was applied last
   std::string name;
@@ -168,6 +171,9 @@ struct ClusterMap {
     const std::string* data = find_setting(kDataSetting);
     return data != nullptr && (*data == kSharedData || *data == kMergingData);
   }
+
+  // A database other than 0 has been written to.
+  [[nodiscard]] bool uses_databases() const { return find_setting(kDatabasesSetting) != nullptr; }
 
   // The same, and members still hand over what they had of their own.
   [[nodiscard]] bool is_merging() const {

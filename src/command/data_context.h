@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <span>
 #include <string>
@@ -22,6 +23,7 @@ namespace quoris::command {
 
 struct CommandSpec;
 class DataContext;
+struct ClusterDatabases;
 
 // Settings that data commands obey; the server keeps them current.
 struct DataSettings {
@@ -31,8 +33,9 @@ struct DataSettings {
   bool shared_integers = true;   // OBJECT REFCOUNT of small integers (not under *-lru, *-lfu)
   bool lazy_user_del = false;    // lazyfree-lazy-user-del
   bool lazy_user_flush = false;  // lazyfree-lazy-user-flush
-  // The caller's database is a part of a cluster's only one: no other can be named.
+  // The caller's keyspace is one database of one partition of a cluster.
   bool is_partition = false;
+  std::function<ClusterDatabases()> cluster_databases = {};  // set if is_partition
 };
 
 // What a command that found nothing waits for (BLPOP and its like).

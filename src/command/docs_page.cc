@@ -43,8 +43,6 @@ std::string_view routing_text(Routing routing) {
       return "one slot";
     case Routing::scattered:
       return "all slots";
-    case Routing::refused:
-      return "refused";
   }
   return "";
 }
@@ -88,9 +86,9 @@ std::string commands_markdown(const CommandTable& table) {
       "*Since* is the release of Redis that brought the command, or of Quoris (0.x) for its own\n"
       "commands. *In a cluster* says where a command runs: on *this node*, the one that was "
       "asked;\n"
-      "on the primary of *one slot*, in which all its keys have to be; on the primaries of *all\n"
-      "slots* that it concerns; or not at all (*refused*). What stands in square brackets may be\n"
-      "left out, angle brackets stand around choices.\n";
+      "on the primary of *one slot*, in which all its keys have to be; or on the primaries of\n"
+      "*all slots* that it concerns. What stands in square brackets may be left out, angle\n"
+      "brackets stand around choices.\n";
   for (const GroupTitle& entry : kGroupTitles) {
     std::string rows;
     for (const Command* command : table.commands()) {

@@ -607,6 +607,9 @@ inline constexpr std::string_view kCutOff = kCutOffReply.substr(1, kCutOffReply.
   return "ERR " + std::string(command) + " is not allowed in cluster mode";
 }
 
+inline constexpr std::string_view kDatabasesUnconfirmed =
+    "TRYAGAIN not all nodes have confirmed support for numbered databases";
+
 // A name, number or id that is no member's.
 [[nodiscard]] inline std::string no_such_node(std::string_view word) {
   return "ERR no node '" + std::string(word.substr(0, 128)) +

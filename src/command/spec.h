@@ -112,7 +112,6 @@ enum class Routing : uint8_t {
   node_local,  // about this node or this connection
   one_slot,    // all keys in one slot, run by its owner
   scattered,   // split by key or sent to all owners, answers merged
-  refused,     // makes no sense in a cluster, which has one database (MOVE, SWAPDB)
 };
 
 // How a command with Routing::scattered is divided among the partitions.

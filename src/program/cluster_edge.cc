@@ -38,7 +38,7 @@ Result<bool> holds_data(Disk& disk, const std::string& directory) {
   });
 }
 
-// The cluster has one database. Whoever has used others is told before anything is changed.
+// Only database 0 of a single node is merged into a cluster. Refuses before anything is changed.
 Status check_databases(const ClusterEdge::Context& context) {
   const auto databases = static_cast<size_t>(context.settings.values().databases);
   const Result<std::vector<DbIndex>> others = persistence::other_databases(
@@ -49,10 +49,12 @@ Status check_databases(const ClusterEdge::Context& context) {
   for (const DbIndex db : *others) names += fmt::format("{}{}", names.empty() ? "" : ", ", raw(db));
   return Error{
       Errc::invalid_argument,
-      fmt::format("the data directory {} holds keys in databases other than 0 ({}), and a cluster "
-                  "has database 0 only. Start the node without cluster-port, move these keys to "
-                  "database 0 (MOVE) or remove them (FLUSHDB), then start it with cluster-port",
-                  context.directory.path(), names)};
+      fmt::format(
+          "the data directory {} holds keys in databases other than 0 ({}), and a cluster "
+          "merges only database 0. Start the node without cluster-port, move these keys to "
+          "database 0 (MOVE) or remove them (FLUSHDB), then start it with cluster-port. "
+          "To keep all databases, load the directory into a new cluster with `quoris restore`",
+          context.directory.path(), names)};
 }
 
 // What is said of a cluster where there is none would pass in silence.

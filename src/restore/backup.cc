@@ -117,8 +117,8 @@ Status Backup::read_own_libraries() {
 }
 
 std::unique_ptr<store::Store> Backup::make_store() const {
-  const size_t databases = partitions_ > 0 ? data::databases_of(partitions_) : kDatabasesMax;
-  return std::make_unique<store::Store>(databases, identity_.secret, NodeNumber{0});
+  // Databases are created as they occur.
+  return std::make_unique<store::Store>(1, identity_.secret, NodeNumber{0}, kDatabasesMax - 1);
 }
 
 Recovery::Options Backup::recovery_options() const {
@@ -139,7 +139,7 @@ Status Backup::find_copies() {
   Recovery::Options options = recovery_options();
   options.on_batch = [&](std::span<const store::Mutation> batch) { state_scanner.on_batch(batch); };
   options.is_wanted = [this](const store::Mutation& mutation) {
-    return partitions_ > 0 && raw(mutation.db) >= partitions_;
+    return partitions_ > 0 && !store::PartitionLayout(partitions_).is_replicated(mutation.db);
   };
   const Result<Recovery::Report> report = read_all(disk_, *beside_, std::move(options));
   if (!report) return report.error();
@@ -147,7 +147,7 @@ Status Backup::find_copies() {
   replicas_ = state_scanner.replica_states();
   if (partitions_ > 0) {
     hints_ = std::make_unique<data::HintStore>(
-        *beside_, data::hint_db_of(partitions_), [this](std::string_view key) {
+        *beside_, store::PartitionLayout(partitions_), [this](std::string_view key) {
           return topology::partition_of(topology::slot_of(key), partitions_);
         });
     hints_->restore();
@@ -163,8 +163,8 @@ Status Backup::find_copies() {
 Result<Backup::Loaded> Backup::load(const Share& share) const {
   Loaded loaded{.store = make_store(), .tombstones = std::nullopt};
   Recovery::Options options = recovery_options();
-  options.is_wanted = [&share, secret = identity_.secret](const store::Mutation& mutation) {
-    const size_t db = raw(mutation.db);
+  options.is_wanted = [this, &share, secret = identity_.secret](const store::Mutation& mutation) {
+    const size_t db = raw(store::PartitionLayout(partitions_).partition_of(mutation.db));
     if (!share.partitions.empty() && (db >= share.partitions.size() || !share.partitions[db])) {
       return false;
     }

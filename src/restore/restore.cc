@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <utility>
 
@@ -126,22 +127,23 @@ class Restorer {
     if (partitions > 0) {
       for (const auto& backup : backups_) take_hints(backup->hints(), job.share, *loaded);
     }
-    // Behind the partitions stands what is no client's.
-    const auto databases = partitions > 0 ? partitions : static_cast<uint16_t>(store.databases());
+    const store::PartitionLayout layout(partitions);
+    std::map<DbIndex, std::vector<DbIndex>> keyspaces;  // by the number of their database
     keys_of_job_ = 0;
     seen_before_job_ = filler_.seen();
-    for (uint16_t i = 0; i < databases; ++i) keys_of_job_ += store.db(DbIndex{i}).size();
-    for (uint16_t i = 0; i < databases; ++i) {
-      store::Keyspace& keys = store.db(DbIndex{i});
-      if (keys.size() == 0) continue;
-      if (partitions == 0) {
-        if (Status ready = filler_.begin(DbIndex{i}); !ready) return ready;
+    for (const DbIndex db : store.created()) {
+      if (store.db(db).size() == 0 || (partitions > 0 && !layout.is_replicated(db))) continue;
+      keyspaces[partitions > 0 ? layout.number_of(db) : db].push_back(db);
+      keys_of_job_ += store.db(db).size();
+    }
+    for (const auto& [number, parts] : keyspaces) {
+      if (Status ready = filler_.begin(number); !ready) return ready;
+      for (const DbIndex db : parts) {
+        if (Status written = filler_.write(store.db(db)); !written) return written;
       }
-      if (Status written = filler_.write(keys); !written) return written;
-      if (partitions > 0) continue;
       if (Status settled = filler_.settle(); !settled) return settled;
     }
-    return filler_.settle();
+    return ok();
   }
 
   // Writes that the primary of their keys may not have had when its directory was copied. One that
@@ -152,11 +154,13 @@ class Restorer {
       last = next;
       const uint64_t stamp = next.second;
       const data::HintStore::Write& write = *hints.find(stamp);
-      const DbIndex db{raw(write.partition)};
+      const store::PartitionLayout layout(static_cast<uint16_t>(share.partitions.size()));
+      const DbIndex db = layout.keyspace(write.partition, write.database);
       const uint64_t hash = loaded.store->db(db).hashed(write.key).hash;
-      if (!share.partitions[raw(db)] || !share.has(hash)) continue;
-      const store::Version removed = std::max(loaded.tombstones->of(write.partition, hash),
-                                              loaded.tombstones->forgotten_until());
+      if (!share.partitions[raw(write.partition)] || !share.has(hash)) continue;
+      const store::Version removed =
+          std::max(loaded.tombstones->of(write.partition, hash, write.database),
+                   loaded.tombstones->forgotten_until());
       if (store::Version{stamp} <= removed) continue;
       const bool is_good = data::take_writes(*loaded.store, nullptr, db, hints.batch_of(write));
       QUORIS_ASSERT(is_good);

@@ -121,6 +121,10 @@ const data::Replicator* replicator_of(Machine& machine) {
   return replication.has_begun() ? &replication.replicator() : nullptr;
 }
 
+store::PartitionLayout layout_of(Machine& machine) {
+  return store::PartitionLayout(machine.node()->shared_data()->partitions());
+}
+
 namespace {
 
 std::string disorder_of(World& world, const topology::ClusterMap& map, PartitionIndex partition) {

@@ -8,6 +8,7 @@
 #include "base/ids.h"
 #include "cluster/data/replicator.h"
 #include "sim/world.h"
+#include "store/partition_layout.h"
 
 namespace quoris::sim {
 
@@ -43,6 +44,9 @@ namespace quoris::sim {
 
 // Null: the machine has no part in shared data at this moment.
 [[nodiscard]] const data::Replicator* replicator_of(Machine& machine);
+
+// REQUIRES: the machine's node is a member of a cluster.
+[[nodiscard]] store::PartitionLayout layout_of(Machine& machine);
 
 // The voters by the newest log of all nodes, which they may not know themselves yet. Null: there is
 // no log.

@@ -48,6 +48,7 @@ struct Operation {
   uint64_t connection = 0;  // of all clients' ones; from 1 on
   size_t node = 0;          // that was asked
   size_t keyspace = 0;      // registers of another keyspace have nothing to do with these
+  DbIndex database{0};      // that its connection has selected
   std::string_view command;
   uint64_t invoked_us = 0;
   uint64_t returned_us = kNotReturned;  // of ok and refused

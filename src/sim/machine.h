@@ -44,8 +44,9 @@ class Machine final : private server::NodeEdge,
   static constexpr uint16_t kClusterPort = 16379;
   static constexpr const char* kDirectory = "data";
   static constexpr uint64_t kSupervisorUs = 1'000'000;
-  static constexpr size_t kKeyspaces = 1'000;            // more than there are machines
-  static constexpr size_t kSharedKeyspace = ~size_t{0};  // of all nodes that share their data
+  static constexpr size_t kKeyspaces = 1'000;  // more than there are machines
+  // Of all nodes that share their data. The number of a database is added to it.
+  static constexpr size_t kSharedKeyspace = size_t{1} << 40;
 
   enum class State : uint8_t { off, idle, running, paused };
 

@@ -218,7 +218,8 @@ void Run::add_clients() {
                            .node = index / options_.clients,
                            .roams = options_.shared,
                            .think_us = options_.think_us,
-                           .pipeline_permille = options_.pipeline_permille}));
+                           .pipeline_permille = options_.pipeline_permille,
+                           .database = options_.database}));
     faults_.add_client(*clients_.back());
   }
   for (const std::string& name : options_.scenarios) {

@@ -65,6 +65,7 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
   uint64_t fault_gap_us = FaultDriver::Options().gap_us;
   uint64_t think_us = SimClient::Options().think_us;
   uint64_t pipeline_permille = SimClient::Options().pipeline_permille;
+  DbIndex database{0};  // see SimClient::Options
   bool has_fault_points = false;
 
   [[nodiscard]] bool is_given(std::string_view option) const { return given.contains(option); }

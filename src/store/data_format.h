@@ -10,8 +10,9 @@ enum class DataFormat : uint8_t {
   first = 1,
   streams = 2,      // there may be streams
   field_times = 3,  // there may be hashes with fields that expire
+  databases = 4,    // a cluster member may have changes outside database 0 (partition_layout.h)
 };
 
-inline constexpr DataFormat kNewestFormat = DataFormat::field_times;
+inline constexpr DataFormat kNewestFormat = DataFormat::databases;
 
 }  // namespace quoris::store

@@ -3,7 +3,7 @@
 namespace quoris::store {
 
 bool Defragmenter::step(Store& store, Relocator& relocator, size_t work_max) {
-  if (db_ < store.databases()) {
+  if (db_ < store.created().size()) {
     move_entries(store, relocator, work_max);
     return false;
   }
@@ -20,7 +20,7 @@ bool Defragmenter::step(Store& store, Relocator& relocator, size_t work_max) {
 }
 
 void Defragmenter::move_entries(Store& store, Relocator& relocator, size_t count) {
-  const DbIndex db{static_cast<uint16_t>(db_)};
+  const DbIndex db = store.created()[db_];
   Keyspace& keyspace = store.db(db);
   std::vector<Entry*> entries;
   cursor_ = keyspace.scan(cursor_, count, [&entries](Entry& entry) { entries.push_back(&entry); });

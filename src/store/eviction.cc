@@ -39,8 +39,8 @@ std::optional<Victim> Evictor::pick(Store& store, const EvictionRule& rule, Rng&
 }
 
 std::optional<Victim> Evictor::pick_random(Store& store, const EvictionRule& rule, Rng& rng) {
-  for (size_t seen = 0; seen < store.databases(); ++seen) {
-    const DbIndex db{static_cast<uint16_t>(next_db_++ % store.databases())};
+  for (size_t seen = 0; seen < store.created().size(); ++seen) {
+    const DbIndex db = store.created()[next_db_++ % store.created().size()];
     Keyspace& keyspace = store.db(db);
     if (keyspace.size() == 0 || !rule.fits(db)) continue;
     Entry* found = nullptr;
@@ -64,8 +64,8 @@ std::optional<Victim> Evictor::pick_random(Store& store, const EvictionRule& rul
 size_t Evictor::look_around(Store& store, const EvictionRule& rule, Rng& rng, int64_t now_ms) {
   size_t seen = 0;
   size_t sampled = 0;
-  for (size_t i = 0; i < store.databases() && sampled < kDatabasesMax; ++i) {
-    const DbIndex db{static_cast<uint16_t>(next_db_++ % store.databases())};
+  for (size_t i = 0; i < store.created().size() && sampled < kDatabasesMax; ++i) {
+    const DbIndex db = store.created()[next_db_++ % store.created().size()];
     Keyspace& keyspace = store.db(db);
     const size_t fitting = rule.expiring_only ? keyspace.expiring() : keyspace.size();
     if (fitting <= link_markers_in(keyspace) || !rule.fits(db)) continue;

@@ -1,5 +1,7 @@
 #include "store/replay.h"
 
+#include <utility>
+
 #include "store/apply_parts.h"
 #include "store/elements.h"
 
@@ -123,12 +125,12 @@ void Replay::prefetch(std::span<const Mutation> mutations) {
   hashes_.clear();
   for (const Mutation& mutation : mutations) {
     if (raw(mutation.db) >= store_.databases()) return;
-    const Keyspace& db = store_.db(mutation.db);
+    const Keyspace& db = std::as_const(store_).db(mutation.db);
     hashes_.push_back(db.hashed(mutation.key).hash);
     db.prefetch_bucket(hashes_.back());
   }
   for (size_t i = 0; i < mutations.size(); ++i) {
-    store_.db(mutations[i].db).prefetch_entry(hashes_[i]);
+    std::as_const(store_).db(mutations[i].db).prefetch_entry(hashes_[i]);
   }
 }
 

@@ -42,7 +42,9 @@ class Replay {
 
   // Makes room: so many entries of a database are about to be loaded. REQUIRES: none of them is
   // yet.
-  void expect(DbIndex db, size_t entries) { store_.db(db).reserve(entries); }
+  void expect(DbIndex db, size_t entries) {
+    if (entries > 0) store_.db(db).reserve(entries);
+  }
 
   // What a StoreWalk yielded, in its order.
   Outcome load(const Mutation& mutation);

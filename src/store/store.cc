@@ -7,52 +7,84 @@
 
 namespace quoris::store {
 
-Store::Store(size_t databases, HashSecret secret, NodeNumber node)
-    : db_versions_(databases, kNoVersion), versions_(node) {
+Store::Store(size_t databases, HashSecret secret, NodeNumber node, size_t on_demand)
+    : empty_(secret),
+      limit_(databases + on_demand),
+      db_versions_(databases, kNoVersion),
+      versions_(node) {
   databases_.reserve(databases);
-  for (size_t i = 0; i < databases; ++i) databases_.emplace_back(secret).count_memory_in(memory_);
-  begin_origins();
+  created_.reserve(databases);
+  for (size_t i = 0; i < databases; ++i) {
+    databases_.emplace_back(secret).count_memory_in(memory_);
+    created_.push_back(static_cast<DbIndex>(i));
+  }
 }
 
-size_t Store::databases() const { return databases_.size(); }
+size_t Store::databases() const { return limit_; }
 
 Keyspace& Store::db(DbIndex db) {
-  QUORIS_ASSERT(raw(db) < databases_.size());
-  return databases_[raw(db)];
+  if (raw(db) < databases_.size()) [[likely]]
+    return databases_[raw(db)];
+  Keyspace* const found = find(db);
+  return found != nullptr ? *found : create(db);
 }
 
 const Keyspace& Store::db(DbIndex db) const {
-  QUORIS_ASSERT(raw(db) < databases_.size());
-  return databases_[raw(db)];
+  if (raw(db) < databases_.size()) [[likely]]
+    return databases_[raw(db)];
+  QUORIS_ASSERT(raw(db) < limit_);
+  const size_t at = raw(db) - databases_.size();
+  return at < on_demand_.size() && on_demand_[at] != nullptr ? *on_demand_[at] : empty_;
+}
+
+Keyspace* Store::find(DbIndex db) {
+  if (raw(db) < databases_.size()) return &databases_[raw(db)];
+  const size_t at = raw(db) - databases_.size();
+  return at < on_demand_.size() ? on_demand_[at].get() : nullptr;
+}
+
+Keyspace& Store::create(DbIndex db) {
+  QUORIS_ASSERT(raw(db) < limit_);
+  const size_t at = raw(db) - databases_.size();
+  if (at >= on_demand_.size()) {
+    on_demand_.resize(at + 1);
+    db_versions_.resize(size_t{raw(db)} + 1, kNoVersion);
+  }
+  on_demand_[at] = std::make_unique<Keyspace>(empty_.secret());
+  on_demand_[at]->count_memory_in(memory_);
+  created_.push_back(db);
+  return *on_demand_[at];
 }
 
 Version Store::db_version(DbIndex db) const {
-  QUORIS_ASSERT(raw(db) < db_versions_.size());
-  return db_versions_[raw(db)];
+  QUORIS_ASSERT(raw(db) < limit_);
+  return raw(db) < db_versions_.size() ? db_versions_[raw(db)] : kNoVersion;
 }
 
-void Store::begin_origins() {
-  origins_.clear();
-  for (size_t i = 0; i < databases(); ++i) origins_.push_back(DbIndex{static_cast<uint16_t>(i)});
-}
+void Store::begin_origins() { swapped_.clear(); }
 
 DbIndex Store::db_of_origin(DbIndex origin) const {
-  const auto found = std::ranges::find(origins_, origin);
-  QUORIS_ASSERT(found != origins_.end());
-  return DbIndex{static_cast<uint16_t>(found - origins_.begin())};
+  const auto found = swapped_.find(origin);
+  return found == swapped_.end() ? origin : found->second;
+}
+
+DbIndex Store::origin_of(DbIndex db) const {
+  const auto found =
+      std::ranges::find_if(swapped_, [db](const auto& one) { return one.second == db; });
+  return found == swapped_.end() ? db : found->first;
 }
 
 void Store::reset() {
-  for (Keyspace& keyspace : databases_) graveyard_.push_back(std::move(keyspace));
-  db_versions_.assign(databases(), kNoVersion);
+  for (const DbIndex index : created_) graveyard_.push_back(std::move(db(index)));
+  std::ranges::fill(db_versions_, kNoVersion);
   begin_origins();
 }
 
 size_t Store::free_some(size_t work_max) {
   size_t work = 0;
-  for (Keyspace& keyspace : databases_) {
+  for (const DbIndex index : created_) {
     if (work >= work_max) return work;
-    work += keyspace.free_doomed(work_max - work, lazily_freed_);
+    work += db(index).free_doomed(work_max - work, lazily_freed_);
   }
   while (work < work_max && !graveyard_.empty()) {
     Keyspace& keyspace = graveyard_.back();
@@ -69,13 +101,14 @@ size_t Store::lazily_freed() const { return lazily_freed_; }
 
 size_t Store::lazy_pending() const {
   size_t pending = 0;
-  for (const Keyspace& keyspace : databases_) pending += keyspace.doomed();
+  for (const DbIndex index : created_) pending += db(index).doomed();
   for (const Keyspace& keyspace : graveyard_) pending += keyspace.size() + keyspace.doomed();
   return pending;
 }
 
 void Store::flush_db(DbIndex db, bool lazily, Version version, const std::function<void()>& step) {
-  Keyspace& keyspace = databases_.at(raw(db));
+  if (find(db) == nullptr) return;
+  Keyspace& keyspace = *find(db);
   if (!lazily) {
     keyspace.clear(step);
   } else if (keyspace.size() > 0) {
@@ -85,8 +118,11 @@ void Store::flush_db(DbIndex db, bool lazily, Version version, const std::functi
 }
 
 void Store::swap_dbs(DbIndex a, DbIndex b, Version version) {
-  std::swap(databases_.at(raw(a)), databases_.at(raw(b)));
-  std::swap(origins_.at(raw(a)), origins_.at(raw(b)));
+  std::swap(db(a), db(b));
+  const DbIndex origin_of_a = origin_of(a);
+  const DbIndex origin_of_b = origin_of(b);
+  swapped_[origin_of_a] = b;
+  swapped_[origin_of_b] = a;
   db_versions_[raw(a)] = version;
   db_versions_[raw(b)] = version;
 }

@@ -8,6 +8,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <memory>
 #include <vector>
 
 #include "base/breath.h"
@@ -24,12 +26,22 @@ class UndoLog;
 
 class Store {
  public:
-  Store(size_t databases, HashSecret secret, NodeNumber node);
+  // `on_demand`: so many more databases follow, which take no memory until they are used.
+  Store(size_t databases, HashSecret secret, NodeNumber node, size_t on_demand = 0);
 
+  // The number of valid indexes. To visit all keys, use created().
   [[nodiscard]] size_t databases() const;
-  // REQUIRES: raw(db) < databases().
+  // Creates the database if necessary. REQUIRES: raw(db) < databases().
   [[nodiscard]] Keyspace& db(DbIndex db);
+  // A database that was not created yet reads as empty.
   [[nodiscard]] const Keyspace& db(DbIndex db) const;
+  // Returns null if the database was not created yet, or the index is not valid.
+  [[nodiscard]] Keyspace* find(DbIndex db);
+
+  // The databases that exist, in the order of their creation. db() may append to the list.
+  [[nodiscard]] const std::vector<DbIndex>& created() const { return created_; }
+
+  [[nodiscard]] bool has_created_on_demand() const { return !on_demand_.empty(); }
 
   // Keyspace::memory() of all databases together, in constant time.
   [[nodiscard]] size_t memory() const { return *memory_; }
@@ -81,10 +93,17 @@ class Store {
   void flush_db(DbIndex db, bool lazily, Version version, const std::function<void()>& step);
   void swap_dbs(DbIndex a, DbIndex b, Version version);
 
+  [[nodiscard]] Keyspace& create(DbIndex db);
+  [[nodiscard]] DbIndex origin_of(DbIndex db) const;
+
   Tally::Sum memory_ = Tally::make_sum();
-  std::vector<Keyspace> databases_;  // never grows
-  std::vector<Version> db_versions_;
-  std::vector<DbIndex> origins_;  // of each database
+  std::vector<Keyspace> databases_;                   // never grows
+  std::vector<std::unique_ptr<Keyspace>> on_demand_;  // up to the highest one that was created
+  Keyspace empty_;
+  size_t limit_;
+  std::vector<DbIndex> created_;
+  std::vector<Version> db_versions_;    // up to the highest database that was created
+  std::map<DbIndex, DbIndex> swapped_;  // where a database is now, by its origin
   std::vector<Keyspace> graveyard_;
   VersionClock versions_;
   AccessPolicy access_;

@@ -23,9 +23,7 @@ size_t work_of(size_t bytes) { return 1 + bytes / StoreWalk::kBytesPerUnit; }
 StoreWalk::StoreWalk(Store& store, size_t piece_bytes)
     : store_(store), piece_bytes_(piece_bytes), records_(std::make_unique<StreamRecords>()) {
   store_.begin_origins();
-  for (size_t i = 0; i < store_.databases(); ++i) {
-    db_versions_.push_back(store_.db_version(DbIndex{static_cast<uint16_t>(i)}));
-  }
+  for (const DbIndex db : store_.created()) db_versions_.push_back(store_.db_version(db));
 }
 
 StoreWalk::~StoreWalk() = default;
@@ -41,7 +39,7 @@ bool StoreWalk::step(MutationSink& out, size_t work_max) {
     } else if (db_is_through_) {
       db_is_through_ = false;
       ++origin_;
-    } else if (origin_ == store_.databases()) {
+    } else if (origin_ == store_.created().size()) {
       return true;
     } else {
       work += visit_entries(out, std::min(kBatch, work_max - work));
@@ -54,9 +52,8 @@ bool StoreWalk::step(MutationSink& out, size_t work_max) {
 void StoreWalk::emit_db_versions(MutationSink& out) {
   for (size_t i = 0; i < db_versions_.size(); ++i) {
     if (db_versions_[i] == kNoVersion) continue;
-    const DbIndex db{static_cast<uint16_t>(i)};
     out.emit({.kind = MutationKind::flush,
-              .db = db,
+              .db = store_.created()[i],
               .version = db_versions_[i],
               .key = {},
               .value = {}});

@@ -83,11 +83,11 @@ class StoreWalk {
 
   [[nodiscard]] Keyspace& keyspace() { return store_.db(store_.db_of_origin(origin())); }
 
-  [[nodiscard]] DbIndex origin() const { return DbIndex{static_cast<uint16_t>(origin_)}; }
+  [[nodiscard]] DbIndex origin() const { return store_.created()[origin_]; }
 
   Store& store_;
   size_t piece_bytes_;
-  size_t origin_ = 0;  // the database that is being read, by its origin
+  size_t origin_ = 0;  // the origin of the database that is being read, in Store::created()
   uint64_t cursor_ = 0;
   bool db_is_through_ = false;        // but for what is waiting
   std::vector<Version> db_versions_;  // at the beginning, until they are emitted

@@ -19,6 +19,8 @@ class ValueParts::Telling {
  public:
   Telling(DbIndex db, const Entry& entry) : db_(db), key_(entry.key()) {}
 
+  [[nodiscard]] DbIndex db() const { return db_; }
+
   [[nodiscard]] const std::string& key() const { return key_; }
 
   [[nodiscard]] Version told() const { return told_; }
@@ -354,6 +356,8 @@ ValueParts::ValueParts(DbIndex db, const Entry& entry)
 ValueParts::~ValueParts() = default;
 ValueParts::ValueParts(ValueParts&&) noexcept = default;
 ValueParts& ValueParts::operator=(ValueParts&&) noexcept = default;
+
+DbIndex ValueParts::db() const { return telling_->db(); }
 
 const std::string& ValueParts::key() const { return telling_->key(); }
 

@@ -30,6 +30,7 @@ class ValueParts {
   ValueParts(ValueParts&&) noexcept;
   ValueParts& operator=(ValueParts&&) noexcept;
 
+  [[nodiscard]] DbIndex db() const;
   [[nodiscard]] const std::string& key() const;
 
   // Tells about `bytes` more, and what was changed since the last time. `entry`: the key's, with

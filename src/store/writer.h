@@ -276,6 +276,11 @@ class Writer {
   void flush_all(bool lazily, const std::function<void()>& step = {});
   // SWAPDB: this database and the other exchange their keys.
   void swap_with(DbIndex other_db);
+  // FLUSHDB of another database, which is not created for it.
+  void flush_other(DbIndex db, bool lazily, const std::function<void()>& step = {});
+  // SWAPDB within a partition. It is emitted as a flush of both databases and a new write of each
+  // key, so tombstones, hints and resyncs need no rule for it. Takes time linear in the data.
+  void swap_by_rewriting(DbIndex other_db);
 
   // The version that WATCH remembers: the entry's, or kNoVersion for a key that is not there (one
   // whose time has come counts as not there).
@@ -344,6 +349,8 @@ class Writer {
   void note_element(const StringView& element);
   // Emits a collection that was put as a whole, in pieces.
   void emit_whole(Entry& entry, Version base);
+  // Emits a flush, then stamps and emits every entry.
+  void rewrite_all();
   void notify_replaced(const HashedKey& key);
   void put_block(const HashedKey& key, const NewBlock& block, int64_t expire_at_ms);
   void put_large(const HashedKey& key, Type type, std::unique_ptr<LargeValue> value,

@@ -63,6 +63,11 @@ class Executor {
   [[nodiscard]] virtual bool read(PartitionIndex partition, std::string_view content,
                                   std::string& reply) = 0;
 
+  // Returns the number of the database in which a request begins.
+  [[nodiscard]] virtual DbIndex database_of(std::string_view /*content*/) const {
+    return DbIndex{0};
+  }
+
   struct ReadKeys {
     std::vector<std::string> keys;
     bool can_replica_answer = false;  // Executor::read() can answer the command

@@ -3,6 +3,7 @@
 #include "command/keys/key_commands.h"
 
 #include "command/args.h"
+#include "command/keys/databases.h"
 #include "command/keys/key_batch.h"
 
 namespace quoris::command {
@@ -19,11 +20,9 @@ Parsed<CopyOptions> parse_copy_options(DataContext& context) {
     if (is(context.argument(i), "REPLACE")) {
       options.replace = true;
     } else if (is(context.argument(i), "DB") && i + 1 < context.count()) {
-      const bool is_partition = context.settings().is_partition;
-      const auto db =
-          db_argument(context.argument(++i), is_partition ? 1 : context.store().databases());
+      const auto db = Databases(context).parse("COPY", context.argument(++i));
       if (!db) return db.error();
-      if (!is_partition) options.to_db = *db;
+      options.to_db = *db;
     } else {
       return std::string(errors::kSyntax);
     }
@@ -131,7 +130,10 @@ void handle_copy(DataContext& context) {
 }
 
 void handle_move(DataContext& context) {
-  const auto to_db = db_argument(context.argument(2), context.store().databases());
+  const Databases databases(context);
+  const std::string refusal = databases.refusal("MOVE");
+  if (!refusal.empty()) return context.reply().error(refusal);
+  const auto to_db = databases.parse("MOVE", context.argument(2));
   if (!to_db) return context.reply().error(to_db.error());
   if (*to_db == context.writer().db()) return context.reply().error(errors::kSameObject);
   const store::HashedKey key = context.key(1);

@@ -1,11 +1,14 @@
 // Commands on a whole database: its size, walks through it, flushing, swapping.
 #include "command/keys/keyspace_commands.h"
 
+#include <functional>
 #include <limits>
+#include <utility>
 #include <vector>
 
 #include "command/args.h"
 #include "command/data_context.h"
+#include "command/keys/databases.h"
 #include "command/scan_options.h"
 #include "store/link_marker_key.h"
 
@@ -55,14 +58,29 @@ Parsed<bool> parse_flush_option(const DataContext& context) {
 
 enum class Flushed : uint8_t { own_database, all };
 
+// A flush of another database needs data format 4, so it is left out while none is in use.
+void flush_partition(DataContext& context, bool lazily, const std::function<void()>& step) {
+  const Databases databases(context);
+  const bool are_in_use = databases.cluster()->support == ClusterDatabases::Support::in_use;
+  for (uint16_t number = 0; number < databases.count(); ++number) {
+    const DbIndex db = databases.keyspace(DbIndex{number});
+    // A script or transaction may have just made the first write.
+    if (number == 0 || are_in_use || std::as_const(context.store()).db(db).size() > 0) {
+      context.writer().flush_other(db, lazily, step);
+    }
+  }
+}
+
 void flush(DataContext& context, Flushed flushed) {
   const auto lazily = parse_flush_option(context);
   if (!lazily) return context.reply().error(lazily.error());
   const auto step = [&context] { context.breathe(); };
-  if (flushed == Flushed::all) {
-    context.writer().flush_all(*lazily, step);
-  } else {
+  if (flushed == Flushed::own_database) {
     context.writer().flush(*lazily, step);
+  } else if (context.settings().is_partition) {
+    flush_partition(context, *lazily, step);
+  } else {
+    context.writer().flush_all(*lazily, step);
   }
   context.reply().ok();
 }
@@ -127,26 +145,29 @@ void handle_randomkey(DataContext& context) {
 void handle_swapdb(DataContext& context) {
   constexpr int64_t kLow = std::numeric_limits<int32_t>::min();
   constexpr int64_t kHigh = std::numeric_limits<int32_t>::max();
+  const Databases databases(context);
+  const std::string refusal = databases.refusal("SWAPDB");
+  if (!refusal.empty()) return context.reply().error(refusal);
   const auto first = integer_argument(context.argument(1), kLow, kHigh, errors::kInvalidFirstDb);
   if (!first) return context.reply().error(first.error());
   const auto second = integer_argument(context.argument(2), kLow, kHigh, errors::kInvalidSecondDb);
   if (!second) return context.reply().error(second.error());
-  const auto a = db_of_number(*first, context.store().databases());
+  const auto a = db_of_number(*first, databases.count());
   if (!a) return context.reply().error(a.error());
-  const auto b = db_of_number(*second, context.store().databases());
+  const auto b = db_of_number(*second, databases.count());
   if (!b) return context.reply().error(b.error());
-  if (*a != *b) {
-    context.writer().in(*a).swap_with(*b);
-  } else {
+  if (*a == *b) {
     context.writer().count_change();
+  } else if (databases.cluster()) {
+    context.writer().in(databases.keyspace(*a)).swap_by_rewriting(databases.keyspace(*b));
+  } else {
+    context.writer().in(*a).swap_with(*b);
   }
   context.reply().ok();
 }
 
 void handle_flushdb(DataContext& context) { flush(context, Flushed::own_database); }
 
-void handle_flushall(DataContext& context) {
-  flush(context, context.settings().is_partition ? Flushed::own_database : Flushed::all);
-}
+void handle_flushall(DataContext& context) { flush(context, Flushed::all); }
 
 }  // namespace quoris::command

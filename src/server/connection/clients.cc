@@ -241,9 +241,9 @@ void Clients::remove_monitor(Session& session) {
 
 void Clients::feed_monitors(const Caller& from, std::span<const std::string_view> arguments) {
   const int64_t now_us = runtime_.now_us();
-  std::string line =
-      fmt::format("+{}.{:06} [{} {}]", now_us / 1'000'000, now_us % 1'000'000,
-                  runtime_.replication() != nullptr ? 0 : raw(from.db), from.address());
+  std::string line = fmt::format(
+      "+{}.{:06} [{} {}]", now_us / 1'000'000, now_us % 1'000'000,
+      raw(from.is_in_partition ? runtime_.layout().number_of(from.db) : from.db), from.address());
   for (const std::string_view argument : arguments) {
     line += ' ';
     line += quote_for_display(argument);

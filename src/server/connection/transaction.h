@@ -40,6 +40,8 @@ struct Transaction {
   size_t bytes = 0;           // memory of the queue, for INFO and CLIENT LIST
   uint32_t flags_of_all = 0;  // union of the queued commands' flags
   std::vector<QueuedCommand> queue;
+  // At the primary of a cluster, where the queue has no SELECT: the keyspace of each command.
+  std::vector<DbIndex> keyspaces = {};
 
   // `flags`: the command's, as Scripts::flags_of() has them.
   void add(const command::Command& command, std::span<const std::string_view> arguments,

@@ -45,7 +45,7 @@ bool CommandBatches::gather() {
   store::Store& store = storage_.store();
   for (const Planned& planned : batch_) {
     if (planned.key.argument == 0) continue;
-    store.db(planned.session->db).prefetch_entry(planned.key.hash);
+    store.db(planned.key.db).prefetch_entry(planned.key.hash);
   }
   if (batch_.size() > 1) prefetch_elements();
   return !batch_.empty();
@@ -68,7 +68,7 @@ void CommandBatches::prefetch_elements() {
     const size_t element = planned.command->spec->element_argument;
     if (element == 0 || element >= planned.arguments.size()) continue;
     const store::Entry* entry =
-        store.db(planned.session->db)
+        store.db(planned.key.db)
             .find({.bytes = planned.arguments[planned.key.argument], .hash = planned.key.hash});
     if (entry == nullptr || !entry->is_large()) continue;
     const store::LargeValue& value = entry->large();

@@ -624,9 +624,6 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
                           std::span<const std::string_view> arguments, PlannedKey key,
                           resp::ReplyWriter& reply, command::Blocker* blocker) {
   const command::CommandSpec& spec = *command.spec;
-  if (spec.routing == command::Routing::refused && runtime_.cluster() != nullptr) [[unlikely]] {
-    return reply.error(errors::not_in_cluster(spec.name));
-  }
   if (spec.has(command::write)) has_only_read_ = false;
   // While CLIENT PAUSE keeps the data as it is, reads don't remove what has expired.
   const bool keeps_expired =

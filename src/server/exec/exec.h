@@ -61,9 +61,9 @@ class Exec {
   [[nodiscard]] CommandRouter* routing() { return routing_; }
 
   // From now on commands on data go to the primaries of their keys.
-  void serve(CommandRouter& routing) {
+  void serve(CommandRouter& routing, store::PartitionLayout layout) {
     routing_ = &routing;
-    notifications_.name_one_database();
+    notifications_.use_layout(layout);
     tracking_.follow_others();
   }
 

@@ -103,7 +103,7 @@ bool is_partition_incomplete(Runtime& runtime, Storage& storage, const Caller& c
   }
   // A node without a lease answers reads at ONE although its map may lack the source.
   return (runtime.upstream().is_active() || !runtime.cluster()->has_lease()) &&
-         is_within_full_copy(storage, caller.db);
+         is_within_full_copy(storage, runtime.layout().sibling(caller.db, DbIndex{0}));
 }
 
 bool is_worth_another_try(std::string_view error) {

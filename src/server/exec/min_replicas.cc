@@ -14,10 +14,10 @@ namespace {
 
 size_t good_replicas(Runtime& runtime, DbIndex db) {
   member::Replication* const replication = runtime.replication();
-  if (replication == nullptr || !replication->is_led_here(PartitionIndex{raw(db)})) return 0;
+  if (replication == nullptr || !replication->is_led_here(replication->partition_of(db))) return 0;
   const auto lag_max_us =
       static_cast<uint64_t>(runtime.values().min_replicas_max_lag_s) * kUsPerSecond;
-  return replication->good_replicas(PartitionIndex{raw(db)}, lag_max_us);
+  return replication->good_replicas(replication->partition_of(db), lag_max_us);
 }
 
 }  // namespace
@@ -29,8 +29,7 @@ bool lacks_good_replicas(Runtime& runtime, DbIndex db) {
 
 size_t fewest_good_replicas(Runtime& runtime, Storage& storage) {
   std::optional<size_t> fewest;
-  for (size_t i = 0; i < storage.databases(); ++i) {
-    const auto db = static_cast<DbIndex>(i);
+  for (const DbIndex db : storage.store().created()) {
     if (!storage.owns(db)) continue;
     const size_t good = good_replicas(runtime, db);
     fewest = std::min(fewest.value_or(good), good);

@@ -7,7 +7,7 @@ namespace quoris::server {
 void Notifications::on_event(store::EventClass event_class, std::string_view name, DbIndex db,
                              std::string_view key) {
   if ((mask_ & static_cast<EventMask>(event_class)) == 0) return;
-  const uint16_t shown_db = names_one_database_ ? 0 : raw(db);
+  const uint16_t shown_db = raw(layout_ ? layout_->number_of(db) : db);
   if ((mask_ & kOnKeyspace) != 0) {
     pubsub_.publish(fmt::format("__keyspace@{}__:{}", shown_db, key), name);
   }

@@ -13,6 +13,7 @@
 #include "server/exec/pubsub.h"
 #include "server/settings/event_mask.h"
 #include "store/events.h"
+#include "store/partition_layout.h"
 
 namespace quoris::server {
 
@@ -22,8 +23,8 @@ class Notifications final : public store::KeyspaceEvents {
 
   void set_events(EventMask mask) { mask_ = mask; }
 
-  // Databases are parts of one, which clients know as 0.
-  void name_one_database() { names_one_database_ = true; }
+  // From now on the store's databases are keyspaces of partitions.
+  void use_layout(store::PartitionLayout layout) { layout_ = layout; }
 
   // Null while nothing is asked for, or nobody is subscribed.
   [[nodiscard]] store::KeyspaceEvents* listener() {
@@ -37,7 +38,7 @@ class Notifications final : public store::KeyspaceEvents {
  private:
   PubSub& pubsub_;
   EventMask mask_ = 0;
-  bool names_one_database_ = false;
+  std::optional<store::PartitionLayout> layout_;
 };
 
 }  // namespace quoris::server

@@ -44,7 +44,9 @@ void run_transaction(Runtime& runtime, Storage& storage, Exec& exec, Caller& cal
   reply.array(transaction.queue.size());
   if (ends != nullptr) ends->push_back(reply.out().size());
   caller.set_in_exec(true);
+  auto keyspace = transaction.keyspaces.begin();
   transaction.for_each([&](const command::Command& command, auto arguments) {
+    if (keyspace != transaction.keyspaces.end()) caller.db = *keyspace++;
     // Whether its user may do this was looked at where the client is.
     exec.dispatcher().call(caller, command, arguments, {}, reply);
     if (ends != nullptr) ends->push_back(reply.out().size());

@@ -35,7 +35,7 @@ void Node::share_data() {
   modules_.shared_data = shared_data_.get();
   runtime_.serve(shared_data_->replication());
   connections_.serve(shared_data_->backpressure());
-  exec_.serve(shared_data_->router());
+  exec_.serve(shared_data_->router(), runtime_.layout());
   runtime_.enter(runtime_.cluster()->map().is_merging() ? DataPhase::merging : DataPhase::ready);
 }
 

@@ -90,11 +90,19 @@ void Executor::begin(RemoteRequestReader& request, PartitionIndex partition,
                      ForwardedCaller& caller) {
   QUORIS_ASSERT(runtime_.knows_time());  // the first lease has waited for it
   caller.db = DbIndex{raw(partition)};
+  caller.is_in_partition = true;
+  if (request.database() != DbIndex{0}) [[unlikely]]
+    select(request, request.database(), caller);
   caller.protocol = request.protocol();
   caller.no_touch = request.no_touch();
   if (request.user()) [[unlikely]]
     caller.bound_by = exec_.rights().rules_of(*request.user());
   exec_.dispatcher().begin_batch();
+}
+
+void Executor::select(RemoteRequestReader& request, DbIndex number, Caller& caller) {
+  const store::PartitionLayout layout = runtime_.layout();
+  caller.db = layout.sibling(caller.db, request.checked(number, layout.databases()));
 }
 
 void Executor::execute(PartitionIndex partition, std::string_view content, std::string& reply) {
@@ -273,19 +281,29 @@ void Executor::run_blocking(RemoteRequestReader& request, ForwardedCaller& calle
   reply = blocker.encoded();
 }
 
+void Executor::read_watched(RemoteRequestReader& request, DbIndex db, WatchedKeys& watched) {
+  const store::Keyspace& keyspace = storage_.store().db(db);
+  for (uint64_t left = request.number(); left > 0 && request.is_good(); --left) {
+    const std::string_view key = request.word();
+    watched.add(db, keyspace.hashed(key), store::Version{request.number()});
+  }
+}
+
 void Executor::run_transaction(RemoteRequestReader& request, ForwardedCaller& caller,
                                std::string& reply) {
   WatchedKeys watched;
-  const store::Keyspace& keyspace = storage_.store().db(caller.db);
-  for (uint64_t left = request.number(); left > 0 && request.is_good(); --left) {
-    const std::string_view key = request.word();
-    watched.add(caller.db, keyspace.hashed(key), store::Version{request.number()});
-  }
+  read_watched(request, caller.db, watched);
   Transaction transaction;
   while (request.is_good() && !request.at_end()) {
     request.words(arguments_);
+    if (arguments_.empty()) {
+      select(request, request.database_number(), caller);
+      read_watched(request, caller.db, watched);
+      continue;
+    }
     const command::Command* const command = find_command();
     if (command == nullptr) break;
+    transaction.keyspaces.push_back(caller.db);
     transaction.add(*command, arguments_, exec_.scripts().flags_of(*command, arguments_));
   }
   ByteChain bytes;

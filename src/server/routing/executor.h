@@ -19,6 +19,7 @@ class Exec;
 class Runtime;
 class SharedData;
 class Storage;
+class WatchedKeys;
 
 class Executor final : public member::Executor {
  public:
@@ -35,6 +36,11 @@ class Executor final : public member::Executor {
                                                const Attachments& attachments) const override;
 
   [[nodiscard]] ReadKeys keys_of(std::string_view content) const override;
+
+  [[nodiscard]] DbIndex database_of(std::string_view content) const override {
+    return RemoteRequestReader(content).database();
+  }
+
   [[nodiscard]] bool has_only_read() const override;
 
   [[nodiscard]] std::string_view client_of(std::string_view content) const override {
@@ -50,6 +56,7 @@ class Executor final : public member::Executor {
 
  private:
   void begin(RemoteRequestReader& request, PartitionIndex partition, ForwardedCaller& caller);
+  void select(RemoteRequestReader& request, DbIndex number, Caller& caller);
   // Returns the data command in arguments_, or null if it is unknown or its arity is wrong.
   [[nodiscard]] const command::Command* find_command() const;
   // `needs`: flags that the command must have.
@@ -57,6 +64,7 @@ class Executor final : public member::Executor {
                    uint32_t needs = 0);
   void run_blocking(RemoteRequestReader& request, ForwardedCaller& caller, std::string& reply);
   void run_transaction(RemoteRequestReader& request, ForwardedCaller& caller, std::string& reply);
+  void read_watched(RemoteRequestReader& request, DbIndex db, WatchedKeys& watched);
   void tell_versions(RemoteRequestReader& request, DbIndex db, std::string& reply);
   void take_writes(RemoteRequestReader& request, PartitionIndex partition, std::string& reply);
 

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "command/args.h"
 #include "command/errors.h"
@@ -130,6 +131,8 @@ bool HintedHandoff::write(Session& session, const command::Command& command, Arg
   // Store no hint if min-replicas-to-write is set, because only the primary can check it.
   if (!replication_.requests().may_store_hints() || requires_replicas(runtime_.values()))
     return false;
+  // Until the map says so, FLUSHALL leaves no tombstones in the other databases.
+  if (session.db != DbIndex{0} && !runtime_.cluster()->map().uses_databases()) return false;
   if (!runtime_.knows_time()) [[unlikely]] {
     // Without the cluster time no expiry can be computed, and the hint's version would lose to
     // every write made while this node was down. So use the primary unless this node is isolated.
@@ -160,12 +163,12 @@ void HintedHandoff::put(Session& session, const command::Command& command, Argum
   member::Requests& requests = replication_.requests();
   const uint64_t errors = reply.errors();
   storage_.outbox().begin();
-  run_in(requests.hint_database(), session, command, arguments, reply);
+  run_in(requests.hint_database(session.db), session, command, arguments, reply);
   if (reply.errors() == errors) {
     // A write whose expiry time is in the past stores no key, so turn it into a delete hint.
-    store::Keyspace& hints = storage_.store().db(requests.hint_database());
+    store::Keyspace& hints = storage_.store().db(requests.hint_database(session.db));
     for (const std::string_view key : keys_in(command, arguments)) {
-      if (hints.find(hints.hashed(key)) == nullptr) requests.add_delete_hint(key, {});
+      if (hints.find(hints.hashed(key)) == nullptr) requests.add_delete_hint(session.db, key, {});
     }
   }
   storage_.outbox().end();
@@ -181,11 +184,11 @@ void HintedHandoff::remove(Session& session, const command::Command& command, Ar
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   std::vector<bool> were_seen;
   were_seen.reserve(keys.size());
-  for (const std::string_view key : keys) were_seen.push_back(is_seen(key));
+  for (const std::string_view key : keys) were_seen.push_back(is_seen(session, key));
   ByteChain bytes;
   resp::ReplyWriter scratch(bytes, session.protocol);
   storage_.outbox().begin();
-  run_in(requests.hint_database(), session, command, arguments, scratch);
+  run_in(requests.hint_database(session.db), session, command, arguments, scratch);
   if (scratch.errors() > 0) {
     reply.out().splice(std::move(bytes));
   } else {
@@ -199,12 +202,13 @@ void HintedHandoff::remove(Session& session, const command::Command& command, Ar
       const bool was_seen = were_seen[i];
       if (is_any_away({keys[i]})) {
         // The primary is unreachable, so the local data decides whether the key counts as deleted.
-        requests.add_delete_hint(keys[i], {});
+        requests.add_delete_hint(session.db, keys[i], {});
         note(was_seen);
       } else {
-        requests.add_delete_hint(keys[i], [note, was_seen](std::optional<bool> was_there) {
-          note(was_there.value_or(was_seen));
-        });
+        requests.add_delete_hint(session.db, keys[i],
+                                 [note, was_seen](std::optional<bool> was_there) {
+                                   note(was_there.value_or(was_seen));
+                                 });
       }
     }
   }
@@ -213,16 +217,15 @@ void HintedHandoff::remove(Session& session, const command::Command& command, Ar
 
 // --- reads --------------------------------------------------------------------------------------
 
-std::optional<DbIndex> HintedHandoff::seen_in(std::string_view key) const {
+std::optional<DbIndex> HintedHandoff::seen_in(const Session& session, std::string_view key) const {
   const member::Requests& requests = replication_.requests();
-  if (requests.has_hint(key)) return requests.hint_database();
-  const DbIndex db = runtime_.database_of(key);
-  if (!replication_.replica(PartitionIndex{raw(db)}).is_complete) return std::nullopt;
-  return db;
+  if (requests.has_hint(session.db, key)) return requests.hint_database(session.db);
+  if (!replication_.replica(partition_of(key)).is_complete) return std::nullopt;
+  return runtime_.database_of(key, session.db);
 }
 
-bool HintedHandoff::is_seen(std::string_view key) const {
-  const std::optional<DbIndex> db = seen_in(key);
+bool HintedHandoff::is_seen(const Session& session, std::string_view key) const {
+  const std::optional<DbIndex> db = seen_in(session, key);
   if (!db) return false;
   store::Keyspace& keyspace = storage_.store().db(*db);
   const store::Entry* entry = keyspace.find(keyspace.hashed(key));
@@ -240,7 +243,7 @@ bool HintedHandoff::read(Session& session, const command::Command& command, Argu
   if (!replication_.is_cut_off() && is_any_open(session, keys)) return false;
   std::vector<DbIndex> databases;
   for (const std::string_view key : keys) {
-    const std::optional<DbIndex> db = seen_in(key);
+    const std::optional<DbIndex> db = seen_in(session, key);
     if (!db) return false;
     if (!runtime_.knows_time() &&
         has_expiry(storage_.store().db(*db), key, runtime_.data_time_ms())) {

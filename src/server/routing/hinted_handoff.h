@@ -67,8 +67,8 @@ class HintedHandoff {
   // True if one of the keys has a replica on a node whose memory is full.
   [[nodiscard]] bool is_any_full(const std::vector<std::string_view>& keys) const;
   // Returns the database to read the key from locally: that of its hint, or of a complete replica.
-  [[nodiscard]] std::optional<DbIndex> seen_in(std::string_view key) const;
-  [[nodiscard]] bool is_seen(std::string_view key) const;
+  [[nodiscard]] std::optional<DbIndex> seen_in(const Session& session, std::string_view key) const;
+  [[nodiscard]] bool is_seen(const Session& session, std::string_view key) const;
   // Runs the command on database `db` on behalf of the session.
   void run_in(DbIndex db, Session& session, const command::Command& command, Arguments arguments,
               resp::ReplyWriter& reply);

@@ -15,7 +15,14 @@ std::string inline_scripts(std::string_view content, const Attachments& scripts)
   std::string inlined(content.data(), request.position());
   std::vector<std::string_view> words;
   while (request.is_good() && !request.at_end()) {
+    const char* const begin = request.position();
     request.words(words);
+    if (words.empty()) {  // a transaction selects another database
+      static_cast<void>(request.database_number());
+      request.skip_watched();
+      inlined.append(begin, request.position());
+      continue;
+    }
     const bool is_readonly = words.size() > 1 && command::is(words[0], "EVALSHA_RO");
     if (is_readonly || (words.size() > 1 && command::is(words[0], "EVALSHA"))) {
       if (const Attachment* const script = find_attached_script(scripts, words[1])) {

@@ -1,5 +1,6 @@
 #include "server/routing/notifier.h"
 
+#include "base/text.h"
 #include "cluster/member/member.h"
 #include "server/exec/exec.h"
 #include "server/routing/fsync_reports.h"
@@ -12,9 +13,10 @@ namespace quoris::server {
 
 using member::Notification;
 
-void Notifier::notify_key_ready(NodeNumber node, std::string_view key) {
+void Notifier::notify_key_ready(NodeNumber node, DbIndex database, std::string_view key) {
+  const std::string text = database == DbIndex{0} ? "" : std::to_string(raw(database));
   replication_.notify(
-      node, {.kind = Notification::Kind::filled, .subject = std::string(key), .text = {}});
+      node, {.kind = Notification::Kind::filled, .subject = std::string(key), .text = text});
 }
 
 void Notifier::receive(ClusterObserver& observer) {
@@ -27,9 +29,12 @@ void Notifier::receive(ClusterObserver& observer) {
         exec_.pubsub().deliver_to_shard(notification.subject, notification.text);
         break;
       case Notification::Kind::filled:
-        shared_.router().waits().wake(notification.subject);
+        shared_.router().waits().wake(
+            static_cast<DbIndex>(parse_uint64(notification.text).value_or(0)),
+            notification.subject);
         break;
       case Notification::Kind::question:
+      case Notification::Kind::question_in_database:
         observer.on_explain(notification);
         break;
       case Notification::Kind::report:

@@ -39,7 +39,7 @@ class Notifier {
         replication_(replication) {}
 
   // Called at a key's primary to wake the clients blocked on the key at `node`, which may be local.
-  void notify_key_ready(NodeNumber node, std::string_view key);
+  void notify_key_ready(NodeNumber node, DbIndex database, std::string_view key);
 
   // Handles the notifications received since the last turn. REQUIRES: no command runs.
   void receive(ClusterObserver& observer);

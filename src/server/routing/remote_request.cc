@@ -4,6 +4,7 @@
 
 #include "access/user.h"
 #include "base/varint.h"
+#include "store/partition_layout.h"
 
 namespace quoris::server {
 
@@ -15,6 +16,7 @@ constexpr uint8_t kNoTouch = 2;
 constexpr uint8_t kNumbered = 4;
 constexpr uint8_t kBound = 8;
 constexpr uint8_t kTraced = 16;
+constexpr uint8_t kInDatabase = 32;
 
 // The initial capacity of a request. A small command fits without a second allocation.
 constexpr size_t kUsualBytes = 95;
@@ -28,12 +30,13 @@ RemoteRequestWriter::RemoteRequestWriter(RemoteRequestKind kind, const Caller& c
   const uint64_t client = caller.number_for_others();
   const int flags = (caller.protocol == resp::Protocol::resp3 ? kResp3 : 0) |
                     (caller.no_touch ? kNoTouch : 0) | (client != 0 ? kNumbered : 0) |
-                    (user != nullptr ? kBound : 0);
+                    (user != nullptr ? kBound : 0) | (caller.db != DbIndex{0} ? kInDatabase : 0);
   bytes_ += static_cast<char>(flags);
   word(caller.address());
   word(caller.name());
   if (client != 0) number(client);
   if (user != nullptr) word(user->name());
+  if (caller.db != DbIndex{0}) number(raw(caller.db));
 }
 
 void RemoteRequestWriter::number(uint64_t value) {
@@ -68,6 +71,7 @@ RemoteRequestReader::RemoteRequestReader(std::string_view bytes)
   name_ = word();
   if ((flags & kNumbered) != 0) client_ = number();
   if ((flags & kBound) != 0) user_ = word();
+  if ((flags & kInDatabase) != 0) database_ = database_number();
 }
 
 // The trace number is the last eight bytes.
@@ -87,12 +91,16 @@ void add_trace(std::string& request, uint64_t trace) {
   request.append(bytes, sizeof(bytes));
 }
 
+void RemoteRequestReader::skip_watched() {
+  for (uint64_t watched = number(); watched > 0 && is_good_; --watched) {
+    static_cast<void>(word());
+    static_cast<void>(number());
+  }
+}
+
 bool RemoteRequestReader::skip_to_commands() {
   if (kind_ == RemoteRequestKind::transaction) {
-    for (uint64_t watched = number(); watched > 0 && is_good_; --watched) {
-      static_cast<void>(word());
-      static_cast<void>(number());
-    }
+    skip_watched();
   } else if (kind_ == RemoteRequestKind::blocking) {
     static_cast<void>(number());
     if (number() != 0) static_cast<void>(word());
@@ -106,6 +114,12 @@ uint64_t RemoteRequestReader::number() {
   uint64_t value = 0;
   is_good_ = is_good_ && get_varint(at_, end_, value);
   return is_good_ ? value : 0;
+}
+
+DbIndex RemoteRequestReader::database_number() {
+  const uint64_t value = number();
+  is_good_ = is_good_ && value < store::PartitionLayout::kDatabasesMax;
+  return is_good_ ? static_cast<DbIndex>(value) : DbIndex{0};
 }
 
 std::string_view RemoteRequestReader::word() {

@@ -2,9 +2,9 @@
 // client's own node. Pure.
 //
 // It is written from views and read as views, so a request is copied once. Layout: kind, flags, the
-// client's address and name, its number and its user if the flags say so, then numbers (varints)
-// and words (a varint length and the bytes). A traced request ends with eight more bytes. The
-// reader trusts no length.
+// client's address and name, its number, its user and its database if the flags say so, then
+// numbers (varints) and words (a varint length and the bytes). A traced request ends with eight
+// more bytes. The reader trusts no length.
 #pragma once
 
 #include <cstdint>
@@ -22,9 +22,11 @@ namespace quoris::server {
 
 // Ordinals are on the wire: append only.
 enum class RemoteRequestKind : uint8_t {
-  command = 1,      // the words of one command
-  transaction = 2,  // the number of watched keys, each key and version, then each command's words
-  versions = 3,     // the keys whose versions WATCH needs
+  command = 1,  // the words of one command
+  // The number of watched keys, each key and version, then each command's words. An empty list of
+  // words selects a database: its number follows, and more watched keys as at the beginning.
+  transaction = 2,
+  versions = 3,  // the keys whose versions WATCH needs
   // A blocking command. The content is the requesting node's number; then 0 for a first attempt, or
   // the awaited type plus 1 and the key for a retry; then the command's words. A retry without
   // words is a poll: it runs nothing, and its answer has `waits` set if the key is empty.
@@ -115,6 +117,15 @@ class RemoteRequestReader {
   // The user whose ACL rules apply while the request runs, if the client is restricted.
   [[nodiscard]] const std::optional<std::string_view>& user() const { return user_; }
 
+  // The database that the client has selected.
+  [[nodiscard]] DbIndex database() const { return database_; }
+
+  // Returns `number` if it is below `count`. Otherwise the request is malformed, and it returns 0.
+  [[nodiscard]] DbIndex checked(DbIndex number, size_t count) {
+    is_good_ = is_good_ && raw(number) < count;
+    return is_good_ ? number : DbIndex{0};
+  }
+
   // The number from add_trace(), or 0 if the request is not traced.
   [[nodiscard]] uint64_t trace() const { return trace_; }
 
@@ -125,7 +136,10 @@ class RemoteRequestReader {
   [[nodiscard]] bool skip_to_commands();
 
   [[nodiscard]] uint64_t number();
+  [[nodiscard]] DbIndex database_number();
   [[nodiscard]] std::string_view word();
+  // Skips a transaction's count of watched keys, and the keys.
+  void skip_watched();
   // Reads a list of words, replacing the contents of `all`.
   void words(std::vector<std::string_view>& all);
 
@@ -142,6 +156,7 @@ class RemoteRequestReader {
   std::string_view name_;
   uint64_t client_ = 0;
   std::optional<std::string_view> user_;
+  DbIndex database_{0};
   uint64_t trace_ = 0;
 };
 

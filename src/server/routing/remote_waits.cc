@@ -42,7 +42,8 @@ class RemoteWaits::FirstAttempt final : public Plan {
     content.number(0);
     content.words(words);
     for (const std::string_view word : words) {
-      waits_.starting_index_.add({.name = word}, {.ticket = ticket_, .session = session_.id()});
+      waits_.starting_index_.add({.db = wait.db, .name = word},
+                                 {.ticket = ticket_, .session = session_.id()});
     }
     return send_one(Request::of(context.levels, wait.partition, wait.is_read(), content.take()));
   }
@@ -67,7 +68,7 @@ class RemoteWaits::FirstAttempt final : public Plan {
   Wait take_wait() {
     Wait wait = std::move(waits_.starting_.extract(ticket_).mapped());
     for (const std::string_view word : wait.arguments()) {
-      waits_.starting_index_.remove({.name = word}, ticket_);
+      waits_.starting_index_.remove({.db = wait.db, .name = word}, ticket_);
     }
     return wait;
   }
@@ -82,7 +83,9 @@ std::unique_ptr<Plan> RemoteWaits::plan(Session& session, PartitionIndex partiti
                                         const command::Command& command,
                                         std::span<const std::string_view> arguments) {
   const uint64_t ticket = ++last_ticket_;
-  starting_.emplace(ticket, Wait{{.ticket = ticket, .request = {command, arguments}}, partition});
+  starting_.emplace(
+      ticket,
+      Wait{{.ticket = ticket, .db = session.db, .request = {command, arguments}}, partition});
   return std::make_unique<FirstAttempt>(*this, session, ticket);
 }
 
@@ -91,7 +94,8 @@ void RemoteWaits::block(Session& session, Wait wait, const BlockingAnswer& answe
   wait.type = static_cast<store::Type>(answer.type);
   wait.positions = answer.keys;
   std::erase_if(wait.positions, [&](uint32_t at) { return at >= wait.request.lengths.size(); });
-  const QueueId queue{.type = wait.type,
+  const QueueId queue{.database = wait.db,
+                      .type = wait.type,
                       .group = std::string(wait.again.group()),
                       .claim = std::string(wait.again.claim())};
   wait.queue = queue;
@@ -167,7 +171,8 @@ void RemoteWaits::Wait::note_poll(std::string_view key) {
 
 // If the first client has a request in flight, it keeps its place and retries after the response.
 void RemoteWaits::wake_queue(std::string_view key, const QueueId& queue, uint64_t after) {
-  while (const auto next = waits_.index().next({.name = key, .type = queue.type}, after)) {
+  while (const auto next =
+             waits_.index().next({.db = queue.database, .name = key, .type = queue.type}, after)) {
     after = next->ticket;
     Wait& wait = waits_.at(next->session);
     if (wait.queue != queue) continue;
@@ -178,29 +183,30 @@ void RemoteWaits::wake_queue(std::string_view key, const QueueId& queue, uint64_
 }
 
 // Wakes the queues of all types, since the primary doesn't say what the key holds.
-void RemoteWaits::wake(std::string_view key) {
-  for (uint64_t after = 0; const auto next = starting_index_.next({.name = key}, after);) {
+void RemoteWaits::wake(DbIndex database, std::string_view key) {
+  for (uint64_t after = 0;
+       const auto next = starting_index_.next({.db = database, .name = key}, after);) {
     after = next->ticket;
     starting_.at(after).note_filled(key);
   }
   std::set<QueueId> queues;
-  waits_.index().for_each_queue({}, key,
-                                [&](const WaitKey& awaited, const WaitIndex::Queue& waiters) {
-                                  // Only streams have several queues, or XREAD clients.
-                                  if (awaited.type != store::Type::stream) {
-                                    queues.insert({.type = awaited.type});
-                                    return;
-                                  }
-                                  for (const auto& [ticket, id] : waiters) {
-                                    Wait& wait = waits_.at(id);
-                                    if (wait.is_reader()) {
-                                      wait.note_filled(key);
-                                      retry(id);
-                                    } else {
-                                      queues.insert(wait.queue);
-                                    }
-                                  }
-                                });
+  const auto wake_waiters = [&](const WaitKey& awaited, const WaitIndex::Queue& waiters) {
+    // Only streams have several queues, or XREAD clients.
+    if (awaited.type != store::Type::stream) {
+      queues.insert({.database = database, .type = awaited.type});
+      return;
+    }
+    for (const auto& [ticket, id] : waiters) {
+      Wait& wait = waits_.at(id);
+      if (wait.is_reader()) {
+        wait.note_filled(key);
+        retry(id);
+      } else {
+        queues.insert(wait.queue);
+      }
+    }
+  };
+  waits_.index().for_each_queue(database, key, wake_waiters);
   for (const QueueId& queue : queues) wake_queue(key, queue);
 }
 
@@ -285,8 +291,9 @@ void RemoteWaits::forget(SessionId id) {
   if (wait.is_reader()) return;
   // Pass this client's pending wake-ups on to the next client in the queue.
   const NodeNumber self = runtime_.cluster()->number();
-  if (wait.may_take()) shared_.notifier().notify_key_ready(self, wait.asked);
-  for (const std::string& key : wait.filled) shared_.notifier().notify_key_ready(self, key);
+  if (wait.may_take()) shared_.notifier().notify_key_ready(self, wait.db, wait.asked);
+  for (const std::string& key : wait.filled)
+    shared_.notifier().notify_key_ready(self, wait.db, key);
 }
 
 void RemoteWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason) {
@@ -312,7 +319,20 @@ void RemoteWaits::key_filled(DbIndex db, std::string_view key) {
   const std::set<NodeNumber> nodes = std::move(found->second);
   interests_.erase(found);
   if (interests_.empty()) exec_.set_remote_waiters(nullptr);
-  for (const NodeNumber node : nodes) shared_.notifier().notify_key_ready(node, key);
+  const DbIndex database = runtime_.layout().number_of(db);
+  for (const NodeNumber node : nodes) shared_.notifier().notify_key_ready(node, database, key);
+}
+
+// A flush fills no key. After a swap the waiters' own retries find out what their keys hold.
+void RemoteWaits::dbs_swapped(DbIndex a, DbIndex b) {
+  if (a == b) return;
+  for (const DbIndex db : {a, b}) {
+    for (auto next = interests_.lower_bound({db, ""});
+         next != interests_.end() && next->first.first == db;
+         next = interests_.lower_bound({db, ""})) {
+      key_filled(db, std::string(next->first.second));
+    }
+  }
 }
 
 }  // namespace quoris::server

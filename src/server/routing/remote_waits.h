@@ -56,7 +56,7 @@ class RemoteWaits final : public store::KeyWaiters {
                                            std::span<const std::string_view> arguments);
 
   // Handles a primary's notification that the key was filled.
-  void wake(std::string_view key);
+  void wake(DbIndex database, std::string_view key);
 
   // Fails all blocked clients, because this node is isolated. A client for which a primary may be
   // popping an element is unblocked only when that request ends.
@@ -65,8 +65,7 @@ class RemoteWaits final : public store::KeyWaiters {
   // --- on the primary ---------------------------------------------------------------------------
   void note_interest(NodeNumber node, DbIndex db, std::span<const std::string_view> keys);
   void key_filled(DbIndex db, std::string_view key) override;
-
-  void dbs_swapped(DbIndex /*a*/, DbIndex /*b*/) override {}  // a cluster refuses SWAPDB
+  void dbs_swapped(DbIndex a, DbIndex b) override;
 
  private:
   class FirstAttempt;
@@ -75,6 +74,7 @@ class RemoteWaits final : public store::KeyWaiters {
 
   // Identifies a queue of blocked clients among the queues of one key.
   struct QueueId {
+    DbIndex database{0};
     store::Type type = store::Type::string;
     std::string group{};  // the consumer group of a stream
     std::string claim{};  // see WaitAgain::claim()

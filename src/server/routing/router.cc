@@ -47,12 +47,24 @@ Routed Router::route(Session& session, const command::Command& command, Argument
   if (spec.has(command::runs_queue)) return route_exec(session, reply);
   if (spec.has(command::watches) && !session.in_multi()) {
     // Only a primary can keep the promise of WATCH, whatever the read level is.
-    if (refuse_if_cut_off(session, true, reply)) return Routed::away;
+    if (refuse_database(session.db, reply) || refuse_if_cut_off(session, true, reply)) {
+      return Routed::away;
+    }
     driver_.run(session, plan_watch(storage_, session, arguments.subspan(1)));
     return Routed::away;
   }
   if (spec.handler == nullptr) return Routed::here;
-  if (spec.routing == Routing::node_local || spec.routing == Routing::refused) return Routed::here;
+  if (spec.routing == Routing::node_local) return Routed::here;
+  if (session.db != DbIndex{0} && refuse_database(session.db, reply)) [[unlikely]]
+    return Routed::away;
+  if (spec.split == command::Split::all_partitions && spec.name == "SWAPDB") [[unlikely]] {
+    // Otherwise some primaries might refuse their parts while the others run theirs.
+    const std::string refusal = runtime_.cluster_databases().refusal(spec.name);
+    if (!refusal.empty()) {
+      reply.error(refusal);
+      return Routed::away;
+    }
+  }
   if (!driver_.routes_itself(session) && !Scripts::is_debugged(session, command) &&
       hinted_handoff_.run(session, command, arguments, reply)) {
     driver_.count(asked_at(session.consistency, command.may_change_data()), member::Outcome::done,
@@ -75,7 +87,8 @@ Routed Router::route_exec(Session& session, resp::ReplyWriter& reply) {
   // The handler of EXEC deals with everything that needs no primary.
   if (transaction.broken || transaction.outdated) return Routed::here;
   if (!has_data_command(transaction) && !session.is_watching()) return Routed::here;
-  if (!refuse_if_cut_off(session, has_data_command(transaction, true), reply)) {
+  if (!refuse_database(highest_database(runtime_, session), reply) &&
+      !refuse_if_cut_off(session, has_data_command(transaction, true), reply)) {
     if (const auto partition = transaction_partition(session, partitions())) {
       driver_.run(session, plan_exec(runtime_, storage_, exec_, session, *partition));
       return Routed::away;
@@ -96,7 +109,9 @@ bool Router::route_data(Session& session, const command::Command& command, Argum
       !(routes_itself && split == command::Split::by_key)) {
     ReplicaFilter filter;
     if (allows_replicas(session, command)) {
-      filter = [this](std::string_view name) { return !replication_.requests().has_hint(name); };
+      filter = [this, db = session.db](std::string_view name) {
+        return !replication_.requests().has_hint(db, name);
+      };
     }
     auto plan = plan_scatter(command, arguments, std::move(filter), reply);
     if (plan != nullptr) driver_.run(session, std::move(plan));
@@ -186,7 +201,7 @@ bool Router::run_in_place(Session& session, PartitionIndex partition,
   const auto run =
       requests.begin_run(partition, raw(session.id()), levels.read, write_level(levels), !is_write);
   if (!run) return false;
-  LocalCaller caller(session, DbIndex{raw(partition)});
+  LocalCaller caller(session, replication_.keyspace(partition, session.db));
   // A reply that will most likely leave at once is written straight to the output.
   ByteChain apart;
   const bool is_apart =
@@ -217,7 +232,7 @@ void Router::forward(Session& session, PartitionIndex partition, const command::
   Request request = request_of(session, partition, command, arguments);
   const auto offer = [&](std::span<const command::FoundKey> keys) {
     const auto has_hint = [&](const command::FoundKey& key) {
-      return replication_.requests().has_hint(arguments[key.position]);
+      return replication_.requests().has_hint(session.db, arguments[key.position]);
     };
     if (keys.empty() || std::ranges::any_of(keys, has_hint)) return;
     request.allow_replicas(arguments[keys.front().position], keys.size());
@@ -263,6 +278,20 @@ bool Router::refuse_if_cut_off(const Session& session, bool is_write, resp::Repl
   if (!is_write && session.consistency.read < Level::quorum) return false;
   driver_.count(asked_at(session.consistency, is_write), member::Outcome::refused, 0);
   reply.error(cut_off_error(session));
+  return true;
+}
+
+bool Router::refuse_database(DbIndex number, resp::ReplyWriter& reply) const {
+  if (number == DbIndex{0}) return false;
+  const command::ClusterDatabases databases = runtime_.cluster_databases();
+  // The client has selected it before this node knew the members or the number of partitions.
+  if (!databases.is_available()) {
+    reply.error(errors::kDatabasesUnconfirmed);
+  } else if (raw(number) >= databases.count()) {
+    reply.error(errors::kDbOutOfRange);
+  } else {
+    return false;
+  }
   return true;
 }
 

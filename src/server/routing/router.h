@@ -63,6 +63,8 @@ class Router final : public CommandRouter {
   // request could only time out, or be rolled back later.
   [[nodiscard]] bool refuse_if_cut_off(const Session& session, bool is_write,
                                        resp::ReplyWriter& reply);
+  // Writes an error and returns true if the cluster can't serve this database now.
+  [[nodiscard]] bool refuse_database(DbIndex number, resp::ReplyWriter& reply) const;
   // Returns the partition of the command's keys, or writes an error (CROSSSLOT, MOVED).
   [[nodiscard]] std::optional<PartitionIndex> partition_of(const Session& session,
                                                            const command::Command& command,

@@ -45,6 +45,7 @@ void SharedData::begin() {
 void SharedData::receive(ClusterObserver& observer) {
   replication_.note_disk(!storage_.durability().refuses());
   replication_.receive();
+  if (storage_.store().format() >= store::DataFormat::databases) cluster_.note_databases();
   storage_.memory_limit().evict_for_replicas();
   notifier_.receive(observer);
   observer.refresh();

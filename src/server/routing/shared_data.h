@@ -2,8 +2,8 @@
 // from the node, and routes client commands to the data path.
 //
 // Every cluster node has one. It accepts commands from begin() on, when the node has joined, the
-// map says that data is shared, and the data is loaded from disk. From then on each partition is a
-// database of the store, and clients see only database 0.
+// map says that data is shared, and the data is loaded from disk. From then on the store has the
+// keyspaces of store/partition_layout.h.
 #pragma once
 
 #include <cstdint>
@@ -52,15 +52,14 @@ class SharedData final : private member::Journal {
 
   // Returns true if this node is the primary, so it may expire and evict this database's keys.
   [[nodiscard]] bool is_led_here(DbIndex db) const {
-    return replication_.is_led_here(PartitionIndex{raw(db)});
+    return replication_.is_led_here(replication_.partition_of(db));
   }
 
-  // Returns the database of the key's partition.
-  [[nodiscard]] DbIndex database_of(std::string_view key) const {
-    return runtime_.database_of(key);
+  // Returns the keyspace of the key in database `number`.
+  [[nodiscard]] DbIndex database_of(std::string_view key, DbIndex number = DbIndex{0}) const {
+    return runtime_.database_of(key, number);
   }
 
-  // Returns the number of client databases, one per partition. Internal databases follow them.
   [[nodiscard]] uint16_t partitions() const { return runtime_.partitions(); }
 
   // Returns true if the node's next turn has something to do.

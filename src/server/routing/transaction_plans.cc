@@ -20,6 +20,15 @@ namespace {
 
 bool is_about_data(const command::Command& command) { return command.spec->handler != nullptr; }
 
+// Returns the database that a queued command selects, if it is a SELECT that will succeed.
+std::optional<DbIndex> selected_by(const Runtime& runtime, const Session& session,
+                                   const command::Command& command,
+                                   std::span<const std::string_view> arguments) {
+  if (command.spec->name != "SELECT") return std::nullopt;
+  const command::Parsed<DbIndex> db = runtime.databases_of(session).selected(arguments[1]);
+  return db ? std::optional(*db) : std::nullopt;
+}
+
 class WatchPlan final : public Plan {
  public:
   WatchPlan(Storage& storage, Session& session, std::span<const std::string_view> keys)
@@ -56,8 +65,8 @@ class WatchPlan final : public Plan {
     if (!is_answer || versions.size() != keys.size()) return watched.spoil();
     for (size_t i = 0; i < keys.size(); ++i) {
       const store::HashedKey key = storage_.store().db(DbIndex{0}).hashed(keys[i]);
-      if (watched.contains(DbIndex{0}, key)) continue;
-      watched.add(DbIndex{0}, key, store::Version{versions[i]});
+      if (watched.contains(session_.db, key)) continue;
+      watched.add(session_.db, key, store::Version{versions[i]});
     }
   }
 
@@ -83,13 +92,7 @@ class ExecPlan final : public Plan {
         transaction_.queue, [](const QueuedCommand& one) { return needs_rules(*one.command); });
     RemoteRequestWriter content(RemoteRequestKind::transaction, session_,
                                 has_rules ? session_.bound_by : nullptr);
-    content.number(session_.is_watching() ? session_.watched().size() : 0);
-    if (session_.is_watching()) {
-      session_.watched().for_each([&](const WatchedKey& key) {
-        content.word(key.key);
-        content.number(raw(key.version));
-      });
-    }
+    add_watched(content);
     Attachments scripts;
     const bool is_read = !add_commands(content, scripts);
     session_.end_transaction();
@@ -117,19 +120,53 @@ class ExecPlan final : public Plan {
   }
 
  private:
+  using Watched = std::vector<const WatchedKey*>;
+
+  static void add_keys(RemoteRequestWriter& content, const Watched& keys) {
+    content.number(keys.size());
+    for (const WatchedKey* const key : keys) {
+      content.word(key->key);
+      content.number(raw(key->version));
+    }
+  }
+
+  void select(RemoteRequestWriter& content, DbIndex db, const Watched& keys = {}) {
+    content.words({});
+    content.number(raw(db));
+    add_keys(content, keys);
+    encoded_db_ = db;
+  }
+
+  void add_watched(RemoteRequestWriter& content) {
+    encoded_db_ = session_.db;
+    if (!session_.is_watching()) return content.number(0);
+    std::map<DbIndex, Watched> by_database;
+    session_.watched().for_each(
+        [&](const WatchedKey& key) { by_database[key.db].push_back(&key); });
+    add_keys(content, by_database[session_.db]);
+    for (const auto& [db, keys] : by_database) {
+      if (db != session_.db) select(content, db, keys);
+    }
+  }
+
   // Encodes the data commands that the user may still run. Returns true if one of them may write.
   bool add_commands(RemoteRequestWriter& content, Attachments& scripts) {
     bool may_write = false;
     size_t next_position = 0;
+    DbIndex db = session_.db;
     transaction_.for_each([&](const command::Command& command, auto arguments) {
       const size_t position = next_position++;
-      if (!is_about_data(command)) return;
+      const std::optional<DbIndex> selected = selected_by(runtime_, session_, command, arguments);
+      if (!is_about_data(command) && !selected) return;
       std::string error =
           exec_.rights().refusal(session_, Rights::Way::in_exec, command, arguments);
       if (!error.empty()) {
         refused_.emplace(position, std::move(error));
         return;
       }
+      db = selected.value_or(db);
+      if (selected) return;
+      if (db != encoded_db_) select(content, db);
       content.words(arguments);
       exec_.scripts().attach(command, arguments, scripts);
       may_write = may_write || command.may_change_data();
@@ -169,6 +206,7 @@ class ExecPlan final : public Plan {
   Session& session_;
   PartitionIndex partition_;
   Transaction transaction_;
+  DbIndex encoded_db_{0};                  // the database at the end of the request so far
   std::map<size_t, std::string> refused_;  // ACL errors, by position in the queue
   TransactionAnswer answer_;
 };
@@ -204,6 +242,22 @@ std::optional<PartitionIndex> transaction_partition(Session& session, uint32_t p
   }
   if (!is_one || !slot) return std::nullopt;
   return topology::partition_of(*slot, partition_count);
+}
+
+DbIndex highest_database(const Runtime& runtime, Session& session) {
+  DbIndex highest = session.db;
+  const Transaction& transaction = *session.transaction();
+  const auto is_local = [](const QueuedCommand& one) { return !is_about_data(*one.command); };
+  if (std::ranges::any_of(transaction.queue, is_local)) {
+    transaction.for_each([&](const command::Command& command, auto arguments) {
+      highest =
+          std::max(highest, selected_by(runtime, session, command, arguments).value_or(highest));
+    });
+  }
+  if (session.is_watching()) {
+    session.watched().for_each([&](const WatchedKey& key) { highest = std::max(highest, key.db); });
+  }
+  return highest;
 }
 
 std::unique_ptr<Plan> plan_watch(Storage& storage, Session& session,

@@ -2,7 +2,8 @@
 //
 // EXEC is one request: the queue, with the watched versions as preconditions. The primary runs all
 // of it or nothing. Queued commands that are not about data (PUBLISH, CLIENT) run on this node
-// afterwards, and only if the transaction ran. Their replies keep their positions.
+// afterwards, and only if the transaction ran. Their replies keep their positions. SELECT takes
+// effect on both sides: the request tells the primary the database of each command.
 #pragma once
 
 #include <memory>
@@ -26,6 +27,9 @@ struct Transaction;
 // Returns the partition of the session's queued and watched keys, or nothing if they span slots.
 [[nodiscard]] std::optional<PartitionIndex> transaction_partition(Session& session,
                                                                   uint32_t partition_count);
+
+// Returns the highest database that the session's transaction selects, watches or begins in.
+[[nodiscard]] DbIndex highest_database(const Runtime& runtime, Session& session);
 
 // Fetches the keys' versions from their primaries, and adds them to the session's watched keys.
 [[nodiscard]] std::unique_ptr<Plan> plan_watch(Storage& storage, Session& session,

@@ -37,6 +37,9 @@ class Caller {
   [[nodiscard]] Session* session() const { return session_; }
 
   DbIndex db{0};
+  // True: `db` is a keyspace of a partition (store/partition_layout.h). False: it is the number of
+  // the database that the client has selected.
+  bool is_in_partition = false;
   resp::Protocol protocol = resp::Protocol::resp2;
   bool no_touch = false;   // CLIENT NO-TOUCH
   bool is_source = false;  // its commands come from the server that REPLICAOF follows
@@ -91,8 +94,9 @@ class Caller {
 class LocalCaller final : public Caller {
  public:
   // `client` outlives this.
-  LocalCaller(const Caller& client, DbIndex partition) : Caller(nullptr), client_(client) {
-    db = partition;
+  LocalCaller(const Caller& client, DbIndex keyspace) : Caller(nullptr), client_(client) {
+    db = keyspace;
+    is_in_partition = true;
     protocol = client.protocol;
     no_touch = client.no_touch;
     is_source = client.is_source;

@@ -38,6 +38,34 @@ uint16_t Runtime::partitions() const {
   return static_cast<uint16_t>(cluster_->map().partitions.size());
 }
 
+command::ClusterDatabases Runtime::cluster_databases() const {
+  using Support = command::ClusterDatabases::Support;
+  const auto with = [this](Support support) {
+    return command::ClusterDatabases{.support = support, .layout = layout()};
+  };
+  if (cluster_->uses_databases()) return with(Support::in_use);
+  // Cluster clients expect one database, as in Redis and by default in Valkey.
+  if (values().cluster_client_mode == ClusterClientMode::slots) return with(Support::none);
+  if (!cluster_->map().is_founded()) return with(Support::unconfirmed);
+  if (!cluster_->map().shares_data() || cluster_->has_seen_first_release()) {
+    return with(Support::none);
+  }
+  return with(cluster_->are_all_upgraded() ? Support::available : Support::unconfirmed);
+}
+
+command::ClusterDatabases Runtime::databases_of(const Caller& caller) const {
+  using Support = command::ClusterDatabases::Support;
+  command::ClusterDatabases databases = cluster_databases();
+  // The REPLICAOF link sends commands behind its SELECT without waiting for the reply.
+  if (caller.is_source) databases.support = std::max(databases.support, Support::unconfirmed);
+  return databases;
+}
+
+size_t Runtime::client_databases() const {
+  return cluster_ != nullptr ? cluster_databases().count()
+                             : static_cast<size_t>(values().databases);
+}
+
 void Runtime::stop_now(int exit_status) {
   enter(StopPhase::stopping);
   edge_.stop(exit_status);

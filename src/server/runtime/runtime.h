@@ -15,6 +15,7 @@
 #include "base/host.h"
 #include "base/log.h"
 #include "cluster/topology/slot.h"
+#include "command/cluster_databases.h"
 #include "command/table.h"
 #include "server/runtime/command_logs.h"
 #include "server/runtime/formation_gate.h"
@@ -142,10 +143,29 @@ class Runtime {
 
   void serve(member::Replication& replication) { replication_ = &replication; }
 
-  // Each partition is a database of the store. REQUIRES: cluster().
+  // REQUIRES: cluster().
   [[nodiscard]] uint16_t partitions() const;
 
-  // The partition of a key. REQUIRES: cluster().
+  // REQUIRES: cluster().
+  [[nodiscard]] store::PartitionLayout layout() const {
+    return store::PartitionLayout(partitions());
+  }
+
+  // The numbered databases that this node offers now. REQUIRES: cluster().
+  [[nodiscard]] command::ClusterDatabases cluster_databases() const;
+
+  // The same for a caller's SELECT. REQUIRES: cluster().
+  [[nodiscard]] command::ClusterDatabases databases_of(const Caller& caller) const;
+
+  // The number of databases that clients can select, in a cluster or not.
+  [[nodiscard]] size_t client_databases() const;
+
+  // The keyspace of a key in database `number`. REQUIRES: cluster().
+  [[nodiscard]] DbIndex database_of(std::string_view key, DbIndex number) const {
+    return layout().sibling(database_of(key), number);
+  }
+
+  // The keyspace of a key in database 0, whose index is that of its partition. REQUIRES: cluster().
   [[nodiscard]] DbIndex database_of(std::string_view key) const {
     return DbIndex{raw(topology::partition_of(topology::slot_of(key), partitions()))};
   }

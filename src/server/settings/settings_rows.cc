@@ -279,7 +279,7 @@ constexpr SettingRow kRows[] = {
      .flags = immutable,
      .kind = Integer{.field = &V::databases, .low = 1, .high = kDatabasesMax},
      .help = "Number of databases for SELECT. An empty one costs next to nothing. A cluster has "
-             "database 0 only, whatever is said here."},
+             "16, whatever is said here."},
     {.name = "data-dir",
      .alias = "dir",
      .group = SettingGroup::data,

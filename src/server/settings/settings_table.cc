@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "server/settings/redis_names.h"
+#include "store/partition_layout.h"
 
 namespace quoris::server {
 namespace {
@@ -193,7 +194,7 @@ bool Settings::is_given(std::string_view name) const {
 void Settings::enter_cluster(uint16_t port, uint16_t cluster_port) {
   values_.port = port;
   values_.cluster_port = cluster_port;
-  values_.databases = 1;
+  values_.databases = store::PartitionLayout::kDatabasesMax;
 }
 
 std::vector<Settings::NamedText> Settings::get(std::span<const std::string_view> patterns) const {

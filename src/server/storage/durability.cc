@@ -224,8 +224,8 @@ void Durability::close_log_if_unwanted() {
 
 uint64_t Durability::keys() const {
   uint64_t keys = 0;
-  for (size_t db = 0; db < storage_.databases(); ++db) {
-    keys += storage_.store().db(DbIndex{static_cast<uint16_t>(db)}).size();
+  for (const DbIndex db : storage_.store().created()) {
+    if (storage_.holds_client_keys(db)) keys += storage_.store().db(db).size();
   }
   return keys;
 }

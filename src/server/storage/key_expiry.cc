@@ -33,10 +33,10 @@ bool KeyExpiry::expire(int64_t now_ms, const store::Writer::Listeners& listeners
   ++parts_.stats.expire_cycles;
   parts_.outbox.begin();
   bool finished = true;
-  for (size_t seen = 0; finished && seen < store.databases(); ++seen) {
-    const DbIndex db = next_db_;
+  for (size_t seen = 0; finished && seen < store.created().size(); ++seen) {
+    const DbIndex db = store.created()[next_db_ % store.created().size()];
     if (!store.db(db).has_times() || !parts_.owns(db) || expire_in(db, now_ms, listeners)) {
-      next_db_ = DbIndex{static_cast<uint16_t>((raw(db) + 1U) % store.databases())};
+      next_db_ = (next_db_ + 1) % store.created().size();
     } else {
       ++parts_.stats.expire_time_cap_reached;
       finished = false;

@@ -46,7 +46,7 @@ class KeyExpiry {
 
   Parts parts_;
   uint64_t started_ns_ = 0;  // the slice
-  DbIndex next_db_{0};       // where the next slice goes on
+  size_t next_db_ = 0;       // where in Store::created() the next slice goes on
 };
 
 }  // namespace quoris::server

@@ -127,7 +127,7 @@ void MemoryLimit::evict(const store::Victim& victim) {
   storage_.writer(victim.db, storage_.owner().listeners()).evict(*victim.entry);
   member::RemoteEviction* const others = remote_eviction();
   if (others == nullptr) return;
-  others->note_evicted(PartitionIndex{raw(victim.db)},
+  others->note_evicted(runtime_.layout().partition_of(victim.db),
                        before - std::min(before, keyspace.memory()));
 }
 
@@ -164,7 +164,8 @@ bool MemoryLimit::evict_for(NodeNumber node) {
   auto rule = rule_of(runtime_);
   if (!rule) return false;
   rule->may_evict = [this, node](DbIndex db) {
-    return storage_.owns(db) && remote_eviction()->is_replicated_at(node, PartitionIndex{raw(db)});
+    return storage_.owns(db) &&
+           remote_eviction()->is_replicated_at(node, runtime_.replication()->partition_of(db));
   };
   const auto victim =
       copies_evictor_.pick(storage_.store(), *rule, runtime_.env().rng, runtime_.now_ms());
@@ -174,7 +175,7 @@ bool MemoryLimit::evict_for(NodeNumber node) {
 
 bool MemoryLimit::replicas_have_room(DbIndex db) const {
   const member::RemoteEviction* const others = remote_eviction();
-  return others == nullptr || others->may_grow(PartitionIndex{raw(db)});
+  return others == nullptr || others->may_grow(runtime_.replication()->partition_of(db));
 }
 
 // --- time ----------------------------------------------------------------------------------------

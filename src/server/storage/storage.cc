@@ -21,14 +21,14 @@ HashSecret draw_secret(Rng& rng) {
   return secret;
 }
 
-// All members hash alike, and each stamps its writes with its number. A cluster has one database:
-// its partitions are parts of it.
+// All members hash alike, and each stamps its writes with its number.
 store::Store member_store(const member::Member& cluster, const SettingValues& settings) {
   const topology::ClusterMap& map = cluster.map();
+  const store::PartitionLayout layout(static_cast<uint16_t>(map.partitions.size()));
   // The directory of a node that ran alone may tell of all that it had.
-  const size_t databases = std::max(member::Replication::databases_of(map.partitions.size()),
-                                    static_cast<size_t>(settings.databases));
-  return {databases, HashSecret{.seed = map.hash_seed}, cluster.number()};
+  const size_t databases = std::max(layout.size(), static_cast<size_t>(settings.databases));
+  return {layout.fixed(), HashSecret{.seed = map.hash_seed}, cluster.number(),
+          databases - layout.fixed()};
 }
 
 // A newcomer's holds nothing, and is replaced when it is let in.
@@ -79,6 +79,7 @@ Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirecto
   store_.breath() = Breath(&runtime.edge());
   outbox_.breath() = Breath(&runtime.edge());
   data_settings_.is_partition = runtime.cluster() != nullptr;
+  data_settings_.cluster_databases = [&runtime] { return runtime.cluster_databases(); };
 }
 
 void Storage::join_cluster() {
@@ -105,14 +106,18 @@ void Storage::settings_changed() {
   memory_limit_.settings_changed();
 }
 
-size_t Storage::databases() const {
-  if (runtime_.replication() != nullptr) return runtime_.partitions();
-  return runtime_.cluster() != nullptr ? 1 : store_.databases();
+bool Storage::holds_client_keys(DbIndex db) const {
+  if (runtime_.replication() != nullptr) return runtime_.layout().is_replicated(db);
+  return runtime_.cluster() == nullptr || db == DbIndex{0};
+}
+
+DbIndex Storage::number_of(DbIndex db) const {
+  return runtime_.replication() != nullptr ? runtime_.layout().number_of(db) : db;
 }
 
 bool Storage::owns(DbIndex db) const {
   const member::Replication* const replication = runtime_.replication();
-  return replication == nullptr || replication->is_led_here(PartitionIndex{raw(db)});
+  return replication == nullptr || replication->is_led_here(replication->partition_of(db));
 }
 
 uint64_t Storage::used_memory() const {

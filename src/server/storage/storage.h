@@ -77,9 +77,11 @@ class Storage {
     return !is_loading() && !runtime_.is_sealed() && !durability_.log_fails();
   }
 
-  // How many of the store's databases hold keys of clients. In a cluster that keeps its data
-  // together each is a partition, and all of them are database 0 to clients.
-  [[nodiscard]] size_t databases() const;
+  // False for the internal keyspaces of a cluster member.
+  [[nodiscard]] bool holds_client_keys(DbIndex db) const;
+
+  // Returns the number by which clients know the database of this keyspace.
+  [[nodiscard]] DbIndex number_of(DbIndex db) const;
 
   // Commands, expiry and eviction may change keys of this database here: not those that another
   // node leads.

@@ -16,6 +16,8 @@ void AvailabilityChecker::on_operation(const Operation& operation) {
   // A newcomer that was not let in yet is no part of the cluster.
   if (operation.error == "LOADING") return;
   if (operation.error == "OOM") return;  // an answer, from a node that is full
+  // The first write to a numbered database waits until the node has met every member.
+  if (operation.error == "TRYAGAIN") return;
   const bool is_done = operation.outcome == Outcome::ok;
   if (!is_done && !has_majority(operation)) return;
   ++asked_;

@@ -11,10 +11,12 @@ namespace quoris::sim {
 namespace {
 
 void add_contents(Machine& machine, DbIndex db, ConvergenceChecker::Contents& contents) {
+  const DbIndex number = machine.node()->storage().number_of(db);
+  const std::string where = raw(number) == 0 ? "" : fmt::format(" in database {}", raw(number));
   machine.node()->storage().store().db(db).for_each([&](store::Entry& entry) {
     if (entry.has_expiry()) return true;
     contents.try_emplace(
-        std::string(entry.key()),
+        std::string(entry.key()) + where,
         ConvergenceChecker::Value{.text = describe_entry(entry), .lasting = lasting_fields(entry)});
     return true;
   });
@@ -27,9 +29,11 @@ ConvergenceChecker::Contents shared_contents(World& world) {
     Machine& machine = world.machine(i);
     const data::Replicator* replicator = replicator_of(machine);
     if (replicator == nullptr) continue;
-    for (uint16_t db = 0; db < machine.node()->shared_data()->partitions(); ++db) {
-      if (!replicator->partition(PartitionIndex{db}).is_led_here()) continue;
-      add_contents(machine, DbIndex{db}, contents);
+    const store::PartitionLayout layout = layout_of(machine);
+    for (const DbIndex db : machine.node()->storage().store().created()) {
+      if (!layout.is_replicated(db)) continue;
+      if (!replicator->partition(layout.partition_of(db)).is_led_here()) continue;
+      add_contents(machine, db, contents);
     }
   }
   return contents;

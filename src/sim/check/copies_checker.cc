@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
+#include <functional>
 #include <utility>
 
 #include "base/fault_point.h"
@@ -23,6 +25,20 @@ uint64_t hash_of_entries(store::Keyspace& keyspace) {
     sum += hash_bytes(fmt::format("{} {}", entry.key(), describe_entry(entry)), {});
     return true;
   });
+  return sum;
+}
+
+// Combines a hash of each of the partition's databases. An empty one must hash to 0.
+template <class Hash>
+uint64_t hash_of_databases(Machine& machine, PartitionIndex partition, const Hash& hash) {
+  store::Store& store = machine.node()->storage().store();
+  const store::PartitionLayout layout = layout_of(machine);
+  const uint16_t databases = store.has_created_on_demand() ? layout.databases() : 1;
+  uint64_t sum = 0;
+  for (uint16_t number = 0; number < databases; ++number) {
+    store::Keyspace* const keyspace = store.find(layout.keyspace(partition, DbIndex{number}));
+    if (keyspace != nullptr) sum += std::rotl(std::invoke(hash, *keyspace), number);
+  }
   return sum;
 }
 
@@ -65,14 +81,14 @@ void CopiesChecker::look_at(Machine& machine, bool all) {
 
 void CopiesChecker::look_at(Machine& machine, PartitionIndex partition,
                             const data::ReplicaState& replica_state) {
-  store::Keyspace& keyspace = machine.node()->storage().store().db(DbIndex{raw(partition)});
-  const Looked looked{.position = replica_state.position, .digest = keyspace.digest()};
+  const Looked looked{.position = replica_state.position,
+                      .digest = hash_of_databases(machine, partition, &store::Keyspace::digest)};
   if (std::exchange(looked_[{machine.index(), partition}], looked) == looked) return;
   std::map<data::Position, Seen>& positions = seen_[partition];
   Seen now{.digest = looked.digest, .node = machine.index(), .at_us = world().now_us()};
   // Every node samples the same positions. At rest all are compared.
   if (is_at_rest_ || replica_state.position.count % kEntriesEvery == 0)
-    now.entries = hash_of_entries(keyspace);
+    now.entries = hash_of_databases(machine, partition, hash_of_entries);
   Seen& before = positions.emplace(replica_state.position, now).first->second;
   const bool have_entries = before.entries && now.entries;
   if (before.digest != now.digest || (have_entries && before.entries != now.entries)) {

@@ -11,10 +11,10 @@
 namespace quoris::sim {
 
 void HintsChecker::on_batch(Machine& machine, std::span<const store::Mutation> batch) {
-  const uint16_t partitions = machine.node()->shared_data()->partitions();
+  const store::PartitionLayout layout = layout_of(machine);
   for (const store::Mutation& mutation : batch) {
-    if (raw(mutation.db) < partitions) note_applied(machine, mutation);
-    if (mutation.db != data::hint_db_of(partitions)) continue;
+    if (layout.is_replicated(mutation.db)) note_applied(machine, mutation);
+    if (!layout.is_hints(mutation.db)) continue;
     const bool is_last = std::ranges::none_of(batch, [&](const store::Mutation& other) {
       return &other > &mutation && other.db == mutation.db && other.key == mutation.key;
     });
@@ -25,7 +25,7 @@ void HintsChecker::on_batch(Machine& machine, std::span<const store::Mutation> b
 void HintsChecker::note_applied(Machine& machine, const store::Mutation& mutation) {
   const auto hint = hints_.find(raw(mutation.version));
   if (hint == hints_.end()) return;
-  const PartitionIndex index{raw(mutation.db)};
+  const PartitionIndex index = layout_of(machine).partition_of(mutation.db);
   const data::Partition& partition = replicator_of(machine)->partition(index);
   if (!partition.is_led_here()) return;
   hint->second = {.partition = index, .position = partition.replica().state().position};
@@ -35,7 +35,8 @@ void HintsChecker::note_applied(Machine& machine, const store::Mutation& mutatio
 void HintsChecker::note_hint(Machine& machine, const store::Mutation& mutation) {
   const bool is_dropped = mutation.kind == store::MutationKind::remove;
   if (mutation.kind == store::MutationKind::put_string) hints_.try_emplace(raw(mutation.version));
-  const uint64_t stamp = hint_delivery_of(machine)->hints().stamp_of(mutation.key);
+  const DbIndex database = layout_of(machine).number_of(mutation.db);
+  const uint64_t stamp = hint_delivery_of(machine)->hints().stamp_of(database, mutation.key);
   if (stamp == 0 || stamp == raw(mutation.version)) return;
   unsynced_[machine.index()].push_back(
       {.stamp = stamp, .position = raw(machine.node()->storage().durability().end_of_turn())});

@@ -41,9 +41,9 @@ void OrderChecker::on_operation(const Operation& operation) {
 void OrderChecker::on_batch(Machine& machine, std::span<const store::Mutation> batch) {
   for (const store::Mutation& mutation : batch) {
     const std::string partner = partner_of(mutation.key);
-    if (partner.empty() || raw(mutation.db) >= machine.node()->shared_data()->partitions())
-      continue;
-    if (!replicator_of(machine)->partition(PartitionIndex{raw(mutation.db)}).is_led_here())
+    const store::PartitionLayout layout = layout_of(machine);
+    if (partner.empty() || !layout.is_replicated(mutation.db)) continue;
+    if (!replicator_of(machine)->partition(layout.partition_of(mutation.db)).is_led_here())
       continue;
     if (std::ranges::find(batch, partner, &store::Mutation::key) != batch.end()) continue;
     complain(fmt::format("{} us: {} has written {} in a batch without {}", world().now_us(),

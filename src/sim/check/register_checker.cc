@@ -162,8 +162,9 @@ void RegisterChecker::check(const Name& name, const std::vector<Entry>& entries,
   if (verdict.outcome == Linearizability::undecided) return note_undecided();
   if (verdict.outcome == Linearizability::holds) return;
   const std::string where =
-      name.first == Machine::kSharedKeyspace
-          ? std::string()
+      name.first == Machine::kSharedKeyspace ? std::string()
+      : name.first > Machine::kSharedKeyspace
+          ? fmt::format("database {}, ", name.first - Machine::kSharedKeyspace)
           : fmt::format("node {}, ", Machine::index_of_keyspace(name.first) + 1);
   complain(fmt::format("{}{}: {}{}", where, name.second, what, verdict.explanation));
 }

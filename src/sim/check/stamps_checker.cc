@@ -48,46 +48,47 @@ void StampsChecker::note_conflicts(Machine& machine, Heard& heard) {
   }
   for (size_t i = 0; i < std::min<uint64_t>(added, conflicts.last().size()); ++i) {
     const data::Conflict& conflict = conflicts.last()[i];
-    const auto writes = writes_.find(conflict.key);
-    if (writes == writes_.end()) continue;
-    const auto lost = writes->second.find(raw(conflict.lost.version));
-    if (lost != writes->second.end()) lost->second.has_come = true;
+    // A conflict doesn't name its database, but stamps are unique.
+    for (auto writes = writes_.lower_bound({conflict.key, DbIndex{0}});
+         writes != writes_.end() && writes->first.first == conflict.key; ++writes) {
+      const auto lost = writes->second.find(raw(conflict.lost.version));
+      if (lost != writes->second.end()) lost->second.has_come = true;
+    }
   }
 }
 
 void StampsChecker::on_batch(Machine& machine, std::span<const store::Mutation> batch) {
-  const uint16_t partitions = machine.node()->shared_data()->partitions();
+  const store::PartitionLayout layout = layout_of(machine);
   // With a mark comes what others have stamped, and what a walk takes out.
-  const auto is_state_record = [partitions](const store::Mutation& mutation) {
-    return mutation.db == data::state_db_of(partitions);
+  const auto is_state_record = [&layout](const store::Mutation& mutation) {
+    return mutation.db == data::state_db_of(layout.partitions());
   };
   if (std::ranges::any_of(batch, is_state_record)) return;
   for (const store::Mutation& mutation : batch) {
     if (!is_stamped(mutation.key)) continue;
     const bool is_removal = mutation.kind == store::MutationKind::remove;
-    if (raw(mutation.db) < partitions) {
+    const Name name(mutation.key, layout.number_of(mutation.db));
+    if (layout.is_replicated(mutation.db)) {
       const Write write{.is_removal = is_removal,
                         .value = std::string(mutation.value),
                         .at_us = world().now_us()};
-      writes_[std::string(mutation.key)]
-          .try_emplace(raw(mutation.version), write)
-          .first->second.has_come = true;
-    } else if (mutation.db == data::hint_db_of(partitions)) {
+      writes_[name].try_emplace(raw(mutation.version), write).first->second.has_come = true;
+    } else if (layout.is_hints(mutation.db)) {
       const bool is_last = std::ranges::none_of(batch, [&](const store::Mutation& other) {
         return &other > &mutation && other.db == mutation.db && other.key == mutation.key;
       });
       if (!is_removal) {
-        note_hint(machine, mutation);
+        note_hint(machine, name, mutation);
       } else if (is_last) {
-        note_forgotten(machine, mutation.key);
+        note_forgotten(machine, name);
       }
     }
   }
 }
 
-void StampsChecker::note_hint(Machine& machine, const store::Mutation& mutation) {
+void StampsChecker::note_hint(Machine& machine, const Name& name, const store::Mutation& mutation) {
   ++owed_;
-  Writes& writes = writes_[std::string(mutation.key)];
+  Writes& writes = writes_[name];
   for (auto& [stamp, write] : writes) {
     if (write.taker == machine.keyspace()) write.is_replaced = true;
   }
@@ -99,8 +100,8 @@ void StampsChecker::note_hint(Machine& machine, const store::Mutation& mutation)
   };
 }
 
-void StampsChecker::note_forgotten(Machine& machine, std::string_view key) {
-  const auto writes = writes_.find(key);
+void StampsChecker::note_forgotten(Machine& machine, const Name& name) {
+  const auto writes = writes_.find(name);
   if (writes == writes_.end()) return;
   for (auto& [stamp, write] : writes->second) {
     const bool is_its_own = write.taker == machine.keyspace() && !write.is_replaced;
@@ -133,7 +134,7 @@ void StampsChecker::check_clock(const Operation& operation, uint64_t stamp) {
 
 StampsChecker::Writes::value_type* StampsChecker::find(const Operation& operation,
                                                        const Action& action) {
-  const auto writes = writes_.find(action.target);
+  const auto writes = writes_.find({action.target, operation.database});
   if (action.kind == ActionKind::read || writes == writes_.end()) return nullptr;
   Writes::value_type* found = nullptr;
   for (Writes::value_type& stamped : writes->second) {
@@ -189,16 +190,18 @@ void StampsChecker::on_rest() {
   const std::string debts = debts_left(world());
   if (!debts.empty()) complain(fmt::format("{} us, all is at rest: {}", world().now_us(), debts));
   uint64_t unseen = unseen_conflicts_;
-  for (const auto& [key, writes] : writes_) judge(key, writes, unseen);
+  for (const auto& [name, writes] : writes_) judge(name, writes, unseen);
 }
 
-void StampsChecker::judge(const std::string& key, const Writes& writes, uint64_t& unseen) {
+void StampsChecker::judge(const Name& name, const Writes& writes, uint64_t& unseen) {
+  const auto& [key, database] = name;
   const topology::ClusterMap* const map = newest_map(world());
   if (map == nullptr) return;
   const PartitionIndex partition = partition_of_key(*map, key);
   Machine* const primary = machine_of(world(), map->partitions[raw(partition)].primary.node);
   if (primary == nullptr || replicator_of(*primary) == nullptr) return;
-  store::Keyspace& keyspace = primary->node()->storage().store().db(DbIndex{raw(partition)});
+  const DbIndex db = layout_of(*primary).keyspace(partition, database);
+  store::Keyspace& keyspace = primary->node()->storage().store().db(db);
   const store::Entry* const entry = keyspace.find(keyspace.hashed(key));
   uint64_t has = entry == nullptr ? 0 : raw(entry->version());
   for (const auto& [stamp, write] : writes) {

@@ -20,6 +20,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "server/settings/settings.h"
@@ -56,6 +57,8 @@ class StampsChecker final : public Checker {
 
   using Writes = std::map<uint64_t, Write>;  // by stamp
 
+  using Name = std::pair<std::string, DbIndex>;  // a key and its database
+
   // What was heard of a machine's process.
   struct Heard {
     uint64_t life = 0;
@@ -70,8 +73,8 @@ class StampsChecker final : public Checker {
   void on_rest() override;
 
   void on_batch(Machine& machine, std::span<const store::Mutation> batch) override;
-  void note_hint(Machine& machine, const store::Mutation& mutation);
-  void note_forgotten(Machine& machine, std::string_view key);
+  void note_hint(Machine& machine, const Name& name, const store::Mutation& mutation);
+  void note_forgotten(Machine& machine, const Name& name);
   void note_conflicts(Machine& machine, Heard& heard);
   // The write that the action has made. Null: it can't be told from others.
   [[nodiscard]] Writes::value_type* find(const Operation& operation, const Action& action);
@@ -79,13 +82,13 @@ class StampsChecker final : public Checker {
   void excuse_owed(const Machine& machine, uint64_t since_us);
   [[nodiscard]] bool is_excused(const Write& write);
   // `unseen`: conflicts that no missing write has been taken for yet.
-  void judge(const std::string& key, const Writes& writes, uint64_t& unseen);
+  void judge(const Name& name, const Writes& writes, uint64_t& unseen);
 
   Losses& losses_;
   server::AppendFsync policy_;
-  std::map<std::string, Writes, std::less<>> writes_;  // by key
-  std::map<size_t, Heard> heard_;                      // by machine
-  std::set<size_t> abandoned_;  // keyspaces that the operator has removed or wiped
+  std::map<Name, Writes> writes_;  // by key
+  std::map<size_t, Heard> heard_;  // by machine
+  std::set<size_t> abandoned_;     // keyspaces that the operator has removed or wiped
   uint64_t owed_ = 0;
   uint64_t conflicts_ = 0;
   uint64_t unseen_conflicts_ = 0;  // pushed out of the log in the turn in which they came

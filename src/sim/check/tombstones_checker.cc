@@ -12,20 +12,22 @@
 namespace quoris::sim {
 
 void TombstonesChecker::on_batch(Machine& machine, std::span<const store::Mutation> batch) {
-  const uint16_t partitions = machine.node()->shared_data()->partitions();
-  if (std::ranges::find(batch, data::state_db_of(partitions), &store::Mutation::db) !=
+  const store::PartitionLayout layout = layout_of(machine);
+  if (std::ranges::find(batch, data::state_db_of(layout.partitions()), &store::Mutation::db) !=
       batch.end()) {
     changed_.insert(machine.index());
     return;
   }
   for (const store::Mutation& mutation : batch) {
-    if (mutation.kind != store::MutationKind::remove || raw(mutation.db) >= partitions) continue;
-    const PartitionIndex index{raw(mutation.db)};
+    if (mutation.kind != store::MutationKind::remove || !layout.is_replicated(mutation.db))
+      continue;
+    const PartitionIndex index = layout.partition_of(mutation.db);
     const data::Partition& partition = replicator_of(machine)->partition(index);
     if (!partition.is_led_here() || mutation.version <= dropped_until_) continue;
     const data::Position& before = partition.replica().state().position;
     removals_[index].push_back(
         {.key = std::string(mutation.key),
+         .database = layout.number_of(mutation.db),
          .hash = machine.node()->storage().store().db(mutation.db).hashed(mutation.key).hash,
          .version = mutation.version,
          .position = {.synced = before.synced, .count = before.count + 1}});
@@ -77,7 +79,8 @@ void TombstonesChecker::check_replica(Machine& machine, PartitionIndex index,
   if (!copy.is_in_sync() || in_doubt_.contains(index)) return;
   const data::Tombstones& tombstones = hint_delivery_of(machine)->tombstones();
   const auto missing = std::ranges::find_if(removals, [&](const Removal& one) {
-    return tombstones.of(index, one.hash) < one.version && copy.state().passed(one.position);
+    return tombstones.of(index, one.hash, one.database) < one.version &&
+           copy.state().passed(one.position);
   });
   if (missing == removals.end()) return;
   complain(fmt::format("{} us: partition {}: {} is in sync, but lacks the tombstone {} of {}",

@@ -31,6 +31,7 @@ class TombstonesChecker final : public Checker {
  private:
   struct Removal {
     std::string key;
+    DbIndex database{0};
     uint64_t hash = 0;
     store::Version version = store::kNoVersion;
     data::Position position;

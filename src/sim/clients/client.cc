@@ -61,6 +61,22 @@ void SimClient::on_connected() {
   focus_ = {};
   is_at_all_ = false;
   if (options_.roams && rng_.chance(kHastyPermille)) focus_ = Workload::some_focus(rng_);
+  database_ = DbIndex{0};
+  is_selecting_ = options_.database != DbIndex{0} && world_.shares_data() && rng_.below(2) == 0;
+  is_selecting_ ? select() : think();
+}
+
+void SimClient::select() {
+  ByteChain out;
+  out.append(fmt::format("SELECT {}\r\n", raw(options_.database)));
+  stream_->write(std::move(out));
+  await_answer();
+}
+
+void SimClient::on_selected(const resp::Value& reply) {
+  is_selecting_ = false;
+  timers_.cancel(deadline_);
+  if (reply.kind != resp::Value::Kind::error) database_ = options_.database;
   think();
 }
 
@@ -128,6 +144,7 @@ void SimClient::send_one(ByteChain& out) {
   operation.connection = (uint64_t{options_.index} << 32) | connections_;
   operation.node = node_;
   operation.keyspace = keyspace();
+  operation.database = database_;
   operation.invoked_us = world_.now_us();
   if (request.kind == RequestKind::consistency) is_at_all_ = request.token == "ALL";
   operation.is_at_all = is_at_all_;
@@ -137,7 +154,8 @@ void SimClient::send_one(ByteChain& out) {
 }
 
 size_t SimClient::keyspace() const {
-  return world_.shares_data() ? Machine::kSharedKeyspace : world_.machine(node_).keyspace();
+  return world_.shares_data() ? Machine::kSharedKeyspace + raw(database_)
+                              : world_.machine(node_).keyspace();
 }
 
 void SimClient::on_read(size_t count) {
@@ -154,6 +172,7 @@ void SimClient::on_read(size_t count) {
 }
 
 void SimClient::take(const resp::Value& reply) {
+  if (is_selecting_) return on_selected(reply);
   if (pending_.empty()) {
     Request nobody;
     nobody.operation.client = options_.index;

@@ -35,6 +35,7 @@ class SimClient final : private ConnectHandler {
     bool roams = false;          // each connection goes to some node, and `node` means nothing
     uint64_t think_us = 20'000;  // mean pause between operations
     uint64_t pipeline_permille = 100;  // of the requests that begin a pipeline
+    DbIndex database{0};  // half of the connections select it, and use the same key names there
   };
 
   SimClient(World& world, const Workload& workload, const Options& options);
@@ -80,6 +81,8 @@ class SimClient final : private ConnectHandler {
   void think();
   void issue();
   void send_one(ByteChain& out);
+  void select();
+  void on_selected(const resp::Value& reply);
   void take(const resp::Value& reply);
   void conclude(Request& request);
 
@@ -99,7 +102,9 @@ class SimClient final : private ConnectHandler {
   uint64_t next_number_ = 0;
   uint64_t connections_ = 0;  // there were so many
   uint64_t backoff_us_ = 0;
-  Focus focus_;  // of the connection
+  Focus focus_;          // of the connection
+  DbIndex database_{0};  // of the connection
+  bool is_selecting_ = false;
   bool is_at_all_ = false;
   bool is_thinking_ = false;
   TimerId think_timer_{0};

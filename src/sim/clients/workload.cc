@@ -469,7 +469,8 @@ void take_reply(Request& request, const resp::Value& reply) {
   if (reply.kind == Kind::error) {
     operation.error = reply.text.substr(0, reply.text.find(' '));
     operation.outcome = outcome_of(operation.error);
-    const bool may_be = std::ranges::find(kExpected, operation.error) != kExpected.end();
+    const bool may_be = std::ranges::find(kExpected, operation.error) != kExpected.end() ||
+                        (operation.error == "TRYAGAIN" && operation.database != DbIndex{0});
     const bool is_plain_error = operation.error == "ERR" && request.kind != RequestKind::bgsave;
     if (!may_be || is_plain_error) operation.complaint = "the error " + reply.text;
     return;

@@ -181,8 +181,8 @@ class MemoryScenario final : public Scenario {
       server::Node* const node = world().machine(i).node();
       if (node == nullptr) continue;
       size_t sum = 0;
-      for (size_t db = 0; db < node->storage().store().databases(); ++db) {
-        sum += node->storage().store().db(DbIndex{static_cast<uint16_t>(db)}).memory();
+      for (const DbIndex db : node->storage().store().created()) {
+        sum += node->storage().store().db(db).memory();
       }
       if (sum == node->storage().store().memory()) continue;
       complain_once(fmt::format("node {} counts {} bytes of keys, but holds {}", i + 1,

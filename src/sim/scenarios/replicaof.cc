@@ -217,8 +217,8 @@ class Replicaof final : public Scenario {
   }
 
   [[nodiscard]] static bool is_led_by(Machine& machine, DbIndex db) {
-    return raw(db) < machine.member()->map().partitions.size() &&
-           replicator_of(machine)->partition(PartitionIndex{raw(db)}).is_led_here();
+    return layout_of(machine).is_replicated(db) &&
+           replicator_of(machine)->partition(layout_of(machine).partition_of(db)).is_led_here();
   }
 
   // --- the takeover

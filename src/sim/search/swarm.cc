@@ -143,6 +143,7 @@ void Swarm::draw_clients() {
   if (is_open("clients")) options_.clients = std::max<size_t>(1, clients / options_.nodes);
   options_.think_us = log_uniform(draws, 10'000, 80'000);
   options_.pipeline_permille = log_uniform(draws, 50, 800);
+  options_.database = DbIndex{pick<uint16_t>(rng("database"), {{0, 70}, {1, 20}, {15, 10}})};
   if (!is_open("workload")) return;
   options_.workload = "drawn";
   options_.weights = Workload::draw_weights(draws);

@@ -106,7 +106,7 @@ TEST_CASE("offers: a write is owed until its latest offer is answered", "[data]"
   let_all_speak(bench);
   const HintStore& hints = bench.replicator->hint_delivery().hints();
   const uint64_t stamp = add_hint(bench, "a");
-  CHECK(hints.has("a"));
+  CHECK(hints.has(DbIndex{0}, "a"));
   const auto first = bench.heard<Hint>(kSecond);
   REQUIRE(first.size() == 1);
   CHECK(first[0].stamp == stamp);

@@ -8,6 +8,7 @@
 #include "cluster/bus/channel.h"
 #include "cluster/data/replicator.h"
 #include "cluster/member/messages.h"
+#include "store/partition_layout.h"
 #include "tests/cluster/control/control_world.h"
 
 namespace quoris::member {
@@ -20,7 +21,7 @@ class Beside final : Journal, Executor, LogSink {
  public:
   explicit Beside(Member& member)
       : log_(*this),
-        store_(Replication::databases_of(kPartitions), HashSecret{.seed = 7}, NodeNumber{2}),
+        store_(store::PartitionLayout(kPartitions).fixed(), HashSecret{.seed = 7}, NodeNumber{2}),
         replication({.env = env_.env(),
                      .log = log_,
                      .member = member,

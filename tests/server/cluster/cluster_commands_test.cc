@@ -518,7 +518,7 @@ TEST_CASE("CLUSTER: what does not apply names what does", "[server]") {
   CHECK(refused == 14);
 }
 
-TEST_CASE("a cluster has one database, and no commands that need two", "[server]") {
+TEST_CASE("nodes that share no data have one database, and no commands that need two", "[server]") {
   Cluster cluster(1);
   CHECK(cluster.ask(0, {"SELECT", "0"}) == "+OK\r\n");
   CHECK(cluster.ask(0, {"SELECT", "99"}) == "-ERR SELECT is not allowed in cluster mode\r\n");

@@ -157,8 +157,8 @@ TEST_CASE("shared data: what another node leads neither expires nor is evicted h
   Node* node = &cluster.machine.node();
   const uint64_t keys = 2 * kKeys + 1;
   CHECK(held_keys(node->modules()) == keys);
-  CHECK(led_keys(node->modules()).keys == keys);
-  CHECK(led_keys(node->modules()).expiring == 1);
+  CHECK(shown_databases(node->modules()).at(0).totals.keys == keys);
+  CHECK(shown_databases(node->modules()).at(0).totals.expiring == 1);
   cluster.kill();
 
   // Nobody leads before the member has a lease.
@@ -169,7 +169,7 @@ TEST_CASE("shared data: what another node leads neither expires nor is evicted h
   cluster.world.node(0).clock().jump_wall_us(5'000'000);  // a lone member's time follows it
   cluster.machine.advance_ms(5'000);
   CHECK(held_keys(node->modules()) == keys);
-  CHECK(led_keys(node->modules()).keys == 0);
+  CHECK(shown_databases(node->modules()).empty());
   cluster.machine.set("maxmemory", "0");
   cluster.run();
   CHECK(held_keys(node->modules()) == keys - 1);
@@ -266,7 +266,6 @@ TEST_CASE("shared data: figures are of all partitions", "[server]") {
   };
   CHECK(says({"INFO", "keyspace"}, "\ndb0:keys=200,expires=0,avg_ttl=0\r\n"));
   CHECK_FALSE(says({"INFO", "keyspace"}, "\ndb1:"));
-  CHECK(says({"SELECT", "1"}, "-"));
   CHECK(says({"INFO", "replication"}, "\ncopies_led:"));
   CHECK_FALSE(says({"INFO", "replication"}, "\ncopies_led:0\r"));
   CHECK(says({"INFO", "replication"}, "\ncopies_walks_given:0\r\n"));

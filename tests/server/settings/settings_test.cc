@@ -425,7 +425,7 @@ TEST_CASE("settings of a cluster: ports kept with the data count as long as no o
   settings.enter_cluster(7001, 8001);
   CHECK(value_of(settings, "port") == "7001");
   CHECK(value_of(settings, "cluster-port") == "8001");
-  CHECK(value_of(settings, "databases") == "1");
+  CHECK(value_of(settings, "databases") == "16");
   CHECK(apply(settings, "port", {"7002"}, SettingSource::environment) == "OK");
   CHECK(settings.is_given("PORT"));
 }

@@ -43,11 +43,13 @@ void reply_kept(NodeContext& context, ClusterReplies::Kind kind) {
 // keys (with replicated data, those of the slot's partition) are scanned and hashed, at about 60 ns
 // each. The control link is served during the scan.
 template <class Visit>
-void for_each_in_slot(Modules& node, Slot slot, Visit visit) {
+void for_each_in_slot(NodeContext& context, Slot slot, Visit visit) {
+  Modules& node = context.node();
   Breath breath(&node.runtime.breather());
   DbIndex db{0};
   if (node.shared_data != nullptr) {
-    db = DbIndex{raw(topology::partition_of(slot, node.shared_data->partitions()))};
+    const store::PartitionLayout layout = node.runtime.layout();
+    db = layout.keyspace(topology::partition_of(slot, layout.partitions()), context.session().db);
   }
   node.storage.store().db(db).for_each([&](store::Entry& entry) {
     breath.work();
@@ -172,7 +174,7 @@ void handle_cluster_countkeysinslot(NodeContext& context) {
   if (!slot) return context.reply().error(slot.error());
   if (!is_slot(*slot)) return context.reply().error(errors::kInvalidSlot);
   int64_t count = 0;
-  for_each_in_slot(context.node(), static_cast<Slot>(*slot), [&count](std::string_view) {
+  for_each_in_slot(context, static_cast<Slot>(*slot), [&count](std::string_view) {
     ++count;
     return true;
   });
@@ -190,7 +192,7 @@ void handle_cluster_getkeysinslot(NodeContext& context) {
   resp::ReplyWriter& reply = context.reply();
   const auto deferred = reply.open();
   int64_t count = 0;
-  for_each_in_slot(context.node(), static_cast<Slot>(*slot), [&](std::string_view key) {
+  for_each_in_slot(context, static_cast<Slot>(*slot), [&](std::string_view key) {
     reply.bulk(key);
     return ++count < *count_max;
   });

@@ -24,11 +24,18 @@ void Explainer::explain(Session& session, std::string_view key) {
   const Explanation known{.slot = slot,
                           .partition = partition,
                           .entry = entry,
-                          .has_hint = replication_.requests().has_hint(key),
+                          .has_hint = replication_.requests().has_hint(session.db, key),
                           .reports = {}};
   const SlotId place = node_.connections.replies().open_slot(session);
+  // A database that is not available holds no keys, and some nodes may not know the question.
+  const bool is_numbered = session.db != DbIndex{0};
+  if (is_numbered && !node_.runtime.cluster_databases().is_available()) {
+    nodes = {node_.runtime.cluster()->number()};
+  }
+  using Kind = member::Notification::Kind;
+  const std::string prefix(is_numbered ? 1 : 0, static_cast<char>(raw(session.db)));
   node_queries_.ask(
-      member::Notification::Kind::question, key, nodes,
+      is_numbered ? Kind::question_in_database : Kind::question, prefix + std::string(key), nodes,
       [this, place, known, protocol = session.protocol](const std::vector<std::string>& answers) {
         Explanation explanation = known;
         for (const std::string& answer : answers) {
@@ -43,9 +50,9 @@ void Explainer::explain(Session& session, std::string_view key) {
       });
 }
 
-ReplicaReport Explainer::report_on(std::string_view key) {
-  const DbIndex db = node_.shared_data->database_of(key);
-  const member::LocalReplica replica = replication_.replica(PartitionIndex{raw(db)});
+ReplicaReport Explainer::report_on(DbIndex database, std::string_view key) {
+  const DbIndex db = node_.shared_data->database_of(key, database);
+  const member::LocalReplica replica = replication_.replica(replication_.partition_of(db));
   return {.node = node_.runtime.cluster()->number(),
           .epoch = replica.entry.epoch,
           .is_serving = replica.is_led,
@@ -55,7 +62,15 @@ ReplicaReport Explainer::report_on(std::string_view key) {
 }
 
 void Explainer::on_question(const member::Notification& notification) {
-  node_queries_.answer(notification, encode_fields(report_on(notification.subject)));
+  std::string_view key = notification.subject;
+  DbIndex database{0};
+  if (notification.kind == member::Notification::Kind::question_in_database) {
+    if (key.empty()) return;
+    database = DbIndex{static_cast<uint8_t>(key.front())};
+    key.remove_prefix(1);
+  }
+  if (raw(database) >= node_.runtime.layout().databases()) return;
+  node_queries_.answer(notification, encode_fields(report_on(database, key)));
 }
 
 }  // namespace quoris::server

@@ -24,7 +24,7 @@ class Explainer {
   void on_question(const member::Notification& notification);
 
  private:
-  [[nodiscard]] ReplicaReport report_on(std::string_view key);
+  [[nodiscard]] ReplicaReport report_on(DbIndex database, std::string_view key);
 
   Modules& node_;
   member::Replication& replication_;

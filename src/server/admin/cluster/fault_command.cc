@@ -49,7 +49,8 @@ void fault_corrupt(NodeContext& context) {
   Modules& node = context.node();
   if (node.shared_data == nullptr) return context.reply().error(errors::kNothingToCorrupt);
   const std::string_view key = context.argument(2);
-  if (!store::corrupt_value(node.storage.store(), node.runtime.database_of(key), key)) {
+  const DbIndex db = node.runtime.database_of(key, context.session().db);
+  if (!store::corrupt_value(node.storage.store(), db, key)) {
     return context.reply().error(errors::kNothingToCorrupt);
   }
   node.runtime.log().write(LogLevel::warning, "FAULT CORRUPT by client {}",

@@ -102,11 +102,17 @@ std::vector<SlotKeys> count_keys(Modules& node, const SlotChoice& choice) {
     slots.push_back({.slot = slot});
     if (is_counted[raw(db)]) continue;
     is_counted[raw(db)] = true;
-    node.storage.store().db(db).for_each([&](store::Entry& entry) {
-      breath.work();
-      if (!entry.is_expired(node.runtime.now_ms())) ++keys[raw(topology::slot_of(entry.key()))];
-      return true;
-    });
+    const store::PartitionLayout layout = node.runtime.layout();
+    for (uint16_t number = 0; number < layout.databases(); ++number) {
+      store::Keyspace* const keyspace =
+          node.storage.store().find(layout.sibling(db, DbIndex{number}));
+      if (keyspace == nullptr) continue;
+      keyspace->for_each([&](store::Entry& entry) {
+        breath.work();
+        if (!entry.is_expired(node.runtime.now_ms())) ++keys[raw(topology::slot_of(entry.key()))];
+        return true;
+      });
+    }
   }
   for (SlotKeys& slot : slots) slot.keys = keys[static_cast<size_t>(slot.slot)];
   return slots;

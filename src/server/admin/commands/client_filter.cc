@@ -137,7 +137,7 @@ Parsed<Done> ClientFilter::read_value(Condition& condition, std::string_view val
     }
     case Part::db: {
       const std::string_view name = condition.is_negated ? "NOT-DB" : "DB";
-      const auto databases = static_cast<int64_t>(node.storage.databases());
+      const auto databases = static_cast<int64_t>(node.runtime.client_databases());
       if (!number) return errors::not_an_integer(name);
       if (*number < 0 || *number >= databases) return errors::no_such_db(name, databases);
       condition.number = *number;

@@ -161,17 +161,20 @@ void handle_reset(NodeContext& context) {
 }
 
 void handle_select(NodeContext& context) {
-  const size_t databases =
-      context.node().runtime.cluster() != nullptr ? 1 : context.node().storage.store().databases();
-  const command::Parsed<DbIndex> db = command::db_argument(context.argument(1), databases);
-  if (!db) {
-    // A cluster has database 0.
-    const bool is_clustered = context.node().runtime.cluster() != nullptr;
-    const bool has_no_such = is_clustered && db.error() == errors::kDbOutOfRange;
-    context.reply().error(has_no_such ? errors::not_in_cluster("SELECT") : db.error());
-    return;
+  const Runtime& runtime = context.node().runtime;
+  Session& session = context.session();
+  const std::string_view text = context.argument(1);
+  const command::Parsed<DbIndex> db =
+      runtime.cluster() != nullptr
+          ? runtime.databases_of(session).selected(text)
+          : command::db_argument(text, context.node().storage.store().databases());
+  if (!db) return context.reply().error(db.error());
+  if (session.is_in_partition && *db != DbIndex{0}) {
+    // No router stands between a script and the data.
+    const std::string refusal = runtime.cluster_databases().refusal("SELECT");
+    if (!refusal.empty()) return context.reply().error(refusal);
   }
-  context.session().db = *db;
+  session.db = session.is_in_partition ? runtime.layout().sibling(session.db, *db) : *db;
   context.reply().ok();
 }
 

@@ -45,7 +45,7 @@ void debug_object(NodeContext& context) {
   // Within EXEC nothing is asked elsewhere: this node's copy has to do.
   if (!context.may_block()) {
     return write_debug_object(context.node().runtime, context.node().storage,
-                              shared->database_of(key), key, context.reply());
+                              shared->database_of(key, context.session().db), key, context.reply());
   }
   shared->router().debug_object(context.session(), key);
 }

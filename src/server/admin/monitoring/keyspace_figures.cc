@@ -13,47 +13,20 @@ namespace {
 constexpr size_t kSample = 500;
 constexpr size_t kSampleStep = 50;
 
-}  // namespace
-
-uint64_t expired_backlog(Modules& node) {
-  uint64_t keys = 0;
-  for (size_t index = 0; index < node.storage.store().databases(); ++index) {
-    const DbIndex db{static_cast<uint16_t>(index)};
-    keys += node.storage.store().db(db).expired_backlog(node.runtime.now_ms());
-  }
-  return keys;
-}
-
-double expired_percent(Modules& node) {
-  uint64_t expiring = 0;
-  for (size_t index = 0; index < node.storage.store().databases(); ++index) {
-    expiring += node.storage.store().db(DbIndex{static_cast<uint16_t>(index)}).expiring();
-  }
-  // The backlog is an estimate.
-  return std::min(100 * ratio(expired_backlog(node), expiring), 100.0);
-}
-
-uint64_t held_keys(Modules& node) {
-  uint64_t keys = 0;
-  for (size_t index = 0; index < node.storage.databases(); ++index) {
-    store::Keyspace& keyspace = node.storage.store().db(DbIndex{static_cast<uint16_t>(index)});
-    keys += keyspace.size() - store::link_markers_in(keyspace);
-  }
-  return keys;
-}
-
-KeyspaceTotals led_keys(Modules& node) {
+// Totals of database `number` in the partitions that this node leads.
+KeyspaceTotals led_keys(Modules& node, DbIndex number) {
+  const store::PartitionLayout layout = node.runtime.layout();
   KeyspaceTotals totals;
   double expire_at_ms = 0;
-  for (size_t index = 0; index < node.storage.databases(); ++index) {
-    const DbIndex db{static_cast<uint16_t>(index)};
-    store::Keyspace& keyspace = node.storage.store().db(db);
-    if (keyspace.size() == 0 || !node.storage.owns(db)) continue;
-    const size_t markers = store::link_markers_in(keyspace);
-    totals.keys += keyspace.size() - markers;
-    totals.expiring += keyspace.expiring() - markers;
-    expire_at_ms += static_cast<double>(keyspace.expiring()) *
-                    static_cast<double>(keyspace.mean_expire_at_ms());
+  for (uint16_t partition = 0; partition < layout.partitions(); ++partition) {
+    const DbIndex db = layout.keyspace(PartitionIndex{partition}, number);
+    store::Keyspace* const keyspace = node.storage.store().find(db);
+    if (keyspace == nullptr || keyspace->size() == 0 || !node.storage.owns(db)) continue;
+    const size_t markers = store::link_markers_in(*keyspace);
+    totals.keys += keyspace->size() - markers;
+    totals.expiring += keyspace->expiring() - markers;
+    expire_at_ms += static_cast<double>(keyspace->expiring()) *
+                    static_cast<double>(keyspace->mean_expire_at_ms());
   }
   if (totals.expiring == 0) return totals;
   const double mean_ms = expire_at_ms / static_cast<double>(totals.expiring);
@@ -61,18 +34,49 @@ KeyspaceTotals led_keys(Modules& node) {
   return totals;
 }
 
+}  // namespace
+
+uint64_t expired_backlog(Modules& node) {
+  store::Store& store = node.storage.store();
+  uint64_t keys = 0;
+  for (const DbIndex db : store.created()) {
+    keys += store.db(db).expired_backlog(node.runtime.now_ms());
+  }
+  return keys;
+}
+
+double expired_percent(Modules& node) {
+  store::Store& store = node.storage.store();
+  uint64_t expiring = 0;
+  for (const DbIndex db : store.created()) expiring += store.db(db).expiring();
+  // The backlog is an estimate.
+  return std::min(100 * ratio(expired_backlog(node), expiring), 100.0);
+}
+
+uint64_t held_keys(Modules& node) {
+  uint64_t keys = 0;
+  for (const DbIndex db : node.storage.store().created()) {
+    if (!node.storage.holds_client_keys(db)) continue;
+    store::Keyspace& keyspace = node.storage.store().db(db);
+    keys += keyspace.size() - store::link_markers_in(keyspace);
+  }
+  return keys;
+}
+
 std::vector<ShownDatabase> shown_databases(Modules& node) {
   std::vector<ShownDatabase> shown;
   if (node.shared_data != nullptr) {
-    const KeyspaceTotals totals = led_keys(node);
-    if (totals.keys > 0) shown.push_back({.number = 0, .totals = totals});
+    for (uint16_t number = 0; number < node.runtime.layout().databases(); ++number) {
+      const KeyspaceTotals totals = led_keys(node, DbIndex{number});
+      if (totals.keys > 0) shown.push_back({.number = number, .totals = totals});
+      if (!node.storage.store().has_created_on_demand()) break;
+    }
     return shown;
   }
-  for (size_t index = 0; index < node.storage.store().databases(); ++index) {
-    const DbIndex db{static_cast<uint16_t>(index)};
+  for (const DbIndex db : node.storage.store().created()) {
     const store::Keyspace& keyspace = node.storage.store().db(db);
     if (keyspace.size() == 0) continue;
-    shown.push_back({.number = index,
+    shown.push_back({.number = raw(db),
                      .totals = {.keys = keyspace.size(),
                                 .expiring = keyspace.expiring(),
                                 .mean_ttl_ms = mean_ttl_ms(node, db)}});

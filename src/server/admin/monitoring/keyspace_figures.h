@@ -26,10 +26,6 @@ struct KeyspaceTotals {
   int64_t mean_ttl_ms = 0;
 };
 
-// Totals of all databases that this node leads: together they are database 0 to the clients of a
-// cluster that keeps its data together.
-[[nodiscard]] KeyspaceTotals led_keys(Modules& node);
-
 // A database as clients know it.
 struct ShownDatabase {
   size_t number = 0;

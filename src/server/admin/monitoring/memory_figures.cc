@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 
 #include "server/admin/modules.h"
 #include "server/routing/shared_data.h"
@@ -62,17 +63,17 @@ MemoryFigures memory_figures(Modules& node) {
   // In a cluster the clients' buffers are part of what is not counted.
   figures.overhead = figures.startup + figures.uncounted;
   if (node.shared_data == nullptr) figures.overhead += figures.clients;
-  for (size_t index = 0; index < node.storage.store().databases(); ++index) {
-    const DbIndex db{static_cast<uint16_t>(index)};
+  std::map<DbIndex, DatabaseMemory> databases;
+  for (const DbIndex db : node.storage.store().created()) {
     const store::Keyspace& keyspace = node.storage.store().db(db);
     figures.overhead += keyspace.table_memory();
-    if (keyspace.size() == 0 || index >= node.storage.databases()) continue;
+    if (keyspace.size() == 0 || !node.storage.holds_client_keys(db)) continue;
     figures.keys += keyspace.size();
-    if (node.shared_data == nullptr || figures.databases.empty()) {
-      figures.databases.push_back({.db = node.shared_data == nullptr ? db : DbIndex{0}});
-    }
-    figures.databases.back().table += keyspace.table_memory();
+    const DbIndex number = node.storage.number_of(db);
+    databases[number].db = number;
+    databases[number].table += keyspace.table_memory();
   }
+  for (const auto& [number, database] : databases) figures.databases.push_back(database);
   figures.overhead = std::min(figures.overhead, figures.used);
   figures.dataset = figures.used - figures.overhead;
   return figures;

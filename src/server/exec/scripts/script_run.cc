@@ -75,12 +75,9 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
   // DEBUG and other administrative commands may change the store without a Writer.
   if (command->spec->handler == nullptr && command->has(command::admin)) undo_.commit();
   session_.protocol = reply.protocol();
-  const DbIndex db = session_.db;
   exec_.dispatcher().read_clock();  // the script's own time is not the command's
   exec_.dispatcher().call(session_, *command, arguments, {}, reply);
   undo_.enforce_limit();
-  // There SELECT 0 means the only database, of which this is a part.
-  if (runtime_.cluster() != nullptr) session_.db = db;
   return {};
 }
 
@@ -113,9 +110,12 @@ std::string ScriptRun::state_against(const command::Command& command) const {
 bool ScriptRun::has_keys_elsewhere(const command::Command& command, Arguments arguments) const {
   const member::Replication* const replication = runtime_.replication();
   if (replication == nullptr || runtime_.partitions() == 1) return false;
+  // It would swap only the script's own partition.
+  if (command.spec->name == "SWAPDB") return true;
   const auto keys = command::find_keys(command, arguments);
+  const PartitionIndex own = replication->partition_of(session_.db);
   return keys && std::ranges::any_of(*keys, [&](const command::FoundKey& key) {
-           return runtime_.database_of(arguments[key.position]) != session_.db;
+           return raw(runtime_.database_of(arguments[key.position])) != raw(own);
          });
 }
 

@@ -148,6 +148,7 @@ void Scripts::run_with(Caller& caller, command::DataContext& context, uint32_t f
     undo_ = std::make_unique<UndoScope>(runtime_, storage_, exec_);
   }
   session_->db = caller.db;
+  session_->is_in_partition = caller.is_in_partition;
   session_->no_touch = caller.no_touch;
   session_->keeps_expired = caller.keeps_expired;
   session_->bound_by = caller.bound_by;

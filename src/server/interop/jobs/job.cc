@@ -9,7 +9,7 @@
 namespace quoris::server {
 
 Job::Job(Runtime& runtime, Connections& connections, Session& client)
-    : runtime_(runtime), connections_(connections), client_(client.id()) {
+    : runtime_(runtime), connections_(connections), client_(client.id()), db_(client.db) {
   Clients& clients = connections.clients();
   clients.block(client, 0, [reply = reply_](resp::ReplyWriter& writer, UnblockReason reason) {
     if (reason != UnblockReason::ready) return writer.error(command::errors::kUnblocked);
@@ -31,7 +31,10 @@ Session* Job::client() {
 
 void Job::ask(const std::string& commands, size_t count, std::function<void(Answers&)> on_answers) {
   InnerClient::Owner& self = *this;
-  if (!inner_) inner_ = std::make_unique<InnerClient>(runtime_, connections_, "errand", self);
+  if (!inner_) {
+    inner_ = std::make_unique<InnerClient>(runtime_, connections_, "errand", self);
+    if (Session* const session = connections_.clients().find(inner_->session())) session->db = db_;
+  }
   asked_ = count;
   answers_.clear();
   on_answers_ = std::move(on_answers);

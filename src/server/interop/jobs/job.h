@@ -58,6 +58,7 @@ class Job : protected InnerClient::Owner {
   Runtime& runtime_;
   Connections& connections_;
   SessionId client_;
+  DbIndex db_;  // the client's: the job works in it
   std::unique_ptr<InnerClient> inner_;
   size_t asked_ = 0;
   Answers answers_;

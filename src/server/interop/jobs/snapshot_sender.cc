@@ -6,6 +6,7 @@
 #include <array>
 #include <utility>
 
+#include "cluster/member/member.h"
 #include "rdb/payload.h"
 #include "resp/refusals.h"
 #include "server/connection/connections.h"
@@ -51,7 +52,8 @@ void SnapshotSender::go_on() {
   if (!keys_.empty()) return dump();
   if (!is_scanned_) return scan();
   is_scanned_ = false;
-  if (++db_ < databases_for_clients(runtime())) return scan();
+  const bool has_others = runtime().cluster() == nullptr || runtime().cluster()->uses_databases();
+  if (has_others && ++db_ < runtime().client_databases()) return scan();
   end();
 }
 

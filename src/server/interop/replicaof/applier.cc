@@ -56,6 +56,7 @@ void Applier::flush() {
       client_db_ = parcel.db;
       client_->send(fmt::format("SELECT {}\r\n", raw(parcel.db)));
       ++parcel.awaited;
+      if (sequencer_ != nullptr) sequencer_->expect_select();
     }
     if (sequencer_ != nullptr) sequencer_->expect(parcel);
     client_->send(parcel.bytes);

@@ -46,7 +46,7 @@ void CommandFeed::begin(bool is_full_copy) {
 }
 
 bool CommandFeed::takes_database(uint64_t db, std::string_view key) {
-  if (db < databases_for_clients(runtime_)) return true;
+  if (db < runtime_.client_databases()) return true;
   on_left_out_(fmt::format("something in database {}", db), key);
   return false;
 }
@@ -134,8 +134,9 @@ std::string CommandFeed::reason_against(const command::Command* command, Words w
   if (!command->may_change_data()) {
     return fmt::format("the command {}, which changes no data", name);
   }
-  if (runtime_.cluster() != nullptr && command->spec->routing == command::Routing::refused) {
-    return fmt::format("the command {}, which a cluster doesn't have", name);
+  const bool needs_two = command->spec->name == "MOVE" || command->spec->name == "SWAPDB";
+  if (needs_two && runtime_.cluster() != nullptr && runtime_.client_databases() == 1) {
+    return fmt::format("the command {}, which this cluster doesn't have", name);
   }
   return {};
 }

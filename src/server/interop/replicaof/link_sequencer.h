@@ -32,6 +32,10 @@ class LinkSequencer {
   void begin_session(SessionId session);
   // The parcel is given to the session.
   void expect(const Parcel& parcel);
+
+  // A SELECT of the applier's own is given to the session. It sends no request.
+  void expect_select() { expected_.emplace_back(); }
+
   // Failed parcels are about to be resent. REQUIRES: all commands that were sent are answered.
   void restart_chains();
 

@@ -6,13 +6,8 @@
 #include <limits>
 
 #include "resp/request_reader.h"
-#include "server/runtime/runtime.h"
 
 namespace quoris::server {
-
-size_t databases_for_clients(Runtime& runtime) {
-  return runtime.cluster() != nullptr ? 1 : static_cast<size_t>(runtime.values().databases);
-}
 
 void Parcel::add(std::span<const std::string_view> words) {
   ++commands;

@@ -15,11 +15,6 @@ class RequestReader;
 
 namespace quoris::server {
 
-class Runtime;
-
-// As clients see them: a cluster has one.
-[[nodiscard]] size_t databases_for_clients(Runtime& runtime);
-
 struct Parcel {
   DbIndex db{0};
   std::string bytes{};      // as a client sends them
