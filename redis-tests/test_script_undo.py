@@ -58,6 +58,11 @@ class ScriptUndo(ServerTest):
                 self.assertTrue(reply.endswith(UNDONE), reply)
                 self.assertEqual(self.state(), self.before)
 
+    def test_the_next_script_has_its_memory_again(self):
+        self.assertRegex(self.client.raw("EVAL", EXHAUST, 0), b"not enough memory")
+        script = "local t = {} for i = 1, 1000 do t[i] = {} end return #t"
+        self.assertEqual(self.client.call("EVAL", script, 0), 1000)
+
     def test_other_endings_keep_the_writes(self):
         caught = "pcall(string.rep, 'x', 1e8) "
         for ending in ("error('not enough memory')", "redis.call('INCR', 'hash')", caught,

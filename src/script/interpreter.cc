@@ -206,7 +206,9 @@ void Interpreter::write_failure(std::string_view name, resp::ReplyWriter& reply)
 
 // Lua collects as it allocates: what a large script has left would stay until others have run.
 void Interpreter::collect_garbage() {
-  if (context_->used < kLittleGarbage || context_->used < 2 * collected_to_) return;
+  const bool has_grown = context_->used >= kLittleGarbage && context_->used >= 2 * collected_to_;
+  // At the limit, the garbage would leave the next script no memory.
+  if (!has_grown && !context_->has_hit_limit) return;
   lua_gc(lua_, LUA_GCCOLLECT, 0);
   collected_to_ = context_->used;
 }
