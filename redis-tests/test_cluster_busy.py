@@ -103,6 +103,17 @@ class Busy(ThreeNodes):
         for node in self.three.nodes:
             self.assertEqual(node.call("CONSISTENCY", "ONE", "GET", key), b"70")
 
+    def test_a_script_that_runs_out_of_memory_is_undone_in_every_database(self):
+        self.busy.call("CONFIG", "SET", "script-memory-limit", "64mb")
+        key = self.new_key()
+        self.third.call("SET", key, "old")
+        script = """redis.call('MOVE', KEYS[1], 1) redis.call('FLUSHALL')
+            redis.call('SET', KEYS[1], 'new') return ('x'):rep(1e8)"""
+        self.assertRegex(self.third.reply("EVAL", script, 1, key), "not enough memory.*undone")
+        self.assertEqual(self.third.call("WAITCONVERGED", 10_000), 1)
+        for node in self.three.nodes:
+            self.assertEqual(node.call("CONSISTENCY", "ONE", "GET", key), b"old")
+
 
 class Failover(ThreeNodes):
     def test_an_endless_script_that_has_written_is_failed_over_and_never_seen(self):

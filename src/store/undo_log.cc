@@ -316,8 +316,8 @@ void UndoLog::save_database(DbIndex db, bool is_lazy) {
   detached_memory_ += memory;
 }
 
-void UndoLog::save_swap(DbIndex db, DbIndex other_db) {
-  if (!add({.kind = Kind::swapped, .db = db, .version = store_.db_version(db)}, {})) return;
+void UndoLog::save_swap(Kind kind, DbIndex db, DbIndex other_db) {
+  if (!add({.kind = kind, .db = db, .version = store_.db_version(db)}, {})) return;
   put(other_db);
   put(store_.db_version(other_db));
 }

@@ -73,6 +73,7 @@ class UndoLog {
     moved,          // Moved, then the key that now holds the large value
     flushed,        // the last of flushed_
     swapped,        // the other database and its version
+    exchanged,      // the same, for a swap that a running walk does not follow
     expiry,         // the expiry time
     string_range,   // allocation size, length, offset, overwritten bytes
     members,        // per member: name, whether it existed, then its score, or value and time
@@ -122,6 +123,7 @@ class UndoLog {
   [[nodiscard]] Entry* save_replaced(const Target& target);
   // Returns true if the entry was detached, which removes the key.
   [[nodiscard]] bool save_removed(const Target& target);
+  // Saves the expiry time and the version.
   void save_expiry(const Target& target);
   void save_string_range(const Target& target, size_t offset, size_t size);
   // Saves every `step`th of `names`. save_member() adds another to the same change.
@@ -135,7 +137,7 @@ class UndoLog {
   void save_list_removal(const Target& target, const ListRemoval& removal);
   void save_stream(const Target& target, std::string_view records);
   void save_database(DbIndex db, bool is_lazy);
-  void save_swap(DbIndex db, DbIndex other_db);
+  void save_swap(Kind kind, DbIndex db, DbIndex other_db);
   // Called after the move, unlike the others.
   void save_move(DbIndex db, std::string_view key, const Moved& moved, std::string_view target_key);
   // Drops what was just saved for a change in place that turned out to change nothing.
@@ -169,6 +171,7 @@ class UndoLog {
   // --- rollback (undo_rollback.cc) --------------------------------------------------------------
   void undo(const Record& record);
   void undo_flush(const Record& record);
+  void undo_swap(const Record& record, Payload payload);
   void undo_move(const Record& record, const HashedKey& key, Payload payload);
   void undo_in_place(const Record& record, const HashedKey& key, Payload payload);
   void undo_members(Keyspace& keyspace, const HashedKey& key, Entry& entry, Payload payload);

@@ -46,12 +46,9 @@ void UndoLog::undo(const Record& record) {
       return undo_move(record, key, payload);
     case Kind::flushed:
       return undo_flush(record);
-    case Kind::swapped: {
-      const auto other_db = payload.take<DbIndex>();
-      store_.swap_dbs(record.db, other_db, record.version);
-      store_.db_versions_[raw(other_db)] = payload.take<Version>();
-      return;
-    }
+    case Kind::swapped:
+    case Kind::exchanged:
+      return undo_swap(record, payload);
     case Kind::wake_key:
     case Kind::wake_database:
       return;
@@ -66,6 +63,17 @@ void UndoLog::undo_flush(const Record& record) {
   store_.flush_db(record.db, false, record.version, [this] { store_.breath().breathe(); });
   store_.db(record.db) = std::move(saved);
   flushed_.pop_back();
+}
+
+void UndoLog::undo_swap(const Record& record, Payload payload) {
+  const auto other_db = payload.take<DbIndex>();
+  if (record.kind == Kind::swapped) {
+    store_.swap_dbs(record.db, other_db, record.version);
+  } else {
+    std::swap(store_.db(record.db), store_.db(other_db));
+  }
+  store_.db_versions_[raw(record.db)] = record.version;
+  store_.db_versions_[raw(other_db)] = payload.take<Version>();
 }
 
 // An earlier record restores the target key.

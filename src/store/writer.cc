@@ -242,7 +242,7 @@ void Writer::flush_all(bool lazily, const std::function<void()>& step) {
 void Writer::swap_with(DbIndex other_db) {
   const Version version = stamp();
   if (undo_log() != nullptr) [[unlikely]]
-    undo_log()->save_swap(db_, other_db);
+    undo_log()->save_swap(UndoLog::Kind::swapped, db_, other_db);
   store_.swap_dbs(db_, other_db, version);
   ++stats_.changes;
   emit({.kind = MutationKind::swap,

@@ -15,13 +15,13 @@ void Writer::flush_other(DbIndex db, bool lazily, const std::function<void()>& s
 }
 
 void Writer::swap_by_rewriting(DbIndex other_db) {
-  // An undo would need the old version of every key.
-  if (undo_log() != nullptr) undo_log()->commit();
   Writer other = in(other_db);
   // The REPLICAOF link writes its marker again, in database 0.
-  for (Keyspace* const keys : {&keyspace_, &other.keyspace_}) {
-    keys->remove(keys->hashed(kLinkMarkerKey));
+  for (Writer* const writer : {this, &other}) {
+    const HashedKey key = writer->keyspace_.hashed(kLinkMarkerKey);
+    if (Entry* const marker = writer->keyspace_.find(key)) writer->erase(key, *marker);
   }
+  if (undo_log() != nullptr) undo_log()->save_swap(UndoLog::Kind::exchanged, db_, other_db);
   // Not Store::swap_dbs(): a running snapshot must not follow the keys, as the log has no swap.
   std::swap(keyspace_, other.keyspace_);
   rewrite_all();
@@ -36,6 +36,8 @@ void Writer::rewrite_all() {
   emit({.kind = MutationKind::flush, .version = flushed, .key = {}, .value = {}});
   keyspace_.for_each([this](Entry& entry) {
     store_.breath().work();
+    if (undo_log() != nullptr)
+      undo_log()->save_expiry({db_, keyspace_.hashed(entry.key()), &entry});
     keyspace_.set_version(entry, stamp());
     if (entry.type() != Type::string) {
       emit_whole(entry, kNoVersion);

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "store/link_marker_key.h"
 #include "store/outbox.h"
 #include "store/replay.h"
 #include "store/store_walk.h"
@@ -221,6 +222,23 @@ TEST_CASE("undo: a change of a large value costs what it touches", "[command]") 
   }
   values.undo.roll_back(UndoLog::kStart);
   REQUIRE((state_of(values.bench.store) == before));
+}
+
+TEST_CASE("undo: SWAPDB within a partition is reverted with the version of every key",
+          "[command]") {
+  LargeValues values;
+  Bench& bench = values.bench;
+  bench.run({"SET", std::string(store::kLinkMarkerKey), "marker"});
+  bench("SET moved away");
+  bench("MOVE moved 1");
+  const std::string before = state_of(bench.store);
+  values.undo.begin(kNoLimit);
+  bench("SET fresh value");
+  store::Writer(bench.store, bench.db, bench.stats, bench.rng, bench.now_ms, {})
+      .swap_by_rewriting(DbIndex{1});
+  CHECK(bench("APPEND moved !") == ":5");
+  values.undo.roll_back(UndoLog::kStart);
+  REQUIRE((state_of(bench.store) == before));
 }
 
 TEST_CASE("undo: a change that exceeds the limit is made, and ends the log", "[command]") {
