@@ -25,6 +25,7 @@ FOLDER = os.path.join(ROOT, "tests/data")
 CONTENTS = "contents.txt"
 KEYS = 240
 MEMBERS = 3
+DATABASES = (1, 15, 2)  # that each member writes to, besides 0
 USERS_FILE = "users.acl"
 
 # What a program keeps besides keys, and how it tells of it.
@@ -129,11 +130,15 @@ def make_members(program, name):
         fill_beside(nodes.nodes[0].client())
         for owner, node in enumerate(nodes.nodes):
             fill_with_types(node.client(), owner * KEYS // 4, KEYS // 2, node.name)
+            with node.client() as client:
+                client.call("SELECT", DATABASES[owner])
+                fill_with_types(client, 0, KEYS // 10, f"database {DATABASES[owner]}")
+                client.call("DEL", "key:2")
             if owner == 0:
                 save(node.client())
                 node.call("SET", "behind the snapshot", "1")
                 node.call("DEL", "key:1")
-        found = {node.name: {**contents(node.client(), [0]), **found_beside(node.client())}
+        found = {node.name: {**contents(node.client()), **found_beside(node.client())}
                  for node in nodes.nodes}
         nodes.nodes[1].terminate()
         for node in nodes.nodes:

@@ -109,6 +109,8 @@ class MigrateTest(PairTest):
     def test_keys_go_there_and_are_gone_here(self):
         ours = self.pairs[2].ours
         ours.ask("FLUSHALL")
+        ours.call("SELECT", 5)
+        self.addCleanup(ours.call, "SELECT", 0)
         ours.pipeline(list(commands()))
         keys = sorted(ours.call("KEYS", "*"))
         wanted = {key: value_of(ours, key) for key in keys}

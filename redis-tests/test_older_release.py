@@ -152,6 +152,44 @@ class TwoReleases(Ends):
                     client.call("EVALSHA", sha1, 1, key)
                     self.assertEqual(client.call("EXEC"), [2 * done + 2])
 
+    def restart_as(self, cluster, node, binary):
+        self.assertEqual(node.terminate(), 0)
+        node.binary = binary
+        node.begin()
+        self.wait_in_service(cluster, node)
+
+    def test_numbered_databases_wait_for_the_last_upgrade_and_then_exclude_older_nodes(self):
+        cluster = self.older_cluster(2)
+        first, last = cluster.nodes
+        if not last.reply("SELECT", 1).startswith("-"):
+            self.skipTest("the earlier program has numbered databases")
+        first.call("SET", "k", "0")
+        self.restart_as(cluster, first, QUORIS)
+        for words in (("SELECT", 1), ("SWAPDB", 0, 1), *(("MOVE", key, 1) for key in range(8)),
+                      *(("COPY", key, key, "DB", 1) for key in range(8))):
+            self.assertEqual(first.reply(*words), last.reply(*words), words)
+
+        self.restart_as(cluster, last, QUORIS)
+        with first.client() as client:  # reads and FLUSHALL leave the way back open
+            cluster.wait(lambda: client.call("SELECT", 1), "it is accepted", KNOWN_S)
+            self.assertEqual(client.call("DBSIZE"), 0)
+            client.call("FLUSHALL")
+            self.restart_as(cluster, last, OLDER)
+            self.assertIn(b"TRYAGAIN", client.ask("SET", "k", "1").raw)
+            self.restart_as(cluster, last, QUORIS)
+            cluster.wait(lambda: client.call("SET", "k", "1"), "it is written", KNOWN_S)
+
+        newcomer = cluster.add()
+        newcomer.binary = OLDER
+        status, output = newcomer.run_to_the_end(within_s=3 * JOIN_S)
+        self.assertNotEqual(status, 0)
+        self.assertIn("numbered databases", output)
+        self.assertEqual(last.terminate(), 0)
+        last.binary = OLDER
+        status, output = last.run_to_the_end()
+        self.assertNotEqual(status, 0)
+        self.assertIn("format 4", output)
+
     def test_one_of_this_release_joins_and_leaves(self):
         cluster = self.older_cluster(3)
         joined = cluster.add()

@@ -11,6 +11,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/ids.h"
+
 namespace quoris::sim {
 
 enum class ActionKind : uint8_t {

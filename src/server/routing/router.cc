@@ -57,13 +57,8 @@ Routed Router::route(Session& session, const command::Command& command, Argument
   if (spec.routing == Routing::node_local) return Routed::here;
   if (session.db != DbIndex{0} && refuse_database(session.db, reply)) [[unlikely]]
     return Routed::away;
-  if (spec.split == command::Split::all_partitions && spec.name == "SWAPDB") [[unlikely]] {
-    // Otherwise some primaries might refuse their parts while the others run theirs.
-    const std::string refusal = runtime_.cluster_databases().refusal(spec.name);
-    if (!refusal.empty()) {
-      reply.error(refusal);
-      return Routed::away;
-    }
+  if (spec.split == command::Split::all_partitions && refuse_swap(session, spec, reply)) {
+    return Routed::away;
   }
   if (!driver_.routes_itself(session) && !Scripts::is_debugged(session, command) &&
       hinted_handoff_.run(session, command, arguments, reply)) {
@@ -293,6 +288,16 @@ bool Router::refuse_database(DbIndex number, resp::ReplyWriter& reply) const {
     return false;
   }
   return true;
+}
+
+bool Router::refuse_swap(const Session& session, const command::CommandSpec& spec,
+                         resp::ReplyWriter& reply) const {
+  if (spec.name != "SWAPDB") return false;
+  const std::string refusal = driver_.routes_itself(session)
+                                  ? errors::not_in_cluster(spec.name)
+                                  : runtime_.cluster_databases().refusal(spec.name);
+  if (!refusal.empty()) reply.error(refusal);
+  return !refusal.empty();
 }
 
 std::string_view Router::cut_off_error(const Session& session) const {

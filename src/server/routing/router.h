@@ -65,6 +65,9 @@ class Router final : public CommandRouter {
                                        resp::ReplyWriter& reply);
   // Writes an error and returns true if the cluster can't serve this database now.
   [[nodiscard]] bool refuse_database(DbIndex number, resp::ReplyWriter& reply) const;
+  // The same for a SWAPDB that would reach only some of the partitions.
+  [[nodiscard]] bool refuse_swap(const Session& session, const command::CommandSpec& spec,
+                                 resp::ReplyWriter& reply) const;
   // Returns the partition of the command's keys, or writes an error (CROSSSLOT, MOVED).
   [[nodiscard]] std::optional<PartitionIndex> partition_of(const Session& session,
                                                            const command::Command& command,
