@@ -145,13 +145,17 @@ class Run {
     // Commands on keys of any type also meet the collections of the families.
     draw_.favour(generator.family > 0 ? generator.family : draw_.below(7));
     const size_t mutations = log_.open_batch().size();
-    bench_.run(generator.make(draw_));
-    if (log_.open_batch().size() > mutations) writers_.push_back(generator.name);
+    // Some commands seldom find something to change.
+    for (int attempt = 0; attempt < 4; ++attempt) {
+      bench_.run(generator.make(draw_));
+      if (log_.open_batch().size() > mutations) return writers_.push_back(generator.name);
+    }
   }
 
   // Adds values that random commands seldom build.
   void fill() {
     draw_.favour(0);
+    bench_.run({"SET", draw_.key(), "same"});
     bench_.run({"SET", draw_.key(), std::string(1000 + draw_.below(100), 'x')});
     if (bench_("XPENDING stream g - + 9").size() > 100) return;
     bench_("DEL stream");
@@ -171,8 +175,8 @@ class Run {
 };
 
 TEST_CASE("undo: random commands that are rolled back leave no trace", "[command]") {
-  constexpr uint64_t kSeeds = 16;
-  constexpr int kRounds = 80;
+  constexpr uint64_t kSeeds = 8;
+  constexpr int kRounds = 100;
   std::map<std::string_view, size_t> undone;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     CAPTURE(seed);
