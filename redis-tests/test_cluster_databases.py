@@ -150,7 +150,7 @@ class BesideRedis(unittest.TestCase):
 
 class Faults(Restoring):
     def setUp(self):
-        self.nodes = start_cluster(self.cluster(0, "--partitions", "8", "--repl-backlog-size", "0"))
+        self.nodes = start_cluster(self.cluster(0, "--partitions", "8", "--repl-backlog-size", "1"))
 
     def wait_for_replicas(self, wanted):
         """Every node is a primary again, so its own replicas answer."""
@@ -208,7 +208,7 @@ class Faults(Restoring):
         self.nodes.wait(lambda: remover.call("DEL", "c") is not None, "it is deleted", DOWN_S)
         third.kill()
         third.begin()
-        self.nodes.wait(lambda: third.info("replication").get("pending_hints") == "0"
+        self.nodes.wait(lambda: third.info("replication").get("hints_pending") == "0"
                         and third.ask("DBSIZE"), "the hints are delivered", 2 * JOIN_S)
         found = [selected(self, first, db).call("MGET", "a", "b", "c") for db in DATABASES]
         self.assertEqual(found, [[b"0", b"0", b"0"], [b"hinted", b"1", None], [b"15", None, b"15"]])

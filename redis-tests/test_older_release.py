@@ -181,9 +181,9 @@ class TwoReleases(Ends):
 
         newcomer = cluster.add()
         newcomer.binary = OLDER
-        status, output = newcomer.run_to_the_end(within_s=3 * JOIN_S)
-        self.assertNotEqual(status, 0)
-        self.assertIn("numbered databases", output)
+        newcomer.begin()
+        cluster.wait(lambda: "numbered databases" in newcomer.output(), "it is refused", JOIN_S)
+        self.assertEqual(len(first.members()), 2)
         self.assertEqual(last.terminate(), 0)
         last.binary = OLDER
         status, output = last.run_to_the_end()

@@ -70,11 +70,14 @@ class StoredData(ClusterTest):
     def test_members_of_format_3_that_share_their_data(self):
         self.check_shared("format3-shared")
 
-    def check_shared(self, name):
+    def test_members_of_format_4_with_numbered_databases(self):
+        self.check_shared("format4-shared", range(16))
+
+    def check_shared(self, name, databases=(0,)):
         cluster, wanted = self.members(name)
         for node in cluster.nodes:
             cluster.wait(lambda node=node: node.ask("DBSIZE"), "it serves", JOIN_S)
-            self.check_same(node.client(), wanted[node.name], [0])
+            self.check_same(node.client(), wanted[node.name], databases)
 
 
 if __name__ == "__main__":

@@ -12,6 +12,7 @@
 #include "sim/clients/workload.h"
 #include "sim/narrator.h"
 #include "sim/scenarios/scenario.h"
+#include "store/partition_layout.h"
 
 namespace quoris::sim {
 
@@ -235,6 +236,16 @@ constexpr std::array kRows = {
         .help = "How many replicas of each (default: 3)",
         .set = &set_factor,
         .get = [](const SimOptions& options) { return std::to_string(options.replication_factor); },
+        .is_printed_if_given = true},
+    Row{.name = "database",
+        .value = "N",
+        .help = "Half of the connections to shared data select this database (default: 0)",
+        .set =
+            [](SimOptions& options, std::string_view value) {
+              return set_number(options.database, value, 0,
+                                store::PartitionLayout::kDatabasesMax - 1);
+            },
+        .get = [](const SimOptions& options) { return std::to_string(options.database); },
         .is_printed_if_given = true},
     Row{.name = "scenario",
         .value = "LIST",

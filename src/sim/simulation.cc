@@ -219,7 +219,7 @@ void Run::add_clients() {
                            .roams = options_.shared,
                            .think_us = options_.think_us,
                            .pipeline_permille = options_.pipeline_permille,
-                           .database = options_.database}));
+                           .database = static_cast<DbIndex>(options_.database)}));
     faults_.add_client(*clients_.back());
   }
   for (const std::string& name : options_.scenarios) {

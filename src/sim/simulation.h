@@ -53,6 +53,8 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
   uint8_t replication_factor = topology::kReplicationFactorDefault;
   std::vector<std::string> scenarios;  // scenarios/scenario.h
 
+  size_t database = 0;  // see SimClient::Options
+
   // The seed draws everything that the command line has not given (search/swarm.h).
   bool is_search = false;
   std::set<std::string_view> given;  // names of options
@@ -65,7 +67,6 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
   uint64_t fault_gap_us = FaultDriver::Options().gap_us;
   uint64_t think_us = SimClient::Options().think_us;
   uint64_t pipeline_permille = SimClient::Options().pipeline_permille;
-  DbIndex database{0};  // see SimClient::Options
   bool has_fault_points = false;
 
   [[nodiscard]] bool is_given(std::string_view option) const { return given.contains(option); }

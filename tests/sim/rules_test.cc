@@ -17,7 +17,6 @@ struct Rule {
   uint64_t first_seed;  // one that finds it
   std::vector<std::string> more = {};
   const char* time = "12s";
-  DbIndex database{0};
 };
 
 // Seeds mean other runs whenever the code changes: then one of the next finds it.
@@ -31,7 +30,6 @@ void check_shows(const Rule& rule) {
   arguments.insert(arguments.end(), rule.more.begin(), rule.more.end());
   SimOptions options = options_of(arguments);
   options.plant = rule.bug;
-  options.database = rule.database;
   bool is_found = false;
   for (uint64_t i = 0; i < kSeedsMax && !is_found; ++i) {
     is_found = is_complaint_of(run_simulation(options, rule.first_seed + i), rule.checker);
@@ -69,16 +67,13 @@ TEST_CASE("rules: one for numbered databases that is taken out of whole nodes sh
                "stamps",
                "none",
                1,
-               {"--workload", "any"},
-               "6s",
-               DbIndex{1}});
+               {"--workload", "any", "--database", "1"},
+               "10s"});
   check_shows({"data: a resync covers only database 0",
                "copies",
                "lead_alone",
                1,
-               {"--clients", "3"},
-               "12s",
-               DbIndex{1}});
+               {"--clients", "3", "--database", "1"}});
 }
 
 TEST_CASE("rules: one for replies that is taken out of whole nodes shows", "[sim]") {

@@ -143,7 +143,9 @@ void Swarm::draw_clients() {
   if (is_open("clients")) options_.clients = std::max<size_t>(1, clients / options_.nodes);
   options_.think_us = log_uniform(draws, 10'000, 80'000);
   options_.pipeline_permille = log_uniform(draws, 50, 800);
-  options_.database = DbIndex{pick<uint16_t>(rng("database"), {{0, 70}, {1, 20}, {15, 10}})};
+  if (is_open("database")) {
+    options_.database = pick<size_t>(rng("database"), {{0, 70}, {1, 20}, {15, 10}});
+  }
   if (!is_open("workload")) return;
   options_.workload = "drawn";
   options_.weights = Workload::draw_weights(draws);
@@ -212,6 +214,7 @@ std::string describe_options(const SimOptions& drawn) {
       drawn.time_us / kUsPerSecond, fmt::join(faults, ","), drawn.fault_gap_us / kUsPerMs,
       drawn.scenarios.empty() ? "none" : fmt::format("{}", fmt::join(drawn.scenarios, ",")),
       drawn.link.latency_us, drawn.disk_latency_us, drawn.has_fault_points ? "on" : "off");
+  if (drawn.database != 0) text += fmt::format(", database {}", drawn.database);
   for (const auto& [name, value] : drawn.settings) text += fmt::format(", {} {}", name, value);
   return text;
 }
