@@ -106,11 +106,13 @@ class ClusterCases(unittest.TestCase):
 
 def sections_of(path):
     """Each up to its first line that makes no sense in a cluster: later ones may build on it."""
+    is_tracking = "tracking" in os.path.basename(path)  # a cluster's SWAPDB invalidates all keys
     for place, section in enumerate(CaseFile(path).sections):
         if section.title in OTHERWISE_IN_A_CLUSTER:
             continue
         stop = next((at for at, (_, line) in enumerate(section.lines)
-                     if NOT_IN_A_CLUSTER.search(line)), len(section.lines))
+                     if NOT_IN_A_CLUSTER.search(line) or (is_tracking and "SWAPDB" in line)),
+                    len(section.lines))
         section.lines = section.lines[:stop]
         if section.lines:
             yield place, section
