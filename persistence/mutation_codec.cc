@@ -299,4 +299,10 @@ bool decode_batches(std::string_view payload, std::vector<Mutation>& out,
   return true;
 }
 
+bool decode_first(std::string_view payload, Mutation& out) {
+  Decoder decoder(payload);
+  uint64_t count = 0;
+  return decoder.batch_count(count) && decoder.mutation(out);
+}
+
 }  // namespace quoris::persistence

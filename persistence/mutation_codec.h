@@ -67,4 +67,7 @@ class MutationEncoder {
 [[nodiscard]] bool decode_batches(std::string_view payload, std::vector<store::Mutation>& out,
                                   std::vector<size_t>* batch_sizes = nullptr);
 
+// Decodes only the first mutation of a payload. Returns false if there is none.
+[[nodiscard]] bool decode_first(std::string_view payload, store::Mutation& out);
+
 }  // namespace quoris::persistence

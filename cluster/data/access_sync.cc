@@ -114,7 +114,7 @@ bool AccessSync::scan_some(PartitionIndex partition) {
   };
   scan.cursor = keyspace()->scan(scan.cursor, kScannedOfMessage, visit);
   if (!clocks.keys.empty()) {
-    const Item item(std::move(clocks));
+    const EncodedItem item(ordinal_of<AccessClocks>(), clocks);
     for (const NodeNumber node : scan.receivers) context_.peers().send(node, item);
   }
   if (scan.cursor != 0) return true;

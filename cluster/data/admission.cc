@@ -46,11 +46,14 @@ void Admission::admit(NodeNumber from, Request&& request) {
 }
 
 void Admission::pass_on(NodeNumber from, const Request& request) {
+  if (!request.batched.empty() && !is_outdated(request)) return batched_reads_.run(from, request);
   partition_of(request).on_request(from, request);
   context_.touched().add(request.where.partition);
 }
 
 bool Admission::can_run_in_place(PartitionIndex partition, Level write) const {
+  const topology::Partition* const entry = context_.entry(partition);
+  if (entry == nullptr || entry->primary.node != context_.self()) return false;
   Partition& led = *partitions_[raw(partition)];
   const bool follows_hint =
       context_.mailbox().hints > 0 || context_.hint_delivery().hints().waiting_for(partition) != 0;

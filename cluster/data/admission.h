@@ -8,6 +8,7 @@
 
 #include <span>
 
+#include "cluster/data/batched_reads.h"
 #include "cluster/data/deferred_requests.h"
 #include "cluster/data/reply_gate.h"
 
@@ -27,8 +28,8 @@ inline constexpr size_t kPeerShare = 8;
 
 class Admission {
  public:
-  Admission(Context& context, const Partitions& partitions)
-      : context_(context), partitions_(partitions) {}
+  Admission(Context& context, const Partitions& partitions, BatchedReads& batched_reads)
+      : context_(context), partitions_(partitions), batched_reads_(batched_reads) {}
 
   void admit(NodeNumber from, Request&& request);
   // Returns true if a command would run at once. `write`: its level, if it may change something.
@@ -59,6 +60,7 @@ class Admission {
 
   Context& context_;
   const Partitions& partitions_;
+  BatchedReads& batched_reads_;
   DeferredRequests deferred_;
 };
 

@@ -1,35 +1,57 @@
-// Backlog: keeps the replication backlog of all partitions within one limit.
+// Backlog: the replication backlog, which holds the latest changes of all partitions.
 //
-// Each partition's ResyncSender holds its own changes. This class knows their order and size, and
-// makes the partition with the oldest change drop it.
+// It is one append-only sequence of records in blocks; the oldest block is dropped at the limit.
+// Each record links to the previous one of its partition, so adding and dropping changes never
+// visits a partition. Pure.
 #pragma once
 
+#include <cstdint>
 #include <deque>
-#include <utility>
+#include <optional>
+#include <string>
+#include <string_view>
 
-#include "cluster/data/partition_set.h"
+#include "base/ids.h"
 
 namespace quoris::data {
 
 class Backlog {
  public:
-  Backlog(const Partitions& partitions, size_t bytes_max)
-      : partitions_(partitions), bytes_max_(bytes_max) {}
+  // Where a record starts. Offsets are never reused, and no record has offset 0.
+  enum class Offset : uint64_t {};
 
-  // Accounts for a change added to the partition's backlog, then trims the backlog to its limit.
-  void add(PartitionIndex partition, size_t bytes);
+  struct Record {
+    Offset previous{0};
+    Epoch epoch{0};
+    uint64_t count = 0;
+    std::string_view batch;  // valid until the backlog changes
+  };
+
+  explicit Backlog(size_t bytes_max) : bytes_max_(bytes_max) {}
+
+  // Returns offset 0 if the record is larger than the limit.
+  [[nodiscard]] Offset add(const Record& record);
+  // Returns nothing if the record has been dropped.
+  [[nodiscard]] std::optional<Record> find(Offset offset) const;
+
   void set_limit(size_t bytes_max);
 
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
  private:
-  void trim();
+  struct Block {
+    uint64_t begin = 0;  // the offset of its first record
+    size_t capacity = 0;
+    std::string records;
+  };
 
-  const Partitions& partitions_;
+  // Drops the oldest blocks until `bytes` more fit. Returns the memory of the last one dropped.
+  std::string make_room(size_t bytes);
+
   size_t bytes_max_;
-  // The partition and size of each change, oldest first.
-  std::deque<std::pair<PartitionIndex, size_t>> changes_;
-  size_t bytes_ = 0;
+  size_t bytes_ = 0;  // the capacity of all blocks
+  uint64_t end_ = 1;
+  std::deque<Block> blocks_;
 };
 
 }  // namespace quoris::data

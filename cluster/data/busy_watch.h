@@ -24,6 +24,11 @@ class BusyWatch {
     return parts_.busy == nullptr ? parts_.now_us() : parts_.busy->working_us();
   }
 
+  // How far that clock is behind the monotonic clock.
+  [[nodiscard]] uint64_t busy_us() const {
+    return parts_.busy == nullptr ? 0 : parts_.busy->busy_us();
+  }
+
   [[nodiscard]] bool is_any_busy() const;
   // Returns true if the node is running a long command and has not lost its partitions.
   [[nodiscard]] bool is_busy(NodeNumber node) const;

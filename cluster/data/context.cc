@@ -11,7 +11,7 @@ Context::Context(const ReplicatorParts& parts, uint16_t count, const Partitions&
       replica_store_(parts.store, parts.outbox, count),
       rounds_(count),
       log_progress_(parts.journal, partitions),
-      backlog_(partitions, parts.backlog_bytes_max),
+      backlog_(parts.backlog_bytes_max),
       scheduler_(parts_, peers_, partitions, count),
       touched_(count) {}
 
@@ -44,12 +44,12 @@ bool Context::is_blocked(PartitionIndex partition, Level level) const {
   return known != nullptr && busy_.is_blocked(*known, level);
 }
 
-void Context::answer(NodeNumber to, Answer answer) {
+void Context::answer(NodeNumber to, Answer&& answer) {
   if (to == parts_.self) return mailbox_.answers.push_back(std::move(answer));
   // Send this node's newest version before the answer. The client may write again as soon as it has
   // the answer, and that write must get a higher version.
   peers_.tell_newest(to);
-  peers_.send(to, Item(std::move(answer)));
+  peers_.send(to, answer);
 }
 
 void Context::refuse(NodeNumber to, const Request& request, Outcome outcome) {
@@ -62,7 +62,7 @@ void Context::answer_replica_read(NodeNumber to, ReplicaReadReply answer) {
   } else if (answer.value_hash && peers_.is_after_first_release(to)) {
     peers_.send(to, HashedReplicaReadReply{std::move(answer)});
   } else {
-    peers_.send(to, Item(std::move(answer)));
+    peers_.send(to, answer);
   }
 }
 

@@ -11,6 +11,7 @@
 
 #include "base/log.h"
 #include "base/tally.h"
+#include "base/vector_queue.h"
 #include "cluster/data/backlog.h"
 #include "cluster/data/busy_watch.h"
 #include "cluster/data/log_progress.h"
@@ -33,12 +34,18 @@ struct Mailbox {
   std::deque<std::variant<Request, Hint, ReplicaReadRequest, ReadDifference>> requests;
   size_t hints = 0;  // the number of hints in `requests`
   // Answers from any node to the requests that this node coordinates.
-  std::deque<Answer> answers;
+  VectorQueue<Answer> answers;
   std::deque<std::pair<NodeNumber, ReplicaReadReply>> replica_read_replies;
 
   [[nodiscard]] bool empty() const {
     return requests.empty() && answers.empty() && replica_read_replies.empty();
   }
+};
+
+// The changes of the running request, which wait for its reply (request_runner.h).
+struct HeldChanges {
+  std::string batches;
+  std::vector<size_t> ends;
 };
 
 class Context {
@@ -61,6 +68,11 @@ class Context {
   [[nodiscard]] bool has_lease(uint64_t at_us) const {
     if (!lease_until_us_) lease_until_us_ = parts_.lease_until_us();
     return at_us < *lease_until_us_;
+  }
+
+  // Returns true if a read at this level has to be confirmed by other nodes.
+  [[nodiscard]] bool needs_map_check(Level level) const {
+    return level >= Level::quorum && (level != Level::strong || !has_lease(now_us()));
   }
 
   // Discards the cached lease expiry time. Caching is safe: only a newer map shortens a lease.
@@ -112,7 +124,7 @@ class Context {
   [[nodiscard]] bool is_blocked(PartitionIndex partition, Level level) const;
 
   // --- messages that may go to this node itself -------------------------------------------------
-  void answer(NodeNumber to, Answer answer);
+  void answer(NodeNumber to, Answer&& answer);
   void refuse(NodeNumber to, const Request& request, Outcome outcome = Outcome::refused);
   void answer_replica_read(NodeNumber to, ReplicaReadReply answer);
   // Queues a hint for a partition led by this node, in order with the requests of local clients.
@@ -153,6 +165,8 @@ class Context {
 
   [[nodiscard]] const Mailbox& mailbox() const { return mailbox_; }
 
+  [[nodiscard]] HeldChanges& held_changes() { return held_changes_; }
+
   // Returns the partitions that need a Partition::end_turn() call in this event loop turn.
   [[nodiscard]] PartitionSet& touched() { return touched_; }
 
@@ -181,6 +195,7 @@ class Context {
   Backlog backlog_;
   ResyncScheduler scheduler_;
   Mailbox mailbox_;
+  HeldChanges held_changes_;
   PartitionSet touched_;
   ReplicationStats stats_;
   Tally::Sum unanswered_bytes_ = Tally::make_sum();

@@ -1,6 +1,7 @@
 #include "cluster/data/coordinator.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "base/fault_point.h"
@@ -57,6 +58,8 @@ bool needs_lookup(const OpenRequest& request) {
   return request.attempt > 0 && (request.id <= request.lane->written || is_passed(request));
 }
 
+bool is_batched(const OpenRequest& request) { return !request.command.batched.empty(); }
+
 OpenRequest* first_of(const Lane* lane) { return lane == nullptr ? nullptr : lane->first; }
 
 template <class Predicate>
@@ -85,12 +88,11 @@ Level level_of(const Command& command) { return command.is_read ? command.read :
 
 // --- requests -----------------------------------------------------------------------------------
 
-void Coordinator::submit(Command command, Ended ended) {
+void Coordinator::submit(Command&& command, Ended&& ended) {
   OpenRequest& request = lanes_.add(std::move(command), std::move(ended));
-  const uint64_t working_us = delegate_.working_us();
   const uint64_t now_us = delegate_.now_us();
-  request.held_us = now_us - working_us;
-  request.due_us = working_us + request.command.timeout_us;
+  request.held_us = delegate_.busy_us();
+  request.due_us = now_us - request.held_us + request.command.timeout_us;
   request.replicas_asked_us = now_us;
   Lane& lane = *request.lane;
   const topology::Partition* entry =
@@ -99,7 +101,9 @@ void Coordinator::submit(Command command, Ended ended) {
       QUORIS_FAULT_POINT(kEarlyAgreementPoint) || (entry != nullptr && is_slow_move(*entry));
   // The replicas get a head start, or the primary would nearly always answer first.
   if (is_early && may_agree(lane)) request.not_before_us = now_us + kPauseUs;
-  pump(lane);
+  pump(lane, now_us);
+  // If it were sent later, the next batched read of its connection could overtake it.
+  if (is_batched(request) && !request.is_sent) request.is_given_up = true;
   if (is_early) ask_replicas(lane);
 }
 
@@ -114,7 +118,8 @@ Coordinator::Order Coordinator::order_of(PartitionIndex partition, uint64_t conn
 }
 
 // The request's deadline starts only with a retry: until then the ReplyGate answers it in time.
-uint64_t Coordinator::adopt(Command command, const InPlaceRun& run, bool has_changed, Ended ended) {
+uint64_t Coordinator::adopt(Command&& command, const InPlaceRun& run, bool has_changed,
+                            Ended&& ended) {
   OpenRequest& request = lanes_.add(std::move(command), std::move(ended));
   request.in_place = run;
   request.has_changed = has_changed;
@@ -124,9 +129,9 @@ uint64_t Coordinator::adopt(Command command, const InPlaceRun& run, bool has_cha
   return request.id;
 }
 
-void Coordinator::pump(Lane& lane) {
+void Coordinator::pump(Lane& lane, uint64_t now_us) {
   if (lane.unsent == 0) return;
-  const PartitionIndex partition = lane.first->command.partition;
+  const PartitionIndex partition = lane.partition;
   const topology::Partition* entry = delegate_.entry(partition);
   if (entry == nullptr || !delegate_.is_current(entry->primary) ||
       !delegate_.has_sent_hints(partition))
@@ -145,17 +150,20 @@ void Coordinator::pump(Lane& lane) {
     if (behind < lane.unsent && has_any(&lane, waits)) return;
   }
   OpenRequest* request = last_sent != nullptr ? last_sent->next : lane.first;
-  while (request != nullptr && try_send(*request, *entry)) request = request->next;
+  if (now_us == 0) now_us = delegate_.now_us();
+  while (request != nullptr && try_send(*request, *entry, now_us)) request = request->next;
 }
 
-bool Coordinator::try_send(OpenRequest& request, const topology::Partition& entry) {
-  if (request.is_given_up) return true;
-  if (request.not_before_us != 0 && delegate_.now_us() < request.not_before_us) return false;
+bool Coordinator::try_send(OpenRequest& request, const topology::Partition& entry,
+                           uint64_t now_us) {
+  if (request.is_given_up || (is_batched(request) && request.attempt > 0)) return true;
+  if (now_us < request.not_before_us) return false;
   // tick() ends the request in both cases. Its outcome decides what the rest of the lane may do.
   if (is_blocked(request) || is_stranded(request, &entry)) return false;
   const std::optional<bool> keeps_results = delegate_.keeps_results(entry.primary.node);
   if (needs_lookup(request) && !keeps_results) return false;
-  send(request, entry, keeps_results.value_or(false));
+  if (is_batched(request) && !keeps_results.value_or(false)) return true;
+  send(request, entry, keeps_results.value_or(false) && !is_batched(request), now_us);
   return true;
 }
 
@@ -170,17 +178,20 @@ bool Coordinator::is_stranded(const OpenRequest& request, const topology::Partit
          (entry != nullptr && !delegate_.keeps_results(entry->primary.node).value_or(true));
 }
 
-void Coordinator::send(OpenRequest& request, const topology::Partition& entry, bool is_retryable) {
+void Coordinator::send(OpenRequest& request, const topology::Partition& entry, bool is_retryable,
+                       uint64_t now_us) {
   QUORIS_INVARIANT(entry.epoch >= request.epoch);
-  const Command& command = request.command;
+  // The message borrows the command's buffers.
+  Command& command = request.command;
   Request message{.where = {.partition = command.partition, .epoch = entry.epoch},
                   .id = request.id,
                   .attempt = request.attempt + 1,
                   .read = command.read,
                   .write = command.write,
                   .is_read = command.is_read,
-                  .content = command.content,
-                  .attachments = command.attachments};
+                  .content = std::move(command.content),
+                  .attachments = std::move(command.attachments),
+                  .batched = std::move(command.batched)};
   if (is_retryable) {
     RetryInfo& info = message.retry.emplace();
     info.connection = command.connection;
@@ -202,12 +213,15 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
   request.attempt = message.attempt;
   request.epoch = entry.epoch;
   request.executor = entry.primary;
-  request.sent_us = delegate_.now_us();
+  request.sent_us = now_us;
   request.outdated_us = request.not_before_us = 0;
   request.executor_busy_us = 0;
   request.met_blocked_executor = request.awaits_link = false;
   set_sent(request, true);
-  request.position = delegate_.send(entry.primary.node, std::move(message));
+  request.position = delegate_.send(entry.primary.node, message);
+  command.content = std::move(message.content);
+  command.attachments = std::move(message.attachments);
+  command.batched = std::move(message.batched);
 }
 
 void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply) {
@@ -231,7 +245,7 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
   const bool is_read = command.is_read;
   const uint64_t large_id = reply.size() >= kLargeReplyBytes ? request.id : 0;
   // The report has waited until now, because the primary was silent during the agreement read.
-  if (request.agreement.has_seen_difference()) [[unlikely]] {
+  if (request.agreement != nullptr && request.agreement->has_seen_difference()) [[unlikely]] {
     delegate_.report_difference(command.partition, command.content);
   }
   const Ended ended = std::move(request.ended);
@@ -244,7 +258,7 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
 
 // --- answers ------------------------------------------------------------------------------------
 
-void Coordinator::on_answer(Answer answer) {
+void Coordinator::on_answer(Answer&& answer) {
   QUORIS_PEER_INVARIANT(answer.id <= lanes_.last_id());
   OpenRequest* const request = lanes_.find(answer.id);
   if (request == nullptr || !request->is_sent || request->attempt != answer.attempt) return;
@@ -267,7 +281,7 @@ void Coordinator::on_answer(Answer answer) {
 
 void Coordinator::on_refused(OpenRequest& request) {
   // For a command that ran in place, a refusal is a timeout, and the command changed nothing.
-  if (request.waits_in_place()) return end(request, Outcome::refused);
+  if (request.waits_in_place() || is_batched(request)) return end(request, Outcome::refused);
   set_sent(request, false);
   const topology::Partition* entry = delegate_.entry(request.command.partition);
   if (entry != nullptr && entry->epoch == request.epoch) {
@@ -282,8 +296,8 @@ void Coordinator::on_uncertain(OpenRequest& request) {
   if (entry == nullptr || entry->epoch == request.epoch) return end(request, Outcome::uncertain);
   if (request.waits_in_place()) {
     request.sent_us = request.replicas_asked_us = delegate_.now_us();
-    request.held_us = request.sent_us - delegate_.working_us();
-    request.due_us = delegate_.working_us() + request.command.timeout_us;
+    request.held_us = delegate_.busy_us();
+    request.due_us = working_us() + request.command.timeout_us;
   }
   retry(request);
 }
@@ -311,7 +325,8 @@ void Coordinator::retry(OpenRequest& request) {
   const bool is_unsafe =
       !command.is_read && !request.is_recorded && !QUORIS_PLANTED("data: a write is sent twice");
   // Nobody would get the reply of an abandoned one, which may be an element that it has popped.
-  if (is_endless || is_unsafe || request.is_abandoned || command.content.empty()) {
+  if (is_endless || is_unsafe || request.is_abandoned || command.content.empty() ||
+      is_batched(request)) {
     return end(request, Outcome::refused);
   }
   set_sent(request, false);
@@ -391,6 +406,13 @@ bool Coordinator::is_blocked(const OpenRequest& request) const {
   return delegate_.is_blocked(request.command.partition, level_of(request.command));
 }
 
+bool Coordinator::is_delayed_batch(const OpenRequest& request,
+                                   const topology::Partition* entry) const {
+  return is_batched(request) &&
+         (!request.is_sent || entry == nullptr || entry->epoch != request.epoch ||
+          delegate_.is_silent(request.command.partition));
+}
+
 void Coordinator::extend(OpenRequest& request, const topology::Partition& entry,
                          uint64_t working_us) {
   const uint64_t latest_us = working_us + request.command.timeout_us;
@@ -411,7 +433,7 @@ void Coordinator::extend(OpenRequest& request, const topology::Partition& entry,
 }
 
 void Coordinator::tick() {
-  const uint64_t working_us = delegate_.working_us();
+  const uint64_t working_us = this->working_us();
   std::vector<uint64_t> over;
   std::vector<uint64_t> lost;
   lanes_.for_each([&](OpenRequest& request) {
@@ -420,7 +442,7 @@ void Coordinator::tick() {
     const topology::Partition* entry = delegate_.entry(request.command.partition);
     if (entry != nullptr) extend(request, *entry, working_us);
     if (request.is_given_up || working_us > request.due_us || is_stranded(request, entry) ||
-        (!request.is_sent && is_blocked(request))) {
+        is_delayed_batch(request, entry) || (!request.is_sent && is_blocked(request))) {
       over.push_back(request.id);
     } else if (entry != nullptr && is_lost(request, *entry, working_us)) {
       lost.push_back(request.id);
@@ -508,7 +530,8 @@ void Coordinator::ask_replicas(Lane& lane) {
   const uint64_t patience_us = QUORIS_LIMIT(kEarlyAgreementPoint, kReadPatienceUs, 0);
   if (delegate_.now_us() < request.replicas_asked_us + patience_us && !is_slow_move(*entry)) return;
   request.replicas_asked_us = delegate_.now_us();
-  request.agreement.clear();
+  if (request.agreement == nullptr) request.agreement = std::make_unique<Agreement>();
+  request.agreement->clear();
   delegate_.ask_replicas({.where = {.partition = request.command.partition, .epoch = entry->epoch},
                           .id = request.id,
                           .key = request.command.key,
@@ -518,17 +541,18 @@ void Coordinator::ask_replicas(Lane& lane) {
 void Coordinator::on_replica_read_reply(NodeNumber from, ReplicaReadReply answer) {
   QUORIS_PEER_INVARIANT(answer.position.synced == answer.where.epoch);
   OpenRequest* const request = lanes_.find(answer.id);
-  if (request == nullptr || request->previous != nullptr || !may_agree(*request->lane)) return;
+  if (request == nullptr || request->agreement == nullptr) return;
+  if (request->previous != nullptr || !may_agree(*request->lane)) return;
   const PartitionIndex partition = request->command.partition;
   const topology::Partition* entry = delegate_.entry(partition);
   if (entry == nullptr || entry->epoch != answer.where.epoch) return;
   // Only replicas at the same position surely have the same values of several keys.
   if (request->command.has_keys) answer.version = 0;
-  const std::string* reply = request->agreement.add(from, std::move(answer), *entry);
+  const std::string* reply = request->agreement->add(from, std::move(answer), *entry);
   if (reply == nullptr) return;
   QUORIS_REACHED("data: replicas answer a read by agreement");
   if (Watcher::installed != nullptr) {
-    Watcher::installed->on_agreement(partition, *entry, request->agreement.position(from));
+    Watcher::installed->on_agreement(partition, *entry, request->agreement->position(from));
   }
   ++agreed_;
   take_back(*request);

@@ -36,12 +36,15 @@ class Coordinator {
     virtual ~Delegate() = default;
     [[nodiscard]] virtual uint64_t now_us() const = 0;
     // These are as in Context and BusyWatch.
-    [[nodiscard]] virtual uint64_t working_us() const = 0;
+    [[nodiscard]] virtual uint64_t busy_us() const = 0;
     [[nodiscard]] virtual uint64_t paused_us(PartitionIndex partition) const = 0;
     [[nodiscard]] virtual const topology::Partition* entry(PartitionIndex partition) const = 0;
     [[nodiscard]] virtual bool is_current(const topology::Primary& primary) const = 0;
     [[nodiscard]] virtual bool is_busy(NodeNumber node) const = 0;
     [[nodiscard]] virtual bool is_blocked(PartitionIndex partition, Level level) const = 0;
+
+    // The partition's primary has not been heard for a while.
+    [[nodiscard]] virtual bool is_silent(PartitionIndex /*partition*/) const { return false; }
 
     // Whether the node's release has result tables. Returns nothing until the node was heard.
     [[nodiscard]] virtual std::optional<bool> keeps_results(NodeNumber node) const = 0;
@@ -51,7 +54,7 @@ class Coordinator {
     [[nodiscard]] virtual bool has_sent_hints(PartitionIndex /*partition*/) { return true; }
 
     // Sends the request, and returns its position in the send queue, for take_back().
-    virtual uint64_t send(NodeNumber to, Request request) = 0;
+    virtual uint64_t send(NodeNumber to, const Request& request) = 0;
     // The request at this position is not sent from now on. Returns true if it surely never runs,
     // because it has neither left this node nor run here.
     virtual bool take_back(PartitionIndex partition, const topology::Primary& executor,
@@ -69,7 +72,7 @@ class Coordinator {
   explicit Coordinator(Delegate& delegate) : delegate_(delegate) {}
 
   // --- requests ---------------------------------------------------------------------------------
-  void submit(Command command, Ended ended);
+  void submit(Command&& command, Ended&& ended);
 
   enum class Order : uint8_t {
     first,    // the lane is empty
@@ -81,11 +84,11 @@ class Coordinator {
   [[nodiscard]] Order order_of(PartitionIndex partition, uint64_t connection, Epoch epoch) const;
   // Adds a command that has run in place, and returns its id. An empty answer confirms the reply
   // that it has given. A command without content is never retried.
-  [[nodiscard]] uint64_t adopt(Command command, const InPlaceRun& run, bool has_changed,
-                               Ended ended);
+  [[nodiscard]] uint64_t adopt(Command&& command, const InPlaceRun& run, bool has_changed,
+                               Ended&& ended);
 
   // --- events -----------------------------------------------------------------------------------
-  void on_answer(Answer answer);
+  void on_answer(Answer&& answer);
   void on_replica_read_reply(NodeNumber from, ReplicaReadReply answer);
   // Sends the requests that waited. Called when the map has changed or a node has become reachable.
   void look_again();
@@ -119,10 +122,15 @@ class Coordinator {
     uint64_t last_id = 0;  // at that time; the confirmed answer to a higher id settles it
   };
 
-  void pump(Lane& lane);
+  [[nodiscard]] uint64_t working_us() const { return delegate_.now_us() - delegate_.busy_us(); }
+
+  // Sends what the lane may send. `now_us`: the time, if the caller has just read it.
+  void pump(Lane& lane, uint64_t now_us = 0);
   // Returns false if the lane has to wait.
-  [[nodiscard]] bool try_send(OpenRequest& request, const topology::Partition& entry);
-  void send(OpenRequest& request, const topology::Partition& entry, bool is_retryable);
+  [[nodiscard]] bool try_send(OpenRequest& request, const topology::Partition& entry,
+                              uint64_t now_us);
+  void send(OpenRequest& request, const topology::Partition& entry, bool is_retryable,
+            uint64_t now_us);
   void end(OpenRequest& request, Outcome outcome, std::string&& reply = {});
   void on_refused(OpenRequest& request);
   void on_uncertain(OpenRequest& request);
@@ -136,6 +144,9 @@ class Coordinator {
   // Returns true if the request waits to be sent, but never can be.
   [[nodiscard]] bool is_stranded(const OpenRequest& request,
                                  const topology::Partition* entry) const;
+  // Returns true if the request is a batched read whose answer may take long.
+  [[nodiscard]] bool is_delayed_batch(const OpenRequest& request,
+                                      const topology::Partition* entry) const;
   // Moves the request's deadline while it waits for a node that is working.
   void extend(OpenRequest& request, const topology::Partition& entry, uint64_t working_us);
   // Returns true if the executor has been replaced, and has had time to answer.

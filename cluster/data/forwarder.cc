@@ -17,6 +17,10 @@ constexpr uint64_t kReadSilentUs = 80'000;
 
 }  // namespace
 
+bool Forwarder::is_silent(PartitionIndex partition) const {
+  return context_.is_silent(partition, kReadSilentUs);
+}
+
 std::optional<bool> Forwarder::keeps_results(NodeNumber node) const {
   if (node == context_.self()) return true;
   const Peers::Peer* peer = context_.peers().find(node);
@@ -28,7 +32,7 @@ bool Forwarder::has_sent_hints(PartitionIndex partition) {
   return context_.hint_delivery().send_hints_for(partition);
 }
 
-uint64_t Forwarder::send(NodeNumber to, Request request) {
+uint64_t Forwarder::send(NodeNumber to, const Request& request) {
   const PartitionEpoch where = request.where;
   // No request overtakes a hint.
   QUORIS_PEER_INVARIANT(
@@ -36,16 +40,17 @@ uint64_t Forwarder::send(NodeNumber to, Request request) {
   context_.debug_log(LogTopic::replication, "partition {}: request {} goes to node {}, epoch {}",
                      raw(where.partition), request.id, raw(to), raw(where.epoch));
   if (to == context_.self()) {
-    const uint64_t id = request.id;
-    context_.mailbox().requests.emplace_back(std::move(request));
-    return id;
+    context_.mailbox().requests.emplace_back(request);
+    return request.id;
   }
   invalidations_.tell(to);
-  if (!request.attachments.empty()) return send_with_attachments(to, std::move(request));
+  if (!request.attachments.empty()) return send_with_attachments(to, request);
   if (request.retry) {
-    context_.peers().send(to, RetryableRequest{std::move(request)});
+    context_.peers().send(to, EncodedItem(ordinal_of<RetryableRequest>(), request, request.retry));
+  } else if (!request.batched.empty()) {
+    context_.peers().send(to, EncodedItem(ordinal_of<BatchedRead>(), request, request.batched));
   } else {
-    context_.peers().send(to, std::move(request));
+    context_.peers().send(to, request);
   }
   return context_.peers().at(to).pipe.last_added();
 }
@@ -55,10 +60,10 @@ uint64_t Forwarder::send_with_attachments(NodeNumber to, Request request) {
   if (!peers.is_after_first_release(to) || !AttachmentDictionary::can_hold(request.attachments)) {
     request.content = context_.executor().inline_attachments(request.content, request.attachments);
     request.attachments.clear();
-    return send(to, std::move(request));
+    return send(to, request);
   }
   // A definition is an item of its own, so it stays in the pipe if its request is taken back.
-  const auto define = [&](AttachmentDefinition one) { peers.send(to, std::move(one)); };
+  const auto define = [&](const AttachmentDefinition& one) { peers.send(to, one); };
   peers.send(to, peers.at(to).sent_attachments.encode(std::move(request), define));
   return peers.at(to).pipe.last_added();
 }
@@ -104,7 +109,7 @@ void Forwarder::send_floor(const RequestFloor& floor, bool to_all) {
 void Forwarder::ask_replicas(ReplicaReadRequest question) {
   const topology::Partition& asked = context_.map().partitions[raw(question.where.partition)];
   const bool is_early = QUORIS_LIMIT(kEarlyAgreementPoint, false, true) || is_slow_move(asked);
-  if (!is_early && !context_.is_silent(question.where.partition, kReadSilentUs)) return;
+  if (!is_early && !is_silent(question.where.partition)) return;
   for (const topology::Member& member : context_.map().members) {
     const NodeNumber node = member.number;
     if (!topology::contains(asked.replicas, node) && !topology::contains(asked.future, node)) {

@@ -14,7 +14,7 @@ class Forwarder final : public Coordinator::Delegate {
 
   [[nodiscard]] uint64_t now_us() const override { return context_.now_us(); }
 
-  [[nodiscard]] uint64_t working_us() const override { return context_.busy().working_us(); }
+  [[nodiscard]] uint64_t busy_us() const override { return context_.busy().busy_us(); }
 
   [[nodiscard]] uint64_t paused_us(PartitionIndex partition) const override {
     return context_.paused_us(partition);
@@ -36,9 +36,10 @@ class Forwarder final : public Coordinator::Delegate {
     return context_.is_blocked(partition, level);
   }
 
+  [[nodiscard]] bool is_silent(PartitionIndex partition) const override;
   [[nodiscard]] std::optional<bool> keeps_results(NodeNumber node) const override;
   [[nodiscard]] bool has_sent_hints(PartitionIndex partition) override;
-  uint64_t send(NodeNumber to, Request request) override;
+  uint64_t send(NodeNumber to, const Request& request) override;
   bool take_back(PartitionIndex partition, const topology::Primary& executor,
                  uint64_t position) override;
   void cancel(NodeNumber at, Cancellation cancellation) override;

@@ -1,55 +1,75 @@
 #include "cluster/data/lanes.h"
 
-#include <iterator>
-#include <type_traits>
 #include <utility>
+
+#include "base/free_list.h"
 
 namespace quoris::data {
 
-static_assert(std::is_nothrow_move_constructible_v<std::list<OpenRequest>>);
+namespace {
+
+// The requests and lanes that are kept for reuse. They hold under 1 MiB after a burst.
+constexpr size_t kSpareRequests = 1024;
+
+template <class Node>
+Node& allocate_node() {
+  Node* const spare = FreeList<Node, kSpareRequests>::take();
+  if (spare == nullptr) return *std::make_unique<Node>().release();
+  std::destroy_at(spare);
+  return *std::construct_at(spare);
+}
+
+}  // namespace
+
+Lanes::~Lanes() {
+  for (const OpenRequests& requests : by_partition_) {
+    while (requests.oldest != nullptr) remove(*requests.oldest);
+  }
+}
 
 OpenRequest& Lanes::add(member::Command&& command, member::Ended&& ended) {
-  const size_t partition = raw(command.partition);
-  if (partition >= by_partition_.size()) by_partition_.resize(partition + 1);
-  Lane& lane = lanes_[{.partition = command.partition, .connection = command.connection}];
-  std::list<OpenRequest>& requests = by_partition_[partition];
-  OpenRequest& request = requests.emplace_back();
+  if (raw(command.partition) >= by_partition_.size())
+    by_partition_.resize(raw(command.partition) + 1U);
+  Lane* lane = find(command.partition, command.connection);
+  if (lane == nullptr) {
+    lane = &allocate_node<Lane>();
+    lane->partition = command.partition;
+    lane->connection = command.connection;
+    lanes_.insert(*lane);
+  }
+  OpenRequests& requests = by_partition_[raw(command.partition)];
+  OpenRequest& request = allocate_node<OpenRequest>();
   request.id = ++last_id_;
   request.command = std::move(command);
   request.ended = std::move(ended);
-  request.lane = &lane;
-  request.previous = std::exchange(lane.last, &request);
-  (request.previous != nullptr ? request.previous->next : lane.first) = &request;
-  ++lane.unsent;
-  by_id_.emplace(request.id, std::prev(requests.end()));
+  request.lane = lane;
+  request.previous = std::exchange(lane->last, &request);
+  (request.previous != nullptr ? request.previous->next : lane->first) = &request;
+  request.older = std::exchange(requests.newest, &request);
+  (request.older != nullptr ? request.older->newer : requests.oldest) = &request;
+  ++lane->unsent;
+  by_id_.insert(request);
   return request;
 }
 
 Lane* Lanes::remove(OpenRequest& request) {
-  const Key key{.partition = request.command.partition, .connection = request.command.connection};
   Lane* const lane = request.lane;
+  OpenRequests& requests = by_partition_[raw(lane->partition)];
   (request.previous != nullptr ? request.previous->next : lane->first) = request.next;
   (request.next != nullptr ? request.next->previous : lane->last) = request.previous;
+  (request.older != nullptr ? request.older->newer : requests.oldest) = request.newer;
+  (request.newer != nullptr ? request.newer->older : requests.newest) = request.older;
   if (!request.is_sent) --lane->unsent;
-  const auto found = by_id_.find(request.id);
-  by_partition_[raw(key.partition)].erase(found->second);
-  by_id_.erase(found);
+  by_id_.erase(request);
+  // A spare request must not hold on to memory.
+  [[maybe_unused]] const member::Command command = std::move(request.command);
+  request.ended = nullptr;
+  request.agreement.reset();
+  FreeList<OpenRequest, kSpareRequests>::put(&request);
   if (lane->first != nullptr) return lane;
-  lanes_.erase(key);
+  lanes_.erase(*lane);
+  FreeList<Lane, kSpareRequests>::put(lane);
   return nullptr;
-}
-
-OpenRequest* Lanes::find(uint64_t id) {
-  const auto found = by_id_.find(id);
-  return found == by_id_.end() ? nullptr : &*found->second;
-}
-
-const Lane* Lanes::find(PartitionIndex partition, uint64_t connection) const {
-  if (raw(partition) >= by_partition_.size() || by_partition_[raw(partition)].empty()) {
-    return nullptr;
-  }
-  const auto found = lanes_.find({.partition = partition, .connection = connection});
-  return found == lanes_.end() ? nullptr : &found->second;
 }
 
 }  // namespace quoris::data

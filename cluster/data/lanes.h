@@ -5,11 +5,11 @@
 #pragma once
 
 #include <cstdint>
-#include <list>
+#include <memory>
 #include <optional>
-#include <unordered_map>
 #include <vector>
 
+#include "base/chained_table.h"
 #include "cluster/data/agreement.h"
 #include "cluster/data/messages.h"
 #include "cluster/member/contract/request.h"
@@ -52,14 +52,24 @@ struct OpenRequest {
   // --- time
   uint64_t held_us = 0;  // how long this node had been busy in total when the request came
   uint64_t not_before_us = 0;
-  uint64_t due_us = 0;             // by Delegate::working_us()
-  uint64_t replicas_asked_us = 0;  // initially when the request came
-  Agreement agreement;
+  uint64_t due_us = 0;                   // by BusyWatch::working_us()
+  uint64_t replicas_asked_us = 0;        // initially when the request came
+  std::unique_ptr<Agreement> agreement;  // null until the replicas are asked
 
   // --- set by Lanes
   Lane* lane = nullptr;
   OpenRequest* previous = nullptr;
   OpenRequest* next = nullptr;
+  OpenRequest* older = nullptr;  // in its partition
+  OpenRequest* newer = nullptr;
+  OpenRequest* next_in_table = nullptr;
+  OpenRequest* next_free = nullptr;
+
+  [[nodiscard]] uint64_t table_hash() const { return id; }
+
+  static void destroy(OpenRequest* request) noexcept {
+    std::default_delete<OpenRequest>()(request);
+  }
 
   // Returns true if the request has run in place, and waits at this node's ReplyGate.
   [[nodiscard]] bool waits_in_place() const { return in_place && attempt == 1 && is_sent; }
@@ -74,22 +84,49 @@ struct Lane {
   uint64_t executed = 0;
   uint64_t written = 0;
   uint64_t confirmed = 0;  // the highest id that has ended as done, at QUORUM or above
+
+  // --- set by Lanes
+  PartitionIndex partition{0};
+  uint64_t connection = 0;
+  Lane* next_in_table = nullptr;
+  Lane* next_free = nullptr;
+
+  [[nodiscard]] static uint64_t hash_of(PartitionIndex partition, uint64_t connection) {
+    constexpr uint64_t kOdd = 0x9E3779B1;
+    return connection * kOdd + raw(partition);
+  }
+
+  [[nodiscard]] uint64_t table_hash() const { return hash_of(partition, connection); }
+
+  static void destroy(Lane* lane) noexcept { std::default_delete<Lane>()(lane); }
 };
 
 class Lanes {
  public:
+  Lanes() = default;
+  Lanes(const Lanes&) = delete;
+  Lanes& operator=(const Lanes&) = delete;
+  ~Lanes();
+
   // Appends an unsent request to its lane.
   OpenRequest& add(member::Command&& command, member::Ended&& ended);
   // Returns the request's lane, or null if this was the lane's last request.
   Lane* remove(OpenRequest& request);
 
-  [[nodiscard]] OpenRequest* find(uint64_t id);
-  [[nodiscard]] const Lane* find(PartitionIndex partition, uint64_t connection) const;
+  [[nodiscard]] OpenRequest* find(uint64_t id) {
+    return by_id_.find(id, [id](const OpenRequest& request) { return request.id == id; });
+  }
+
+  [[nodiscard]] Lane* find(PartitionIndex partition, uint64_t connection) const {
+    return lanes_.find(Lane::hash_of(partition, connection), [&](const Lane& lane) {
+      return lane.partition == partition && lane.connection == connection;
+    });
+  }
 
   // Returns the lowest id of the partition that has not ended. REQUIRES: it has had a request.
   [[nodiscard]] uint64_t floor(PartitionIndex partition) const {
-    const std::list<OpenRequest>& requests = by_partition_[raw(partition)];
-    return requests.empty() ? last_id_ + 1 : requests.front().id;
+    const OpenRequest* const oldest = by_partition_[raw(partition)].oldest;
+    return oldest == nullptr ? last_id_ + 1 : oldest->id;
   }
 
   [[nodiscard]] uint64_t last_id() const { return last_id_; }
@@ -99,9 +136,9 @@ class Lanes {
   // Visits the requests by partition and id. `visit` must not add or remove any.
   template <class Visit>
   void for_each(const Visit& visit) {
-    if (by_id_.empty()) return;
-    for (std::list<OpenRequest>& requests : by_partition_) {
-      for (OpenRequest& request : requests) visit(request);
+    if (size() == 0) return;
+    for (const OpenRequests& requests : by_partition_) {
+      for (OpenRequest* one = requests.oldest; one != nullptr; one = one->newer) visit(*one);
     }
   }
 
@@ -109,24 +146,14 @@ class Lanes {
   [[nodiscard]] size_t partitions() const { return by_partition_.size(); }
 
  private:
-  struct Key {
-    PartitionIndex partition{0};
-    uint64_t connection = 0;
-
-    bool operator==(const Key&) const = default;
+  struct OpenRequests {
+    OpenRequest* oldest = nullptr;
+    OpenRequest* newest = nullptr;
   };
 
-  struct KeyHash {
-    size_t operator()(const Key& key) const noexcept {
-      return key.connection << 16U | raw(key.partition);
-    }
-  };
-
-  // A std::list keeps its elements in place when the vector grows. The hash tables are never
-  // iterated, so their order has no effect.
-  std::vector<std::list<OpenRequest>> by_partition_;
-  std::unordered_map<uint64_t, std::list<OpenRequest>::iterator> by_id_;
-  std::unordered_map<Key, Lane, KeyHash> lanes_;
+  std::vector<OpenRequests> by_partition_;  // owns the requests, and through them the lanes
+  ChainedTable<OpenRequest> by_id_;
+  ChainedTable<Lane> lanes_;
   uint64_t last_id_ = 0;
 };
 

@@ -114,12 +114,13 @@ void Leadership::tick() {
   queue_.tick();
   read_repair_.tick();
   gate_.tick();
-  release();
+  release(context_.now_us());
 }
 
-void Leadership::release() {
+void Leadership::release(uint64_t now_us) {
+  progress_.end_turn(now_us);
   if (!is_active_) return;
-  gate_.release();
+  gate_.release(now_us);
   transfer_.advance();
   if (transfer_.pauses_requests()) queue_.set_open(false);
 }

@@ -57,6 +57,8 @@ class Leadership {
 
   [[nodiscard]] const ReplyGate& gate() const { return gate_; }
 
+  [[nodiscard]] ReplyGate& gate() { return gate_; }
+
   [[nodiscard]] RequestQueue& queue() { return queue_; }
 
   [[nodiscard]] RequestRunner& runner() { return runner_; }
@@ -74,7 +76,12 @@ class Leadership {
 
   void tick();
   // Sends the replies whose consistency level is now satisfied.
-  void release();
+  void release(uint64_t now_us);
+
+  void prefetch_queues() const {
+    progress_.prefetch();
+    gate_.prefetch();
+  }
 
   // --- anti-entropy -----------------------------------------------------------------------------
   // Sends the partition's digest to the replicas that are in sync. Returns their number.

@@ -11,19 +11,25 @@ void LogProgress::end_turn(PartitionSet& advanced) {
 }
 
 void LogProgress::advance(Queue& queue, uint64_t durable, PartitionSet& advanced) {
-  const uint64_t log_end = journal_.appended();
-  for (Written& written : queue.fresh) {
-    written.log_end = log_end;
-    queue.waiting.push_back(written);
-  }
-  queue.fresh.clear();
-  while (!queue.waiting.empty() && queue.waiting.front().log_end <= durable) {
-    const Written& written = queue.waiting.front();
+  const auto report = [&](const Written& written) {
     partitions_[raw(written.partition)]->on_logged(written.generation, written.count,
                                                    &queue == &states_);
     advanced.add(written.partition);
+  };
+  while (!queue.waiting.empty() && queue.waiting.front().log_end <= durable) {
+    report(queue.waiting.front());
     queue.waiting.pop_front();
   }
+  const uint64_t log_end = journal_.appended();
+  for (Written& written : queue.fresh) {
+    written.log_end = log_end;
+    if (log_end <= durable) {
+      report(written);
+    } else {
+      queue.waiting.push_back(written);
+    }
+  }
+  queue.fresh.clear();
 }
 
 }  // namespace quoris::data

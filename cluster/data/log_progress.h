@@ -5,6 +5,7 @@
 // docs/protocol.md, "Changes".
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <vector>
@@ -22,8 +23,12 @@ class LogProgress {
   // The replica has written in this turn. Partition::on_logged() follows with the same arguments.
   void note_written(PartitionIndex partition, uint64_t generation, uint64_t count,
                     bool is_state_record) {
-    (is_state_record ? states_ : changes_)
-        .fresh.push_back({.partition = partition, .generation = generation, .count = count});
+    std::vector<Written>& fresh = (is_state_record ? states_ : changes_).fresh;
+    if (fresh.empty() || fresh.back().partition != partition ||
+        fresh.back().generation != generation) {
+      fresh.push_back({.partition = partition, .generation = generation});
+    }
+    fresh.back().count = std::max(fresh.back().count, count);
   }
 
   // The bytes that may still be appended before the log has to catch up.

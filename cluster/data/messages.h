@@ -101,6 +101,13 @@ struct Acknowledged {
   static constexpr FieldList<&Acknowledged::where, &Acknowledged::count> kFields{};
 };
 
+// The acknowledgements of one turn (bus::kVersionAfterFirstRelease).
+struct Acknowledgements {
+  std::vector<Acknowledged> all;
+
+  static constexpr FieldList<&Acknowledgements::all> kFields{};
+};
+
 // Changes for the receiver were dropped because its send queue was full.
 struct ChangesDropped {
   static constexpr FieldList<> kFields{};
@@ -256,7 +263,8 @@ struct Request {
   bool is_read = false;  // the command can't change anything
   std::string content;
   std::optional<RetryInfo> retry = {};
-  Attachments attachments = {};  // on the wire only as RequestWithAttachments::indexes
+  Attachments attachments = {};              // on the wire only as RequestWithAttachments::indexes
+  std::vector<PartitionIndex> batched = {};  // as in member::Command
 
   static constexpr FieldList<&Request::where, &Request::id, &Request::attempt, &Request::read,
                              &Request::write, &Request::is_read, &Request::content>
@@ -267,6 +275,14 @@ struct Request {
 struct RetryableRequest : Request {
   static constexpr FieldList<&Request::where, &Request::id, &Request::attempt, &Request::read,
                              &Request::write, &Request::is_read, &Request::content, &Request::retry>
+      kFields{};
+};
+
+// A Request that includes `batched` on the wire (bus::kVersionAfterFirstRelease).
+struct BatchedRead : Request {
+  static constexpr FieldList<&Request::where, &Request::id, &Request::attempt, &Request::read,
+                             &Request::write, &Request::is_read, &Request::content,
+                             &Request::batched>
       kFields{};
 };
 
@@ -645,7 +661,8 @@ using Item =
                  InvalidationSubscription, ChangedKeys, AccessClocks, Cancellation,
                  ChangeWithResults, ResyncResults, RetryableRequest, RequestFloor, DescentStart,
                  TreeQuery, TreeHashes, ReadCheck, ReadVote, RepairKeys, HashedReplicaReadReply,
-                 ReadDifference, AttachmentDefinition, RequestWithAttachments, NumberedTombstones>;
+                 ReadDifference, AttachmentDefinition, RequestWithAttachments, NumberedTombstones,
+                 Acknowledgements, BatchedRead>;
 
 // The ordinal of a message on the wire.
 template <class Message, size_t kFrom = 0>
@@ -655,24 +672,6 @@ template <class Message, size_t kFrom = 0>
   } else {
     return ordinal_of<Message, kFrom + 1>();
   }
-}
-
-// Encodes a Change as an item without copying its batch first. With `results` it is a
-// ChangeWithResults.
-[[nodiscard]] inline std::string encode_change(const PartitionEpoch& where, uint64_t count,
-                                               std::string_view batch,
-                                               const Results* results = nullptr) {
-  constexpr size_t kResultsBytes = 48;  // enough for one short reply
-  std::string item;
-  item.reserve(2 * kVarintMax + batch.size() + (results == nullptr ? 0 : kResultsBytes));
-  append_fields(item, results == nullptr ? ordinal_of<Change>() : ordinal_of<ChangeWithResults>());
-  append_fields(item, where);
-  append_fields(item, count);
-  append_fields(item, batch);
-  if (results == nullptr) return item;
-  append_fields(item, true);
-  append_fields(item, *results);
-  return item;
 }
 
 // --- the frame --------------------------------------------------------------------------------

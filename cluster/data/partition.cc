@@ -131,9 +131,9 @@ void Partition::on_in_sync() {
   acknowledged_.reset();
 }
 
-void Partition::end_turn() {
+void Partition::end_turn(uint64_t now_us) {
   acknowledge();
-  if (leadership_ != nullptr) leadership_->release();
+  if (leadership_ != nullptr) leadership_->release(now_us);
 }
 
 void Partition::on_logged(uint64_t generation, uint64_t count, bool is_state_record) {
@@ -156,13 +156,13 @@ void Partition::acknowledge() {
   if (leadership_ != nullptr) {
     leadership_->on_acknowledged(context_.self(), *count);
   } else {
-    context_.peers().send(
+    context_.peers().acknowledge(
         entry_.primary.node,
-        Acknowledged{.where = {.partition = index_, .epoch = entry_.epoch}, .count = *count});
+        {.where = {.partition = index_, .epoch = entry_.epoch}, .count = *count});
   }
 }
 
-void Partition::on_own_change(const Bytes& batch) {
+void Partition::on_own_change(std::string_view batch) {
   QUORIS_ASSERT(is_led_here());
   leadership_->runner().on_change(batch);
 }
@@ -191,7 +191,11 @@ void Partition::on(NodeNumber /*from*/, ResyncResults& message) {
 
 template <>
 void Partition::on(NodeNumber from, Acknowledged& message) {
-  if (leadership_ == nullptr) return;
+  on_acknowledged(from, message);
+}
+
+void Partition::on_acknowledged(NodeNumber from, const Acknowledged& message) {
+  if (leadership_ == nullptr || !is_current(message.where.epoch)) return;
   replica_.resync_sender().note_in_sync(from);
   leadership_->on_acknowledged(from, message.count);
 }

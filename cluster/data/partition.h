@@ -60,6 +60,20 @@ class Partition {
     return leadership_ == nullptr ? 0 : leadership_->queue().cancel(from, ids);
   }
 
+  // Prefetches what requests and changes touch. Each step follows pointers of the step before.
+  static constexpr int kPrefetchSteps = 3;
+
+  void prefetch(int step) const {
+    if (step == 0) return store::prefetch_range(this);
+    if (step == 1) {
+      replica_.results().prefetch_shelves();
+      if (leadership_ != nullptr) store::prefetch_range(leadership_.get());
+    } else {
+      replica_.results().prefetch_queues();
+      if (leadership_ != nullptr) leadership_->prefetch_queues();
+    }
+  }
+
   void enter(const topology::Partition& entry, BootNumber boot);
   void open();
   // Returns true if tick() has nothing to do.
@@ -69,16 +83,17 @@ class Partition {
   // do now.
   size_t work();
   // Acknowledges logged changes, and releases the replies that may now be sent.
-  void end_turn();
+  void end_turn(uint64_t now_us);
 
   // Replicates a batch that a command, expiry or eviction made here. REQUIRES: is_led_here().
-  void on_own_change(const Bytes& batch);
+  void on_own_change(std::string_view batch);
   // Called by LogProgress when a write of the replica has become durable in this node's log.
   void on_logged(uint64_t generation, uint64_t count, bool is_state_record);
 
   // --- messages ---------------------------------------------------------------------------------
   // May move from `item`.
   void on_item(NodeNumber from, Item& item);
+  void on_acknowledged(NodeNumber from, const Acknowledged& message);
   void on_restart(NodeNumber node);
   // Called when node `from` has dropped changes that it had queued for this node.
   void on_changes_dropped(NodeNumber from);

@@ -45,14 +45,30 @@ void Peers::apply_buffer_limit() {
 
 // --- sending ------------------------------------------------------------------------------------
 
-void Peers::send(NodeNumber to, const Item& item) {
+void Peers::send(NodeNumber to, const EncodedItem& item) {
   QUORIS_ASSERT(to != parts_.self);
-  at(to).pipe.add(std::make_shared<const std::string>(encode_fields(item)));
+  at(to).pipe.add(item);
 }
 
-void Peers::send_change(NodeNumber to, const Bytes& item) {
+void Peers::send_change(NodeNumber to, const EncodedItem& item) {
   QUORIS_ASSERT(to != parts_.self);
   at(to).pipe.add_change(item);
+}
+
+void Peers::acknowledge(NodeNumber to, const Acknowledged& acknowledgement) {
+  at(to).acknowledgements.all.push_back(acknowledgement);
+}
+
+void Peers::send_acknowledgements() {
+  for (auto& [node, peer] : peers_) {
+    std::vector<Acknowledged>& all = peer.acknowledgements.all;
+    if (all.size() > 1 && peer.is_after_first_release) {
+      send(node, peer.acknowledgements);
+    } else {
+      for (const Acknowledged& one : all) send(node, one);
+    }
+    all.clear();
+  }
 }
 
 void Peers::tell_newest(NodeNumber to) {
@@ -94,7 +110,7 @@ void Peers::hold(NodeNumber from, Frame frame) {
   peer.held.push_back(std::move(frame));
 }
 
-void Peers::receive(NodeNumber from, LogIndex map, const OnItem& on_item) {
+void Peers::receive(NodeNumber from, LogIndex map, const Receiver& receiver) {
   Peer& peer = at(from);
   while (!peer.held.empty() && peer.held.front().map <= map) {
     const bool is_long = parts_.store.breath().total() > work_before_turn_ + kStoreWorkOfTurn;
@@ -105,14 +121,14 @@ void Peers::receive(NodeNumber from, LogIndex map, const OnItem& on_item) {
     const Frame frame = std::move(peer.held.front());
     peer.held.pop_front();
     peer.received_bytes += frame.parts.size();
-    const auto take = [&](std::string_view item) { return on_item(from, item); };
-    if (!peer.pipe.receive(frame, take)) peer.is_malformed = true;
+    const auto take = [&](std::string_view item) { return receiver.on_item(from, item); };
+    if (!peer.pipe.receive(frame, take, receiver.preview)) peer.is_malformed = true;
   }
 }
 
-void Peers::receive_all(LogIndex map, const OnItem& on_item) {
+void Peers::receive_all(LogIndex map, const Receiver& receiver) {
   for (const auto& [node, peer] : peers_) {
-    if (!peer.held.empty()) receive(node, map, on_item);
+    if (!peer.held.empty()) receive(node, map, receiver);
   }
 }
 

@@ -34,11 +34,15 @@ class Peers {
     uint64_t told_newest = 0;   // the newest version that it was told of
     uint64_t alive_us = 0;      // when it last sent a frame, or had nothing to acknowledge
     std::deque<Frame> held;
-    size_t received_bytes = 0;  // in this turn
+    size_t received_bytes = 0;          // in this turn
+    Acknowledgements acknowledgements;  // of this turn, not yet in the pipe
   };
 
-  // Returns false if the item is malformed.
-  using OnItem = std::function<bool(NodeNumber from, std::string_view item)>;
+  struct Receiver {
+    // Returns false if the item is malformed.
+    std::function<bool(NodeNumber from, std::string_view item)> on_item;
+    Pipe::Preview preview;
+  };
 
   explicit Peers(const ReplicatorParts& parts) : parts_(parts) {}
 
@@ -63,9 +67,17 @@ class Peers {
   void apply_buffer_limit();
 
   // --- sending ----------------------------------------------------------------------------------
-  void send(NodeNumber to, const Item& item);
+  template <class Message>
+  void send(NodeNumber to, const Message& message) {
+    send(to, EncodedItem(ordinal_of<Message>(), message));
+  }
+
+  void send(NodeNumber to, const EncodedItem& item);
   // The change is dropped if the peer falls too far behind. The peer is then told so.
-  void send_change(NodeNumber to, const Bytes& item);
+  void send_change(NodeNumber to, const EncodedItem& item);
+  // Collects an acknowledgement. send_acknowledgements() must follow in the same step of the turn.
+  void acknowledge(NodeNumber to, const Acknowledged& acknowledgement);
+  void send_acknowledgements();
   // Sends the newest version of this node, unless the peer knows it already.
   void tell_newest(NodeNumber to);
   // Passes the queued items to the network. `map`: the version that this node has applied.
@@ -75,8 +87,8 @@ class Peers {
   // REQUIRES: the frame is from the peer's current process.
   void hold(NodeNumber from, Frame frame);
   // Hands on the items of the held frames that need no newer map than `map`.
-  void receive(NodeNumber from, LogIndex map, const OnItem& on_item);
-  void receive_all(LogIndex map, const OnItem& on_item);
+  void receive(NodeNumber from, LogIndex map, const Receiver& receiver);
+  void receive_all(LogIndex map, const Receiver& receiver);
 
   // --- the turn ---------------------------------------------------------------------------------
   void begin_turn() { has_work_ = false; }

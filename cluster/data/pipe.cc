@@ -1,6 +1,7 @@
 #include "cluster/data/pipe.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/assert.h"
@@ -17,37 +18,77 @@ constexpr uint64_t kLast = 1;
 constexpr uint64_t kDropped = 2;
 constexpr unsigned kFlagBits = 2;
 
+constexpr size_t kPipeBlockBytes = size_t{16} << 10;
+
 void append_head(std::string& out, size_t size, uint64_t flags) {
   append_fields(out, (uint64_t{size} << kFlagBits) | flags);
 }
 
+// Removes the first part from `parts`. Returns false if it is malformed.
+bool take_part(std::string_view& parts, uint64_t& head, std::string_view& bytes) {
+  const char* at = parts.data();
+  const char* const end = at + parts.size();
+  if (!get_varint(at, end, head) || head >> kFlagBits > static_cast<size_t>(end - at)) return false;
+  bytes = {at, head >> kFlagBits};
+  parts = {at + bytes.size(), end};
+  return true;
+}
+
+void preview_next(std::string_view parts, const Pipe::Preview& preview) {
+  std::array<std::string_view, Pipe::kPreviewedMax> items;
+  size_t count = 0;
+  for (uint64_t head = 0; count < items.size() && take_part(parts, head, items[count]);) ++count;
+  if (count > 1) preview(std::span(items).first(count));
+}
+
 }  // namespace
 
-void Pipe::add(const Bytes& item, bool is_change) {
+void Pipe::add_change(const EncodedItem& item) {
   // Changes are dropped until the receiver acknowledges ChangesDropped; it then resyncs anyway.
-  if (is_change && lost_at_ > acknowledged_) {
-    lost_ += item->size() + kPartOverhead;
+  if (lost_at_ > acknowledged_) {
+    lost_ += (item.large() != nullptr ? item.large()->size() : item.small().size()) + kPartOverhead;
     return;
   }
-  for (size_t begin = 0; begin < item->size(); begin += kFrameBytes) {
-    const size_t size = std::min(kFrameBytes, item->size() - begin);
-    parts_.push_back({.item = item,
-                      .begin = begin,
-                      .size = size,
-                      .is_last = begin + size == item->size(),
-                      .is_change = is_change});
-    waiting_ += size + kPartOverhead;
-    if (is_change) changes_ += size + kPartOverhead;
-  }
+  append(item, true);
   // Only changes count toward the limit, or a large value in flight would trigger a resync.
-  if (!is_change) return;
   if (changes_ > waiting_max_ || QUORIS_FAULT_POINT("data: a send queue overflows")) drop_changes();
+}
+
+void Pipe::append(const EncodedItem& item, bool is_change) {
+  if (const Bytes& large = item.large()) {
+    for (size_t begin = 0; begin < large->size(); begin += kFrameBytes) {
+      const size_t size = std::min(kFrameBytes, large->size() - begin);
+      append({.item = large,
+              .begin = begin,
+              .size = static_cast<uint32_t>(size),
+              .is_last = begin + size == large->size(),
+              .is_change = is_change});
+    }
+    return;
+  }
+  std::shared_ptr<std::string>& block = is_change ? change_block_ : other_block_;
+  if (block != nullptr && block.use_count() == 1) block->clear();
+  if (block == nullptr || block->size() + item.small().size() > kPipeBlockBytes) {
+    block = std::make_shared<std::string>();
+    block->reserve(kPipeBlockBytes);
+  }
+  append({.item = block,
+          .begin = block->size(),
+          .size = static_cast<uint32_t>(item.small().size()),
+          .is_change = is_change});
+  block->append(item.small());
+}
+
+void Pipe::append(Part&& part) {
+  waiting_ += part.size + kPartOverhead;
+  if (part.is_change) changes_ += part.size + kPartOverhead;
+  parts_.push_back(std::move(part));
 }
 
 // A dropped part keeps its number, so the sequence has no gap whether or not it was received.
 void Pipe::drop(Part& part) {
   part.item.reset();
-  waiting_ -= std::exchange(part.size, 0);
+  waiting_ -= std::exchange(part.size, 0U);
 }
 
 void Pipe::drop_changes() {
@@ -59,7 +100,7 @@ void Pipe::drop_changes() {
   }
   lost_ += std::exchange(changes_, 0);
   if (!has_dropped) return;
-  add(std::make_shared<const std::string>(encode_fields(Item(ChangesDropped()))), false);
+  add(EncodedItem(ordinal_of<ChangesDropped>()));
   lost_at_ = acknowledged_ + parts_.size();
 }
 
@@ -118,19 +159,16 @@ void Pipe::on_acknowledged(uint64_t number) {
   while (!ages_.empty() && ages_.front().last <= acknowledged_) ages_.pop_front();
 }
 
-bool Pipe::receive(const Frame& frame, const std::function<bool(std::string_view)>& handle) {
+bool Pipe::receive(const Frame& frame, const Handle& handle, const Preview& preview) {
   QUORIS_PEER_INVARIANT(frame.acknowledged <= acknowledged_ + parts_.size());
   if (frame.acknowledged > acknowledged_ + parts_.size()) return false;
   on_acknowledged(frame.acknowledged);
-  const char* at = frame.parts.data();
-  const char* const end = at + frame.parts.size();
-  for (uint64_t number = frame.first; at != end; ++number) {
+  std::string_view parts = frame.parts;
+  for (uint64_t number = frame.first; !parts.empty(); ++number) {
+    if (preview && (number - frame.first) % kPreviewedMax == 0) preview_next(parts, preview);
     uint64_t head = 0;
-    if (!get_varint(at, end, head)) return false;
-    const uint64_t size = head >> kFlagBits;
-    if (size > static_cast<size_t>(end - at)) return false;
-    const std::string_view bytes(at, size);
-    at += size;
+    std::string_view bytes;
+    if (!take_part(parts, head, bytes)) return false;
     if (number <= received_) {
       needs_ack_ = true;  // the previous acknowledgement was lost
       continue;
@@ -147,8 +185,7 @@ bool Pipe::receive(const Frame& frame, const std::function<bool(std::string_view
   return true;
 }
 
-bool Pipe::receive_part(std::string_view bytes, bool is_last,
-                        const std::function<bool(std::string_view)>& handle) {
+bool Pipe::receive_part(std::string_view bytes, bool is_last, const Handle& handle) {
   if (is_last && item_.empty()) return handle(bytes);
   item_ += bytes;
   if (!is_last) return true;

@@ -18,15 +18,14 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
+#include "cluster/data/encoded_item.h"
 #include "cluster/data/messages.h"
 
 namespace quoris::data {
-
-// An encoded item, shared by the pipes that carry it and by anything else that keeps it.
-using Bytes = std::shared_ptr<const std::string>;
 
 class Pipe {
  public:
@@ -41,9 +40,9 @@ class Pipe {
 
   // --- sending -----------------------------------------------------------------------------------
   // Queues a change. It is dropped if the peer falls behind, since a replica can ask for it again.
-  void add_change(const Bytes& item) { add(item, true); }
+  void add_change(const EncodedItem& item);
 
-  void add(const Bytes& item) { add(item, false); }
+  void add(const EncodedItem& item) { append(item, false); }
 
   // Returns the position of the item that was added last: the number of its last part.
   [[nodiscard]] uint64_t last_added() const { return acknowledged_ + parts_.size(); }
@@ -90,9 +89,13 @@ class Pipe {
   [[nodiscard]] size_t memory() const { return waiting_ + parts_.size() * kPartOverhead; }
 
   // --- receiving ---------------------------------------------------------------------------------
+  using Handle = std::function<bool(std::string_view item)>;
+  // Sees a few items shortly before they are handled, in order to prefetch what they will need.
+  using Preview = std::function<void(std::span<const std::string_view> items)>;
+  static constexpr size_t kPreviewedMax = 16;
+
   // Calls `handle` for each item not seen before. Returns false if the frame is malformed.
-  [[nodiscard]] bool receive(const Frame& frame,
-                             const std::function<bool(std::string_view)>& handle);
+  [[nodiscard]] bool receive(const Frame& frame, const Handle& handle, const Preview& preview = {});
 
   // Returns true while a large item has arrived only in part.
   [[nodiscard]] bool has_begun_item() const { return !item_.empty(); }
@@ -114,9 +117,9 @@ class Pipe {
   static constexpr size_t kPartOverhead = 128;
 
   struct Part {
-    Bytes item;  // null: it was dropped
+    Bytes item;  // a large item or a block of small ones; null if the part was dropped
     size_t begin = 0;
-    size_t size = 0;
+    uint32_t size = 0;
     bool is_last = true;  // the last part of its item
     bool is_change = false;
   };
@@ -127,15 +130,18 @@ class Pipe {
     uint64_t since_us = 0;
   };
 
-  void add(const Bytes& item, bool is_change);
+  void append(const EncodedItem& item, bool is_change);
+  void append(Part&& part);
   void drop(Part& part);
   void drop_changes();
   void on_acknowledged(uint64_t number);
-  [[nodiscard]] bool receive_part(std::string_view bytes, bool is_last,
-                                  const std::function<bool(std::string_view)>& handle);
+  [[nodiscard]] bool receive_part(std::string_view bytes, bool is_last, const Handle& handle);
 
   size_t waiting_max_;
   std::deque<Part> parts_;  // the unacknowledged parts
+  // Small items are copied into these blocks. Changes have their own, so dropping them frees memory.
+  std::shared_ptr<std::string> change_block_;
+  std::shared_ptr<std::string> other_block_;
   std::deque<Age> ages_;
   uint64_t left_ = 0;         // the highest part number that may have been sent
   uint64_t left_before_ = 0;  // `left_` before the last next()

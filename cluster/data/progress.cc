@@ -19,9 +19,27 @@ constexpr uint64_t kAcknowledgementMaxUs = 1'000'000;
 
 }  // namespace
 
+Progress::Progress(Context& context, const Replica& replica, const topology::Partition& entry)
+    : context_(context), replica_(replica), entry_(entry) {
+  replicas_.reserve(entry.replicas.size());
+  for (const NodeNumber node : entry.replicas) at(node).is_present = true;
+  for (const NodeNumber node : entry.future) at(node).is_future = true;
+}
+
+Progress::ReplicaProgress& Progress::at(NodeNumber node) {
+  const auto place = std::ranges::lower_bound(replicas_, node, {}, &ReplicaProgress::node);
+  if (place != replicas_.end() && place->node == node) return *place;
+  return *replicas_.insert(place, {.node = node});
+}
+
+const Progress::ReplicaProgress& Progress::of(NodeNumber node) const {
+  static constexpr ReplicaProgress kUnknown;
+  const auto found = std::ranges::find(replicas_, node, &ReplicaProgress::node);
+  return found == replicas_.end() ? kUnknown : *found;
+}
+
 void Progress::inherit(const Progress& last) {
-  for (const auto& [node, replica_progress] : last.replica_progress_)
-    replica_progress_[node].known = replica_progress.known;
+  for (const ReplicaProgress& one : last.replicas_) at(one.node).known = one.known;
 }
 
 void Progress::begin() {
@@ -30,64 +48,63 @@ void Progress::begin() {
 }
 
 void Progress::note_out_of_sync(NodeNumber node, std::optional<uint64_t> count) {
-  replica_progress_[node].is_in_sync = false;
-  if (count) replica_progress_[node].known = count;
+  at(node).is_in_sync = false;
+  if (count) at(node).known = *count + 1;
 }
 
 void Progress::note_sent(uint64_t count) {
-  std::optional<uint64_t> now_us;
-  const auto note = [&](NodeNumber node) {
-    ReplicaProgress& replica_progress = replica_progress_[node];
-    if (replica_progress.acknowledged < count) return;
-    if (!now_us) now_us = context_.now_us();
-    replica_progress.awaited_since_us = *now_us;
-  };
-  std::ranges::for_each(entry_.replicas, note);
-  std::ranges::for_each(entry_.future, note);
+  for (ReplicaProgress& one : replicas_) {
+    if (one.acknowledged >= count) one.awaited_since_us = kThisTurnUs;
+  }
 }
 
 void Progress::on_acknowledged(NodeNumber from, uint64_t count) {
   QUORIS_PEER_INVARIANT(count <= replica_.state().position.count);
-  ReplicaProgress& replica_progress = replica_progress_[from];
-  // Restart the wait if more changes are unacknowledged. Otherwise note_sent() starts it later.
-  if (count >= replica_progress.acknowledged && count < replica_.state().position.count) {
-    replica_progress.awaited_since_us = context_.now_us();
-  }
-  replica_progress.acknowledged = std::max(replica_progress.acknowledged, count + 1);
-  replica_progress.known = count;
-  replica_progress.is_in_sync = true;
-  count_quorum();
+  ReplicaProgress& progress = at(from);
+  if (count >= progress.acknowledged) progress.awaited_since_us = kThisTurnUs;
+  progress.acknowledged = std::max(progress.acknowledged, count + 1);
+  progress.known = count + 1;
+  progress.is_in_sync = true;
+  if (progress.acknowledged > on_quorum_) count_quorum();
 }
 
 void Progress::count_newcomers() {
   newcomers_count_ = !QUORIS_PLANTED("data: newcomers never count");
+  confirmed_round_ = 0;
   count_quorum();
+}
+
+void Progress::end_turn(uint64_t now_us) {
+  for (ReplicaProgress& one : replicas_) {
+    if (one.awaited_since_us == kThisTurnUs) one.awaited_since_us = now_us;
+  }
 }
 
 // --- changes ------------------------------------------------------------------------------------
 
-uint64_t Progress::acknowledged_by(NodeNumber node) const {
-  const auto found = replica_progress_.find(node);
-  return found == replica_progress_.end() ? 0 : found->second.acknowledged;
+template <class Predicate>
+bool Progress::is_majority_of(ReplicaSet set, const Predicate& counts) const {
+  int lead = 0;
+  for (const ReplicaProgress& one : replicas_) {
+    if (one.*set) lead += counts(one) ? 1 : -1;
+  }
+  return lead > 0;
 }
 
-uint64_t Progress::held_by_majority(const std::vector<NodeNumber>& nodes) const {
+uint64_t Progress::held_by_majority(ReplicaSet set) const {
   uint64_t held = 0;
-  for (const NodeNumber node : nodes) {
-    const uint64_t candidate = acknowledged_by(node);
-    const auto has_it = [&](NodeNumber other) { return acknowledged_by(other) >= candidate; };
-    if (candidate > held && is_majority(nodes, has_it)) held = candidate;
+  for (const ReplicaProgress& candidate : replicas_) {
+    const auto has_it = [&](const auto& one) { return one.acknowledged >= candidate.acknowledged; };
+    if (candidate.acknowledged > held && is_majority_of(set, has_it)) held = candidate.acknowledged;
   }
   return held;
 }
 
 void Progress::count_quorum() {
-  on_quorum_ = held_by_majority(entry_.replicas);
-  if (newcomers_count_) on_quorum_ = std::min(on_quorum_, held_by_majority(entry_.future));
-}
-
-bool Progress::is_on_quorum(uint64_t count) const {
-  return on_quorum_ > count || QUORIS_PLANTED("data: a reply does not wait for a quorum");
+  on_quorum_ = held_by_majority(&ReplicaProgress::is_present);
+  if (newcomers_count_) {
+    on_quorum_ = std::min(on_quorum_, held_by_majority(&ReplicaProgress::is_future));
+  }
 }
 
 bool Progress::is_on_all(uint64_t count) const {
@@ -96,29 +113,28 @@ bool Progress::is_on_all(uint64_t count) const {
          (!newcomers_count_ || std::ranges::all_of(entry_.future, has_it));
 }
 
-bool Progress::is_confirmed(uint64_t round) const {
+bool Progress::confirm(uint64_t round) const {
   if (QUORIS_PLANTED("data: a read asks nobody for a newer epoch")) return true;
-  const auto confirms = [&](NodeNumber node) {
-    return node == context_.self() ||
-           context_.rounds().has_confirmed(node, round, context_.map().version);
+  const auto confirms = [&](const ReplicaProgress& one) {
+    return one.node == context_.self() ||
+           context_.rounds().has_confirmed(one.node, round, context_.map().version);
   };
-  return is_majority(entry_.replicas, confirms) &&
-         (!newcomers_count_ || is_majority(entry_.future, confirms));
+  if (!is_majority_of(&ReplicaProgress::is_present, confirms)) return false;
+  if (newcomers_count_ && !is_majority_of(&ReplicaProgress::is_future, confirms)) return false;
+  confirmed_round_ = round;
+  return true;
 }
 
 // --- replicas -----------------------------------------------------------------------------------
 
 std::optional<uint64_t> Progress::lag_of(NodeNumber node) const {
-  const auto found = replica_progress_.find(node);
-  if (found == replica_progress_.end() || !found->second.is_in_sync) return std::nullopt;
+  if (!of(node).is_in_sync) return std::nullopt;
   const uint64_t all = replica_.state().position.count + 1;
-  return all - std::min(all, found->second.acknowledged);
+  return all - std::min(all, of(node).acknowledged);
 }
 
 uint64_t Progress::lacking_at(NodeNumber node) const {
-  const auto found = replica_progress_.find(node);
-  const uint64_t known =
-      found == replica_progress_.end() ? first_ : found->second.known.value_or(first_);
+  const uint64_t known = of(node).known == 0 ? first_ : of(node).known - 1;
   const uint64_t count = replica_.state().position.count;
   return count - std::min(count, known);
 }
@@ -131,7 +147,7 @@ bool Progress::are_all_in_sync() const {
 
 // Returns true if an in-sync replica has stopped acknowledging, unless its send queue is full.
 bool Progress::is_stuck(NodeNumber node) const {
-  const ReplicaProgress& replica_progress = replica_progress_.at(node);
+  const ReplicaProgress& replica_progress = of(node);
   return replica_progress.acknowledged <= replica_.state().position.count &&
          context_.now_us() > replica_progress.awaited_since_us + kAcknowledgementMaxUs &&
          (node == context_.self() || context_.peers().has_room(node));
@@ -164,10 +180,10 @@ size_t Progress::spare_replicas() const {
 
 std::vector<NodeNumber> Progress::in_sync_replicas() const {
   std::vector<NodeNumber> nodes;
-  for (const auto& [node, replica_progress] : replica_progress_) {
-    const bool is_other = node != context_.self();
-    if (replica_progress.is_in_sync && is_other && context_.peers().is_linked(node))
-      nodes.push_back(node);
+  for (const ReplicaProgress& one : replicas_) {
+    const bool is_other = one.node != context_.self();
+    if (one.is_in_sync && is_other && context_.peers().is_linked(one.node))
+      nodes.push_back(one.node);
   }
   return nodes;
 }
@@ -179,10 +195,9 @@ size_t Progress::good_replicas(uint64_t lag_max_us,
     if (QUORIS_PLANTED("data: a lost replica counts for min-replicas-to-write")) return true;
     if (!context_.peers().is_linked(node)) return false;
     if (const std::optional<uint64_t> lag = lag_of(node)) {
-      return *lag == 0 ||
-             context_.now_us() <= replica_progress_.at(node).awaited_since_us + lag_max_us;
+      return *lag == 0 || context_.now_us() <= of(node).awaited_since_us + lag_max_us;
     }
-    const bool has_fallen_out = acknowledged_by(node) > 0;
+    const bool has_fallen_out = of(node).acknowledged > 0;
     if (has_fallen_out || context_.now_us() > began_us_ + kRejoinUs) return false;
     const auto position_report = position_reports.find(node);
     return position_report != position_reports.end()

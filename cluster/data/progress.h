@@ -12,7 +12,9 @@
 #include <optional>
 #include <vector>
 
+#include "base/planted.h"
 #include "cluster/data/replica.h"
+#include "store/prefetch.h"
 
 namespace quoris::data {
 
@@ -23,8 +25,7 @@ template <class Predicate>
 
 class Progress {
  public:
-  Progress(Context& context, const Replica& replica, const topology::Partition& entry)
-      : context_(context), replica_(replica), entry_(entry) {}
+  Progress(Context& context, const Replica& replica, const topology::Partition& entry);
 
   // Keeps the replicas' known positions from the previous epoch, which this process also led.
   void inherit(const Progress& last);
@@ -37,6 +38,18 @@ class Progress {
   void note_sent(uint64_t count);
   void on_acknowledged(NodeNumber from, uint64_t count);
   void count_newcomers();
+  // Starts the wait for the acknowledgements that have become outstanding in this turn.
+  void end_turn(uint64_t now_us);
+
+  // Visits the nodes that get this partition's changes.
+  template <class Visit>
+  void for_each_other_replica(const Visit& visit) const {
+    for (const ReplicaProgress& one : replicas_) {
+      if ((one.is_present || one.is_future) && one.node != context_.self()) visit(one.node);
+    }
+  }
+
+  void prefetch() const { store::prefetch_range(replicas_.data(), replicas_.size()); }
 
   [[nodiscard]] bool do_newcomers_count() const { return newcomers_count_; }
 
@@ -47,13 +60,19 @@ class Progress {
   [[nodiscard]] uint64_t began_us() const { return began_us_; }
 
   [[nodiscard]] bool has_acknowledged(NodeNumber node, uint64_t count) const {
-    return acknowledged_by(node) > count;
+    return of(node).acknowledged > count;
   }
 
-  [[nodiscard]] bool is_on_quorum(uint64_t count) const;
+  [[nodiscard]] bool is_on_quorum(uint64_t count) const {
+    return on_quorum_ > count || QUORIS_PLANTED("data: a reply does not wait for a quorum");
+  }
+
   [[nodiscard]] bool is_on_all(uint64_t count) const;
+
   // Returns true if a quorum has confirmed, in this round of ReadRounds, that the epoch is current.
-  [[nodiscard]] bool is_confirmed(uint64_t round) const;
+  [[nodiscard]] bool is_confirmed(uint64_t round) const {
+    return round <= confirmed_round_ || confirm(round);
+  }
 
   // --- replicas ---------------------------------------------------------------------------------
   // Returns how many changes the replica has not acknowledged; nothing if it is out of sync.
@@ -80,16 +99,32 @@ class Progress {
       uint64_t lag_max_us, const std::map<NodeNumber, PositionReport>& position_reports) const;
 
  private:
+  // The time of a wait that began in this turn. Reading the clock for each change would cost more.
+  static constexpr uint64_t kThisTurnUs = uint64_t{1} << 62;
+
+  // The change counts are stored plus one, so that 0 means none.
   struct ReplicaProgress {
-    uint64_t acknowledged = 0;  // the acknowledged change count plus one; 0 if none in this epoch
+    NodeNumber node{0};
+    bool is_present = false;  // one of the present replicas
+    bool is_future = false;   // one of the future replicas of a move
     bool is_in_sync = false;
-    std::optional<uint64_t> known;  // the change count that the replica last reported, in any epoch
+    uint64_t acknowledged = 0;      // the change count acknowledged in this epoch
+    uint64_t known = 0;             // the change count last reported, in any epoch
     uint64_t awaited_since_us = 0;  // when the wait for the next acknowledgement began
   };
 
-  [[nodiscard]] uint64_t acknowledged_by(NodeNumber node) const;
-  [[nodiscard]] uint64_t held_by_majority(const std::vector<NodeNumber>& nodes) const;
+  // Selects the present or the future replicas.
+  using ReplicaSet = bool ReplicaProgress::*;
+
+  // Adds the node if it is unknown.
+  ReplicaProgress& at(NodeNumber node);
+  // Returns an entry of zeros if the node is unknown.
+  [[nodiscard]] const ReplicaProgress& of(NodeNumber node) const;
+  template <class Predicate>
+  [[nodiscard]] bool is_majority_of(ReplicaSet set, const Predicate& counts) const;
+  [[nodiscard]] uint64_t held_by_majority(ReplicaSet set) const;
   void count_quorum();
+  [[nodiscard]] bool confirm(uint64_t round) const;
   [[nodiscard]] bool is_stuck(NodeNumber node) const;
   [[nodiscard]] bool is_available(NodeNumber node) const;
   [[nodiscard]] bool are_available(const std::vector<NodeNumber>& nodes) const;
@@ -97,10 +132,11 @@ class Progress {
   Context& context_;
   const Replica& replica_;
   const topology::Partition& entry_;
-  std::map<NodeNumber, ReplicaProgress> replica_progress_;
+  std::vector<ReplicaProgress> replicas_;  // ordered by node
   uint64_t first_ = 0;
   uint64_t began_us_ = 0;
-  uint64_t on_quorum_ = 0;  // the change count that a quorum has, plus one
+  uint64_t on_quorum_ = 0;                // the change count that a quorum has, plus one
+  mutable uint64_t confirmed_round_ = 0;  // caches is_confirmed()
   bool newcomers_count_ = false;
 };
 

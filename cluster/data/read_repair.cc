@@ -97,14 +97,14 @@ std::shared_ptr<ReadVerdict> ReadRepair::check(std::string_view content, size_t 
   const uint32_t parts =
       are_cheap_to_hash(context_, index_, database, read.keys, reply_bytes) ? kAllParts : 0;
   std::vector<uint64_t> hashes = value_hashes(context_, index_, database, read.keys, parts);
-  const Item message = ReadCheck{.where = {.partition = index_, .epoch = entry_.epoch},
-                                 .id = ++last_id_,
-                                 .count = replica_.state().position.count,
-                                 .parts = parts,
-                                 .keys = read.keys,
-                                 .hashes = hashes,
-                                 .content = read.can_replica_answer ? std::string(content) : "",
-                                 .database = database};
+  const ReadCheck message{.where = {.partition = index_, .epoch = entry_.epoch},
+                          .id = ++last_id_,
+                          .count = replica_.state().position.count,
+                          .parts = parts,
+                          .keys = read.keys,
+                          .hashes = hashes,
+                          .content = read.can_replica_answer ? std::string(content) : "",
+                          .database = database};
   for (const NodeNumber node : voters) peers.send(node, message);
   Check& open = checks_[last_id_];
   open.keys = std::move(read.keys);

@@ -20,10 +20,15 @@ class ReadRounds {
   explicit ReadRounds(uint16_t partitions) : waiting_(partitions) {}
 
   // Adds a read to the current round of map checks, and returns the round's number.
-  [[nodiscard]] uint64_t join(PartitionIndex partition) {
-    waiting_.add(partition);
+  [[nodiscard]] uint64_t join() {
     if (!std::exchange(is_open_, true)) ++round_;
     return round_;
+  }
+
+  // Like join(), and each confirmation makes the partition check its replies.
+  [[nodiscard]] uint64_t join(PartitionIndex partition) {
+    waiting_.add(partition);
+    return join();
   }
 
   // Registers a partition whose reads still wait for an earlier round to be confirmed.

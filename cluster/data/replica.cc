@@ -198,12 +198,12 @@ uint64_t Replica::begin_fetch() {
 
 // --- changes ------------------------------------------------------------------------------------
 
-uint64_t Replica::add_own(Bytes batch) {
+uint64_t Replica::add_own(std::string_view batch) {
   QUORIS_INVARIANT(is_in_sync_);
   QUORIS_INVARIANT(state_.is_complete());
   QUORIS_INVARIANT(state_.position.synced == epoch_);
   ++state_.position.count;
-  resync_sender_.remember(epoch_, std::move(batch));
+  resync_sender_.remember(epoch_, batch);
   context_.log_progress().note_written(index_, generation_, state_.position.count, false);
   return state_.position.count;
 }
@@ -233,7 +233,7 @@ bool Replica::take(Epoch of, uint64_t count, const std::string& batch) {
                        is_good ? format_keys(*mutations) : "it can't be applied");
   }
   if (!is_good) return false;
-  resync_sender_.remember(of, std::make_shared<const std::string>(batch));
+  resync_sender_.remember(of, batch);
   context_.log_progress().note_written(index_, generation_, count, is_new_epoch);
   return true;
 }

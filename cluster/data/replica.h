@@ -91,7 +91,7 @@ class Replica {
 
   // --- changes ----------------------------------------------------------------------------------
   // Records a change that this node made as the primary. Returns its number.
-  uint64_t add_own(Bytes batch);
+  uint64_t add_own(std::string_view batch);
   void on_change(Change&& change, NodeNumber primary);
   // Called when the primary has dropped queued changes for this replica, for lack of memory.
   void on_changes_dropped(NodeNumber primary);
@@ -139,6 +139,8 @@ class Replica {
   [[nodiscard]] size_t awaiting() const;
 
   [[nodiscard]] ResultTable& results() { return results_; }
+
+  [[nodiscard]] const ResultTable& results() const { return results_; }
 
   // --- other replicas ----------------------------------------------------------------------------
   [[nodiscard]] ResyncSender& resync_sender() { return resync_sender_; }

@@ -1,6 +1,7 @@
 #include "cluster/data/replicator.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <memory>
 #include <utility>
@@ -37,7 +38,10 @@ Replicator::Replicator(const Parts& parts, uint16_t partitions)
            .partitions = partitions,
            .partition_of = parts.partition_of ? parts.partition_of : by_slot(partitions)}),
       access_sync_(context_, parts.store, partitions_, partitions),
-      on_item_([this](NodeNumber from, std::string_view bytes) { return on_item(from, bytes); }),
+      receiver_{
+          .on_item = [this](NodeNumber from, std::string_view item) { return on_item(from, item); },
+          .preview =
+              [this](std::span<const std::string_view> items) { prefetcher_.for_items(items); }},
       anti_entropy_interval_us_(parts.anti_entropy_interval_us) {
   for (uint16_t i = 0; i < partitions; ++i) {
     partitions_.push_back(std::make_unique<Partition>(
@@ -89,7 +93,7 @@ std::optional<LocalRun> Replicator::begin_run(PartitionIndex partition, uint64_t
                   .is_first = order == Coordinator::Order::first};
 }
 
-void Replicator::settle_later(Command command, const LocalRun& run, Ended ended) {
+void Replicator::settle_later(Command&& command, const LocalRun& run, Ended&& ended) {
   Partition& partition = at(command.partition);
   const uint64_t after = partition.replica().state().position.count;
   const InPlaceRun in_place{.epoch = partition.entry().epoch,
@@ -99,11 +103,22 @@ void Replicator::settle_later(Command command, const LocalRun& run, Ended ended)
       run, coordinator_.adopt(std::move(command), in_place, after > run.before, std::move(ended)));
 }
 
+// A batched read names no epochs, so it could overtake a hint that has to be sent again.
+bool Replicator::may_batch_reads() const {
+  if (hint_delivery_.hints().size() > 0 && !QUORIS_PLANTED("data: a batched read overtakes a hint"))
+    return false;
+  return context_.is_open() && std::ranges::none_of(context_.peers().all(), [](const auto& one) {
+           const Peers::Peer& peer = one.second;
+           return peer.is_heard && !peer.is_after_first_release;
+         });
+}
+
 // --- the cluster --------------------------------------------------------------------------------
 
 void Replicator::forget_process(NodeNumber node) {
   context_.rounds().on_restart(node);
   admission_.drop_requests_of(node);
+  batched_reads_.drop_replies_to(node);
   remote_eviction_.on_restart(node);
   invalidations_.on_restart(node);
 }
@@ -147,6 +162,7 @@ void Replicator::enter_epochs() {
     if (entry.epoch == before.epoch) continue;
     has_same_primaries = has_same_primaries && entry.primary == before.primary &&
                          raw(entry.epoch) == raw(before.epoch) + 1;
+    batched_reads_.refuse_all();
     partitions_[i]->enter(entry, context_.parts().boot);
     context_.touched().add(PartitionIndex{i});
   }
@@ -216,12 +232,12 @@ bool Replicator::on_frame(NodeNumber from, Frame frame) {
   Peers& peers = context_.peers();
   if (frame.from != peers.at(from).boot || !is_for_this) return true;
   peers.hold(from, std::move(frame));
-  if (context_.is_open()) peers.receive(from, map.version, on_item_);
+  if (context_.is_open()) peers.receive(from, map.version, receiver_);
   return !std::exchange(peers.at(from).is_malformed, false);
 }
 
 void Replicator::receive_all() {
-  if (context_.is_open()) context_.peers().receive_all(context_.map().version, on_item_);
+  if (context_.is_open()) context_.peers().receive_all(context_.map().version, receiver_);
 }
 
 template <class Message>
@@ -238,6 +254,8 @@ bool Replicator::on(NodeNumber from, Message& message, Item& item) {
     context_.mailbox().answers.push_back(std::move(message));
   } else if constexpr (std::is_base_of_v<ReplicaReadReply, Message>) {
     context_.mailbox().replica_read_replies.emplace_back(from, std::move(message));
+  } else if constexpr (std::is_same_v<Message, Acknowledgements>) {
+    return on_acknowledgements(from, message);
   } else if constexpr (std::is_same_v<Message, Cancellation>) {
     if (raw(message.partition) >= count() || !std::ranges::is_sorted(message.ids)) return false;
     admission_.cancel(from, message);
@@ -284,7 +302,26 @@ bool Replicator::on_item(NodeNumber from, std::string_view bytes) {
   return std::visit([&](auto& message) { return this->on(from, message, item); }, item);
 }
 
+bool Replicator::on_acknowledgements(NodeNumber from, const Acknowledgements& message) {
+  std::array<PartitionIndex, Pipe::kPreviewedMax> group{};
+  for (std::span rest(message.all); !rest.empty();) {
+    const std::span some = rest.first(std::min(rest.size(), group.size()));
+    rest = rest.subspan(some.size());
+    std::ranges::transform(some, group.begin(),
+                           [](const auto& one) { return one.where.partition; });
+    prefetcher_.for_partitions(std::span(group).first(some.size()));
+    for (const Acknowledged& one : some) {
+      if (raw(one.where.partition) >= count()) return false;
+      at(one.where.partition).on_acknowledged(from, one);
+      context_.touched().add(one.where.partition);
+    }
+  }
+  return true;
+}
+
 bool Replicator::on_request(NodeNumber from, Request&& request) {
+  const auto is_unknown = [this](PartitionIndex partition) { return raw(partition) >= count(); };
+  if (std::ranges::any_of(request.batched, is_unknown)) return false;
   if (raw(request.where.partition) >= count()) return false;
   if (!is_valid(request.read) || !is_valid(request.write)) return false;
   if (context_.peers().at(from).pipe.is_refusing() &&
@@ -300,6 +337,7 @@ bool Replicator::on_request(NodeNumber from, Request&& request) {
 
 void Replicator::admit(NodeNumber from, Request&& request) {
   access_sync_.note_used(request.where.partition);
+  for (const PartitionIndex partition : request.batched) access_sync_.note_used(partition);
   admission_.admit(from, std::move(request));
 }
 
@@ -333,7 +371,7 @@ void Replicator::on_own_change(PartitionIndex partition, std::span<const store::
   persistence::MutationEncoder encoder;
   const char* const end = encoder.encode(batch, encoded_.data());
   const std::string_view bytes(encoded_.data(), static_cast<size_t>(end - encoded_.data()));
-  at(partition).on_own_change(std::make_shared<const std::string>(bytes));
+  at(partition).on_own_change(bytes);
   if (context_.is_debug_logged(LogTopic::replication)) {
     context_.debug_log(LogTopic::replication,
                        "partition {}: change {} was made, {} bytes in epoch {}: {}", raw(partition),
@@ -361,6 +399,7 @@ void Replicator::tick() {
   }
   context_.peers().tick();
   hint_delivery_.tick();
+  batched_reads_.tick();
   coordinator_.tick();
   access_sync_.tick();
   run_next_anti_entropy();
@@ -419,7 +458,10 @@ void Replicator::on_turn_end() {
   Journal& journal = context_.parts().journal;
   if (hint_delivery_.take_log(journal.appended(), journal.synced())) journal.request_sync();
   context_.log_progress().end_turn(context_.touched());
-  context_.touched().take([this](PartitionIndex index) { at(index).end_turn(); });
+  const uint64_t now_us = context_.now_us();
+  context_.touched().take([&](PartitionIndex index) { at(index).end_turn(now_us); });
+  context_.peers().send_acknowledgements();
+  batched_reads_.release(now_us);
   context_.scheduler().begin_queued();
   Mailbox& mailbox = context_.mailbox();
   // Answers that are queued during this loop wait for the next turn.

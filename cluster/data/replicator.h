@@ -20,6 +20,7 @@
 #include "cluster/data/forwarder.h"
 #include "cluster/data/hint_delivery.h"
 #include "cluster/data/partition.h"
+#include "cluster/data/prefetcher.h"
 #include "cluster/data/remote_eviction.h"
 #include "cluster/data/scrub.h"
 #include "store/outbox.h"
@@ -69,7 +70,7 @@ class Replicator final : public store::BatchListener {
   void on_withdrawn(NodeNumber from, const Withdrawal& withdrawal);
 
   // --- clients: member::Requests describes these ------------------------------------------------
-  void submit(Command command, Ended ended) {
+  void submit(Command&& command, Ended&& ended) {
     coordinator_.submit(std::move(command), std::move(ended));
   }
 
@@ -80,7 +81,11 @@ class Replicator final : public store::BatchListener {
     return at(partition).leadership().runner().is_settled(run, now_us);
   }
 
-  void settle_later(Command command, const LocalRun& run, Ended ended);
+  void settle_later(Command&& command, const LocalRun& run, Ended&& ended);
+
+  [[nodiscard]] bool may_batch_reads() const;
+
+  [[nodiscard]] const Prefetcher& prefetcher() const { return prefetcher_; }
 
   [[nodiscard]] Coordinator& coordinator() { return coordinator_; }
 
@@ -178,6 +183,7 @@ class Replicator final : public store::BatchListener {
   template <class Message>
   [[nodiscard]] bool on(NodeNumber from, Message& message, Item& item);
   [[nodiscard]] bool on_request(NodeNumber from, Request&& request);
+  [[nodiscard]] bool on_acknowledgements(NodeNumber from, const Acknowledgements& message);
   void admit(NodeNumber from, Request&& request);
   void on_own_change(PartitionIndex partition, std::span<const store::Mutation> batch);
   void run_next_anti_entropy();
@@ -187,12 +193,14 @@ class Replicator final : public store::BatchListener {
   HintDelivery hint_delivery_;
   RemoteEviction remote_eviction_{context_, partitions_};
   Invalidations invalidations_{context_};
-  Admission admission_{context_, partitions_};
+  BatchedReads batched_reads_{context_, partitions_};
+  Admission admission_{context_, partitions_, batched_reads_};
   Forwarder forwarder_{context_, admission_, invalidations_};
   Coordinator coordinator_{forwarder_};
   Scrub scrub_{context_, partitions_};
   AccessSync access_sync_;
-  Peers::OnItem on_item_;
+  Prefetcher prefetcher_{context_, partitions_};
+  Peers::Receiver receiver_;
 
   std::string encoded_;  // a reused buffer for encoding this node's changes
   uint64_t anti_entropy_interval_us_;

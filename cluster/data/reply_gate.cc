@@ -10,10 +10,6 @@ namespace quoris::data {
 
 namespace {
 
-// While more than this waits, requests are refused.
-constexpr size_t kRepliesMax = 100'000;
-constexpr size_t kReplyBytesMax = size_t{64} << 20;
-
 Outcome outcome_of_unconfirmed(const ReplyGate::Reply& reply) {
   return reply.condition.is_read ? Outcome::refused : Outcome::uncertain;
 }
@@ -25,10 +21,6 @@ void ReplyGate::inherit(ReplyGate& last) {
   replies_ = std::exchange(last.replies_, {});
   bytes_.set(last.bytes_.take());
   progress_us_ = last.progress_us_;
-}
-
-bool ReplyGate::has_room() const {
-  return replies_.size() < kRepliesMax && bytes() < kReplyBytesMax;
 }
 
 bool ReplyGate::is_met(const Condition& condition, uint64_t round, uint64_t now_us) const {
@@ -51,8 +43,8 @@ bool ReplyGate::is_met(const Condition& condition, uint64_t round, uint64_t now_
       (context_.has_lease(now_us) || QUORIS_PLANTED("data: a lease never ends"))) {
     return true;
   }
-  const bool is_alone = entry_.replicas.size() == 1 && !entry_.is_moving();
-  return is_alone || (round != 0 && progress_.is_confirmed(round));
+  if (round != 0 && progress_.is_confirmed(round)) return true;
+  return entry_.replicas.size() == 1 && !entry_.is_moving();
 }
 
 void ReplyGate::note_passed(const Condition& condition) {
@@ -68,8 +60,8 @@ void ReplyGate::note_passed(const Condition& condition) {
   promised_.by_all = std::max(promised_.by_all.value_or(0), condition.count);
 }
 
-bool ReplyGate::passes(const Condition& condition, uint64_t now_us) {
-  if (!is_met(condition, 0, now_us)) return false;
+bool ReplyGate::passes(const Condition& condition, uint64_t now_us, uint64_t round) {
+  if (!is_met(condition, round, now_us)) return false;
   note_passed(condition);
   if (!condition.is_read) {
     context_.debug_log(LogTopic::replication, "partition {}: change {} is answered at once",
@@ -78,14 +70,11 @@ bool ReplyGate::passes(const Condition& condition, uint64_t now_us) {
   return true;
 }
 
-void ReplyGate::add(Reply reply) {
+void ReplyGate::add(Reply&& reply) {
   const Condition& condition = reply.condition;
-  if (condition.is_read && condition.level >= Level::quorum &&
-      (condition.level != Level::strong || !context_.has_lease(context_.now_us()))) {
+  if (condition.is_read && context_.needs_map_check(condition.level)) {
     reply.round = context_.rounds().join(index_);
   }
-  // Only the oldest reply times out, so tick() can set the time of the others.
-  if (replies_.empty()) reply.since_us = context_.busy().working_us();
   bytes_ += reply.bytes();
   replies_.push_back(std::move(reply));
 }
@@ -106,12 +95,11 @@ void ReplyGate::give_up(Reply& reply, Outcome outcome) {
   send(reply, false);
 }
 
-void ReplyGate::release() {
+void ReplyGate::release(uint64_t now_us) {
   if (replies_.empty()) return;
-  const uint64_t now_us = context_.now_us();
   const Reply* const oldest = &replies_.front();
   bool awaits_round = false;
-  std::erase_if(replies_, [&](Reply& reply) {
+  replies_.erase_if([&](Reply& reply) {
     const Condition& condition = reply.condition;
     if (!is_met(condition, reply.round, now_us)) {
       const bool needs_lease = condition.is_read && condition.level == Level::strong;
@@ -166,7 +154,7 @@ void ReplyGate::give_up_all() {
 
 void ReplyGate::drop_replies_to(NodeNumber node) {
   if (QUORIS_PLANTED("data: the next process gets the last one's answers")) return;
-  std::erase_if(replies_, [&](const Reply& reply) {
+  replies_.erase_if([&](const Reply& reply) {
     if (reply.to == node) bytes_ -= reply.bytes();
     return reply.to == node;
   });

@@ -10,12 +10,12 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
 
 #include "base/tally.h"
+#include "base/vector_queue.h"
 #include "cluster/data/progress.h"
 #include "cluster/data/read_repair.h"
 
@@ -39,7 +39,7 @@ class ReplyGate {
     size_t change_bytes = 0;                    // what its change holds in the send queues
     uint64_t traced = 0;                        // Executor::take_traced()
     uint64_t round = 0;                         // of ReadRounds; 0: none
-    uint64_t since_us = 0;                      // by BusyWatch::working_us()
+    uint64_t since_us = 0;                      // by BusyWatch::working_us(); set by the next tick
     std::shared_ptr<ReadVerdict> verdict = {};  // only for a read at ALL
 
     [[nodiscard]] size_t bytes() const { return answer.reply.size() + change_bytes; }
@@ -61,10 +61,11 @@ class ReplyGate {
   void inherit(ReplyGate& last);
 
   // Returns true if a reply under this condition may leave now. `now_us`: any time since it ran.
-  [[nodiscard]] bool passes(const Condition& condition, uint64_t now_us);
-  void add(Reply reply);
+  // `round`: the one that the reply has joined, if any.
+  [[nodiscard]] bool passes(const Condition& condition, uint64_t now_us, uint64_t round = 0);
+  void add(Reply&& reply);
   // Sends the replies whose condition is met. REQUIRES: the primary serves requests.
-  void release();
+  void release(uint64_t now_us);
   void tick();
   // The epoch is over, or its replica will be replaced.
   void give_up_all();
@@ -73,7 +74,15 @@ class ReplyGate {
 
   [[nodiscard]] bool empty() const { return replies_.empty(); }
 
-  [[nodiscard]] bool has_room() const;
+  [[nodiscard]] bool has_room() const {
+    return replies_.size() < kRepliesMax && bytes() < kReplyBytesMax;
+  }
+
+  // Prefetches the first and the next free slot of the queue.
+  void prefetch() const {
+    store::prefetch_range(replies_.begin());
+    if (!replies_.empty()) store::prefetch_range(replies_.end());
+  }
 
   // The bytes of the replies, and of the changes that they wait for.
   [[nodiscard]] size_t bytes() const { return bytes_.value(); }
@@ -84,6 +93,10 @@ class ReplyGate {
   [[nodiscard]] const Promised& promised() const { return promised_; }
 
  private:
+  // While more than this waits, requests are refused.
+  static constexpr size_t kRepliesMax = 100'000;
+  static constexpr size_t kReplyBytesMax = size_t{64} << 20;
+
   [[nodiscard]] bool is_met(const Condition& condition, uint64_t round, uint64_t now_us) const;
   void note_passed(const Condition& condition);
   void send(Reply& reply, bool is_met);
@@ -93,7 +106,7 @@ class ReplyGate {
   PartitionIndex index_;
   const topology::Partition& entry_;
   const Progress& progress_;
-  std::deque<Reply> replies_;
+  VectorQueue<Reply> replies_;
   Tally bytes_;
   bool has_progressed_ = false;  // the oldest reply has left since the last tick
   uint64_t progress_us_ = 0;     // no timeout starts earlier

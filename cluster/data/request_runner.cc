@@ -1,7 +1,7 @@
 #include "cluster/data/request_runner.h"
 
 #include <algorithm>
-#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -19,6 +19,9 @@ using Verdict = ResultTable::Verdict;
 
 // A larger change counts as this many bytes, so that one huge value doesn't stop other requests.
 constexpr size_t kChangeWeightMax = size_t{8} << 20;
+
+// The buffer for held changes is freed when it has grown past this.
+constexpr size_t kHeldBytesKept = size_t{64} << 10;
 
 Verdict verdict_of(const ReplicaState& state, const InPlaceRun& run) {
   const bool has_survived = state.passed({.synced = run.epoch, .count = run.last});
@@ -161,50 +164,54 @@ void RequestRunner::answer_retry(NodeNumber from, const Request& request,
 
 // --- changes ------------------------------------------------------------------------------------
 
-void RequestRunner::on_change(const Bytes& batch) {
+void RequestRunner::on_change(std::string_view batch) {
   const uint64_t number = replica_.add_own(batch);
-  last_change_bytes_ = std::min(batch->size(), kChangeWeightMax);
-  if (holds_changes_) return held_.push_back(batch);
-  send_change(number, *batch, nullptr);
+  last_change_bytes_ = std::min(batch.size(), kChangeWeightMax);
+  if (!holds_changes_) return send_change(number, batch, nullptr);
+  HeldChanges& held = context_.held_changes();
+  held.batches += batch;
+  held.ends.push_back(held.batches.size());
 }
 
 void RequestRunner::record(const Origin& origin, const Request& request, std::string_view reply) {
   ResultTable& table = replica_.results();
   const ResultTable::Limits& limits = context_.result_limits();
-  if (held_.empty()) return table.keep_unreplicated(origin, request, reply, limits);
+  HeldChanges& held = context_.held_changes();
+  if (held.ends.empty()) return table.keep_unreplicated(origin, request, reply, limits);
   Results results = table.results_of(origin, request, reply, limits);
   // A request makes several changes if it evicts keys first. A replica that has only some of them
   // must neither run it again nor answer it.
-  for (size_t i = 0; i + 1 < held_.size(); ++i) {
+  const std::string_view batches = held.batches;
+  size_t begin = 0;
+  for (size_t i = 0; i + 1 < held.ends.size(); begin = held.ends[i++]) {
     Results partial = results;
     partial.results.back().reply.reset();
-    send_change(count() + i + 1 - held_.size(), *held_[i], &partial);
+    send_change(count() + i + 1 - held.ends.size(), batches.substr(begin, held.ends[i] - begin),
+                &partial);
   }
-  send_change(count(), *held_.back(), &results);
-  held_.clear();
+  send_change(count(), batches.substr(begin), &results);
+  held.ends.clear();
+  held.batches.clear();
+  if (held.batches.capacity() > kHeldBytesKept) held.batches.shrink_to_fit();
   table.add(std::move(results), limits);
 }
 
+// The items are a Change and a ChangeWithResults, encoded without a copy of the batch.
 void RequestRunner::send_change(uint64_t count, std::string_view batch, const Results* results) {
   progress_.note_sent(count);
   const PartitionEpoch where{.partition = index_, .epoch = entry_.epoch};
-  Bytes plain;
-  Bytes with_results;
-  const auto send = [&](NodeNumber node) {
-    if (node == context_.self()) return;
+  std::optional<EncodedItem> plain;
+  std::optional<EncodedItem> with_results;
+  progress_.for_each_other_replica([&](NodeNumber node) {
     const bool gets_results = results != nullptr && context_.peers().is_after_first_release(node) &&
                               !QUORIS_PLANTED("data: a change carries no result");
-    Bytes& item = gets_results ? with_results : plain;
-    if (item == nullptr) {
-      item = std::make_shared<const std::string>(
-          encode_change(where, count, batch, gets_results ? results : nullptr));
+    if (gets_results && !with_results) {
+      with_results.emplace(ordinal_of<ChangeWithResults>(), where, count, batch, true, *results);
+    } else if (!gets_results && !plain) {
+      plain.emplace(ordinal_of<Change>(), where, count, batch);
     }
-    context_.peers().send_change(node, item);
-  };
-  std::ranges::for_each(entry_.replicas, send);
-  for (const NodeNumber node : entry_.future) {
-    if (!topology::contains(entry_.replicas, node)) send(node);
-  }
+    context_.peers().send_change(node, gets_results ? *with_results : *plain);
+  });
 }
 
 }  // namespace quoris::data

@@ -7,7 +7,7 @@
 #pragma once
 
 #include <cstdint>
-#include <vector>
+#include <string_view>
 
 #include "cluster/data/reply_gate.h"
 
@@ -38,7 +38,7 @@ class RequestRunner {
   void await(const LocalRun& run, uint64_t id);
 
   // A command, expiry or eviction has made this change here.
-  void on_change(const Bytes& batch);
+  void on_change(std::string_view batch);
 
  private:
   [[nodiscard]] uint64_t count() const { return replica_.state().position.count; }
@@ -60,7 +60,6 @@ class RequestRunner {
   ReplyGate& gate_;
   ReadRepair& read_repair_;
   bool holds_changes_ = false;  // while a retryable request runs
-  std::vector<Bytes> held_;
   size_t last_change_bytes_ = 0;
 };
 

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "store/prefetch.h"
 
 namespace quoris::data {
 
@@ -15,6 +16,8 @@ namespace {
 // A coordinator sends its floor only with a request, so its last results stay behind when it
 // becomes idle. They are dropped after this time, which is far above the timeout of a request.
 constexpr unsigned kIdleSecondsMax = 15;
+
+constexpr size_t kPrefetchedShelvesMax = 3;
 
 constexpr uint64_t kAboveAllIds = std::numeric_limits<uint64_t>::max();
 
@@ -39,8 +42,32 @@ ResultTable::Limits ResultTable::Limits::of(size_t buffer_limit, size_t partitio
           .read_bytes = node_bytes / 128};
 }
 
+ResultTable::Shelf& ResultTable::shelf_of(NodeNumber node) {
+  auto place = std::ranges::lower_bound(shelves_, node, {},
+                                        [](const Shelf& shelf) { return shelf.origin.node; });
+  if (place == shelves_.end() || place->origin.node != node) {
+    place = shelves_.emplace(place);
+    place->origin.node = node;
+  }
+  return *place;
+}
+
+// With more coordinators the right shelf is not worth guessing.
+void ResultTable::prefetch_shelves() const {
+  if (shelves_.size() <= kPrefetchedShelvesMax)
+    store::prefetch_range(shelves_.data(), shelves_.size());
+}
+
+void ResultTable::prefetch_queues() const {
+  if (shelves_.size() > kPrefetchedShelvesMax) return;
+  for (const Shelf& shelf : shelves_) {
+    if (!shelf.appended.empty()) store::prefetch_range(shelf.appended.end() - 1, 2);
+    if (!shelf.unreplicated.empty()) store::prefetch_range(shelf.unreplicated.end() - 1, 2);
+  }
+}
+
 ResultTable::Shelf* ResultTable::shelf_of(const Origin& origin) {
-  Shelf& shelf = shelves_[origin.node];
+  Shelf& shelf = shelf_of(origin.node);
   if (origin.boot < shelf.origin.boot) return nullptr;
   if (origin.boot > shelf.origin.boot) {
     drop_below(shelf, kAboveAllIds);
@@ -55,34 +82,35 @@ ResultTable::Shelf* ResultTable::shelf_of(const Origin& origin) {
 
 // REQUIRES: the shelf has a replicated result.
 void ResultTable::drop_oldest(Shelf& shelf) {
-  const bool is_indexed = !shelf.indexed.empty();
-  const RequestResult& oldest = is_indexed ? shelf.indexed.begin()->second : shelf.appended.front();
+  Index* const index = shelf.index.get();
+  const RequestResult& oldest =
+      index != nullptr ? index->results.begin()->second : shelf.appended.front();
   if (!QUORIS_PLANTED("data: a dropped result counts as never run")) {
     shelf.forgotten = std::max(shelf.forgotten, oldest.id);
   }
   bytes_ -= memory_of(oldest);
-  if (!is_indexed) return shelf.appended.pop_front();
-  shelf.indexed.erase(shelf.indexed.begin());
-  if (shelf.indexed.empty()) shelf.latest.clear();
+  if (index == nullptr) return shelf.appended.pop_front();
+  index->results.erase(index->results.begin());
+  if (index->results.empty()) shelf.index.reset();
 }
 
 void ResultTable::drop_unreplicated(Shelf& shelf, uint64_t floor) {
-  while (!shelf.unreplicated.empty() && shelf.unreplicated.begin()->first < floor) {
-    bytes_ -= memory_of(shelf.unreplicated.begin()->second.result);
-    shelf.unreplicated.erase(shelf.unreplicated.begin());
+  while (!shelf.unreplicated.empty() && shelf.unreplicated.front().result.id < floor) {
+    bytes_ -= memory_of(shelf.unreplicated.front().result);
+    shelf.unreplicated.pop_front();
   }
 }
 
 // `appended` is only nearly sorted, so a result below the floor may stay until a later call.
 void ResultTable::drop_below(Shelf& shelf, uint64_t floor) {
   drop_unreplicated(shelf, floor);
-  while (!shelf.indexed.empty() && shelf.indexed.begin()->first < floor) drop_oldest(shelf);
-  if (!shelf.indexed.empty()) return;
+  while (shelf.index != nullptr && shelf.index->results.begin()->first < floor) drop_oldest(shelf);
+  if (shelf.index != nullptr) return;
   while (!shelf.appended.empty() && shelf.appended.front().id < floor) drop_oldest(shelf);
 }
 
 void ResultTable::age() {
-  for (auto& [node, shelf] : shelves_) {
+  for (Shelf& shelf : shelves_) {
     if (++shelf.idle_seconds == kIdleSecondsMax) drop_below(shelf, kAboveAllIds);
   }
 }
@@ -95,7 +123,7 @@ void ResultTable::lose() {
 
 // --- every replica ------------------------------------------------------------------------------
 
-void ResultTable::add(Results results, const Limits& limits) {
+void ResultTable::add(Results&& results, const Limits& limits) {
   Shelf* const shelf = complete_from_ ? shelf_of(results.origin) : nullptr;
   if (shelf == nullptr) return;
   for (RequestResult& result : results.results) {
@@ -107,7 +135,7 @@ void ResultTable::add(Results results, const Limits& limits) {
     return (*node_bytes_ > limits.node_bytes && bytes_.value() > limits.share_bytes) ||
            QUORIS_FAULT_POINT("data: the result table is full");
   };
-  while ((!shelf->indexed.empty() || !shelf->appended.empty()) && is_over_limit()) {
+  while ((shelf->index != nullptr || !shelf->appended.empty()) && is_over_limit()) {
     drop_oldest(*shelf);
   }
 }
@@ -122,11 +150,13 @@ void ResultTable::raise_floor(const Origin& origin, uint64_t floor) {
 std::optional<ResultSnapshot> ResultTable::snapshot() const {
   if (!complete_from_) return std::nullopt;
   ResultSnapshot snapshot{.complete_from = *complete_from_, .origins = {}};
-  for (const auto& [node, shelf] : shelves_) {
+  for (const Shelf& shelf : shelves_) {
     Results& results = snapshot.origins.emplace_back();
     results.origin = shelf.origin;
     results.floor = shelf.forgotten + 1;
-    for (const auto& [id, result] : shelf.indexed) results.results.push_back(result);
+    if (shelf.index != nullptr) {
+      for (const auto& [id, result] : shelf.index->results) results.results.push_back(result);
+    }
     results.results.insert(results.results.end(), shelf.appended.begin(), shelf.appended.end());
   }
   return snapshot;
@@ -136,7 +166,7 @@ void ResultTable::load(ResultSnapshot snapshot) {
   lose();
   complete_from_ = snapshot.complete_from;
   for (Results& results : snapshot.origins) {
-    Shelf& shelf = shelves_[results.origin.node];
+    Shelf& shelf = shelf_of(results.origin.node);
     shelf.origin = results.origin;
     shelf.forgotten = results.floor - 1;
     for (RequestResult& result : results.results) {
@@ -149,10 +179,16 @@ void ResultTable::load(ResultSnapshot snapshot) {
 // --- the primary --------------------------------------------------------------------------------
 
 void ResultTable::begin_epoch(Epoch epoch) {
-  for (auto& [node, shelf] : shelves_) drop_unreplicated(shelf, kAboveAllIds);
+  for (Shelf& shelf : shelves_) drop_unreplicated(shelf, kAboveAllIds);
   if (complete_from_) return;
   complete_from_ =
       QUORIS_PLANTED("data: a lost result table counts as complete") ? Epoch{0} : epoch;
+}
+
+ResultTable::Unreplicated* ResultTable::place_of(Shelf& shelf, uint64_t id) {
+  VectorQueue<Unreplicated>& all = shelf.unreplicated;
+  if (all.empty() || all.back().result.id < id) return all.end();
+  return std::ranges::lower_bound(all, id, {}, [](const auto& one) { return one.result.id; });
 }
 
 void ResultTable::keep_unreplicated(const Origin& origin, const Request& request,
@@ -168,11 +204,12 @@ void ResultTable::keep_unreplicated(const Origin& origin, const Request& request
   Unreplicated kept{.previous = request.retry->previous,
                     .result = result_of(request, reply, reply.size() <= limits.read_bytes)};
   bytes_ += memory_of(kept.result);
-  const size_t before = shelf->unreplicated.size();
-  Unreplicated& slot =
-      shelf->unreplicated.try_emplace(shelf->unreplicated.end(), request.id)->second;
-  if (shelf->unreplicated.size() == before) bytes_ -= memory_of(slot.result);
-  slot = std::move(kept);
+  Unreplicated* const place = place_of(*shelf, request.id);
+  if (place == shelf->unreplicated.end() || place->result.id != request.id) {
+    return shelf->unreplicated.insert(place, std::move(kept));
+  }
+  bytes_ -= memory_of(place->result);
+  *place = std::move(kept);
 }
 
 Results ResultTable::results_of(const Origin& origin, const Request& request,
@@ -182,10 +219,13 @@ Results ResultTable::results_of(const Origin& origin, const Request& request,
   Shelf* const shelf = shelf_of(origin);
   const auto take = [&](uint64_t id) -> std::optional<Unreplicated> {
     if (shelf == nullptr || shelf->unreplicated.empty()) return std::nullopt;
-    auto taken = shelf->unreplicated.extract(id);
-    if (taken.empty()) return std::nullopt;
-    bytes_ -= memory_of(taken.mapped().result);
-    return std::move(taken.mapped());
+    Unreplicated* const kept = place_of(*shelf, id);
+    if (kept == shelf->unreplicated.end() || kept->result.id != id || kept->is_taken) {
+      return std::nullopt;
+    }
+    // The slot stays, without its reply, until the floor passes it.
+    bytes_ -= memory_of(kept->result) - sizeof(RequestResult);
+    return std::exchange(*kept, {.result = {.id = id, .reply = {}}, .is_taken = true});
   };
   static_cast<void>(take(request.id));  // an earlier attempt may have changed nothing
   for (auto earlier = take(request.retry->previous); earlier; earlier = take(earlier->previous)) {
@@ -203,23 +243,26 @@ ResultTable::Found ResultTable::find(const Origin& origin, const Request& reques
   QUORIS_ASSERT(request.retry.has_value());
   Shelf* const shelf = shelf_of(origin);
   if (shelf == nullptr) return {.verdict = Verdict::unknown};
+  static const Index kEmpty;
+  if (shelf->index == nullptr && !shelf->appended.empty()) shelf->index = std::make_unique<Index>();
   for (RequestResult& result : shelf->appended) {
-    uint64_t& latest = shelf->latest[result.connection];
+    uint64_t& latest = shelf->index->latest[result.connection];
     latest = std::max(latest, result.id);
-    const auto [slot, is_new] = shelf->indexed.try_emplace(result.id);
+    const auto [slot, is_new] = shelf->index->results.try_emplace(result.id);
     if (!is_new) bytes_ -= memory_of(slot->second);
     slot->second = std::move(result);
   }
   shelf->appended.clear();
-  if (const auto found = shelf->indexed.find(request.id); found != shelf->indexed.end()) {
+  const Index& index = shelf->index != nullptr ? *shelf->index : kEmpty;
+  if (const auto found = index.results.find(request.id); found != index.results.end()) {
     const std::optional<std::string>& reply = found->second.reply;
     return reply ? Found{.verdict = Verdict::answered, .reply = *reply}
                  : Found{.verdict = Verdict::unknown};
   }
   const bool is_complete = complete_from_ && *complete_from_ <= first_epoch;
   if (!is_complete || request.id <= shelf->forgotten) return {.verdict = Verdict::unknown};
-  const auto latest = shelf->latest.find(request.retry->connection);
-  const bool is_overtaken = latest != shelf->latest.end() && latest->second > request.id &&
+  const auto latest = index.latest.find(request.retry->connection);
+  const bool is_overtaken = latest != index.latest.end() && latest->second > request.id &&
                             !QUORIS_PLANTED("data: a retry runs behind a later write");
   return {.verdict = is_overtaken ? Verdict::overtaken : Verdict::absent};
 }

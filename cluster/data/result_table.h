@@ -12,14 +12,15 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/tally.h"
+#include "base/vector_queue.h"
 #include "cluster/data/messages.h"
 
 namespace quoris::data {
@@ -55,7 +56,7 @@ class ResultTable {
 
   // --- every replica ----------------------------------------------------------------------------
   // The replica has applied the change that carried these results.
-  void add(Results results, const Limits& limits);
+  void add(Results&& results, const Limits& limits);
   // The coordinator's requests below `floor` have ended.
   void raise_floor(const Origin& origin, uint64_t floor);
   // The replica has changed in another way. The table knows nothing until load() or begin_epoch().
@@ -65,6 +66,10 @@ class ResultTable {
   void load(ResultSnapshot snapshot);
   // Called about once a second. Drops the results of coordinators that have become idle.
   void age();
+
+  // The two steps of prefetching what a request or change of this coordinator touches.
+  void prefetch_shelves() const;
+  void prefetch_queues() const;
 
   // --- the primary ------------------------------------------------------------------------------
   void begin_epoch(Epoch epoch);
@@ -82,6 +87,13 @@ class ResultTable {
   struct Unreplicated {
     uint64_t previous = 0;
     RequestResult result;
+    bool is_taken = false;  // a change has carried the reply
+  };
+
+  // The results that a lookup has seen.
+  struct Index {
+    std::map<uint64_t, RequestResult> results;
+    std::map<uint64_t, uint64_t> latest;  // the highest id, by connection
   };
 
   // What is kept for one coordinator.
@@ -90,22 +102,24 @@ class ResultTable {
     uint64_t forgotten = 0;
     uint64_t floor = 0;  // from raise_floor(), which may overtake a change
     unsigned idle_seconds = 0;
-    std::deque<RequestResult>
-        appended;  // in the order of the changes; find() moves them to `indexed`
-    std::map<uint64_t, RequestResult> indexed;
-    std::map<uint64_t, uint64_t> latest;  // the highest id in `indexed`, by connection
-    std::map<uint64_t, Unreplicated> unreplicated;
+    VectorQueue<RequestResult> appended;     // in the order of the changes; find() indexes them
+    VectorQueue<Unreplicated> unreplicated;  // ordered by id
+    std::unique_ptr<Index> index;            // null if it would be empty
   };
 
+  // Adds the shelf if it is missing.
+  [[nodiscard]] Shelf& shelf_of(NodeNumber node);
   // Null if a later process of that node is known.
   [[nodiscard]] Shelf* shelf_of(const Origin& origin);
   void drop_below(Shelf& shelf, uint64_t floor);
   void drop_oldest(Shelf& shelf);
   void drop_unreplicated(Shelf& shelf, uint64_t floor);
+  // Returns the first result whose id is not below `id`.
+  [[nodiscard]] static Unreplicated* place_of(Shelf& shelf, uint64_t id);
 
   Tally::Sum node_bytes_;
   Tally bytes_;
-  std::map<NodeNumber, Shelf> shelves_;
+  std::vector<Shelf> shelves_;  // ordered by node
   // The table has the results of all changes from this epoch on. Unset: it is lost.
   std::optional<Epoch> complete_from_;
 };

@@ -23,8 +23,8 @@ constexpr uint32_t kStretchesAhead = 4;
 // receiver is comparing, and one that is being hashed.
 constexpr uint32_t kSegmentsAhead = 3;
 
-// The memory of a backlog entry beyond its batch.
-constexpr size_t kBacklogEntryOverhead = 128;
+// The memory of a change in the send queue, beyond its batch.
+constexpr size_t kTailChangeOverhead = 128;
 
 // The cost of sending data, in key lookups. A value's cost is the receiver's time to store it.
 constexpr size_t kBytesPerLookup = 128;
@@ -46,12 +46,16 @@ void ResyncSender::begin_epoch(Epoch epoch) {
 
 // --- the backlog ---------------------------------------------------------------------------------
 
-void ResyncSender::remember(Epoch epoch, Bytes batch) {
+void ResyncSender::remember(Epoch epoch, std::string_view batch) {
   QUORIS_INVARIANT(epoch == state_.position.synced);
-  note_change(*batch);
-  const size_t bytes = batch->size() + kBacklogEntryOverhead;
-  backlog_.push_back({.epoch = epoch, .count = state_.position.count, .batch = std::move(batch)});
-  context_.backlog().add(index_, bytes);  // may trim the new entry at once
+  if (!resyncs_.empty()) note_change(batch);
+  newest_ = context_.backlog().add(
+      {.previous = newest_, .epoch = epoch, .count = state_.position.count, .batch = batch});
+}
+
+void ResyncSender::forget_changes() {
+  newest_ = Backlog::Offset{0};
+  for (auto& [to, tail] : tails_) tail.next.clear();
 }
 
 void ResyncSender::note_change(std::string_view batch) {
@@ -67,17 +71,25 @@ void ResyncSender::note_change(std::string_view batch) {
   });
 }
 
-void ResyncSender::forget_oldest() {
-  if (!backlog_.empty()) backlog_.pop_front();
+std::optional<size_t> ResyncSender::find_changes(Tail& tail) const {
+  size_t bytes = 0;
+  Backlog::Offset offset = newest_;
+  for (uint64_t count = state_.position.count; count > tail.count; --count) {
+    const std::optional<Backlog::Record> record = context_.backlog().find(offset);
+    if (!record || record->count != count) return std::nullopt;
+    tail.next.push_back(std::exchange(offset, record->previous));
+    bytes += record->batch.size() + kTailChangeOverhead;
+  }
+  return bytes;
 }
 
-bool ResyncSender::has_tail(NodeNumber to, uint64_t count) const {
-  if (count < (backlog_.empty() ? state_.position.count : backlog_.front().count - 1)) return false;
-  size_t bytes = 0;
-  for (const BacklogEntry& change : backlog_) {
-    if (change.count > count) bytes += change.batch->size() + kBacklogEntryOverhead;
-  }
-  return bytes == 0 || context_.peers().fits(to, bytes);
+bool ResyncSender::has_tail(NodeNumber to, Tail& tail) const {
+  if (tail.count >= state_.position.count) return true;
+  // This check bounds the search.
+  const uint64_t missing = state_.position.count - tail.count;
+  if (!context_.peers().fits(to, missing * kTailChangeOverhead)) return false;
+  const std::optional<size_t> bytes = find_changes(tail);
+  return bytes && context_.peers().fits(to, *bytes);
 }
 
 // --- other replicas ------------------------------------------------------------------------------
@@ -90,14 +102,15 @@ void ResyncSender::bring_in_sync(NodeNumber to, uint64_t request, const ReplicaS
   const bool is_sound = state.completeness != Completeness::partial ||
                         QUORIS_PLANTED("data: a copy that is no prefix gets a tail");
   const bool is_prefix = is_sound && state_.passed(state.position);
-  const bool gets_tail = is_prefix && has_tail(to, state.position.count) &&
-                         !QUORIS_FAULT_POINT("data: a resync replaces the backlog");
+  Tail tail{.request = request, .count = state.position.count, .keys = keys};
+  const bool gets_tail =
+      is_prefix && has_tail(to, tail) && !QUORIS_FAULT_POINT("data: a resync replaces the backlog");
   context_.debug_log(LogTopic::repair, "partition {}: node {} is at change {} of {} and gets {}",
                      raw(index_), raw(to), state.position.count, state_.position.count,
                      gets_tail ? "the changes since" : "what differs");
   if (gets_tail) {
     if (state.position.count == state_.position.count) return send_end(to, request);
-    tails_[to] = {.request = request, .count = state.position.count, .keys = keys};
+    tails_[to] = std::move(tail);
     return context_.scheduler().note_work(index_);
   }
   if (context_.replica_store().is_empty(index_)) {
@@ -167,16 +180,17 @@ void ResyncSender::send_end(NodeNumber to, uint64_t request, bool is_empty) {
 
 size_t ResyncSender::work() {
   for (auto tail = tails_.begin(); tail != tails_.end(); ++tail) {
-    const auto [to, outgoing] = *tail;
+    const NodeNumber to = tail->first;
+    const Asked asked{.request = tail->second.request, .keys = tail->second.keys};
     if (!context_.peers().has_room(to)) continue;
     const size_t done = continue_tail(to, tail->second);
     if (tail->second.count == state_.position.count) {
-      send_end(to, outgoing.request);
+      send_end(to, asked.request);
       tails_.erase(tail);
     } else if (done == 0) {
       // The next change is no longer in the backlog, so fall back to a resync by leaves.
       tails_.erase(tail);
-      request_resync(to, {.request = outgoing.request, .keys = outgoing.keys});
+      request_resync(to, asked);
     }
     return done + 1;
   }
@@ -201,17 +215,19 @@ size_t ResyncSender::work() {
 }
 
 size_t ResyncSender::continue_tail(NodeNumber to, Tail& tail) {
-  if (backlog_.empty() || backlog_.front().count > tail.count + 1) return 0;
+  if (tail.next.empty() && !find_changes(tail)) return 0;
   size_t bytes = 0;
-  auto change = backlog_.begin() + static_cast<ptrdiff_t>(tail.count + 1 - backlog_.front().count);
-  for (; change != backlog_.end() && bytes < context_.resync_sizes().bytes_at_once; ++change) {
+  for (; !tail.next.empty() && bytes < context_.resync_sizes().bytes_at_once;
+       tail.next.pop_back()) {
+    const std::optional<Backlog::Record> record = context_.backlog().find(tail.next.back());
+    if (!record) break;
     context_.peers().send(to, TailChange{.where = where(),
                                          .request = tail.request,
-                                         .of = change->epoch,
-                                         .count = change->count,
-                                         .batch = *change->batch});
-    bytes += change->batch->size() + kBacklogEntryOverhead;
-    tail.count = change->count;
+                                         .of = record->epoch,
+                                         .count = record->count,
+                                         .batch = std::string(record->batch)});
+    bytes += record->batch.size() + kTailChangeOverhead;
+    tail.count = record->count;
     ++context_.stats().tail_changes;
   }
   return bytes / kBytesPerLookup;

@@ -41,11 +41,10 @@ class ResyncSender {
 
   // --- the backlog -------------------------------------------------------------------------------
   // Adds the newest change to the backlog.
-  void remember(Epoch epoch, Bytes batch);
-  void forget_oldest();
+  void remember(Epoch epoch, std::string_view batch);
 
   // Clears the backlog. Used when a resync has replaced the local replica's history.
-  void forget_changes() { backlog_.clear(); }
+  void forget_changes();
 
   // --- other replicas ----------------------------------------------------------------------------
   // Starts to bring the replica on `to` in sync. `state` and `keys` are what it has reported.
@@ -62,7 +61,9 @@ class ResyncSender {
     installing_.erase(to);
   }
 
-  void note_in_sync(NodeNumber node) { installing_.erase(node); }
+  void note_in_sync(NodeNumber node) {
+    if (!installing_.empty()) installing_.erase(node);
+  }
 
   // Abandons resyncs whose receiver is silent.
   void tick();
@@ -80,16 +81,11 @@ class ResyncSender {
   size_t work();
 
  private:
-  struct BacklogEntry {
-    Epoch epoch{0};
-    uint64_t count = 0;
-    Bytes batch;
-  };
-
   struct Tail {
     uint64_t request = 0;
     uint64_t count = 0;  // the number of the last change that was sent
     uint64_t keys = 0;
+    std::vector<Backlog::Offset> next = {};  // of the changes after it, the newest first
   };
 
   struct Asked {
@@ -115,8 +111,10 @@ class ResyncSender {
 
   [[nodiscard]] PartitionEpoch where() const { return {.partition = index_, .epoch = epoch_}; }
 
-  // Returns true if the backlog has all changes after `count`, and they fit into the send queue.
-  [[nodiscard]] bool has_tail(NodeNumber to, uint64_t count) const;
+  // Fills `tail.next`, and returns the size of those changes. Returns nothing if one is missing.
+  [[nodiscard]] std::optional<size_t> find_changes(Tail& tail) const;
+  // Fills `tail.next`. Returns false unless the changes all exist and fit into the send queue.
+  [[nodiscard]] bool has_tail(NodeNumber to, Tail& tail) const;
   void request_resync(NodeNumber to, const Asked& asked);
   void begin_resync(NodeNumber to, const Asked& asked);
   size_t continue_tail(NodeNumber to, Tail& tail);
@@ -141,7 +139,7 @@ class ResyncSender {
   const ReplicaState& state_;
   const ResultTable& results_;
   Epoch epoch_{0};
-  std::deque<BacklogEntry> backlog_;  // the last changes, without gaps
+  Backlog::Offset newest_{0};  // of the change at the replica's position
   std::map<NodeNumber, Tail> tails_;
   std::map<NodeNumber, Resync> resyncs_;
   std::map<NodeNumber, Asked> asked_;  // resyncs that are queued in ResyncScheduler

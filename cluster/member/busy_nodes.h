@@ -76,6 +76,8 @@ class BusyNodes final : public BusyPeers {
   // --- BusyPeers --------------------------------------------------------------------------------
   [[nodiscard]] uint64_t working_us() const override { return now_us() - busy_us_; }
 
+  [[nodiscard]] uint64_t busy_us() const override { return busy_us_; }
+
   [[nodiscard]] bool is_any_busy() const override { return !busy_.empty(); }
 
   [[nodiscard]] Activity activity_of(NodeNumber node) const override;

@@ -7,7 +7,7 @@
 
 namespace quoris::member {
 
-void Requests::submit(Command command, Ended ended) {
+void Requests::submit(Command&& command, Ended&& ended) {
   replicator_.submit(std::move(command), std::move(ended));
 }
 
@@ -31,6 +31,12 @@ bool Requests::is_silent(PartitionIndex partition) const {
   return replicator_.is_silent(partition);
 }
 
+bool Requests::may_batch_reads() const { return replicator_.may_batch_reads(); }
+
+void Requests::prefetch(std::span<const PartitionIndex> partitions) const {
+  replicator_.prefetcher().for_partitions(partitions);
+}
+
 // --- the local fast path -------------------------------------------------------------------------
 
 std::optional<LocalRun> Requests::begin_run(PartitionIndex partition, uint64_t connection,
@@ -43,7 +49,7 @@ bool Requests::is_settled(PartitionIndex partition, const LocalRun& run, uint64_
   return replicator_.is_settled(partition, run, now_us);
 }
 
-void Requests::settle_later(Command command, const LocalRun& run, Ended ended) {
+void Requests::settle_later(Command&& command, const LocalRun& run, Ended&& ended) {
   replicator_.settle_later(std::move(command), run, std::move(ended));
 }
 

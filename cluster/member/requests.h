@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -27,7 +28,7 @@ class Requests {
   // `replicator` outlives this.
   explicit Requests(data::Replicator& replicator) : replicator_(replicator) {}
 
-  void submit(Command command, Ended ended);
+  void submit(Command&& command, Ended&& ended);
   // Drops the pending reads of a connection that has closed.
   void abandon_reads(uint64_t connection);
 
@@ -42,6 +43,11 @@ class Requests {
   // Returns true if the partition's primary is unreachable or has not answered for a while.
   [[nodiscard]] bool is_silent(PartitionIndex partition) const;
 
+  // Returns true if reads may be batched (Command::batched) now.
+  [[nodiscard]] bool may_batch_reads() const;
+  // Prefetches what commands for these partitions will touch, if they run in place.
+  void prefetch(std::span<const PartitionIndex> partitions) const;
+
   // --- the local fast path -----------------------------------------------------------------------
   // Returns nothing if the command has to be submitted: this node doesn't lead the partition, or
   // the command would have to wait. Otherwise the caller runs it now.
@@ -54,7 +60,7 @@ class Requests {
   // Waits until a locally run command meets its consistency level. `ended` gets an empty reply if
   // the original reply is valid, or a new one if the command ran again after a failover. A command
   // without `content` is never run again.
-  void settle_later(Command command, const LocalRun& run, Ended ended);
+  void settle_later(Command&& command, const LocalRun& run, Ended&& ended);
 
   // --- hinted handoff ----------------------------------------------------------------------------
   [[nodiscard]] bool may_store_hints() const;

@@ -28,11 +28,47 @@
 
 namespace quoris {
 
+// An output for append_fields() that checks no bounds. REQUIRES: room for fields_size_max().
+class FieldWriter {
+ public:
+  explicit FieldWriter(char* out) : end_(out) {}
+
+  void push_back(char byte) { *end_++ = byte; }
+
+  void operator+=(std::string_view bytes) { end_ += bytes.copy(end_, bytes.size()); }
+
+  [[nodiscard]] char* end() const { return end_; }
+
+ private:
+  char* end_;
+};
+
+// Returns an upper bound of the bytes that append_fields() writes.
 template <class T>
-void append_fields(std::string& out, const T& value) {
+[[nodiscard]] size_t fields_size_max(const T& value) {
+  size_t size = kVarintMax;
+  const auto add = [&size](const auto& part) { size += fields_size_max(part); };
+  if constexpr (std::is_same_v<T, std::string> || std::is_same_v<T, std::string_view>) {
+    size += value.size();
+  } else if constexpr (kIsVector<T>) {
+    for (const auto& item : value) add(item);
+  } else if constexpr (kIsOptional<T>) {
+    if (value) add(*value);
+  } else if constexpr (kIsVariant<T>) {
+    std::visit(add, value);
+  } else if constexpr (HasFields<T>) {
+    size = 0;
+    for_each_field(value, add);
+  }
+  return size;
+}
+
+// `Out` is std::string or FieldWriter.
+template <class Out, class T>
+void append_fields(Out& out, const T& value) {
   const auto append_varint = [&out](uint64_t number) {
-    char bytes[kVarintMax];
-    out.append(bytes, static_cast<size_t>(put_varint(bytes, number) - bytes));
+    for (; number >= 0x80; number >>= 7) out.push_back(static_cast<char>(number | 0x80));
+    out.push_back(static_cast<char>(number));
   };
   if constexpr (std::is_same_v<T, bool>) {
     out.push_back(value ? '\1' : '\0');
@@ -74,6 +110,7 @@ class FieldReader {
 
   [[nodiscard]] bool at_end() const { return at_ == end_; }
 
+  // A std::string_view points into the bytes.
   template <class T>
   [[nodiscard]] bool get(T& value) {
     if constexpr (std::is_enum_v<T>) {
@@ -83,7 +120,7 @@ class FieldReader {
       return true;
     } else if constexpr (std::is_integral_v<T>) {
       return get_integer(value);
-    } else if constexpr (std::is_same_v<T, std::string>) {
+    } else if constexpr (std::is_same_v<T, std::string> || std::is_same_v<T, std::string_view>) {
       return get_string(value);
     } else if constexpr (kIsVector<T>) {
       return get_vector(value);
@@ -103,10 +140,12 @@ class FieldReader {
  private:
   template <class T>
   bool get_integer(T& value) {
-    const char* before = at_;
     uint64_t number = 0;
-    if (!get_varint(at_, end_, number)) return false;
-    if (at_ - before > 1 && at_[-1] == 0) return false;
+    if (at_ != end_ && static_cast<uint8_t>(*at_) < 0x80) {
+      number = static_cast<uint8_t>(*at_++);
+    } else if (!get_varint(at_, end_, number) || at_[-1] == 0) {
+      return false;
+    }
     if constexpr (std::is_same_v<T, bool>) {
       value = number == 1;
       return number <= 1;
@@ -125,10 +164,11 @@ class FieldReader {
     return get_integer(size) && size <= static_cast<uint64_t>(end_ - at_);
   }
 
-  bool get_string(std::string& value) {
+  template <class Text>
+  bool get_string(Text& value) {
     uint64_t size = 0;
     if (!get_size(size)) return false;
-    value.assign(at_, size);
+    value = std::string_view(at_, size);
     at_ += size;
     return true;
   }

@@ -19,6 +19,12 @@ inline constexpr size_t kVarintMax = 10;
   return static_cast<int64_t>((value >> 1) ^ (~(value & 1) + 1));
 }
 
+[[nodiscard]] constexpr size_t varint_size(uint64_t value) noexcept {
+  size_t size = 1;
+  for (; value >= 0x80; value >>= 7) ++size;
+  return size;
+}
+
 // Returns the end of what was written. REQUIRES: room for kVarintMax bytes.
 inline char* put_varint(char* out, uint64_t value) noexcept {
   while (value >= 0x80) {

@@ -97,10 +97,13 @@ class DataContext {
     bool is_log = false;  // the command stands in a log, of which the clock knows nothing
     // The caller may read keys that no argument names (BY and GET of SORT).
     bool may_read_all = true;
+    // For a fast read that covers several partitions at once: the database of each key, or, for a
+    // command without keys, all databases that it is about.
+    std::span<const DbIndex> databases = {};
   };
 
   DataContext(const Parts& parts, std::span<const std::string_view> arguments)
-      : parts_(parts), arguments_(arguments), breath_(parts.breather) {}
+      : parts_(parts), writer_(&parts.writer), arguments_(arguments), breath_(parts.breather) {}
 
   // arguments()[0] is the command's name.
   [[nodiscard]] std::span<const std::string_view> arguments() const { return arguments_; }
@@ -109,11 +112,23 @@ class DataContext {
 
   [[nodiscard]] size_t count() const { return arguments_.size(); }
 
-  [[nodiscard]] store::Writer& writer() { return parts_.writer; }
+  [[nodiscard]] store::Writer& writer() { return *writer_; }
 
-  [[nodiscard]] store::Store& store() { return parts_.writer.store(); }
+  [[nodiscard]] store::Store& store() { return writer_->store(); }
 
-  [[nodiscard]] store::Keyspace& keyspace() { return parts_.writer.keyspace(); }
+  [[nodiscard]] store::Keyspace& keyspace() { return writer_->keyspace(); }
+
+  [[nodiscard]] std::span<const DbIndex> databases() const { return parts_.databases; }
+
+  // Calls `work` while this context refers to another database, and returns its result.
+  template <class Work>
+  bool in_database(DbIndex db, const Work& work) {
+    store::Writer other = parts_.writer.in(db);
+    writer_ = &other;
+    const bool result = work();
+    writer_ = &parts_.writer;
+    return result;
+  }
 
   [[nodiscard]] resp::ReplyWriter& reply() { return parts_.reply; }
 
@@ -121,7 +136,7 @@ class DataContext {
 
   [[nodiscard]] const DataSettings& settings() const { return parts_.settings; }
 
-  [[nodiscard]] int64_t now_ms() const { return parts_.writer.now_ms(); }
+  [[nodiscard]] int64_t now_ms() const { return writer_->now_ms(); }
 
   [[nodiscard]] bool may_read_all() const { return parts_.may_read_all; }
 
@@ -143,22 +158,22 @@ class DataContext {
   }
 
   [[nodiscard]] store::Entry* find_for_read(const store::HashedKey& key) {
-    return parts_.writer.find_for_read(
+    return writer_->find_for_read(
         key, parts_.no_touch ? store::LookupFlags::no_touch : store::LookupFlags::none);
   }
 
   // Looks without touching the access clock (EXISTS, TYPE, TTL, OBJECT); counts a hit or a miss.
   [[nodiscard]] store::Entry* peek(const store::HashedKey& key) {
-    return parts_.writer.find_for_read(key, store::LookupFlags::no_touch);
+    return writer_->find_for_read(key, store::LookupFlags::no_touch);
   }
 
   [[nodiscard]] store::Entry* find_for_write(const store::HashedKey& key) {
-    return parts_.writer.find_for_write(key);
+    return writer_->find_for_write(key);
   }
 
   // A hash as clients see it: without fields whose time has come. REQUIRES: the entry is one.
   [[nodiscard]] store::HashView hash(const store::Entry& entry) const {
-    return store::HashView(entry, parts_.writer.over_ms());
+    return store::HashView(entry, writer_->over_ms());
   }
 
   // Instead of a reply: see Blocker.
@@ -178,7 +193,7 @@ class DataContext {
 
   // A keyspace event of a key in the caller's database.
   void notify(store::EventClass event_class, std::string_view name, std::string_view key) {
-    parts_.writer.notify(event_class, name, key);
+    writer_->notify(event_class, name, key);
   }
 
   // A long command calls step() as it goes, and the control link gets to run now and then. The
@@ -195,6 +210,7 @@ class DataContext {
 
  private:
   Parts parts_;
+  store::Writer* writer_;
   std::span<const std::string_view> arguments_;
   size_t known_index_ = 0;  // 0 is the command's name: no key is there
   uint64_t known_hash_ = 0;

@@ -24,4 +24,13 @@ inline void prefetch_head(const void* address, size_t size) noexcept {
     prefetch(static_cast<const char*>(address) + size - 1);
 }
 
+// Prefetches all cache lines of `count` objects.
+template <class T>
+void prefetch_range(const T* first, size_t count = 1) noexcept {
+  const auto* const begin = reinterpret_cast<const char*>(first);
+  const size_t size = count * sizeof(T);
+  for (size_t offset = 0; offset < size; offset += kCacheLine) prefetch(begin + offset);
+  if (size > 0) prefetch(begin + size - 1);
+}
+
 }  // namespace quoris::store

@@ -50,6 +50,8 @@ class BusyPeers {
 
   // A monotonic clock that stands still while this node is busy. Request timeouts use it.
   [[nodiscard]] virtual uint64_t working_us() const = 0;
+  // How far that clock is behind the monotonic clock.
+  [[nodiscard]] virtual uint64_t busy_us() const = 0;
   // Returns false if all other nodes are Activity::normal.
   [[nodiscard]] virtual bool is_any_busy() const = 0;
   [[nodiscard]] virtual Activity activity_of(NodeNumber node) const = 0;

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -56,6 +58,23 @@ class Executor {
   [[nodiscard]] virtual std::string inline_attachments(std::string_view content,
                                                        const Attachments& /*attachments*/) const {
     return std::string(content);
+  }
+
+  // Runs a batched read (Command::batched). REQUIRES: as execute(), for all its partitions.
+  virtual void execute_batched(std::span<const PartitionIndex> partitions, std::string_view content,
+                               std::string& reply) {
+    for (const PartitionIndex partition : partitions) execute(partition, content, reply);
+  }
+
+  struct Key {
+    DbIndex db{0};
+    std::string_view name;
+  };
+
+  // Returns the key that a request most likely looks up, for prefetching.
+  [[nodiscard]] virtual std::optional<Key> guess_key(PartitionIndex /*partition*/,
+                                                     std::string_view /*content*/) const {
+    return std::nullopt;
   }
 
   // Answers a read-only command from this node's replica, without modifying the replica. Returns

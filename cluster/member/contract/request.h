@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "base/attachment.h"
 #include "base/consistency.h"
@@ -43,6 +44,9 @@ struct Command {
   bool is_probe = false;
   uint64_t timeout_us = kRequestUs;
   Attachments attachments = {};  // what `content` refers to by name, each once
+  // For a batched read: all partitions that it covers, `partition` included. They have one primary.
+  // Such a read is sent at once or not at all, and is never retried.
+  std::vector<PartitionIndex> batched = {};
 };
 
 // Receives a command's outcome. It is called later from the event loop, never during submit().

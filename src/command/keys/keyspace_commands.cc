@@ -88,8 +88,14 @@ void flush(DataContext& context, Flushed flushed) {
 }  // namespace
 
 void handle_dbsize(DataContext& context) {
-  store::Keyspace& keyspace = context.keyspace();
-  context.reply().integer(static_cast<int64_t>(keyspace.size() - store::link_markers_in(keyspace)));
+  const auto keys_in = [](store::Keyspace& keyspace) {
+    return keyspace.size() - store::link_markers_in(keyspace);
+  };
+  size_t keys = context.databases().empty() ? keys_in(context.keyspace()) : 0;
+  for (const DbIndex db : context.databases()) {
+    if (store::Keyspace* const keyspace = context.store().find(db)) keys += keys_in(*keyspace);
+  }
+  context.reply().integer(static_cast<int64_t>(keys));
 }
 
 void handle_keys(DataContext& context) {

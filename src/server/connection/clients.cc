@@ -86,8 +86,12 @@ std::vector<Session*> Clients::all() {
 }
 
 Session* Clients::find(SessionId id) {
+  Session*& cached = found_[raw(id) % found_.size()];
+  if (cached != nullptr && cached->id() == id) return cached;
   const auto found = sessions_.find(id);
-  return found == sessions_.end() ? nullptr : found->second.get();
+  if (found == sessions_.end()) return nullptr;
+  cached = found->second.get();
+  return cached;
 }
 
 void Clients::mark_ready(Session& session) {
@@ -100,10 +104,10 @@ void Clients::wake(Session& session) {
   mark_ready(session);                   // commands that came meanwhile
 }
 
-void Clients::note_write_ended(SessionId id) {
+void Clients::note_request_ended(SessionId id, uint32_t Session::*open) {
   Session* const session = find(id);
-  if (session == nullptr || --session->open_writes > 0) return;
-  if (!std::exchange(session->awaits_writes, false)) return;
+  if (session == nullptr || --(session->*open) > 0) return;
+  if (!std::exchange(session->awaits_requests, false)) return;
   wake(*session);
   if (!session->drops_output()) return;
   // reap() has spared the session for the sake of its remaining commands.
@@ -119,7 +123,7 @@ void Clients::reap() {
     if (session == nullptr) continue;
     // What a client sent before it hung up is executed, be it in later turns.
     const bool may_run = !session->closing() && !runtime_.is_sealed();
-    if (may_run && session->awaits_writes) continue;
+    if (may_run && session->awaits_requests) continue;
     if (may_run && session->progress.is_behind) {
       closed_.push_back(id);
     } else {
@@ -142,6 +146,7 @@ void Clients::destroy(Session& session) {
   if (session.progress.is_ready) std::erase(ready_, &session);
   if (connections_.backpressure() != nullptr) connections_.backpressure()->forget(session);
   connections_.replies().forget(session);
+  found_[raw(session.id()) % found_.size()] = nullptr;
   sessions_.erase(session.id());
 }
 

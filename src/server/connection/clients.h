@@ -7,6 +7,7 @@
 // command of a session waits at a time.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -54,7 +55,10 @@ class Clients final : public StreamAcceptor {
   [[nodiscard]] std::vector<Session*>& ready() { return ready_; }
 
   // Destroys all sessions without notice, because the node is being destroyed.
-  void drop_all() { sessions_.clear(); }
+  void drop_all() {
+    found_ = {};
+    sessions_.clear();
+  }
 
   // Lets the session read and execute again, and its reply leave.
   void wake(Session& session);
@@ -63,8 +67,8 @@ class Clients final : public StreamAcceptor {
   // end, or when all that a client sent before it hung up has run.
   void note_closed(Session& session) { closed_.push_back(session.id()); }
 
-  // One of the session's open writes has ended. The last one releases a PUBLISH that waits.
-  void note_write_ended(SessionId id);
+  // One of the session's requests that `open` counts has ended. The last one releases a command that waits.
+  void note_request_ended(SessionId id, uint32_t Session::*open);
 
   [[nodiscard]] bool has_closed() const { return !closed_.empty(); }
 
@@ -119,6 +123,7 @@ class Clients final : public StreamAcceptor {
   Runtime& runtime_;
   Connections& connections_;
   std::map<SessionId, std::unique_ptr<Session>> sessions_;
+  std::array<Session*, 256> found_{};  // caches find(), by id
   std::vector<Session*> ready_;
   std::vector<SessionId> closed_;
   std::vector<Session*> monitors_;

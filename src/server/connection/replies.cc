@@ -59,16 +59,19 @@ void Replies::await_log(SlotId slot, Position position) {
   mark(*session);
 }
 
-void Replies::fill(SlotId slot, ByteChain&& bytes) {
+template <class Bytes>
+void Replies::fill_with(SlotId slot, Bytes&& bytes) {
   Session* session = connections_.clients().find(slot.session);
   // A session that is closed at once has no queue any more.
   if (session == nullptr || !session->output().queue) return;
   ReplyQueue& queue = *session->output().queue;
-  queue.fill(slot.number, std::move(bytes));
+  queue.fill(slot.number, std::forward<Bytes>(bytes));
   // The output limit also holds for replies that wait behind an open slot.
   if (queue.is_front_filled() || queue.memory() >= kCheckBytes) mark(*session);
   note_room(*session);
 }
+
+void Replies::fill(SlotId slot, ByteChain&& bytes) { fill_with(slot, std::move(bytes)); }
 
 void Replies::put(SlotId slot, ByteChain&& bytes) {
   Session* session = connections_.clients().find(slot.session);
@@ -86,9 +89,7 @@ void Replies::retract(SlotId slot) {
 void Replies::fill(SlotId slot, std::string_view bytes) {
   const bool ends = runtime_.values().close_on_uncertain && bytes.starts_with(kUncertainHead);
   if (ends && cut(slot)) return;
-  ByteChain chain;
-  chain.append(bytes);
-  fill(slot, std::move(chain));
+  fill_with(slot, bytes);
 }
 
 bool Replies::cut(SlotId slot) {

@@ -102,6 +102,8 @@ class Replies {
   void end_reply(Session& session);
 
  private:
+  template <class Bytes>
+  void fill_with(SlotId slot, Bytes&& bytes);
   // Replies of this many bytes are handed on before the turn's end.
   static constexpr size_t kEarlyFlush = 4UL * 1024 * 1024;
 

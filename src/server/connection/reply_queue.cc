@@ -108,7 +108,20 @@ void ReplyQueue::fill(uint64_t slot, ByteChain&& bytes) {
   part.is_open = false;
   --open_slots_;
   charged_ -= std::exchange(part.charged, 0);
-  if (!part.is_muted) append(part, std::move(bytes));
+  if (!part.is_muted && !bytes.empty()) append(part, std::move(bytes));
+}
+
+void ReplyQueue::fill(uint64_t slot, std::string_view bytes) {
+  Part& part = at(slot);
+  ByteChain rest;
+  if (part.is_muted || part.chain || part.bytes.size() + bytes.size() > kCopiedMax) {
+    rest.append(bytes);
+  } else if (!bytes.empty()) {
+    memory_ -= part.memory();
+    part.bytes += bytes;
+    memory_ += part.memory();
+  }
+  fill(slot, std::move(rest));
 }
 
 void ReplyQueue::put(uint64_t slot, ByteChain&& bytes) {

@@ -69,6 +69,7 @@ class ReplyQueue {
 
   // REQUIRES: the slot is open.
   void fill(uint64_t slot, ByteChain&& bytes);
+  void fill(uint64_t slot, std::string_view bytes);
 
   // The same, but the slot stays open; retract() takes back what was put. REQUIRES: it is open.
   void put(uint64_t slot, ByteChain&& bytes);

@@ -34,7 +34,7 @@ Runtime& Session::runtime() const { return connections_.runtime_; }
 
 std::span<char> Session::read_buffer() {
   if (closing_ || progress.is_behind || read_this_turn_ >= kReadPerTurnMax || output_.is_full ||
-      awaits_writes) {
+      awaits_requests) {
     reading_stopped_ = true;
     connections_.replies().mark(*this);
     return {};
@@ -87,7 +87,7 @@ void Session::go_on_reading() {
   read_this_turn_ = 0;
   if (!reading_stopped_ || input_ended_ || closing_ || progress.is_behind || output_.is_full)
     return;
-  if (awaits_writes) return;
+  if (awaits_requests) return;
   reading_stopped_ = false;
   stream_->resume_reading();
 }

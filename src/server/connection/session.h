@@ -214,8 +214,9 @@ class Session final : public StreamHandler, public Caller {
 
   // In a cluster: its writes that are not yet answered at their level. Counted by the Driver.
   uint32_t open_writes = 0;
-  // Its next command publishes a message, and waits until open_writes is 0.
-  bool awaits_writes = false;
+  uint32_t open_batched_reads = 0;
+  // Its next command waits for those writes, because it publishes a message, or for those reads.
+  bool awaits_requests = false;
 
   Progress progress;
 
@@ -234,6 +235,10 @@ class Session final : public StreamHandler, public Caller {
 
   // Replies of this turn; Replies hands them to the stream when it ends.
   [[nodiscard]] ByteChain& out() { return output_.bytes; }
+
+  [[nodiscard]] size_t open_slots() const {
+    return output_.queue ? output_.queue->open_slots() : 0;
+  }
 
   [[nodiscard]] SessionOutput& output() { return output_; }
 
@@ -284,7 +289,7 @@ class Session final : public StreamHandler, public Caller {
 
   // The session's commands have to wait.
   [[nodiscard]] bool is_waiting() const {
-    return postponed_ || awaits_writes || output_.is_full || is_blocked();
+    return postponed_ || awaits_requests || output_.is_full || is_blocked();
   }
 
   // --- subscriptions (kept by PubSub) -----------------------------------------------------------

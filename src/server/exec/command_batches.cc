@@ -42,13 +42,30 @@ bool CommandBatches::gather() {
   }
   Dispatcher& dispatcher = exec_.dispatcher();
   for (Planned& planned : batch_) dispatcher.plan(planned);
+  prefetch_keys();
+  return !batch_.empty();
+}
+
+// Each loop follows one pointer for all keys, so that their cache misses overlap.
+void CommandBatches::prefetch_keys() {
   store::Store& store = storage_.store();
+  CommandRouter* const routing = exec_.routing();
+  local_.clear();
   for (const Planned& planned : batch_) {
     if (planned.key.argument == 0) continue;
-    store.db(planned.key.db).prefetch_entry(planned.key.hash);
+    if (routing == nullptr) {
+      local_.push_back(&planned);
+    } else if (routing->prefetch_if_local(planned.key.db)) {
+      local_.push_back(&planned);
+      store::prefetch_range(&store.db(planned.key.db));
+    }
   }
-  if (batch_.size() > 1) prefetch_elements();
-  return !batch_.empty();
+  if (routing != nullptr) {
+    for (const Planned* one : local_) store.db(one->key.db).prefetch_bucket(one->key.hash);
+    routing->finish_prefetching();
+  }
+  for (const Planned* one : local_) store.db(one->key.db).prefetch_entry(one->key.hash);
+  if (local_.size() > 1) prefetch_elements();
 }
 
 // The members and fields of large values that the batch will look up. The keys' entries are in the
@@ -63,8 +80,8 @@ void CommandBatches::prefetch_elements() {
   std::array<Lookup, kBatch> lookups;
   size_t count = 0;
   store::Store& store = storage_.store();
-  for (const Planned& planned : batch_) {
-    if (planned.key.argument == 0) continue;
+  for (const Planned* const one : local_) {
+    const Planned& planned = *one;
     const size_t element = planned.command->spec->element_argument;
     if (element == 0 || element >= planned.arguments.size()) continue;
     const store::Entry* entry =

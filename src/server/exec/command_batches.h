@@ -42,6 +42,7 @@ class CommandBatches {
 
   // False: no command is left that may run in this turn.
   [[nodiscard]] bool gather();
+  void prefetch_keys();
   void prefetch_elements();
   void execute();
   void finish_reading();
@@ -54,6 +55,7 @@ class CommandBatches {
   std::vector<Session*>& ready_;  // Clients::ready()
   size_t position_ = 0;           // in ready_: what stands before it has had its share of the turn
   std::vector<Planned> batch_;
+  std::vector<const Planned*> local_;  // the commands of the batch whose key is on this node
 };
 
 }  // namespace quoris::server

@@ -31,6 +31,15 @@ class CommandRouter {
                                      std::span<const std::string_view> arguments, PlannedKey key,
                                      resp::ReplyWriter& reply) = 0;
 
+  // Returns true if the command would be sent as a batched read, and so may follow others.
+  [[nodiscard]] virtual bool may_batch(const Session& session,
+                                       const command::Command& command) const = 0;
+
+  // Returns true if this node is the primary for a planned key. The next finish_prefetching() then
+  // prefetches the partition's state.
+  [[nodiscard]] virtual bool prefetch_if_local(DbIndex db) = 0;
+  virtual void finish_prefetching() = 0;
+
   // The command has keys in several slots, and the cluster several partitions: no transaction can
   // hold it.
   [[nodiscard]] virtual bool lies_apart(const command::Command& command,

@@ -191,9 +191,11 @@ void Dispatcher::plan(Planned& planned) {
   if (key == 0 || key >= arguments.size()) return;
   const DbIndex db = runtime_.replication() == nullptr ? planned.session->db
                                                        : runtime_.database_of(arguments[key]);
-  store::Keyspace& keyspace = storage_.store().db(db);
+  // All keyspaces hash alike. That of a partition is prefetched later, and only if it is needed.
+  const bool is_alone = runtime_.replication() == nullptr;
+  const store::Keyspace& keyspace = storage_.store().db(is_alone ? db : DbIndex{0});
   planned.key = {.argument = key, .hash = keyspace.hashed(arguments[key]).hash, .db = db};
-  keyspace.prefetch_bucket(planned.key.hash);
+  if (is_alone) keyspace.prefetch_bucket(planned.key.hash);
 }
 
 bool Dispatcher::execute(const Planned& planned) {
@@ -221,10 +223,12 @@ bool Dispatcher::run(const Planned& planned) {
 
     // A subscriber who is told of a change must be able to read it. The REPLICAOF link does not
     // wait: it would fall behind its source.
-    session.awaits_writes =
-        session.open_writes > 0 && !session.is_source && publishes_now(session, command);
+    session.awaits_requests =
+        (session.open_writes > 0 && !session.is_source && publishes_now(session, command)) ||
+        (session.open_batched_reads > 0 && !exec_.routing()->may_batch(session, command) &&
+         !QUORIS_PLANTED("server: a write overtakes a batched read"));
     const FormationGate& gate = runtime_.formation_gate();
-    if (session.awaits_writes ||
+    if (session.awaits_requests ||
         (runtime_.is_paused() && connections_.client_pause().holds_back(
                                      flags_to_run(session, command, planned.arguments))) ||
         (gate.is_closed() && gate.holds_back(command, planned.arguments))) {
@@ -637,7 +641,7 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
   if (runtime_.replication() != nullptr &&
       storage_.store().format() >= store::DataFormat::field_times && spec.has(command::readonly))
       [[unlikely]] {
-    remove_expired_fields(writer, command, arguments);
+    remove_expired_fields(writer, command, arguments, caller.databases);
   }
   ScriptStarter scripts(exec_.scripts(), caller);
   command::DataContext context({.writer = writer,
@@ -648,7 +652,8 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
                                 .blocker = blocker,
                                 .no_touch = caller.no_touch,
                                 .scripts = &scripts,
-                                .may_read_all = may_read_all(caller, command, arguments)},
+                                .may_read_all = may_read_all(caller, command, arguments),
+                                .databases = caller.databases},
                                arguments);
   context.know_hash(key.argument, key.hash);
   spec.handler(context);

@@ -30,18 +30,21 @@ bool meets_expired(store::Keyspace& keyspace, const command::Command& command,
 }
 
 void remove_expired_fields(store::Writer& writer, const command::Command& command,
-                           std::span<const std::string_view> arguments) {
-  store::Keyspace& keyspace = writer.keyspace();
-  if (!keyspace.has_times()) return;
+                           std::span<const std::string_view> arguments,
+                           std::span<const DbIndex> databases) {
+  if (databases.empty() && !writer.keyspace().has_times()) return;
   const auto keys = command::find_keys(command, arguments);
   if (!keys) return;
-  for (const command::FoundKey& found : *keys) {
-    const store::HashedKey key = keyspace.hashed(arguments[found.position]);
+  for (size_t i = 0; i < keys->size(); ++i) {
+    store::Writer own = writer.in(databases.empty() ? writer.db() : databases[i]);
+    store::Keyspace& keyspace = own.keyspace();
+    if (!keyspace.has_times()) continue;
+    const store::HashedKey key = keyspace.hashed(arguments[(*keys)[i].position]);
     store::Entry* entry = keyspace.find(key);
     for (int round = 0; round < kFieldExpiryRoundsMax; ++round) {
       if (entry == nullptr || !entry->has_field_times()) break;
       const store::Version before = entry->version();
-      writer.expire(*entry);
+      own.expire(*entry);
       entry = keyspace.find(key);
       if (entry != nullptr && entry->version() == before) break;
     }

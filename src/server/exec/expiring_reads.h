@@ -21,7 +21,9 @@ namespace quoris::server {
 
 // Removes the expired fields of the command's keys, which a read would otherwise only hide. The
 // work is bounded; active expiry removes the rest of a large hash's expired fields.
+// `databases` is as in DataContext::Parts.
 void remove_expired_fields(store::Writer& writer, const command::Command& command,
-                           std::span<const std::string_view> arguments);
+                           std::span<const std::string_view> arguments,
+                           std::span<const DbIndex> databases = {});
 
 }  // namespace quoris::server

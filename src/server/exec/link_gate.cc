@@ -102,8 +102,11 @@ bool is_partition_incomplete(Runtime& runtime, Storage& storage, const Caller& c
     return false;
   }
   // A node without a lease answers reads at ONE although its map may lack the source.
-  return (runtime.upstream().is_active() || !runtime.cluster()->has_lease()) &&
-         is_within_full_copy(storage, runtime.layout().sibling(caller.db, DbIndex{0}));
+  if (!runtime.upstream().is_active() && runtime.cluster()->has_lease()) return false;
+  const auto is_incomplete = [&](DbIndex db) {
+    return is_within_full_copy(storage, runtime.layout().sibling(db, DbIndex{0}));
+  };
+  return is_incomplete(caller.db) || std::ranges::any_of(caller.databases, is_incomplete);
 }
 
 bool is_worth_another_try(std::string_view error) {

@@ -45,14 +45,15 @@ member::Ended Driver::track(Session& session, std::optional<AskedAt> counted, ui
   return [this, id = session.id(), counted, began_ns, callback = std::move(callback)](
              Outcome outcome, std::string&& reply) {
     if (counted) count(*counted, outcome, runtime_.env().clock.monotonic_ns() - began_ns);
-    if (counted && counted->is_write) connections_.clients().note_write_ended(id);
+    if (counted && counted->is_write)
+      connections_.clients().note_request_ended(id, &Session::open_writes);
     if (outcome != Outcome::done) reply = error_reply(outcome);
     callback(outcome, std::move(reply));
   };
 }
 
 template <class Callback>
-void Driver::submit(Session& session, Request request, Callback callback) {
+void Driver::submit(Session& session, Request&& request, Callback callback) {
   member::Command& command = request.command;
   // The complement of a session's id is a lane that no session uses.
   command.connection = request.is_ordered ? raw(session.id()) : ~raw(session.id());
@@ -75,11 +76,11 @@ void Driver::send(Session& session, Request request, member::Ended ended) {
 }
 
 void Driver::send_all(Session& session, std::vector<Request> requests,
-                      std::function<void(Responses)> ended) {
+                      std::function<void(std::vector<Response>&&)> ended) {
   struct Round {
     std::vector<Response> responses;
     size_t missing;
-    std::function<void(Responses)> ended;
+    std::function<void(std::vector<Response>&&)> ended;
   };
 
   // Shared by the callbacks of all requests.
@@ -88,19 +89,19 @@ void Driver::send_all(Session& session, std::vector<Request> requests,
   for (size_t i = 0; i < requests.size(); ++i) {
     submit(session, std::move(requests[i]), [round, i](Outcome outcome, std::string&& reply) {
       round->responses[i] = {.outcome = outcome, .reply = std::move(reply)};
-      if (--round->missing == 0) round->ended(round->responses);
+      if (--round->missing == 0) round->ended(std::move(round->responses));
     });
   }
 }
 
-void Driver::forward(Session& session, Request request) {
+void Driver::forward(Session& session, Request&& request) {
   const SlotId slot = connections_.replies().open_slot(session);
   submit(session, std::move(request), [this, slot](Outcome /*outcome*/, std::string&& reply) {
     connections_.replies().fill(slot, std::string_view(reply));
   });
 }
 
-void Driver::settle(Session& session, Request request, const member::LocalRun& run,
+void Driver::settle(Session& session, Request&& request, const member::LocalRun& run,
                     ByteChain&& reply, uint64_t began_ns) {
   const SlotId slot = connections_.replies().open_slot(session);
   connections_.replies().put(slot, std::move(reply));
@@ -183,6 +184,8 @@ void Driver::take_step(const RunPtr& run, Session& session, Step next) {
   if (auto* const sent = std::get_if<step::Send>(&next)) {
     send_all(session, std::move(sent->requests),
              [this, run](Responses responses) { resume(run, responses); });
+  } else if (auto* const batched = std::get_if<step::SendBatched>(&next)) {
+    send_batched(run, session, std::move(batched->requests));
   } else if (const auto* const fsync = std::get_if<step::AskFsync>(&next)) {
     ask_fsync(run, fsync->timeout_us);
   } else if (const auto* const pause = std::get_if<step::Pause>(&next)) {
@@ -192,6 +195,22 @@ void Driver::take_step(const RunPtr& run, Session& session, Step next) {
   } else {
     next_turn_.push_back(run);
   }
+}
+
+// Only a read that succeeds is counted here; otherwise the requests that repeat it are.
+void Driver::send_batched(const RunPtr& run, Session& session, std::vector<Request> requests) {
+  ++session.open_batched_reads;
+  const SessionId id = session.id();
+  const auto ended = [this, run, id,
+                      began_ns = runtime_.env().clock.monotonic_ns()](Responses responses) {
+    if (!responses.empty()) {
+      count(asked_at(run->levels, false), Outcome::done,
+            runtime_.env().clock.monotonic_ns() - began_ns);
+    }
+    resume(run, responses);
+    connections_.clients().note_request_ended(id, &Session::open_batched_reads);
+  };
+  send_all(session, std::move(requests), batched_reads_.add(id, ended));
 }
 
 void Driver::ask_fsync(const RunPtr& run, uint64_t timeout_us) {

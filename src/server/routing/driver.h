@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/byte_chain.h"
+#include "server/routing/batched_read_order.h"
 #include "server/routing/plan.h"
 
 namespace quoris::server {
@@ -33,11 +34,11 @@ class Driver {
   void run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms = {});
 
   // The plan of most commands, without a Plan object: one request, whose response is the reply.
-  void forward(Session& session, Request request);
+  void forward(Session& session, Request&& request);
 
   // Withholds the reply of a command that has run in place until its level is satisfied. `request`
   // runs it again after a failover.
-  void settle(Session& session, Request request, const member::LocalRun& run, ByteChain&& reply,
+  void settle(Session& session, Request&& request, const member::LocalRun& run, ByteChain&& reply,
               uint64_t began_ns);
 
   // For a command that is answered without a request. Returns the function that takes its reply,
@@ -47,7 +48,7 @@ class Driver {
   // --- requests without a reply slot. The callback is never called from within the call.
   void send(Session& session, Request request, member::Ended ended);
   void send_all(Session& session, std::vector<Request> requests,
-                std::function<void(Responses)> ended);
+                std::function<void(std::vector<Response>&&)> ended);
 
   // Continues the plans that wait for a turn. REQUIRES: no command runs.
   void begin_turn();
@@ -67,12 +68,13 @@ class Driver {
 
   [[nodiscard]] PlanContext context_of(const Run& run, const Session& session) const;
   void take_step(const RunPtr& run, Session& session, Step next);
+  void send_batched(const RunPtr& run, Session& session, std::vector<Request> requests);
   void ask_fsync(const RunPtr& run, uint64_t timeout_us);
   void resume(const RunPtr& run, Responses responses);
   void finish(Run& run, std::string_view reply);
 
   template <class Callback>
-  void submit(Session& session, Request request, Callback callback);
+  void submit(Session& session, Request&& request, Callback callback);
   // Counts a write as open, and wraps `callback` in the bookkeeping for the response.
   template <class Callback>
   [[nodiscard]] member::Ended track(Session& session, std::optional<AskedAt> counted,
@@ -83,6 +85,7 @@ class Driver {
   Connections& connections_;
   SharedData& shared_;
   std::vector<RunPtr> next_turn_;
+  BatchedReadOrder batched_reads_;
 };
 
 }  // namespace quoris::server

@@ -14,6 +14,7 @@
 #include "server/exec/wait_table.h"
 #include "server/exec/watching.h"
 #include "server/routing/inline_scripts.h"
+#include "server/routing/scatter_plans.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/runtime/runtime.h"
@@ -105,17 +106,55 @@ void Executor::select(RemoteRequestReader& request, DbIndex number, Caller& call
   caller.db = layout.sibling(caller.db, request.checked(number, layout.databases()));
 }
 
+// Many short requests in one frame hold the loop as long as one slow command does.
+void Executor::breathe() {
+  if (exec_.dispatcher().clock_ns() <= breathed_ns_ + kNsPerMs) return;
+  breathed_ns_ = exec_.dispatcher().clock_ns();
+  runtime_.breather().breathe();
+}
+
 void Executor::execute(PartitionIndex partition, std::string_view content, std::string& reply) {
-  // Many short requests in one frame hold the loop as long as one slow command does.
-  if (exec_.dispatcher().clock_ns() > breathed_ns_ + kNsPerMs) {
-    breathed_ns_ = exec_.dispatcher().clock_ns();
-    runtime_.breather().breathe();
-  }
+  breathe();
   RemoteRequestReader request(content);
   const RemoteClientRuns client(exec_.tracking(), {.node = origin_, .client = request.client()});
   if (request.trace() != 0) [[unlikely]]
     return run_traced(request, partition, reply);
   run(request, partition, reply);
+}
+
+void Executor::execute_batched(std::span<const PartitionIndex> partitions, std::string_view content,
+                               std::string& reply) {
+  breathe();
+  RemoteRequestReader request(content);
+  ForwardedCaller caller(std::string(request.address()), std::string(request.name()));
+  begin(request, partitions.front(), caller);
+  databases_.clear();
+  const store::PartitionLayout layout = runtime_.layout();
+  const DbIndex number = layout.number_of(caller.db);
+  for (const PartitionIndex one : partitions) databases_.push_back(layout.keyspace(one, number));
+  caller.databases = databases_;
+  request.words(arguments_);
+  const command::Command* const command = find_command();
+  ByteChain bytes;
+  resp::ReplyWriter writer(bytes, caller.protocol);
+  if (command == nullptr || !is_batchable(*command) ||
+      (arguments_.size() > 1 && arguments_.size() != partitions.size() + 1)) {
+    writer.error(command::errors::kNotKnownThere);
+  } else {
+    exec_.dispatcher().run_for(caller, *command, arguments_, writer);
+  }
+  bytes.copy_to(reply);
+}
+
+// The first argument is the key of nearly every command.
+std::optional<Executor::Key> Executor::guess_key(PartitionIndex partition,
+                                                 std::string_view content) const {
+  RemoteRequestReader request(content);
+  if (request.kind() != RemoteRequestKind::command || request.number() < 2) return std::nullopt;
+  static_cast<void>(request.word());
+  const store::PartitionLayout layout = runtime_.layout();
+  if (raw(request.database()) >= layout.databases()) return std::nullopt;
+  return Key{.db = layout.keyspace(partition, request.database()), .name = request.word()};
 }
 
 void Executor::run_traced(RemoteRequestReader& request, PartitionIndex partition,

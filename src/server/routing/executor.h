@@ -35,6 +35,10 @@ class Executor final : public member::Executor {
   [[nodiscard]] std::string inline_attachments(std::string_view content,
                                                const Attachments& attachments) const override;
 
+  void execute_batched(std::span<const PartitionIndex> partitions, std::string_view content,
+                       std::string& reply) override;
+  [[nodiscard]] std::optional<Key> guess_key(PartitionIndex partition,
+                                             std::string_view content) const override;
   [[nodiscard]] ReadKeys keys_of(std::string_view content) const override;
 
   [[nodiscard]] DbIndex database_of(std::string_view content) const override {
@@ -55,6 +59,7 @@ class Executor final : public member::Executor {
   void on_answered(uint64_t run) override;
 
  private:
+  void breathe();
   void begin(RemoteRequestReader& request, PartitionIndex partition, ForwardedCaller& caller);
   void select(RemoteRequestReader& request, DbIndex number, Caller& caller);
   // Returns the data command in arguments_, or null if it is unknown or its arity is wrong.
@@ -81,6 +86,7 @@ class Executor final : public member::Executor {
   NodeNumber origin_{0};  // the sender of the running request
   uint64_t breathed_ns_ = 0;
   std::vector<std::string_view> arguments_;
+  std::vector<DbIndex> databases_;  // of the running batched read
 };
 
 }  // namespace quoris::server

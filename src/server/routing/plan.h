@@ -64,6 +64,11 @@ struct Send {
   std::vector<Request> requests;  // if empty, the plan waits for its timeout
 };
 
+// Sends batched reads. The plan gets their responses, or none if it has to ask each partition.
+struct SendBatched {
+  std::vector<Request> requests;
+};
+
 // Asks all nodes for an fsync. The plan gets the reports that arrive in time (fsync_reports.h).
 struct AskFsync {
   uint64_t timeout_us = 0;
@@ -82,7 +87,8 @@ struct Reply {
 
 }  // namespace step
 
-using Step = std::variant<step::Send, step::AskFsync, step::Pause, step::NextTurn, step::Reply>;
+using Step = std::variant<step::Send, step::SendBatched, step::AskFsync, step::Pause,
+                          step::NextTurn, step::Reply>;
 
 // Returns the step that sends one request.
 [[nodiscard]] Step send_one(Request request);

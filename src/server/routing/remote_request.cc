@@ -3,7 +3,7 @@
 #include <cstring>
 
 #include "access/user.h"
-#include "base/varint.h"
+#include "base/field_codec.h"
 #include "store/partition_layout.h"
 
 namespace quoris::server {
@@ -39,14 +39,20 @@ RemoteRequestWriter::RemoteRequestWriter(RemoteRequestKind kind, const Caller& c
   if (caller.db != DbIndex{0}) number(raw(caller.db));
 }
 
-void RemoteRequestWriter::number(uint64_t value) {
-  char bytes[kVarintMax];
-  bytes_.append(bytes, static_cast<size_t>(put_varint(bytes, value) - bytes));
-}
+void RemoteRequestWriter::number(uint64_t value) { append_fields(bytes_, value); }
 
 void RemoteRequestWriter::word(std::string_view bytes) {
   number(bytes.size());
   bytes_ += bytes;
+}
+
+void RemoteRequestWriter::words(std::span<const std::string_view> all) {
+  number(all.size());
+  size_t size = 0;
+  for (const std::string_view one : all) size += varint_size(one.size()) + one.size();
+  bytes_.resize(bytes_.size() + size);
+  FieldWriter writer(bytes_.data() + bytes_.size() - size);
+  for (const std::string_view one : all) append_fields(writer, one);
 }
 
 std::string encode_command(const Caller& caller, std::span<const std::string_view> words,

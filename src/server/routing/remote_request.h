@@ -76,10 +76,7 @@ class RemoteRequestWriter {
   void word(std::string_view bytes);
 
   // Writes the number of words, then each word.
-  void words(std::span<const std::string_view> all) {
-    number(all.size());
-    for (const std::string_view one : all) word(one);
-  }
+  void words(std::span<const std::string_view> all);
 
   [[nodiscard]] std::string take() { return std::move(bytes_); }
 

@@ -13,7 +13,9 @@
 #include "server/routing/client_address.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/scatter_plans.h"
+#include "server/routing/shared_data.h"
 #include "server/routing/sort_patterns.h"
+#include "server/routing/tracing/tracer.h"
 #include "server/routing/transaction_plans.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
@@ -108,7 +110,8 @@ bool Router::route_data(Session& session, const command::Command& command, Argum
         return !replication_.requests().has_hint(db, name);
       };
     }
-    auto plan = plan_scatter(command, arguments, std::move(filter), reply);
+    auto plan =
+        plan_scatter(command, arguments, std::move(filter), batching_of(session, command), reply);
     if (plan != nullptr) driver_.run(session, std::move(plan));
     return true;
   }
@@ -132,6 +135,35 @@ bool Router::route_data(Session& session, const command::Command& command, Argum
   }
   forward(session, *partition, command, arguments);
   return true;
+}
+
+bool Router::may_batch(const Session& session, const command::Command& command) const {
+  // A read at ALL compares the replicas of each partition, and one at ONE may use any replica.
+  const Level level = session.consistency.read;
+  if (level != Level::quorum && level != Level::strong) return false;
+  if (!is_batchable(command) || driver_.routes_itself(session)) return false;
+  return session.open_slots() == session.open_batched_reads && !session.drops_output() &&
+         !session.is_source && !shared_.tracer().is_between() &&
+         replication_.requests().may_batch_reads();
+}
+
+Batching Router::batching_of(const Session& session, const command::Command& command) const {
+  if (!may_batch(session, command)) return Batching::never;
+  return session.open_batched_reads > 0 ? Batching::always : Batching::if_cheaper;
+}
+
+bool Router::prefetch_if_local(DbIndex db) {
+  const member::Member& cluster = *runtime_.cluster();
+  const PartitionIndex partition{raw(db)};
+  const topology::Partition* const entry = cluster.map().find(partition);
+  if (entry == nullptr || entry->primary.node != cluster.number()) return false;
+  prefetched_.push_back(partition);
+  return true;
+}
+
+void Router::finish_prefetching() {
+  replication_.requests().prefetch(prefetched_);
+  prefetched_.clear();
 }
 
 // --- the partition ------------------------------------------------------------------------------

@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "command/table.h"
 #include "resp/reply_writer.h"
@@ -18,6 +19,7 @@
 #include "server/routing/driver.h"
 #include "server/routing/hinted_handoff.h"
 #include "server/routing/remote_waits.h"
+#include "server/routing/scatter_plans.h"
 
 namespace quoris::server {
 
@@ -31,6 +33,7 @@ class Router final : public CommandRouter {
         storage_(storage),
         exec_(exec),
         replication_(replication),
+        shared_(shared),
         driver_(runtime, connections, shared),
         waits_(runtime, connections, exec, shared, *this),
         hinted_handoff_(runtime, storage, driver_, exec, replication) {}
@@ -39,6 +42,11 @@ class Router final : public CommandRouter {
                              PlannedKey key, resp::ReplyWriter& reply) override;
   [[nodiscard]] bool lies_apart(const command::Command& command,
                                 Arguments arguments) const override;
+
+  [[nodiscard]] bool may_batch(const Session& session,
+                               const command::Command& command) const override;
+  [[nodiscard]] bool prefetch_if_local(DbIndex db) override;
+  void finish_prefetching() override;
 
   // Forwards DEBUG OBJECT to the key's primary.
   void debug_object(Session& session, std::string_view key);
@@ -59,6 +67,7 @@ class Router final : public CommandRouter {
   // Returns true if the command was sent, and false if it has run in place or was refused.
   [[nodiscard]] bool route_data(Session& session, const command::Command& command,
                                 Arguments arguments, PlannedKey key, resp::ReplyWriter& reply);
+  [[nodiscard]] Batching batching_of(const Session& session, const command::Command& command) const;
   // Writes an error and returns true if this node has heard no majority for so long that the
   // request could only time out, or be rolled back later.
   [[nodiscard]] bool refuse_if_cut_off(const Session& session, bool is_write,
@@ -91,6 +100,8 @@ class Router final : public CommandRouter {
   Storage& storage_;
   Exec& exec_;
   member::Replication& replication_;
+  SharedData& shared_;
+  std::vector<PartitionIndex> prefetched_;
   Driver driver_;
   RemoteWaits waits_;
   HintedHandoff hinted_handoff_;

@@ -29,27 +29,98 @@ step::Send send_to_each(const PlanContext& context, std::span<const PartitionInd
   return send;
 }
 
+// The keys or partitions of a batched read that have the same primary.
+struct Batch {
+  NodeNumber primary{0};
+  std::vector<PartitionIndex> partitions = {};
+  std::vector<uint32_t> indexes = {};  // of the keys, among all keys
+};
+
+std::vector<Batch> batches_of(const PlanContext& context, Words keys) {
+  const uint32_t partition_count = context.partition_count();
+  const auto count = keys.empty() ? partition_count : static_cast<uint32_t>(keys.size());
+  std::vector<Batch> batches;
+  for (uint32_t i = 0; i < count; ++i) {
+    const PartitionIndex partition =
+        keys.empty() ? static_cast<PartitionIndex>(i)
+                     : topology::partition_of(topology::slot_of(keys[i]), partition_count);
+    const NodeNumber primary = context.map.partitions[raw(partition)].primary.node;
+    auto batch = std::ranges::find(batches, primary, &Batch::primary);
+    if (batch == batches.end()) {
+      batch = batches.insert(batch, {.primary = primary});
+      const size_t expected = 2 * size_t{count} / context.map.members.size() + 2;
+      batch->partitions.reserve(expected);
+      if (!keys.empty()) batch->indexes.reserve(expected);
+    }
+    batch->partitions.push_back(partition);
+    if (!keys.empty()) batch->indexes.push_back(i);
+  }
+  return batches;
+}
+
+bool saves_requests(const Batch& batch) {
+  return std::ranges::adjacent_find(batch.partitions, std::not_equal_to()) !=
+         batch.partitions.end();
+}
+
 // Split::by_key and Split::all_partitions: one round of requests, merged as the row says.
 class SplitPlan final : public Plan {
  public:
-  SplitPlan(const command::Command& command, Words arguments, ReplicaFilter filter)
-      : command_(command), arguments_(arguments), filter_(std::move(filter)) {}
+  SplitPlan(const command::Command& command, Words arguments, ReplicaFilter filter,
+            Batching batching)
+      : command_(command), arguments_(arguments), filter_(std::move(filter)), batching_(batching) {}
 
   Step start(const PlanContext& context) override {
-    if (command_.spec->split == command::Split::by_key) return split_keys(context);
-    const std::vector<PartitionIndex> scope = context.scope();
-    if (scope.empty()) return next(context, {});
-    return send_to_each(context, scope, !command_.may_change_data(), arguments_);
+    if (batching_ == Batching::never) return ask_partitions(context);
+    std::vector<Batch> batches = batches_of(context, arguments_.subspan(1));
+    if (batching_ == Batching::always || std::ranges::any_of(batches, saves_requests)) {
+      return ask_primaries(context, std::move(batches));
+    }
+    return ask_partitions(context);
   }
 
-  Step next(const PlanContext& /*context*/, Responses responses) override {
-    return step::Reply{
-        merge_replies(command_.spec->merge, responses, command_.may_change_data(), positions_)};
+  Step next(const PlanContext& context, Responses responses) override {
+    if (!responses.empty()) return merge(responses);
+    std::vector<std::string_view> words;
+    RemoteRequestReader(whole_).words(words);
+    arguments_ = words;
+    return ask_partitions(context);
   }
 
   [[nodiscard]] bool holds_connection() const override { return false; }
 
  private:
+  [[nodiscard]] step::Reply merge(Responses responses) const {
+    return {merge_replies(command_.spec->merge, responses, command_.may_change_data(), positions_)};
+  }
+
+  step::SendBatched ask_primaries(const PlanContext& context, std::vector<Batch> batches) {
+    whole_ = encode_command(context.client, arguments_);
+    step::SendBatched send;
+    send.requests.reserve(batches.size());
+    positions_.reserve(arguments_.size() - 1);
+    std::vector<std::string_view> words;
+    words.reserve(arguments_.size());
+    for (Batch& batch : batches) {
+      words.assign(1, arguments_.front());
+      for (const uint32_t index : batch.indexes) words.push_back(arguments_[1 + index]);
+      positions_.insert(positions_.end(), batch.indexes.begin(), batch.indexes.end());
+      Request& request = send.requests.emplace_back(Request::of(
+          context.levels, batch.partitions.front(), true, encode_command(context.client, words)));
+      request.command.batched = std::move(batch.partitions);
+      request.counted.reset();
+      request.is_ordered = false;
+    }
+    return send;
+  }
+
+  Step ask_partitions(const PlanContext& context) {
+    if (command_.spec->split == command::Split::by_key) return split_keys(context);
+    const std::vector<PartitionIndex> scope = context.scope();
+    if (scope.empty()) return merge({});
+    return send_to_each(context, scope, !command_.may_change_data(), arguments_);
+  }
+
   step::Send split_keys(const PlanContext& context) {
     const auto stride = static_cast<size_t>(command_.key_step);
     KeyGroups split = KeyGroups::of(arguments_.subspan(1), stride, context.partition_count());
@@ -75,8 +146,10 @@ class SplitPlan final : public Plan {
   }
 
   const command::Command& command_;
-  Words arguments_;  // valid during start() only
+  Words arguments_;  // valid during one call only
   ReplicaFilter filter_;
+  Batching batching_;
+  std::string whole_;  // the encoded command, in case a batched read has to be repeated
   std::vector<uint32_t> positions_;
 };
 
@@ -215,8 +288,15 @@ KeyGroups KeyGroups::of(Words words, size_t stride, uint32_t partition_count) {
   return split;
 }
 
+bool is_batchable(const command::Command& command) {
+  const command::Split split = command.spec->split;
+  return (split == command::Split::by_key || split == command::Split::all_partitions) &&
+         command.has(command::readonly) && command.has(command::fast);
+}
+
 std::unique_ptr<Plan> plan_scatter(const command::Command& command, Words arguments,
-                                   ReplicaFilter filter, resp::ReplyWriter& reply) {
+                                   ReplicaFilter filter, Batching batching,
+                                   resp::ReplyWriter& reply) {
   const auto refuse = [&reply](std::string_view error) {
     reply.error(error);
     return nullptr;
@@ -234,7 +314,7 @@ std::unique_ptr<Plan> plan_scatter(const command::Command& command, Words argume
       (arguments.size() - 1) % static_cast<size_t>(command.key_step) != 0) {
     return refuse(command::errors::wrong_arity(command.full_name));
   }
-  return std::make_unique<SplitPlan>(command, arguments, std::move(filter));
+  return std::make_unique<SplitPlan>(command, arguments, std::move(filter), batching);
 }
 
 }  // namespace quoris::server

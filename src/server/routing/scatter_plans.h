@@ -35,10 +35,17 @@ struct KeyGroups {
 // Returns true if replicas may answer a read of the key.
 using ReplicaFilter = std::function<bool(std::string_view key)>;
 
+// Returns true if the command is a read that one primary can run for several partitions at once.
+[[nodiscard]] bool is_batchable(const command::Command& command);
+
+// Whether such a read becomes one request per primary instead of one per partition.
+enum class Batching : uint8_t { never, if_cheaper, always };
+
 // Returns null, and writes an error, if the arguments are invalid. Without a filter only primaries
 // answer. REQUIRES: the row has a Split, and the cluster has more than one partition.
 [[nodiscard]] std::unique_ptr<Plan> plan_scatter(const command::Command& command,
                                                  std::span<const std::string_view> arguments,
-                                                 ReplicaFilter filter, resp::ReplyWriter& reply);
+                                                 ReplicaFilter filter, Batching batching,
+                                                 resp::ReplyWriter& reply);
 
 }  // namespace quoris::server

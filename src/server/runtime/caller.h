@@ -4,6 +4,7 @@
 // forwarded the request: a ForwardedCaller. Commands on data see nothing else of a client.
 #pragma once
 
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -40,6 +41,7 @@ class Caller {
   // True: `db` is a keyspace of a partition (store/partition_layout.h). False: it is the number of
   // the database that the client has selected.
   bool is_in_partition = false;
+  std::span<const DbIndex> databases;  // of a batched read, as in DataContext::Parts
   resp::Protocol protocol = resp::Protocol::resp2;
   bool no_touch = false;   // CLIENT NO-TOUCH
   bool is_source = false;  // its commands come from the server that REPLICAOF follows

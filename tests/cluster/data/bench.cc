@@ -122,7 +122,7 @@ void Bench::give_up(NodeNumber member) {
 
 bool Bench::say(NodeNumber from, const Item& item) {
   Member& member = members_.at(from);
-  member.pipe.add(std::make_shared<const std::string>(encode_fields(item)));
+  member.pipe.add(EncodedItem(item));
   Frame frame{.from = member.boot, .to = addressed, .map = map_.version, .parts = {}};
   frame.is_after_first_release = !are_others_first_release;
   bool is_good = true;

@@ -27,8 +27,8 @@ struct Desk : Coordinator::Delegate {
     return primary == reachable;
   }
 
-  uint64_t send(NodeNumber /*to*/, Request request) override {
-    sent.push_back(std::move(request));
+  uint64_t send(NodeNumber /*to*/, const Request& request) override {
+    sent.push_back(request);
     return sent.size();
   }
 
@@ -37,7 +37,7 @@ struct Desk : Coordinator::Delegate {
     return position > last_left;
   }
 
-  [[nodiscard]] uint64_t working_us() const override { return now - held_us; }
+  [[nodiscard]] uint64_t busy_us() const override { return held_us; }
 
   [[nodiscard]] uint64_t paused_us(PartitionIndex /*partition*/) const override { return 0; }
 

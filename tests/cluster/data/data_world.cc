@@ -536,7 +536,7 @@ bool DataWorld::run_here(size_t position, size_t index, const Command& command) 
   if (replicator.is_settled(command.partition, *run, now_us_)) {
     ended(Outcome::done, {});
   } else {
-    replicator.settle_later(command, *run, ended);
+    replicator.settle_later(Command(command), *run, Ended(ended));
   }
   return true;
 }

@@ -9,7 +9,7 @@
 namespace quoris::data {
 namespace {
 
-Bytes item_of(std::string text) { return std::make_shared<const std::string>(std::move(text)); }
+EncodedItem item_of(const std::string& text) { return EncodedItem(text); }
 
 // One side's pipe to another, and what the other one has received.
 struct Line {
@@ -21,7 +21,7 @@ struct Line {
     while (from.next(turn)) {
       if (!arrives) continue;
       REQUIRE(to.receive(turn, [this](std::string_view item) {
-        received.emplace_back(item);
+        received.push_back(decode_fields<std::string>(item).value_or(std::string(item)));
         return true;
       }));
     }

@@ -1,0 +1,104 @@
+#include "cluster/data/batched_reads.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/fault_point.h"
+#include "base/planted.h"
+#include "cluster/data/partition.h"
+#include "cluster/data/watcher.h"
+
+namespace quoris::data {
+
+namespace {
+
+// A reply is refused after about a second, for example because its map check was lost. The gates
+// of the partitions are more patient with the separate requests that follow.
+constexpr uint64_t kBatchedReadTicksMax = 40;
+
+}  // namespace
+
+bool BatchedReads::can_run(const Request& request) const {
+  if (QUORIS_FAULT_POINT("data: a batched read is refused")) return false;
+  return std::ranges::all_of(request.batched, [this](PartitionIndex index) {
+    Partition& partition = *partitions_[raw(index)];
+    return partition.is_led_here() && partition.leadership().queue().is_open();
+  });
+}
+
+void BatchedReads::run(NodeNumber from, const Request& request) {
+  if (!can_run(request)) return context_.refuse(from, request);
+  QUORIS_REACHED("data: a batched read runs");
+  Reply reply{.to = from,
+              .answer = {.id = request.id, .attempt = request.attempt, .reply = {}},
+              .level = request.read,
+              .waiting = std::vector<Part>(request.batched.size())};
+  context_.executor().note_origin(from);
+  context_.executor().execute_batched(request.batched, request.content, reply.answer.reply);
+  for (size_t i = 0; i < request.batched.size(); ++i) {
+    const PartitionIndex index = request.batched[i];
+    reply.waiting[i] = {.partition = index,
+                        .count = partitions_[raw(index)]->replica().state().position.count};
+  }
+  if (Watcher::installed != nullptr) reply.watched = Watcher::installed->on_read(context_.self());
+  if (context_.needs_map_check(reply.level)) reply.round = context_.rounds().join();
+  reply.bytes = reply.answer.reply.size() + reply.waiting.size() * sizeof(Part);
+  bytes_ += reply.bytes;
+  replies_.push_back(std::move(reply));
+}
+
+bool BatchedReads::passes(Reply& reply, uint64_t now_us) {
+  for (; !reply.waiting.empty(); reply.waiting.pop_back()) {
+    const Part& part = reply.waiting.back();
+    ReplyGate& gate = partitions_[raw(part.partition)]->leadership().gate();
+    const bool skips_quorum =
+        reply.waiting.size() > 1 && QUORIS_PLANTED("data: a batched read waits for one partition");
+    const ReplyGate::Condition condition{
+        .level = reply.level, .count = part.count, .is_read = true, .watched = reply.watched};
+    if (!gate.passes(condition, now_us, reply.round) && !skips_quorum) return false;
+  }
+  return true;
+}
+
+void BatchedReads::send(Reply& reply, Outcome outcome) {
+  bytes_ -= reply.bytes;
+  reply.answer.outcome = outcome;
+  if (outcome != Outcome::done) reply.answer.reply.clear();
+  context_.answer(reply.to, std::move(reply.answer));
+}
+
+void BatchedReads::release(uint64_t now_us) {
+  replies_.erase_if([&](Reply& reply) {
+    if (passes(reply, now_us)) {
+      send(reply, Outcome::done);
+      return true;
+    }
+    // The lease may have ended meanwhile.
+    if (reply.round == 0 && context_.needs_map_check(reply.level)) {
+      reply.round = context_.rounds().join();
+    }
+    return false;
+  });
+}
+
+void BatchedReads::tick() {
+  replies_.erase_if([this](Reply& reply) {
+    if (++reply.ticks <= kBatchedReadTicksMax) return false;
+    send(reply, Outcome::refused);
+    return true;
+  });
+}
+
+void BatchedReads::refuse_all() {
+  for (Reply& reply : replies_) send(reply, Outcome::refused);
+  replies_.clear();
+}
+
+void BatchedReads::drop_replies_to(NodeNumber node) {
+  replies_.erase_if([&](const Reply& reply) {
+    if (reply.to == node) bytes_ -= reply.bytes;
+    return reply.to == node;
+  });
+}
+
+}  // namespace quoris::data

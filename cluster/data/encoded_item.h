@@ -1,0 +1,52 @@
+// EncodedItem: one message in its wire format, ready to be added to any number of pipes.
+//
+// A small item lives in the object itself and costs no allocation; each pipe copies it. A large one
+// is allocated once, and the pipes share it.
+#pragma once
+
+#include <array>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/field_codec.h"
+
+namespace quoris::data {
+
+// Bytes that several owners share.
+using Bytes = std::shared_ptr<const std::string>;
+
+class EncodedItem {
+ public:
+  static constexpr size_t kSmallBytes = 1024;
+
+  // The item is the concatenation of these values, the first of which is the message's ordinal.
+  template <class... Fields>
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): small_ is written before it is read
+  explicit EncodedItem(const Fields&... fields) {
+    const size_t size_max = (fields_size_max(fields) + ...);
+    if (size_max > kSmallBytes) [[unlikely]] {
+      std::string bytes;
+      bytes.reserve(size_max);
+      (append_fields(bytes, fields), ...);
+      large_ = std::make_shared<const std::string>(std::move(bytes));
+      return;
+    }
+    FieldWriter writer(small_.data());
+    (append_fields(writer, fields), ...);
+    size_ = static_cast<size_t>(writer.end() - small_.data());
+  }
+
+  // Null if the item is small.
+  [[nodiscard]] const Bytes& large() const { return large_; }
+
+  [[nodiscard]] std::string_view small() const { return {small_.data(), size_}; }
+
+ private:
+  Bytes large_;
+  size_t size_ = 0;
+  std::array<char, kSmallBytes> small_;
+};
+
+}  // namespace quoris::data
