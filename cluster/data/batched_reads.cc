@@ -55,7 +55,8 @@ bool BatchedReads::passes(Reply& reply, uint64_t now_us) {
         reply.waiting.size() > 1 && QUORIS_PLANTED("data: a batched read waits for one partition");
     const ReplyGate::Condition condition{
         .level = reply.level, .count = part.count, .is_read = true, .watched = reply.watched};
-    if (!gate.passes(condition, now_us, reply.round) && !skips_quorum) return false;
+    if (!gate.is_met(condition, reply.round, now_us) && !skips_quorum) return false;
+    gate.note_passed(condition);
   }
   return true;
 }

@@ -265,6 +265,7 @@ void Coordinator::on_answer(Answer&& answer) {
   // Only one primary's queue keeps a connection's order, so no later request is in a newer epoch.
   QUORIS_INVARIANT(request->lane->last->epoch <= request->epoch);
   if (answer.outcome == Outcome::refused) return on_refused(*request);
+  if (request->is_given_up && is_batched(*request)) return end(*request, Outcome::refused);
   if (answer.outcome == Outcome::uncertain) return on_uncertain(*request);
   if (answer.outcome == Outcome::unknown) return end(*request, Outcome::refused);
   if (answer.outcome == Outcome::done && !request->waits_in_place()) {
@@ -381,6 +382,12 @@ void Coordinator::look_again() {
   });
 }
 
+void Coordinator::give_up_batched_reads() {
+  lanes_.for_each([](OpenRequest& request) {
+    if (is_batched(request)) request.is_given_up = true;
+  });
+}
+
 void Coordinator::on_restart(NodeNumber node, BootNumber boot) {
   std::vector<uint64_t> lost;
   lanes_.for_each([&](const OpenRequest& request) {
@@ -406,11 +413,9 @@ bool Coordinator::is_blocked(const OpenRequest& request) const {
   return delegate_.is_blocked(request.command.partition, level_of(request.command));
 }
 
-bool Coordinator::is_delayed_batch(const OpenRequest& request,
-                                   const topology::Partition* entry) const {
+bool Coordinator::is_delayed_batch(const OpenRequest& request) const {
   return is_batched(request) &&
-         (!request.is_sent || entry == nullptr || entry->epoch != request.epoch ||
-          delegate_.is_silent(request.command.partition));
+         (!request.is_sent || delegate_.is_silent(request.command.partition));
 }
 
 void Coordinator::extend(OpenRequest& request, const topology::Partition& entry,
@@ -442,7 +447,7 @@ void Coordinator::tick() {
     const topology::Partition* entry = delegate_.entry(request.command.partition);
     if (entry != nullptr) extend(request, *entry, working_us);
     if (request.is_given_up || working_us > request.due_us || is_stranded(request, entry) ||
-        is_delayed_batch(request, entry) || (!request.is_sent && is_blocked(request))) {
+        is_delayed_batch(request) || (!request.is_sent && is_blocked(request))) {
       over.push_back(request.id);
     } else if (entry != nullptr && is_lost(request, *entry, working_us)) {
       lost.push_back(request.id);

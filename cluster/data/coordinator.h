@@ -92,6 +92,9 @@ class Coordinator {
   void on_replica_read_reply(NodeNumber from, ReplicaReadReply answer);
   // Sends the requests that waited. Called when the map has changed or a node has become reachable.
   void look_again();
+  // Called when any partition enters a new epoch. If the partition moved away and back, a delayed
+  // batched read could otherwise run after a later one that went to the other primary.
+  void give_up_batched_reads();
   void on_restart(NodeNumber node, BootNumber boot);
   // The executor has promised to refuse these requests.
   void on_withdrawn(const topology::Primary& executor, const member::Withdrawal& withdrawal);
@@ -145,8 +148,7 @@ class Coordinator {
   [[nodiscard]] bool is_stranded(const OpenRequest& request,
                                  const topology::Partition* entry) const;
   // Returns true if the request is a batched read whose answer may take long.
-  [[nodiscard]] bool is_delayed_batch(const OpenRequest& request,
-                                      const topology::Partition* entry) const;
+  [[nodiscard]] bool is_delayed_batch(const OpenRequest& request) const;
   // Moves the request's deadline while it waits for a node that is working.
   void extend(OpenRequest& request, const topology::Partition& entry, uint64_t working_us);
   // Returns true if the executor has been replaced, and has had time to answer.

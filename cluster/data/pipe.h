@@ -139,7 +139,7 @@ class Pipe {
 
   size_t waiting_max_;
   std::deque<Part> parts_;  // the unacknowledged parts
-  // Small items are copied into these blocks. Changes have their own, so dropping them frees memory.
+  // Small items are copied into these blocks. Changes have their own, which a drop can free.
   std::shared_ptr<std::string> change_block_;
   std::shared_ptr<std::string> other_block_;
   std::deque<Age> ages_;

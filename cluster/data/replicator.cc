@@ -156,13 +156,17 @@ void Replicator::enter_epochs() {
   const std::vector<topology::Partition>& entries = context_.map().partitions;
   const auto known = static_cast<uint16_t>(std::min(partitions_.size(), entries.size()));
   bool has_same_primaries = true;
+  bool has_new_epoch = false;
   for (uint16_t i = 0; i < known; ++i) {
     const topology::Partition& entry = entries[i];
     const topology::Partition& before = partitions_[i]->entry();
     if (entry.epoch == before.epoch) continue;
     has_same_primaries = has_same_primaries && entry.primary == before.primary &&
                          raw(entry.epoch) == raw(before.epoch) + 1;
-    batched_reads_.refuse_all();
+    if (!std::exchange(has_new_epoch, true)) {
+      batched_reads_.refuse_all();
+      coordinator_.give_up_batched_reads();
+    }
     partitions_[i]->enter(entry, context_.parts().boot);
     context_.touched().add(PartitionIndex{i});
   }

@@ -60,8 +60,8 @@ void ReplyGate::note_passed(const Condition& condition) {
   promised_.by_all = std::max(promised_.by_all.value_or(0), condition.count);
 }
 
-bool ReplyGate::passes(const Condition& condition, uint64_t now_us, uint64_t round) {
-  if (!is_met(condition, round, now_us)) return false;
+bool ReplyGate::passes(const Condition& condition, uint64_t now_us) {
+  if (!is_met(condition, 0, now_us)) return false;
   note_passed(condition);
   if (!condition.is_read) {
     context_.debug_log(LogTopic::replication, "partition {}: change {} is answered at once",

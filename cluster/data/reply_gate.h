@@ -61,8 +61,10 @@ class ReplyGate {
   void inherit(ReplyGate& last);
 
   // Returns true if a reply under this condition may leave now. `now_us`: any time since it ran.
-  // `round`: the one that the reply has joined, if any.
-  [[nodiscard]] bool passes(const Condition& condition, uint64_t now_us, uint64_t round = 0);
+  [[nodiscard]] bool passes(const Condition& condition, uint64_t now_us);
+  // The two steps of passes(), for a reply that waits elsewhere and may have joined a `round`.
+  [[nodiscard]] bool is_met(const Condition& condition, uint64_t round, uint64_t now_us) const;
+  void note_passed(const Condition& condition);
   void add(Reply&& reply);
   // Sends the replies whose condition is met. REQUIRES: the primary serves requests.
   void release(uint64_t now_us);
@@ -97,8 +99,6 @@ class ReplyGate {
   static constexpr size_t kRepliesMax = 100'000;
   static constexpr size_t kReplyBytesMax = size_t{64} << 20;
 
-  [[nodiscard]] bool is_met(const Condition& condition, uint64_t round, uint64_t now_us) const;
-  void note_passed(const Condition& condition);
   void send(Reply& reply, bool is_met);
   void give_up(Reply& reply, Outcome outcome);
 

@@ -1,7 +1,7 @@
 // ChainedTable: an intrusive hash table, which allocates nothing for an element.
 //
-// Node has a member `Node* next_in_table` and a method `uint64_t table_hash() const`, whose low bits
-// choose the bucket. The table does not own its nodes, and can't be iterated. Pure.
+// Node has a member `Node* next_in_table` and a method `uint64_t table_hash() const`, whose low
+// bits choose the bucket. The table does not own its nodes, and can't be iterated. Pure.
 #pragma once
 
 #include <cstddef>

@@ -70,6 +70,24 @@ TEST_CASE("field codec: what is decoded is what was encoded", "[base]") {
   }
 }
 
+TEST_CASE("field codec: a FieldWriter stays within fields_size_max()", "[base]") {
+  const auto check = [](const auto& value) {
+    const std::string expected = encode_fields(value);
+    REQUIRE(expected.size() <= fields_size_max(value));
+    std::string bytes(fields_size_max(value), '\0');
+    FieldWriter writer(bytes.data());
+    append_fields(writer, value);
+    CHECK(std::string(bytes.data(), writer.end()) == expected);
+  };
+  check(Everything{});
+  check(sample());
+  // The bound has little slack for these.
+  check(UINT64_MAX);
+  check(std::vector<int64_t>(200, INT64_MIN));
+  check(std::optional<uint64_t>(UINT64_MAX));
+  check(std::variant<Point, Name>(Name{.text = std::string(20'000, 'x')}));
+}
+
 TEST_CASE("field codec: the bytes are as the header says", "[base]") {
   REQUIRE(encode_fields(Point{.x = -2, .y = 300}) == "\x03\xAC\x02");
   REQUIRE(encode_fields(std::vector<bool>::size_type{128}) == "\x80\x01");

@@ -16,9 +16,9 @@ SimOptions small_cluster_with(const std::string& scenarios, std::vector<std::str
 }
 
 TEST_CASE("client scenarios: all pass together under crashes and partitions", "[sim]") {
-  const SimOptions options =
-      small_cluster_with("bank,mixed-levels,own-keys,pipelines,queues,split-commands,streams",
-                         {"--faults", "kill,long_cut", "--partitions", "4"});
+  const SimOptions options = small_cluster_with(
+      "bank,batched-reads,mixed-levels,own-keys,pipelines,queues,split-commands,streams",
+      {"--faults", "kill,long_cut", "--partitions", "4"});
   const SimReport report = run_simulation(options, 1);
   INFO(complaints_of(report));
   CHECK(report.passed());
@@ -41,10 +41,13 @@ TEST_CASE("client scenarios: each reports a planted bug", "[sim]") {
   const auto [scenario, faults, partitions, bug] = GENERATE(table<Text, Text, Text, Text>({
       {"access-clocks", "kill", "1", "data: replicas never hear how keys are used"},
       {"bank", "long_cut", "1", "server: a failed WATCH does not spoil EXEC"},
+      {"batched-reads", "kill", "8", "server: a batched read is repeated behind a later one"},
       {"min-replicas", "kill", "1", "data: a lost replica counts for min-replicas-to-write"},
       {"mixed-levels", "lead_alone", "1",
        "data: a write without effect is answered at the read level"},
       {"own-keys", "crash_at_write", "1", "data: a write is sent twice"},
+      {"own-keys", "kill", "8", "data: a batched read overtakes a hint"},
+      {"own-keys", "kill", "8", "server: a write overtakes a batched read"},
       {"pipelines", "crash_at_write", "1", "data: a write is sent twice"},
       {"queues", "kill", "2", "server: a blocked client relies on notifications"},
       {"replicaof", "kill", "4", "store: a transaction is many batches"},
@@ -57,6 +60,18 @@ TEST_CASE("client scenarios: each reports a planted bug", "[sim]") {
   bool is_found = false;
   for (uint64_t seed = 1; seed <= 60 && !is_found; ++seed) {
     is_found = is_complaint_of(run_simulation(options, seed), scenario);
+  }
+  CHECK(is_found);
+}
+
+TEST_CASE("client scenarios: a batched read that skips a partition's quorum is reported", "[sim]") {
+  if (!kHasPlantedBugs) return;
+  const SimOptions options =
+      small_cluster_with("batched-reads", {"--faults", "kill", "--partitions", "8", "--plant",
+                                           "data: a batched read waits for one partition"});
+  bool is_found = false;
+  for (uint64_t seed = 1; seed <= 20 && !is_found; ++seed) {
+    is_found = is_complaint_of(run_simulation(options, seed), "replication");
   }
   CHECK(is_found);
 }

@@ -67,7 +67,7 @@ class Clients final : public StreamAcceptor {
   // end, or when all that a client sent before it hung up has run.
   void note_closed(Session& session) { closed_.push_back(session.id()); }
 
-  // One of the session's requests that `open` counts has ended. The last one releases a command that waits.
+  // Decrements the session's counter `open`. At 0 it wakes a command that waits for the requests.
   void note_request_ended(SessionId id, uint32_t Session::*open);
 
   [[nodiscard]] bool has_closed() const { return !closed_.empty(); }

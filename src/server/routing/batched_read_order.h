@@ -2,8 +2,8 @@
 //
 // A batched read belongs to no lane, and may have to be repeated with one request per partition. So
 // it starts only when the connection has no other kind of request open, and other commands wait for
-// it. Batched reads may follow each other; they end in their order, and if one fails, the later ones
-// are repeated too, or they could show older data than it does.
+// it. Batched reads may follow each other; they end in their order, and if one fails, the later
+// ones are repeated too, or they could show older data than it does.
 // docs/protocol.md, "Batched reads".
 #pragma once
 

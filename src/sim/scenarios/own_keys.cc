@@ -3,7 +3,8 @@
 //
 // This checks the order of one connection across the paths that its commands take: local,
 // forwarded, hinted (ANY) and answered by replicas. A read at ONE or ANY may be stale, but cannot
-// show a later write. After an unknown outcome nothing is predictable, so it takes new keys.
+// show a later write. After an unknown outcome nothing is predictable, so it takes new keys. Some
+// pairs of keys lie in different slots, so that MGET may be a batched read.
 #include <fmt/format.h>
 
 #include <array>
@@ -68,8 +69,9 @@ class OwnKeysScenario final : public ClientScenario {
 
   void take_new_keys(Owner& owner) {
     const std::string tag = fmt::format("{{own:{}}}", ++models_);
+    const std::string other = models_ % 2 == 0 ? tag : fmt::format("{{own:{}:apart}}", models_);
     owner.model = std::make_shared<Model>(
-        Model{.keys = {tag + ":a", tag + ":b"}, .connection = owner.client.connection()});
+        Model{.keys = {tag + ":a", other + ":b"}, .connection = owner.client.connection()});
     owner.client.pin(owner.client.rng().chance(400) ? primary_of(tag) : std::nullopt);
   }
 
@@ -152,28 +154,33 @@ class OwnKeysScenario final : public ClientScenario {
     std::string got = reply.value.text;
     if (reply.value.kind == resp::Value::Kind::integer) got = std::to_string(reply.value.integer);
     for (const resp::Value& item : reply.value.items) got += item.text + ",";
+    const bool is_first_wrong =
+        !reply.value.items.empty() && !may_show(model, command, 0, reply.value.items[0]);
+    const size_t wrong = command.kind != Kind::mget ? command.key : (is_first_wrong ? 0 : 1);
     complain_unless_lost(
-        model.keys[0], model.period,
+        model.keys[wrong], model.period,
         fmt::format("{}{} gives '{}' while the keys hold {} and {} ({})",
                     fmt::join(words_of(command, model), " "), command.is_weak ? " (weak)" : "", got,
                     before[0], before[1], describe(reply)));
   }
 
+  [[nodiscard]] static bool may_show(const Model& model, const Command& command, size_t key,
+                                     const resp::Value& text) {
+    const int64_t seen = parse_int64(text.text).value_or(0);
+    return command.is_weak ? model.past[key].contains(seen) : seen == model.values[key];
+  }
+
   // Returns false if the reply does not fit.
   [[nodiscard]] static bool apply(Model& model, const Command& command, const resp::Value& reply) {
-    const auto may_show = [&](size_t key, const resp::Value& text) {
-      const int64_t seen = parse_int64(text.text).value_or(0);
-      return command.is_weak ? model.past[key].contains(seen) : seen == model.values[key];
-    };
     int64_t& value = model.values[command.key];
     switch (command.kind) {
       case Kind::levels:
         break;
       case Kind::get:
-        return may_show(command.key, reply);
+        return may_show(model, command, command.key, reply);
       case Kind::mget:
-        return reply.items.size() == 2 && may_show(0, reply.items[0]) &&
-               may_show(1, reply.items[1]);
+        return reply.items.size() == 2 && may_show(model, command, 0, reply.items[0]) &&
+               may_show(model, command, 1, reply.items[1]);
       case Kind::set_nx:
         if (value != 0) return reply.kind == resp::Value::Kind::null;
         [[fallthrough]];

@@ -9,6 +9,7 @@ namespace quoris::sim {
 // NOLINTBEGIN(readability-identifier-naming): these constants are defined constexpr
 extern const ScenarioRow kAccessClocksScenario;
 extern const ScenarioRow kBankScenario;
+extern const ScenarioRow kBatchedReadsScenario;
 extern const ScenarioRow kBootstrapScenario;
 extern const ScenarioRow kEvictionScenario;
 extern const ScenarioRow kFailoverScenario;
@@ -35,6 +36,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
   static constexpr std::array kScenarios = {
       &kAccessClocksScenario,   //
       &kBankScenario,           //
+      &kBatchedReadsScenario,   //
       &kBootstrapScenario,      //
       &kEvictionScenario,       //
       &kFailoverScenario,       //

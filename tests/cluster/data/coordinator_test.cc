@@ -51,6 +51,8 @@ struct Desk : Coordinator::Delegate {
     return has_result_tables;
   }
 
+  [[nodiscard]] bool is_silent(PartitionIndex /*partition*/) const override { return is_quiet; }
+
   void cancel(NodeNumber /*at*/, Cancellation cancellation) override {
     cancelled.insert(cancelled.end(), cancellation.ids.begin(), cancellation.ids.end());
   }
@@ -63,11 +65,13 @@ struct Desk : Coordinator::Delegate {
     questions.push_back(std::move(question));
   }
 
-  void ask(const std::string& content, bool is_read = false) {
+  void ask(const std::string& content, bool is_read = false,
+           std::vector<PartitionIndex> batched = {}) {
     coordinator.submit({.connection = 1,
                         .is_read = is_read,
                         .content = content,
-                        .key = is_read ? content : std::string()},
+                        .key = is_read && batched.empty() ? content : std::string(),
+                        .batched = std::move(batched)},
                        [this, content](Outcome outcome, std::string&& reply) {
                          const char* names[] = {"", "done", "refused", "uncertain", "hopeless"};
                          ends.push_back(content + ": " + names[static_cast<int>(outcome)] + reply);
@@ -87,6 +91,7 @@ struct Desk : Coordinator::Delegate {
   uint64_t now = 1'000;
   uint64_t held_us = 0;  // by long commands on this node
   NodeNumber busy{0};
+  bool is_quiet = false;
   std::optional<bool> has_result_tables = false;  // as in release 0.1.0
   std::vector<uint64_t> cancelled;
   std::vector<uint64_t> floors;
@@ -121,6 +126,45 @@ TEST_CASE("coordinator: a write that never left the node is not uncertain", "[da
     REQUIRE(desk.sent.size() == 3);
     CHECK(desk.sent.back().content == "INCR b");
   }
+}
+
+TEST_CASE("coordinator: a batched read is sent at once or never", "[data]") {
+  Desk desk;
+  SECTION("its primary has no link") {
+    desk.has_result_tables = true;
+    desk.reachable = {};
+  }
+  SECTION("its primary runs release 0.1.0") { desk.has_result_tables = false; }
+  SECTION("its primary's release is unknown") { desk.has_result_tables.reset(); }
+  desk.ask("MGET", true, {PartitionIndex{0}, PartitionIndex{1}});
+  desk.has_result_tables = true;
+  desk.reachable = desk.entry_.primary;
+  desk.coordinator.look_again();
+  desk.coordinator.tick();
+  CHECK(desk.sent.empty());
+  CHECK(desk.ends == Ends{"MGET: refused"});
+}
+
+TEST_CASE("coordinator: a batched read is never sent twice", "[data]") {
+  Desk desk;
+  desk.has_result_tables = true;
+  desk.ask("MGET", true, {PartitionIndex{0}, PartitionIndex{1}});
+  desk.coordinator.tick();
+  REQUIRE(desk.ends.empty());
+  CHECK(desk.sent.at(0).batched.size() == 2);
+  CHECK_FALSE(desk.sent.at(0).retry);
+
+  SECTION("it is refused") { desk.answer(0, Outcome::refused); }
+  SECTION("its primary is silent") { desk.is_quiet = true; }
+  SECTION("its primary restarts") {
+    desk.last_left = GENERATE(uint64_t{0}, uint64_t{1});
+    desk.reachable.boot = desk.entry_.primary.boot = BootNumber{2};
+    desk.entry_.epoch = Epoch{2};
+    desk.coordinator.on_restart(NodeNumber{1}, BootNumber{2});
+  }
+  desk.coordinator.tick();
+  CHECK(desk.ends == Ends{"MGET: refused"});
+  CHECK(desk.sent.size() == 1);
 }
 
 TEST_CASE("coordinator: a request waits while older ones are answered, not newer ones", "[data]") {
