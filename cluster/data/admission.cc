@@ -34,7 +34,20 @@ bool Admission::has_room_for(NodeNumber from, const Request& request) const {
   return has_room_for_reply(context_, partition.leadership().gate(), from);
 }
 
+// Even if this attempt is refused, the earlier requests of its lane may have run again.
+void Admission::drop_earlier_reply(NodeNumber from, const Request& request) {
+  if (request.attempt <= 1 || !request.retry) return;
+  partition_of(request).replica().results().drop_reply(
+      {.node = from, .boot = context_.boot_of(from)}, request.id);
+}
+
+void Admission::refuse(NodeNumber from, const Request& request) {
+  drop_earlier_reply(from, request);
+  context_.refuse(from, request);
+}
+
 void Admission::admit(NodeNumber from, Request&& request) {
+  drop_earlier_reply(from, request);
   if (is_outdated(request) || (deferred_.empty() && has_room_for(from, request))) [[likely]] {
     return pass_on(from, request);
   }

@@ -32,6 +32,8 @@ class Admission {
       : context_(context), partitions_(partitions), batched_reads_(batched_reads) {}
 
   void admit(NodeNumber from, Request&& request);
+  // Refuses a request instead of admitting it.
+  void refuse(NodeNumber from, const Request& request);
   // Returns true if a command would run at once. `write`: its level, if it may change something.
   [[nodiscard]] bool can_run_in_place(PartitionIndex partition, Level write) const;
 
@@ -56,6 +58,7 @@ class Admission {
 
   [[nodiscard]] bool is_outdated(const Request& request) const;
   [[nodiscard]] bool has_room_for(NodeNumber from, const Request& request) const;
+  void drop_earlier_reply(NodeNumber from, const Request& request);
   void pass_on(NodeNumber from, const Request& request);
 
   Context& context_;

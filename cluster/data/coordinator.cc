@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "base/fault_point.h"
@@ -181,6 +182,10 @@ bool Coordinator::is_stranded(const OpenRequest& request, const topology::Partit
 void Coordinator::send(OpenRequest& request, const topology::Partition& entry, bool is_retryable,
                        uint64_t now_us) {
   QUORIS_INVARIANT(entry.epoch >= request.epoch);
+  // This attempt may run, and then a later lookup must not confirm the reply of the run in place.
+  if (!needs_lookup(request) && !QUORIS_PLANTED("data: a reply in place outlives a second run")) {
+    request.in_place.reset();
+  }
   // The message borrows the command's buffers.
   Command& command = request.command;
   Request message{.where = {.partition = command.partition, .epoch = entry.epoch},
@@ -441,6 +446,7 @@ void Coordinator::tick() {
   const uint64_t working_us = this->working_us();
   std::vector<uint64_t> over;
   std::vector<uint64_t> lost;
+  std::set<const Lane*> unsettled;  // they have an attempt in an old epoch that is not lost yet
   lanes_.for_each([&](OpenRequest& request) {
     if (request.waits_in_place()) return;
     if (request.previous == nullptr) ask_replicas(*request.lane);
@@ -451,8 +457,12 @@ void Coordinator::tick() {
       over.push_back(request.id);
     } else if (entry != nullptr && is_lost(request, *entry, working_us)) {
       lost.push_back(request.id);
+    } else if (entry != nullptr && request.is_sent && request.epoch != entry->epoch) {
+      unsettled.insert(request.lane);
     }
   });
+  // A lane's attempts are lost together, or the answer to a later one would overtake a retry.
+  std::erase_if(lost, [&](uint64_t id) { return unsettled.contains(lanes_.find(id)->lane); });
   completed_.clear();
   give_up(over);
   lose_all(lost);

@@ -331,7 +331,7 @@ bool Replicator::on_request(NodeNumber from, Request&& request) {
   if (context_.peers().at(from).pipe.is_refusing() &&
       !QUORIS_PLANTED("data: a withdrawn request runs")) {
     QUORIS_REACHED("data: a withdrawn request is refused");
-    context_.refuse(from, request);
+    admission_.refuse(from, request);
     return true;
   }
   context_.scheduler().note_command();

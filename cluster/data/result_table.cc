@@ -212,6 +212,16 @@ void ResultTable::keep_unreplicated(const Origin& origin, const Request& request
   *place = std::move(kept);
 }
 
+// The slot stays, because it leads to the earlier requests of its lane.
+void ResultTable::drop_reply(const Origin& origin, uint64_t id) {
+  Shelf* const shelf = shelf_of(origin);
+  if (shelf == nullptr) return;
+  Unreplicated* const kept = place_of(*shelf, id);
+  if (kept == shelf->unreplicated.end() || kept->result.id != id) return;
+  bytes_ -= memory_of(kept->result) - sizeof(RequestResult);
+  kept->result.reply.reset();
+}
+
 Results ResultTable::results_of(const Origin& origin, const Request& request,
                                 std::string_view reply, const Limits& limits) {
   QUORIS_ASSERT(request.retry.has_value());

@@ -77,6 +77,8 @@ class ResultTable {
   // REQUIRES: request.retry.
   void keep_unreplicated(const Origin& origin, const Request& request, std::string_view reply,
                          const Limits& limits);
+  // Another attempt of the request has arrived, so no change may carry the reply that was kept.
+  void drop_reply(const Origin& origin, uint64_t id);
   // The request has made a change. Returns what that change carries. REQUIRES: request.retry.
   [[nodiscard]] Results results_of(const Origin& origin, const Request& request,
                                    std::string_view reply, const Limits& limits);

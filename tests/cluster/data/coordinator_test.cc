@@ -481,6 +481,41 @@ TEST_CASE("coordinator: a command that ran in place is retried with its position
   CHECK(desk.lookup_of(0).value_or(Lookup()).in_place.value_or(InPlaceRun()).last == 4);
 }
 
+TEST_CASE("coordinator: a command that runs again forgets its run in place", "[data]") {
+  testing::tell("data: a reply in place outlives a second run", [] {
+    Failover desk;
+    const uint64_t id = desk.coordinator.adopt({.connection = 1, .content = "LPOP empty"},
+                                               {.epoch = Epoch{1}, .first = 9, .last = 9}, false,
+                                               [](Outcome /*outcome*/, std::string&& /*reply*/) {});
+    desk.begin_epoch(2);
+    desk.coordinator.on_answer({.id = id, .attempt = 1, .outcome = Outcome::uncertain, .reply = {}});
+    REQUIRE_FALSE(desk.lookup_of(0));
+    // Change 9 may have pushed an element, and this attempt popped it.
+    desk.lose_primary();
+    const Lookup lookup = desk.lookup_of(1).value_or(Lookup());
+    return lookup.first_epoch == Epoch{2} && !lookup.in_place;
+  });
+}
+
+TEST_CASE("coordinator: the attempts of a lane are lost together", "[data]") {
+  Failover desk;
+  desk.ask("GET a", true);
+  desk.now += 60'000;
+  desk.ask("INCR a");
+  desk.now += 60'000;
+  desk.reachable = desk.entry_.primary = {.node = NodeNumber{2}, .boot = BootNumber{1}};
+  desk.begin_epoch(2);
+  desk.coordinator.tick();
+  const bool has_link_returned = GENERATE(true, false);
+  if (!has_link_returned) {
+    desk.now += 60'000;
+    desk.coordinator.tick();
+    REQUIRE(desk.sent.size() == 4);
+  }
+  for (const size_t attempt : {0, 1}) desk.answer(attempt, Outcome::done);
+  CHECK(desk.ends == (has_link_returned ? Ends{"GET a: done", "INCR a: done"} : Ends{}));
+}
+
 TEST_CASE("coordinator: a request that times out is cancelled", "[data]") {
   testing::tell("data: a request that has timed out is not cancelled", [] {
     Failover desk;

@@ -191,6 +191,27 @@ TEST_CASE("exactly once: a change carries the earlier replies of its connection"
   tell("data: a change carries no result", carried_ids);
 }
 
+TEST_CASE("exactly once: a change carries no reply of an outdated attempt", "[data]") {
+  Bench bench;
+  lead(bench);
+  send_request(bench, 1, "GET a", {.connection = kConnection, .floor = 1, .lookup = {}});
+  const RetryInfo second{.connection = kConnection, .floor = 1, .previous = 1, .lookup = {}};
+  send_request(bench, 2, "GET a", second);
+  // The next attempt of the second read arrives, but never runs: it names no current epoch.
+  bench.say(kThird, RetryableRequest{{.where = {},
+                                      .id = 2,
+                                      .attempt = 2,
+                                      .is_read = true,
+                                      .content = "GET a",
+                                      .retry = second}});
+  send_request(bench, 3, "SET a x",
+               {.connection = kConnection, .floor = 1, .previous = 2, .lookup = {}});
+  const Results carried = bench.heard<ChangeWithResults>(kSecond).at(0).results.value_or(Results());
+  REQUIRE(carried.results.size() == 2);
+  CHECK(carried.results[0].id == 1);
+  CHECK(carried.results[1].id == 3);
+}
+
 TEST_CASE("exactly once: a resync ends with the sender's table", "[data]") {
   Bench bench;
   follow_with_results(bench);
