@@ -156,6 +156,13 @@ def kill(node, _others):
     return node.begin
 
 
+def restart(node, _others):
+    """As a supervisor does it: the node is back before it is replaced."""
+    node.kill()
+    node.begin()
+    return lambda: None
+
+
 def freeze(node, _others):
     node.hold()
     return node.release
@@ -244,16 +251,23 @@ class OneAfterAnother(FailoverTest):
         self.assert_no_failures()
 
 
+class Restart(FailoverTest):
+    def test_a_killed_primary_that_starts_again_at_once(self):
+        self.start()
+        self.lose_follower(restart)
+        self.assert_no_failures()
+
+
 class Soak(FailoverTest):
     def test_every_fault_at_the_leader_and_at_a_follower(self):
         self.start()
-        for fault in (kill, freeze, cut_off):
+        for fault in (kill, restart, freeze, cut_off):
             self.lose_leader(fault)
             self.lose_follower(fault)
         self.assert_no_failures()
 
     def test_the_primary_of_the_only_partition(self):
         self.start("--partitions", "1")
-        for fault in (kill, kill, freeze, cut_off):
+        for fault in (kill, kill, restart, freeze, cut_off):
             self.lose(fault, lambda _leader: self.nodes.primary_of("any"))
         self.assert_no_failures()

@@ -118,10 +118,17 @@ struct ChangesDropped {
 // The state and key count of the sender's replica. Every message of the resync that follows repeats
 // `request`.
 struct PositionReport {
+  // A bit of `request`: the replica has a result table. A field would need a new message, but a
+  // replica reports before it has heard which release a restarted primary runs. Release 0.1.0
+  // never sets the bit, and only repeats it.
+  static constexpr uint64_t kHasResults = uint64_t{1} << 62;
+
   PartitionEpoch where;
   uint64_t request = 0;
   ReplicaState state;
   uint64_t keys = 0;
+
+  [[nodiscard]] bool has_results() const { return (request & kHasResults) != 0; }
 
   static constexpr FieldList<&PositionReport::where, &PositionReport::request,
                              &PositionReport::state, &PositionReport::keys>

@@ -140,8 +140,9 @@ void Replica::report_position(NodeNumber primary) {
                      raw(index_), raw(primary), state_.position.count);
   asked_us_ = context_.now_us();
   tries_ = std::min(tries_ + 1, kTriesMax);
+  const uint64_t flags = results_.is_lost() ? 0 : PositionReport::kHasResults;
   context_.peers().send(primary, PositionReport{.where = where(),
-                                                .request = request_,
+                                                .request = request_ | flags,
                                                 .state = state_,
                                                 .keys = context_.replica_store().size(index_)});
 }
@@ -206,6 +207,15 @@ uint64_t Replica::add_own(std::string_view batch) {
   resync_sender_.remember(epoch_, batch);
   context_.log_progress().note_written(index_, generation_, state_.position.count, false);
   return state_.position.count;
+}
+
+// The record needs no fsync of its own: it precedes the write in the log.
+void Replica::claim_unreplicated() {
+  state_.claim = state_.position;
+  ReplicaStore& replica_store = context_.replica_store();
+  replica_store.begin();
+  replica_store.keep(index_, state_, context_.now_ms());
+  replica_store.end();
 }
 
 // Applies the next change, which was made in epoch `of`. Returns false if that fails.
@@ -309,7 +319,7 @@ void Replica::change_in_resync(const Change& change, NodeNumber primary) {
 // --- resync --------------------------------------------------------------------------------------
 
 bool Replica::awaits(Epoch epoch, uint64_t request) const {
-  return epoch == epoch_ && request == request_ && !is_in_sync_;
+  return epoch == epoch_ && (request & ~PositionReport::kHasResults) == request_ && !is_in_sync_;
 }
 
 void Replica::on_tail(const TailChange& change) {
@@ -563,8 +573,8 @@ bool Replica::install(const InSync& message) {
   // Data fetched in a takeover may lack writes that this node has acknowledged, and the takeover
   // may never finish. So the replica stays marked as truncated until begin_epoch().
   const bool is_fetched = target.position.synced != epoch_;
-  if (is_fetched && state_.claim > target.position)
-    target.lose(Completeness::truncated, state_.claim);
+  const Position claim = state_.is_complete() ? state_.position : state_.claim;
+  if (is_fetched && claim > target.position) target.lose(Completeness::truncated, claim);
   std::vector<std::string> batches;
   if (resync_ != nullptr && resync_->staged != nullptr && !message.is_empty) {
     batches = resync_->staged->take();

@@ -92,6 +92,14 @@ class Replica {
   // --- changes ----------------------------------------------------------------------------------
   // Records a change that this node made as the primary. Returns its number.
   uint64_t add_own(std::string_view batch);
+
+  // Called before the primary runs a write at `level`. The log records that the epoch has writes at
+  // ONE, so that a takeover after a restart keeps them. REQUIRES: no batch is open.
+  void before_write(Level level) {
+    if (level <= Level::one && state_.claim == Position()) [[unlikely]]
+      claim_unreplicated();
+  }
+
   void on_change(Change&& change, NodeNumber primary);
   // Called when the primary has dropped queued changes for this replica, for lack of memory.
   void on_changes_dropped(NodeNumber primary);
@@ -189,6 +197,7 @@ class Replica {
   void defer_change(Change&& change);
   // Logs the replica state. With `drops_parts`, also deletes values that a resync left half sent.
   void persist_state(bool drops_parts = false);
+  void claim_unreplicated();
   void begin_resync(uint64_t count, unsigned bits);
   void change_in_resync(const Change& change, NodeNumber primary);
 

@@ -46,7 +46,8 @@ struct ReplicaState {
 
   Position position;
   Completeness completeness = Completeness::partial;
-  // For an incomplete replica: the highest position that it may have acknowledged.
+  // For an incomplete replica: the highest position that it may have acknowledged. For a complete
+  // one: unset, or the position at which it began to answer writes at ONE as the epoch's primary.
   Position claim;
   std::vector<PastEpoch> past;  // oldest first
 

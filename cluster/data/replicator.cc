@@ -86,6 +86,7 @@ std::optional<LocalRun> Replicator::begin_run(PartitionIndex partition, uint64_t
   if (context_.is_blocked(partition, is_read ? read : write)) return std::nullopt;
   context_.scheduler().note_command();
   access_sync_.note_used(partition);
+  if (!is_read) at(partition).replica().before_write(write);
   return LocalRun{.before = at(partition).replica().state().position.count,
                   .read = read,
                   .write = write,

@@ -49,6 +49,7 @@ void RequestRunner::run(NodeNumber from, const Request& request) {
       QUORIS_REACHED("data: a retry runs");
     }
   }
+  if (!request.is_read) replica_.before_write(request.write);
   const LocalRun run{
       .before = count(), .read = request.read, .write = request.write, .is_read = request.is_read};
   Answer answer{.id = request.id, .attempt = request.attempt, .reply = {}};

@@ -61,6 +61,9 @@ class ResultTable {
   void raise_floor(const Origin& origin, uint64_t floor);
   // The replica has changed in another way. The table knows nothing until load() or begin_epoch().
   void lose();
+
+  [[nodiscard]] bool is_lost() const { return !complete_from_; }
+
   // Returns nothing if the table is lost.
   [[nodiscard]] std::optional<ResultSnapshot> snapshot() const;
   void load(ResultSnapshot snapshot);

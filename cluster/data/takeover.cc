@@ -20,6 +20,13 @@ namespace {
 constexpr uint64_t kFetchSilenceUs = 250'000;
 constexpr unsigned kFetchDoublings = 5;
 
+// A primary without a result table waits this long for the replicas beyond a majority. Less: open
+// writes end as uncertain if a replica is slow. More: a longer pause if a second node has failed.
+constexpr uint64_t kResultsWaitUs = 500'000;
+
+// After this many failed fetches a result table is no longer a reason to fetch.
+constexpr unsigned kResultsFetchesMax = 2;
+
 // Returns true if the node was removed by force or replaced. A takeover doesn't wait for such a
 // node, even if that loses writes.
 bool is_gone(const topology::ClusterMap& map, NodeNumber node) {
@@ -36,13 +43,13 @@ bool is_above(const Position& one, const Position& other) {
 
 }  // namespace
 
-Takeover::Choice Takeover::choose(bool with_truncated) const {
+Takeover::Choice Takeover::choose(bool with_truncated, bool with_own) const {
   std::vector<std::pair<NodeNumber, const ReplicaState*>> replica_states;
   Choice choice;
   for (const NodeNumber node : entry_.replicas) {
     const auto position_report = position_reports_.find(node);
     if (node == context_.self()) {
-      replica_states.emplace_back(node, &replica_.state());
+      if (with_own) replica_states.emplace_back(node, &replica_.state());
     } else if (position_report != position_reports_.end()) {
       replica_states.emplace_back(node, &position_report->second.state);
     } else if (is_gone(context_.map(), node) &&
@@ -53,11 +60,15 @@ Takeover::Choice Takeover::choose(bool with_truncated) const {
       ++choice.removed;
     }
   }
+  // A tie goes to a replica with a result table, and then to this node's, which needs no copying.
+  const auto rank = [this](NodeNumber node) {
+    return std::pair(has_results(node), node == context_.self());
+  };
   for (const auto& [node, state] : replica_states) {
     if (state->completeness == Completeness::partial || (!state->is_complete() && !with_truncated))
       continue;
-    // On a tie, prefer the new primary's own replica, because then nothing has to be copied.
-    const bool is_better = is_above(state->position, choice.position) || node == context_.self();
+    const bool is_better =
+        is_above(state->position, choice.position) || rank(node) > rank(choice.best);
     if (choice.best != NodeNumber{0} &&
         (is_above(choice.position, state->position) || !is_better)) {
       continue;
@@ -89,10 +100,56 @@ void Takeover::decide() {
                             ? majority
                             : entry_.replicas.size();
   if (choice.best != NodeNumber{0} && choice.counted >= majority) {
+    if (choice.best == context_.self() && !has_results(choice.best))
+      return take_with_results(choice);
     take(choice);
   } else if (choice.answered >= needed || can_skip_removed(choice)) {
     choose_the_rest(choice.lacking);
   }
+}
+
+bool Takeover::has_results(NodeNumber node) const {
+  if (node == context_.self()) return !replica_.results().is_lost();
+  const auto report = position_reports_.find(node);
+  return report != position_reports_.end() && report->second.has_results() &&
+         failed_fetches_ < kResultsFetchesMax;
+}
+
+// This node has the best replica, but could not answer a retry from it.
+void Takeover::take_with_results(const Choice& own) {
+  const Choice others = choose(false, false);
+  if (has_results(others.best) && may_discard_own(others)) {
+    QUORIS_REACHED("data: a restarted primary discards changes to get a result table");
+    return take(others);
+  }
+  if (may_get_results()) {
+    if (!wait_until_us_) wait_until_us_ = context_.now_us() + kResultsWaitUs;
+    if (context_.now_us() < *wait_until_us_) return;
+  }
+  take(own);
+}
+
+// Returns true if no change that only this node has was acknowledged. A majority without this node
+// has all that was on a quorum. The state tells of writes at ONE, but only for its last epoch.
+bool Takeover::may_discard_own(const Choice& others) const {
+  const ReplicaState& own = replica_.state();
+  const bool has_answered_alone =
+      own.claim != Position() && !QUORIS_PLANTED("data: a restart discards writes at ONE");
+  return others.counted > entry_.replicas.size() / 2 && !has_answered_alone &&
+         others.position.synced == own.position.synced;
+}
+
+// Returns true if a report is missing and worth waiting for. After a restart of the whole cluster
+// no replica has a table, so nothing is awaited.
+bool Takeover::may_get_results() const {
+  const auto is_missing = [this](NodeNumber node) {
+    const topology::Member* const member = context_.map().find(node);
+    return node != context_.self() && !position_reports_.contains(node) && member != nullptr &&
+           member->state != topology::MemberState::down;
+  };
+  return std::ranges::any_of(entry_.replicas, is_missing) &&
+         std::ranges::any_of(entry_.replicas,
+                             [this](NodeNumber node) { return has_results(node); });
 }
 
 // Returns true if only removed nodes have not answered, and at least half of the replicas are known
@@ -137,6 +194,7 @@ void Takeover::take(const Choice& choice) {
   const auto loses_nothing = [&](NodeNumber node) {
     const auto position_report = position_reports_.find(node);
     if (node != context_.self() && position_report == position_reports_.end()) return true;
+    if (node == context_.self() && may_discard_own(choose(false, false))) return true;
     const ReplicaState& state =
         node == context_.self() ? replica_.state() : position_report->second.state;
     return !state.is_complete() || state.position <= choice.position;

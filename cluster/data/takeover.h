@@ -3,11 +3,15 @@
 // It collects the positions of a majority. The highest one wins; if another node has it, that node
 // first resyncs this one. A replica that may have lost acknowledged writes counts only if a
 // complete one covers them.
+//
+// A primary that has restarted has no result table. It prefers a replica with one, even if it must
+// discard changes of its own for that, but only changes that no client was told of.
 // docs/protocol.md, "Takeover".
 #pragma once
 
 #include <cstdint>
 #include <map>
+#include <optional>
 
 #include "cluster/data/replica.h"
 
@@ -60,7 +64,11 @@ class Takeover {
     size_t damaged = 0;  // replicas that may have lost acknowledged writes
   };
 
-  [[nodiscard]] Choice choose(bool with_truncated) const;
+  [[nodiscard]] Choice choose(bool with_truncated, bool with_own = true) const;
+  [[nodiscard]] bool has_results(NodeNumber node) const;
+  [[nodiscard]] bool may_discard_own(const Choice& others) const;
+  [[nodiscard]] bool may_get_results() const;
+  void take_with_results(const Choice& own);
   [[nodiscard]] bool can_skip_removed(const Choice& choice) const;
   void choose_the_rest(size_t lacking);
   void take(const Choice& choice);
@@ -73,6 +81,7 @@ class Takeover {
   std::map<NodeNumber, PositionReport> position_reports_;
   NodeNumber source_{0};  // the node whose replica is being copied
   unsigned failed_fetches_ = 0;
+  std::optional<uint64_t> wait_until_us_;  // for the reports that could bring a result table
 };
 
 }  // namespace quoris::data

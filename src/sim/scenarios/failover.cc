@@ -59,8 +59,8 @@ class FailoverScenario final : public ClientScenario {
   static constexpr uint64_t kStableUs = 700'000;
   // From the new map to the answer of a retry, on the slowest network and disk of the search.
   static constexpr uint64_t kTakeoverUs = 300'000;
-  // A killed node stays away until the takeover is over, for it restarts without its result table.
-  static constexpr uint64_t kKilledMinUs = kRequestTimeoutUs;
+  // Half of the killed nodes restart within kOutageMinUs, and so keep their partitions.
+  static constexpr uint64_t kRestartMinUs = 1'000;
   static constexpr uint64_t kOutageMinUs = 200'000;
   static constexpr uint64_t kOutageMaxUs = 3'200'000;
   static constexpr uint64_t kNotYet = ~uint64_t{0};
@@ -225,8 +225,9 @@ class FailoverScenario final : public ClientScenario {
     constexpr std::array kKinds = {FaultKind::kill, FaultKind::pause, FaultKind::partition};
     const FaultKind kind = kKinds[rng_.below(kKinds.size())];
     const uint64_t now_us = world().now_us();
-    const uint64_t lasts_us =
-        rng_.between(kind == FaultKind::kill ? kKilledMinUs : kOutageMinUs, kOutageMaxUs);
+    const uint64_t lasts_us = kind == FaultKind::kill && rng_.chance(500)
+                                  ? rng_.between(kRestartMinUs, kOutageMinUs)
+                                  : rng_.between(kOutageMinUs, kOutageMaxUs);
     outages_.push_back({.kind = kind,
                         .node = victim.index(),
                         .number = victim.control()->number(),

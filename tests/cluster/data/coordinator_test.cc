@@ -488,7 +488,8 @@ TEST_CASE("coordinator: a command that runs again forgets its run in place", "[d
                                                {.epoch = Epoch{1}, .first = 9, .last = 9}, false,
                                                [](Outcome /*outcome*/, std::string&& /*reply*/) {});
     desk.begin_epoch(2);
-    desk.coordinator.on_answer({.id = id, .attempt = 1, .outcome = Outcome::uncertain, .reply = {}});
+    desk.coordinator.on_answer(
+        {.id = id, .attempt = 1, .outcome = Outcome::uncertain, .reply = {}});
     REQUIRE_FALSE(desk.lookup_of(0));
     // Change 9 may have pushed an element, and this attempt popped it.
     desk.lose_primary();
