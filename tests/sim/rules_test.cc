@@ -70,7 +70,7 @@ TEST_CASE("rules: one for numbered databases that is taken out of whole nodes sh
                {"--workload", "any", "--database", "1"},
                "10s"});
   check_shows({"data: a resync covers only database 0",
-               "copies",
+               "registers",
                "lead_alone",
                1,
                {"--clients", "3", "--database", "1"}});
