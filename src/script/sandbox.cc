@@ -1,8 +1,10 @@
 #include "script/sandbox.h"
 
 #include <array>
+#include <bit>
 #include <climits>
 #include <cmath>
+#include <cstdint>
 
 #include "script/budget.h"
 #include "script/context.h"
@@ -14,15 +16,16 @@ namespace {
 
 constexpr const char* kReadonly = "Attempt to modify a readonly table";
 
-// Keys in the metatable of a protected table. Their addresses are their values.
-constexpr char kReal = 0;            // the table with the content
-constexpr char kShownMetatable = 0;  // what getmetatable() says; nil if there is nothing
+// Keys in the metatable of a protected table. They are light userdata, which no script can make.
+// They are not addresses: Lua hashes those, and its garbage collection would differ between runs.
+constexpr uintptr_t kReal = 1;            // the table with the content
+constexpr uintptr_t kShownMetatable = 2;  // what getmetatable() says; nil if there is nothing
 
 // As many values as Lua's stack holds.
 constexpr int64_t kUnpackedMax = 8'000;
 
-void push_key(lua_State* lua, const char& key) {
-  lua_pushlightuserdata(lua, const_cast<char*>(&key));
+void push_key(lua_State* lua, uintptr_t key) {
+  lua_pushlightuserdata(lua, std::bit_cast<void*>(key));
 }
 
 // --- protected tables
