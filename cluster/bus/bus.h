@@ -121,6 +121,8 @@ class Bus final : public Links, public StreamAcceptor, private ConnectionOwner {
   [[nodiscard]] SendResult send(PeerId to, LinkKind link, ByteChain& frame) override;
   void flush() override;
   [[nodiscard]] bool is_up(NodeNumber peer, LinkKind link) const override;
+  // Returns true if the member has answered one of the last two heartbeats on the control link.
+  [[nodiscard]] bool is_responsive(NodeNumber number) const;
   [[nodiscard]] size_t queued_bytes(NodeNumber number, LinkKind link) const override;
   [[nodiscard]] std::optional<PeerId> find(NodeNumber number) const override;
   [[nodiscard]] NodeNumber number_of(PeerId peer) const override;

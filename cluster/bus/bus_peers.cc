@@ -153,6 +153,14 @@ bool Bus::is_up(NodeNumber number, LinkKind link) const {
   return peer != nullptr && sending(*peer, link) != nullptr;
 }
 
+bool Bus::is_responsive(NodeNumber number) const {
+  if (!is_up(number, LinkKind::control)) return false;
+  const uint64_t sent_ns =
+      sending(*by_number_[raw(number)], LinkKind::control)->answered_heartbeat_ns();
+  const uint64_t interval_ns = options_.heartbeat_us[index_of(LinkKind::control)] * kNsPerUs;
+  return sent_ns != 0 && env_.clock.monotonic_ns() < sent_ns + 2 * interval_ns;
+}
+
 size_t Bus::queued_bytes(NodeNumber number, LinkKind link) const {
   return is_up(number, link) ? sending(*by_number_[raw(number)], link)->queued_bytes() : 0;
 }

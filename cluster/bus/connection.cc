@@ -297,6 +297,7 @@ void Connection::on_heartbeat(const Heartbeat& heartbeat) {
 void Connection::on_heartbeat_ack(const HeartbeatAck& ack) {
   const uint64_t now_ns = context_.clock.monotonic_ns();
   if (ack.sent_ns > now_ns) return;  // not one of ours
+  answered_heartbeat_ns_ = ack.sent_ns;
   round_trip_us_ = (now_ns - ack.sent_ns) / kNsPerUs;
   // Unsigned, for a peer's clock may read anything. Its clock was read half a round trip ago.
   const uint64_t offset = static_cast<uint64_t>(ack.wall_us) + *round_trip_us_ / 2 -

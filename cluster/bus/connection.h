@@ -148,6 +148,9 @@ class Connection final : public ConnectHandler {
   // How long the last heartbeat took that was answered; nothing before.
   [[nodiscard]] std::optional<uint64_t> round_trip_us() const { return round_trip_us_; }
 
+  // When that heartbeat was sent; 0 before the first answer.
+  [[nodiscard]] uint64_t answered_heartbeat_ns() const { return answered_heartbeat_ns_; }
+
   [[nodiscard]] std::optional<int64_t> clock_offset_us() const { return clock_offset_us_; }
 
   // It is, or has been.
@@ -229,6 +232,7 @@ class Connection final : public ConnectHandler {
   uint64_t deadline_ns_ = 0;  // of every state but open
   uint64_t heard_ns_ = 0;
   uint64_t next_heartbeat_ns_ = 0;
+  uint64_t answered_heartbeat_ns_ = 0;
   uint64_t opened_ns_ = 0;
   bool was_open_ = false;
   bool has_call_timed_out_ = false;

@@ -99,6 +99,15 @@ std::optional<int64_t> Member::time_us() const { return control_->cluster_time_u
 
 bool Member::is_held_back() const { return control_->is_held_back(); }
 
+bool Member::reaches_majority() const {
+  if (control_->raft() == nullptr) return false;
+  const raft::Configuration& configuration = control_->raft()->configuration();
+  const auto reached = std::ranges::count_if(configuration.voters, [this](NodeNumber voter) {
+    return voter == number() || switchboard_->bus().is_responsive(voter);
+  });
+  return static_cast<size_t>(reached) >= configuration.majority();
+}
+
 std::vector<NodeNumber> Member::members_of_first_release() const {
   return control_->members_before(bus::kVersionAfterFirstRelease);
 }

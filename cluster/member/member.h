@@ -123,6 +123,8 @@ class Member final : public TurnHandler {
   [[nodiscard]] std::optional<int64_t> time_us() const;
   // Returns true if this node hears a majority but gets no lease because of its clock or disk.
   [[nodiscard]] bool is_held_back() const;
+  // Returns true if a majority of the voters answers this node's heartbeats, or is this node.
+  [[nodiscard]] bool reaches_majority() const;
   // Returns the members that run release 0.1.0.
   [[nodiscard]] std::vector<NodeNumber> members_of_first_release() const;
   // Returns true if a member ran release 0.1.0 when it was last connected, even if it is down now.

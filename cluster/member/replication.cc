@@ -40,9 +40,14 @@ constexpr uint64_t kLeaveUs = 1'000'000;
 // unreliable disk from moving partitions back and forth, but delays their return.
 constexpr uint64_t kWellUs = 5'000'000;
 
-// After this time without hearing a majority, requests are refused at once. With a shorter time, an
-// ordinary election would fail requests. With a longer one, clients would wait in vain.
+// After this time without a lease, a node that reaches no majority refuses requests at once. With a
+// shorter time, a brief network partition would fail requests. With a longer one, clients would
+// wait in vain.
 constexpr uint64_t kSilentMaxUs = 1'000'000;
+
+// The same for a node that reaches a majority, and so expects an election. It exceeds the request
+// timeout. A primary that can't learn of its successor accepts writes at ONE for this long.
+constexpr uint64_t kElectionMaxUs = 3'000'000;
 
 // The extra time to wait for a lease after a link comes up. The lease arrives over the link to the
 // Raft leader, which may take this long to reconnect (backoff_max_us in bus_options.h).
@@ -226,6 +231,15 @@ bool Replication::can_move_later(PartitionIndex partition) const {
          !data::ReplicaStore(parts_.store, parts_.outbox, partitions_).is_empty(partition);
 }
 
+// An election may begin seconds late: each delayed message of the old leader restarts the timers.
+bool Replication::awaits_election(uint64_t now_us) {
+  if (parts_.member.reaches_majority()) {
+    return now_us <= std::max(leased_us_, no_majority_us_) + kElectionMaxUs;
+  }
+  no_majority_us_ = now_us;
+  return false;
+}
+
 void Replication::tick() {
   const uint64_t now_us = parts_.env.clock.monotonic_ns() / kNsPerUs;
   // A new Raft term proves contact with a majority, because it needs a majority of pre-votes.
@@ -233,7 +247,7 @@ void Replication::tick() {
   const bool is_electing = std::exchange(term_, term) != term;
   const bool is_heard = is_electing || parts_.member.has_lease() || parts_.member.is_held_back();
   if (is_heard || leased_us_ == 0) leased_us_ = now_us;
-  is_silent_ = now_us > leased_us_ + kSilentMaxUs;
+  is_silent_ = now_us > leased_us_ + kSilentMaxUs && !awaits_election(now_us);
   is_tick_due_ = true;
   has_events_ = true;
   routes_->tick(now_us);

@@ -212,8 +212,8 @@ class Replication final : public DataPath, public store::BatchListener {
   // Returns true once this process has had a lease, which proves that it is still a member.
   [[nodiscard]] bool is_let_in() const { return is_leased_; }
 
-  // Returns true if the node has had no lease for a second because it hears no majority, unless a
-  // leader or a link has just come back and a lease may follow.
+  // Returns true if the node has had no lease for a second and reaches no majority, or has reached
+  // one for three seconds in vain. Returns false if a leader or a link has just come back.
   [[nodiscard]] bool is_cut_off() const;
 
   // Called when more of the log is durable. Replies that waited for that leave in the next turn.
@@ -263,6 +263,8 @@ class Replication final : public DataPath, public store::BatchListener {
   // Returns true if the end of the partition's move is not urgent: the partition has keys, and this
   // node stays a replica, so requests are served meanwhile.
   [[nodiscard]] bool can_move_later(PartitionIndex partition) const;
+  // Returns true if a majority is reachable and may still elect a leader. Updates no_majority_us_.
+  [[nodiscard]] bool awaits_election(uint64_t now_us);
   void hand_over();
 
   struct LinkChange {
@@ -310,11 +312,12 @@ class Replication final : public DataPath, public store::BatchListener {
   bool has_disk_failed_ = false;
   uint64_t well_from_us_ = 0;  // when the disk counts as healthy again
 
-  // When the node last had a lease or heard a majority. A new link sets it to a time in the future,
+  // When the node last had a lease or saw an election. A new link sets it to a time in the future,
   // as a grace period.
   uint64_t leased_us_ = 0;
-  Term term_{0};            // the Raft term at the last tick
-  bool is_silent_ = false;  // no majority had been heard for kSilentMaxUs at the last tick
+  uint64_t no_majority_us_ = 0;  // when it last had no lease and reached no majority
+  Term term_{0};                 // the Raft term at the last tick
+  bool is_silent_ = false;       // at the last tick, it had waited too long for a lease
 
   std::set<NodeNumber> malformed_from_;  // members whose last frame was malformed
   bool has_sent_ = false;                // a frame was sent in this event loop turn

@@ -109,4 +109,25 @@ TEST_CASE("isolation: an election or a short network partition sends no client a
   for (const Client& subscriber : subscribers) CHECK_FALSE(is_disconnected(subscriber));
 }
 
+TEST_CASE("isolation: a node that reaches a majority waits for a late election", "[server]") {
+  ThreeMembers members;
+  const size_t leader = members.world.leader();
+  const size_t index = (leader + 1) % 3;
+  member::Member& member = members.world.node(index).member();
+  const member::Replication& replication =
+      members.machine(index).node().shared_data()->replication();
+  const auto is_cut_off = [&] { return replication.is_cut_off(); };
+  // This delays the votes, but not the heartbeats of the links.
+  const std::vector<std::string_view> rule = {"DELAY", "9000", "TO", "ALL"};
+  REQUIRE(member.fault(rule));
+  members.world.isolate(leader);
+  CHECK_FALSE(members.run_until(is_cut_off, 2'000));
+  REQUIRE_FALSE(member.has_lease());
+  SECTION("until it loses the majority") {
+    members.world.isolate(index);
+    CHECK(members.run_until(is_cut_off, 1'050));
+  }
+  SECTION("for a limited time") { CHECK(members.run_until(is_cut_off, 2'000)); }
+}
+
 }  // namespace quoris::server::isolation_test
