@@ -85,11 +85,16 @@ std::optional<uint64_t> hash_of_read(Context& context, PartitionIndex index,
 
 std::shared_ptr<ReadVerdict> ReadRepair::check(std::string_view content, size_t reply_bytes) {
   Peers& peers = context_.peers();
-  std::vector<NodeNumber> voters = progress_.in_sync_replicas();
-  std::erase_if(voters, [&](NodeNumber node) {
-    return !peers.is_after_first_release(node) || !peers.fits(node, content.size());
-  });
-  if (voters.empty()) return nullptr;
+  std::vector<NodeNumber> voters;
+  std::vector<NodeNumber> exempt;
+  for (const NodeNumber node : progress_.in_sync_replicas()) {
+    const bool can_vote = peers.is_after_first_release(node) && peers.fits(node, content.size());
+    (can_vote ? voters : exempt).push_back(node);
+  }
+  const auto needs_no_vote = [&](NodeNumber node) {
+    return node == context_.self() || topology::contains(exempt, node);
+  };
+  if (voters.empty() && is_majority(entry_.replicas, needs_no_vote)) return nullptr;
   Executor::ReadKeys read = context_.executor().keys_of(content);
   if (read.keys.empty()) return nullptr;
   const DbIndex database = context_.executor().database_of(content);
@@ -110,8 +115,10 @@ std::shared_ptr<ReadVerdict> ReadRepair::check(std::string_view content, size_t 
   open.keys = std::move(read.keys);
   open.votes[context_.self()].hashes = std::move(hashes);
   open.awaited = std::move(voters);
+  open.exempt = std::move(exempt);
   open.verdict = std::make_shared<ReadVerdict>();
   open.since_us = context_.busy().working_us();
+  count_votes(open);
   return open.verdict;
 }
 
@@ -168,14 +175,19 @@ std::optional<std::vector<uint64_t>> ReadRepair::winners_of(const Check& check) 
 void ReadRepair::count_votes(Check& check) {
   const std::vector<uint64_t>& own = check.votes.at(context_.self()).hashes;
   const auto agrees = [&own](const auto& vote) { return vote.second.hashes == own; };
-  if (std::ranges::all_of(check.votes, agrees)) return;
+  const ReadVerdict::Kind undecided =
+      check.awaited.empty() ? ReadVerdict::Kind::refused : ReadVerdict::Kind::disputed;
+  if (std::ranges::all_of(check.votes, agrees)) {
+    const bool has_majority = is_majority(entry_.replicas, [&](NodeNumber node) {
+      return check.votes.contains(node) || topology::contains(check.exempt, node);
+    });
+    check.verdict->kind = has_majority ? ReadVerdict::Kind::stands : undecided;
+    return;
+  }
   QUORIS_REACHED("data: a read finds replicas that differ");
   const std::optional<std::vector<uint64_t>> winners = winners_of(check);
   if (winners) decide(check, *winners);
-  if (!check.is_decided) {
-    check.verdict->kind =
-        check.awaited.empty() ? ReadVerdict::Kind::refused : ReadVerdict::Kind::disputed;
-  }
+  if (!check.is_decided) check.verdict->kind = undecided;
   if (!winners) return;
   if (*winners != own) return step_down(check, *winners);
   // If this node is about to step down, repair no replica: its successor must stay in sync.

@@ -6,8 +6,8 @@
 // key and resyncs. A primary that lost hands the partition over first, and the client gets the
 // reply of a replica that won.
 //
-// A reply doesn't wait for votes unless one has differed. The votes precede the map check that
-// confirms the read, so a quorum has voted by then, and the rest can't outvote the primary.
+// A reply waits until a majority agrees on it. That usually costs no time, because the votes precede
+// the map check that confirms the read.
 // docs/protocol.md, "Anti-entropy".
 #pragma once
 
@@ -69,6 +69,8 @@ class ReadRepair {
     std::vector<std::string> keys;
     std::map<NodeNumber, ReadVote> votes;  // includes this node's vote
     std::vector<NodeNumber> awaited;
+    std::vector<NodeNumber>
+        exempt;  // in sync, but unable to vote; they agree unless a vote differs
     std::shared_ptr<ReadVerdict> verdict;
     uint64_t since_us = 0;
     bool is_decided = false;
@@ -85,7 +87,7 @@ class ReadRepair {
   const Replica& replica_;
   const topology::Partition& entry_;
   const Progress& progress_;
-  std::map<uint64_t, Check> checks_;  // checks that still await a vote, by id
+  std::map<uint64_t, Check> checks_;  // checks that await a vote or the next tick, by id
   uint64_t last_id_ = 0;
   std::optional<NodeNumber> outvoted_by_;
   std::set<std::string> damaged_keys_;

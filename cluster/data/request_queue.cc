@@ -16,7 +16,7 @@ namespace {
 constexpr size_t kQueuedMax = 10'000;
 constexpr size_t kQueuedBytesMax = size_t{16} << 20;
 
-// How long a write at ALL waits for a replica that is out of sync or unreachable. A longer wait
+// How long a request at ALL waits for a replica that is out of sync or unreachable. A longer wait
 // refuses fewer writes after a brief outage, but also delays the requests behind them.
 constexpr uint64_t kLackingUs = 250'000;
 
@@ -36,10 +36,14 @@ void RequestQueue::admit(NodeNumber from, const Request& request, bool is_hint) 
       return context_.refuse(from, request);
     }
     if (is_hint) return runner_.run_hint(from, request);
-    if (can_run(request.is_read ? Level::one : request.write)) return runner_.run(from, request);
+    if (can_run(request.is_read ? request.read : request.write)) return runner_.run(from, request);
     if (lacks_since_us_ == 0) lacks_since_us_ = context_.now_us();
-    // The write cannot reach ALL. Refusing it before it runs spares the client an -UNCERTAIN.
-    if (is_replica_given_up()) return context_.refuse(from, request, Outcome::unavailable);
+    if (is_replica_given_up()) {
+      // A majority may still vote on a read.
+      if (request.is_read) return runner_.run(from, request);
+      // The write cannot reach ALL. Refusing it before it runs spares the client an -UNCERTAIN.
+      return context_.refuse(from, request, Outcome::unavailable);
+    }
     held_up_.insert(from);
   }
   const size_t shares = is_hint ? 2 : 1;

@@ -1,7 +1,7 @@
 // RequestQueue: decides whether a request runs at its primary now, waits, or is refused.
 //
-// Requests wait during a takeover and before a handover. A write at ALL waits briefly for a replica
-// that is missing, and so do all later requests from the same coordinator.
+// Requests wait during a takeover and before a handover. A request at ALL waits briefly for a
+// replica that is missing, and so do all later requests from the same coordinator.
 //
 // Invariant: the requests of one node run in the order of their arrival; only a hint may overtake.
 // docs/protocol.md, "Order".
@@ -27,9 +27,9 @@ class RequestQueue {
 
   void set_open(bool is_open);
 
-  // Returns true if a request with this write level would run now instead of waiting.
-  [[nodiscard]] bool can_run(Level write) const {
-    return is_open_ && gate_.has_room() && (write != Level::all || progress_.can_write_all());
+  // Returns true if a request at this level would run now instead of waiting.
+  [[nodiscard]] bool can_run(Level level) const {
+    return is_open_ && gate_.has_room() && (level != Level::all || progress_.can_write_all());
   }
 
   // Returns true if no request waits and no timer runs, so tick() has nothing to do.
@@ -37,7 +37,7 @@ class RequestQueue {
 
   void admit(NodeNumber from, const Request& request, bool is_hint = false);
   void tick();
-  // Serves the waiting writes at ALL if their replicas are back, or refuses them after the timeout.
+  // Serves the waiting requests at ALL if their replicas are back, or the wait is over.
   void serve_held_up();
 
   // Drops the queued requests with these ids, and returns their number. `ids` must be ascending.

@@ -141,6 +141,38 @@ TEST_CASE("read repair: one against one is refused while the third is away", "[d
   });
 }
 
+TEST_CASE("read repair: a confirmed read is refused if no majority has voted", "[data]") {
+  CheckedRead read;
+  read.bench.say(kSecond, MapCheckReply{.round = read.round});
+  CHECK(read.answer().empty());
+  // Replicas that have fallen out of sync abstain.
+  for (const NodeNumber node : {kSecond, kThird}) {
+    read.bench.say(
+        node,
+        ReadVote{
+            .where = read.bench.where(), .id = read.checks.at(0).id, .hashes = {}, .reply = {}});
+  }
+  CHECK(read.answer() == "refused");
+}
+
+TEST_CASE("read repair: a new primary compares a read once its replicas are in sync", "[data]") {
+  Bench bench;
+  bench.names_keys = true;
+  bench.begin_epoch(kSelf, kAll);
+  bench.open();
+  for (const NodeNumber node : {kSecond, kThird}) bench.report_position(node, {});
+  bench.say(kSecond, Request{.where = bench.where(),
+                             .id = 1,
+                             .attempt = 1,
+                             .read = Level::all,
+                             .is_read = true,
+                             .content = "GET a"});
+  bench.acknowledge(kSecond, 0);
+  SECTION("all of them") { bench.acknowledge(kThird, 0); }
+  SECTION("or a majority, after a while") { bench.pass(300); }
+  CHECK(bench.heard<ReadCheck>(kSecond).size() == 1);
+}
+
 TEST_CASE("read repair: of two replicas the primary wins", "[data]") {
   CheckedRead read(Level::all, {kSelf, kSecond});
   read.vote(kSecond, 1);
