@@ -8,6 +8,7 @@
 #include "base/planted.h"
 #include "cluster/data/hint_delivery.h"
 #include "cluster/data/partition.h"
+#include "cluster/data/request_faults.h"
 
 namespace quoris::data {
 
@@ -31,6 +32,9 @@ bool Admission::has_room_for(NodeNumber from, const Request& request) const {
   const Partition& partition = partition_of(request);
   // Such a request doesn't run now: it is refused, or waits for the takeover.
   if (!partition.is_led_here() || is_outdated(request)) return true;
+  if (is_late_write(request.id, request.is_read) && holds_late_writes(context_.now_us())) {
+    return false;
+  }
   return has_room_for_reply(context_, partition.leadership().gate(), from);
 }
 

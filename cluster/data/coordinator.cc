@@ -8,6 +8,7 @@
 #include "base/fault_point.h"
 #include "base/invariant.h"
 #include "base/planted.h"
+#include "cluster/data/request_faults.h"
 #include "cluster/data/slow_moves.h"
 #include "cluster/data/watcher.h"
 
@@ -94,6 +95,7 @@ void Coordinator::submit(Command&& command, Ended&& ended) {
   const uint64_t now_us = delegate_.now_us();
   request.held_us = delegate_.busy_us();
   request.due_us = now_us - request.held_us + request.command.timeout_us;
+  if (is_late_write(request.id, request.command.is_read)) request.due_us = now_us - request.held_us;
   request.replicas_asked_us = now_us;
   Lane& lane = *request.lane;
   const topology::Partition* entry =
@@ -242,6 +244,9 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
   if (outcome == Outcome::uncertain) {
     Unsettled& unsettled = unsettled_[command.partition];
     unsettled = {.epoch = std::max(unsettled.epoch, request.epoch), .last_id = lanes_.last_id()};
+    if (Watcher::installed != nullptr) {
+      Watcher::installed->on_uncertain(*this, request, lanes_.last_id());
+    }
   }
   if (outcome == Outcome::done && level_of(command) >= Level::quorum) {
     request.lane->confirmed = std::max(request.lane->confirmed, request.id);
@@ -274,6 +279,7 @@ void Coordinator::on_answer(Answer&& answer) {
   if (answer.outcome == Outcome::uncertain) return on_uncertain(*request);
   if (answer.outcome == Outcome::unknown) return end(*request, Outcome::refused);
   if (answer.outcome == Outcome::done && !request->waits_in_place()) {
+    if (is_answer_lost(*request)) return retry(*request);
     uint64_t& oldest = completed_.try_emplace(request->executor.node, answer.id).first->second;
     oldest = std::min(oldest, answer.id);
     const auto unsettled = unsettled_.find(request->command.partition);
@@ -563,11 +569,12 @@ void Coordinator::on_replica_read_reply(NodeNumber from, ReplicaReadReply answer
   if (entry == nullptr || entry->epoch != answer.where.epoch) return;
   // Only replicas at the same position surely have the same values of several keys.
   if (request->command.has_keys) answer.version = 0;
+  const Position position = answer.position;
   const std::string* reply = request->agreement->add(from, std::move(answer), *entry);
   if (reply == nullptr) return;
   QUORIS_REACHED("data: replicas answer a read by agreement");
   if (Watcher::installed != nullptr) {
-    Watcher::installed->on_agreement(partition, *entry, request->agreement->position(from));
+    Watcher::installed->on_agreement(*this, *request, *entry, from, position);
   }
   ++agreed_;
   take_back(*request);

@@ -5,6 +5,7 @@
 #include "base/fault_point.h"
 #include "base/invariant.h"
 #include "cluster/data/hint_delivery.h"
+#include "cluster/data/request_faults.h"
 #include "cluster/data/slow_moves.h"
 
 namespace quoris::data {
@@ -25,7 +26,7 @@ std::optional<bool> Forwarder::keeps_results(NodeNumber node) const {
   if (node == context_.self()) return true;
   const Peers::Peer* peer = context_.peers().find(node);
   if (peer == nullptr || !peer->is_heard) return std::nullopt;
-  return peer->is_after_first_release;
+  return peer->is_after_first_release && !QUORIS_FAULT_POINT(kNoResultsPoint);
 }
 
 bool Forwarder::has_sent_hints(PartitionIndex partition) {

@@ -89,6 +89,8 @@ class Replicator final : public store::BatchListener {
 
   [[nodiscard]] Coordinator& coordinator() { return coordinator_; }
 
+  [[nodiscard]] const Coordinator& coordinator() const { return coordinator_; }
+
   [[nodiscard]] bool is_silent(PartitionIndex partition) const {
     return context_.is_silent(partition, kPrimarySilentUs);
   }

@@ -85,6 +85,10 @@ void ReplyGate::send(Reply& reply, bool is_met) {
                      is_met ? "answered" : "given up");
   if (reply.traced != 0) [[unlikely]]
     context_.executor().on_answered(reply.traced);
+  if (Watcher::installed != nullptr) [[unlikely]] {
+    const Origin origin{.node = reply.to, .boot = context_.boot_of(reply.to)};
+    Watcher::installed->on_answer(index_, entry_, origin, reply.answer, reply.condition.count);
+  }
   context_.answer(reply.to, std::move(reply.answer));
 }
 

@@ -40,6 +40,10 @@ Verdict verdict_of(const ReplicaState& state, const InPlaceRun& run) {
 
 void RequestRunner::run(NodeNumber from, const Request& request) {
   QUORIS_INVARIANT(request.where.epoch == entry_.epoch);
+  Watcher* const watcher = Watcher::installed;
+  if (watcher != nullptr) [[unlikely]] {
+    watcher->on_request({.node = from, .boot = context_.boot_of(from)}, request);
+  }
   Origin origin;
   if (request.retry) {
     origin = {.node = from, .boot = context_.boot_of(from)};
@@ -61,6 +65,9 @@ void RequestRunner::run(NodeNumber from, const Request& request) {
     context_.executor().execute_with(index_, request.content, request.attachments, answer.reply);
   }
   if (std::exchange(holds_changes_, false)) record(origin, request, answer.reply);
+  if (watcher != nullptr && request.retry) [[unlikely]] {
+    watcher->on_run(origin, request, count() == run.before ? 0 : count());
+  }
   ReplyGate::Reply reply = reply_to(from, run, std::move(answer));
   reply.is_retryable = request.retry.has_value();
   reply.traced = context_.executor().take_traced();
@@ -178,6 +185,8 @@ void RequestRunner::record(const Origin& origin, const Request& request, std::st
   ResultTable& table = replica_.results();
   const ResultTable::Limits& limits = context_.result_limits();
   HeldChanges& held = context_.held_changes();
+  // The replicas have not voted on this reply, so no retry may get it.
+  if (held.ends.empty() && request.is_read && request.read == Level::all) return;
   if (held.ends.empty()) return table.keep_unreplicated(origin, request, reply, limits);
   Results results = table.results_of(origin, request, reply, limits);
   // A request makes several changes if it evicts keys first. A replica that has only some of them

@@ -12,6 +12,9 @@
 
 namespace quoris::data {
 
+class Coordinator;
+struct OpenRequest;
+
 class Watcher {
  public:
   struct Reply {
@@ -34,9 +37,24 @@ class Watcher {
   // Called when an in-sync replica has logged all changes up to `position`.
   virtual void on_logged(PartitionIndex index, NodeNumber node, const Position& position) = 0;
 
-  // Called when a coordinator answers a read from a majority of replicas that are at `position`.
-  virtual void on_agreement(PartitionIndex index, const topology::Partition& entry,
-                            const Position& position) = 0;
+  // Called when a coordinator answers an agreement read. The answer of `last` made the majority.
+  virtual void on_agreement(const Coordinator& coordinator, const OpenRequest& read,
+                            const topology::Partition& entry, NodeNumber last,
+                            const Position& position_of_last) = 0;
+
+  // Called when a primary begins to handle a request, which it will either run or look up.
+  virtual void on_request(const Origin& origin, const Request& request) = 0;
+
+  // Called when a request has run. `change` is the number of its last change, or 0 if it made none.
+  virtual void on_run(const Origin& origin, const Request& request, uint64_t change) = 0;
+
+  // Called when the primary of `entry` sends an answer that reflects the changes up to `count`.
+  virtual void on_answer(PartitionIndex index, const topology::Partition& entry,
+                         const Origin& origin, const Answer& answer, uint64_t count) = 0;
+
+  // Called when a coordinator ends a write as uncertain. Later requests have ids above `last_id`.
+  virtual void on_uncertain(const Coordinator& coordinator, const OpenRequest& write,
+                            uint64_t last_id) = 0;
 
   // Called when the primary asks the Raft leader to switch the partition to its new replicas.
   virtual void on_move_complete(PartitionIndex index, const topology::Partition& entry) = 0;

@@ -35,6 +35,15 @@ TEST_CASE("client scenarios: a failover causes no error at the other nodes", "[s
   }
 }
 
+TEST_CASE("client scenarios: reads at ALL hide and repair damaged values", "[sim]") {
+  const SimOptions options =
+      small_cluster_with("damaged-values", {"--faults", "kill,cancel_wish", "--partitions", "2"});
+  const SimReport report = run_simulation(options, 1);
+  INFO(complaints_of(report));
+  CHECK(report.passed());
+  CHECK(report.reached.contains("data: a read finds replicas that differ"));
+}
+
 TEST_CASE("client scenarios: each reports a planted bug", "[sim]") {
   if (!kHasPlantedBugs) return;
   using Text = std::string;
@@ -42,6 +51,7 @@ TEST_CASE("client scenarios: each reports a planted bug", "[sim]") {
       {"access-clocks", "kill", "1", "data: replicas never hear how keys are used"},
       {"bank", "long_cut", "1", "server: a failed WATCH does not spoil EXEC"},
       {"batched-reads", "kill", "8", "server: a batched read is repeated behind a later one"},
+      {"damaged-values", "kill", "1", "data: the primary wins without a majority"},
       {"min-replicas", "kill", "1", "data: a lost replica counts for min-replicas-to-write"},
       {"mixed-levels", "lead_alone", "1",
        "data: a write without effect is answered at the read level"},

@@ -22,6 +22,7 @@ namespace {
 uint64_t hash_of_entries(store::Keyspace& keyspace) {
   uint64_t sum = 0;
   keyspace.for_each([&](store::Entry& entry) {
+    if (entry.key().starts_with(CopiesChecker::kDamagedKeyPrefix)) return true;
     sum += hash_bytes(fmt::format("{} {}", entry.key(), describe_entry(entry)), {});
     return true;
   });

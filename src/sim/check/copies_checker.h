@@ -26,6 +26,9 @@ class CopiesChecker final : public Checker {
   // seconds (ClusterChecker), and then it gets what it missed.
   static constexpr uint64_t kInLineUs = 12'000'000;
 
+  // The simulator damages the values of such keys, so only their versions are compared.
+  static constexpr std::string_view kDamagedKeyPrefix = "damaged:";
+
   using Checker::Checker;
 
   [[nodiscard]] std::string_view name() const override { return "copies"; }

@@ -68,6 +68,7 @@ void ReplicationChecker::on_batch(Machine& machine, std::span<const store::Mutat
   std::optional<data::ReplicaStateScanner>& written = processes_[machine.index()].written;
   if (!written) written.emplace(static_cast<uint16_t>(machine.control()->map().partitions.size()));
   written->on_batch(batch);
+  note_writes(machine, batch);
 }
 
 void ReplicationChecker::check_written(Machine& machine, PartitionIndex index) {

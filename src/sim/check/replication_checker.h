@@ -10,6 +10,11 @@
 //  - A command without effect is answered at QUORUM or above only if a majority has received
 //    something since it ran, and knew no later epoch when it ran. At STRONG a lease will do.
 //  - What an agreement read shows is in the logs of a majority, of the new replicas too.
+//  - Replicas agree that a key is absent only if they have seen the same writes of it.
+//  - A request that asks for QUORUM or above is answered only with what a majority has logged in
+//    the answering epoch, also if the answer is the result of an earlier attempt.
+//  - -UNCERTAIN is final. Such a write does not run in an epoch in which a later request of its
+//    coordinator has run. An agreement read follows it only when its fate is settled.
 //  - When a move ends, a majority of the new replicas has logged all that was answered.
 //  - A replica that is in sync and has handled all frames of its primary has all its changes.
 //  - Replaying the batches that a node has written gives the marks that it has in memory.
@@ -18,9 +23,11 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cluster/data/partition.h"
@@ -49,7 +56,28 @@ class ReplicationChecker final : public Checker, private data::Watcher {
     data::Position reached;       // the highest that it may ever have acknowledged
   };
 
+  struct KeyWrite {
+    data::Position position;
+    uint64_t key_hash = 0;
+  };
+
+  struct Failure {
+    Epoch epoch{0};        // of the last attempt
+    uint64_t last_id = 0;  // the last one that was given out before the error
+  };
+
+  // The requests of one process for one partition. Each map is by request id, and bounded.
+  struct Requests {
+    std::map<uint64_t, std::pair<uint32_t, Level>> unanswered;  // the attempt, and its level
+    std::map<uint64_t, data::Position> changes;
+    std::map<uint64_t, Failure> uncertain;
+    uint64_t last_handled = 0;            // the highest id that a primary has begun to handle
+    std::pair<Epoch, uint64_t> newest{};  // the epoch and id of the last one that took effect
+  };
+
   struct State {
+    std::deque<KeyWrite> recent_writes;
+    std::map<std::pair<NodeNumber, BootNumber>, Requests> requests;
     std::map<NodeNumber, Replica> replicas;
     // The highest position that a reply at QUORUM or above has relied on.
     std::optional<data::Position> promised;
@@ -101,12 +129,29 @@ class ReplicationChecker final : public Checker, private data::Watcher {
   void on_reply(PartitionIndex index, const topology::Partition& entry,
                 const Reply& reply) override;
   void on_logged(PartitionIndex index, NodeNumber node, const data::Position& position) override;
-  void on_agreement(PartitionIndex index, const topology::Partition& entry,
-                    const data::Position& position) override;
+  void on_agreement(const data::Coordinator& coordinator, const data::OpenRequest& read,
+                    const topology::Partition& entry, NodeNumber last,
+                    const data::Position& position_of_last) override;
   void on_move_complete(PartitionIndex index, const topology::Partition& entry) override;
   [[nodiscard]] bool has_second_founder();
   void note_lease(Machine& machine);
   [[nodiscard]] bool has_lease(NodeNumber node);
+
+  // --- replication_checker_requests.cc
+  void on_request(const data::Origin& origin, const data::Request& request) override;
+  void on_run(const data::Origin& origin, const data::Request& request, uint64_t change) override;
+  void on_answer(PartitionIndex index, const topology::Partition& entry, const data::Origin& origin,
+                 const data::Answer& answer, uint64_t count) override;
+  void on_uncertain(const data::Coordinator& coordinator, const data::OpenRequest& write,
+                    uint64_t last_id) override;
+  void check_finality(const data::Coordinator& coordinator, const data::OpenRequest& read,
+                      const topology::Partition& entry);
+  void note_writes(Machine& machine, std::span<const store::Mutation> batch);
+  void check_absence(const data::OpenRequest& read, const data::Position& low,
+                     const data::Position& high);
+  // Both return null if the requests can't be attributed to a process of the real cluster.
+  [[nodiscard]] Requests* requests_of(const data::Origin& origin, PartitionIndex index);
+  [[nodiscard]] Requests* requests_of(const data::Coordinator& coordinator, PartitionIndex index);
 
   Losses& losses_;
   data::Watcher* watcher_before_;

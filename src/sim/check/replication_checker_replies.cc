@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/units.h"
+#include "cluster/data/lanes.h"
 #include "cluster/topology/stranded_moves.h"
 #include "sim/check/replication_checker.h"
 #include "sim/cluster_looks.h"
@@ -83,9 +84,15 @@ void ReplicationChecker::on_logged(PartitionIndex index, NodeNumber node,
   reached = std::max(reached, position);
 }
 
-void ReplicationChecker::on_agreement(PartitionIndex index, const topology::Partition& entry,
-                                      const data::Position& position) {
+void ReplicationChecker::on_agreement(const data::Coordinator& coordinator,
+                                      const data::OpenRequest& read,
+                                      const topology::Partition& entry, NodeNumber last,
+                                      const data::Position& position_of_last) {
+  const PartitionIndex index = read.command.partition;
   if (raw(index) >= states_.size() || has_second_founder()) return;
+  const data::Position position = read.agreement->position(last);
+  check_finality(coordinator, read, entry);
+  check_absence(read, position, position_of_last);
   const bool has_old = is_on_majority(index, entry.replicas, position);
   if (has_old && (!entry.is_moving() || is_on_majority(index, entry.future, position))) return;
   complain_of(index, fmt::format("an agreement read shows {}, but no majority of the {} has it",

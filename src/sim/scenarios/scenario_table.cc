@@ -11,6 +11,7 @@ extern const ScenarioRow kAccessClocksScenario;
 extern const ScenarioRow kBankScenario;
 extern const ScenarioRow kBatchedReadsScenario;
 extern const ScenarioRow kBootstrapScenario;
+extern const ScenarioRow kDamagedValuesScenario;
 extern const ScenarioRow kEvictionScenario;
 extern const ScenarioRow kFailoverScenario;
 extern const ScenarioRow kLongScriptsScenario;
@@ -24,6 +25,7 @@ extern const ScenarioRow kReadyNodesScenario;
 extern const ScenarioRow kRenewedTtlsScenario;
 extern const ScenarioRow kReplicaofScenario;
 extern const ScenarioRow kSecondFounderScenario;
+extern const ScenarioRow kShortLivedKeysScenario;
 extern const ScenarioRow kSlowReadersScenario;
 extern const ScenarioRow kSplitCommandsScenario;
 extern const ScenarioRow kStrangerScenario;
@@ -34,28 +36,30 @@ extern const ScenarioRow kUniqueKeysScenario;
 
 std::span<const ScenarioRow* const> scenario_rows() {
   static constexpr std::array kScenarios = {
-      &kAccessClocksScenario,   //
-      &kBankScenario,           //
-      &kBatchedReadsScenario,   //
-      &kBootstrapScenario,      //
-      &kEvictionScenario,       //
-      &kFailoverScenario,       //
-      &kLongScriptsScenario,    //
-      &kMinReplicasScenario,    //
-      &kMixedLevelsScenario,    //
-      &kOutOfMemoryScenario,    //
-      &kOwnKeysScenario,        //
-      &kPipelinesScenario,      //
-      &kQueuesScenario,         //
-      &kReadyNodesScenario,     //
-      &kRenewedTtlsScenario,    //
-      &kReplicaofScenario,      //
-      &kSecondFounderScenario,  //
-      &kSlowReadersScenario,    //
-      &kSplitCommandsScenario,  //
-      &kStrangerScenario,       //
-      &kStreamsScenario,        //
-      &kUniqueKeysScenario,     //
+      &kAccessClocksScenario,    //
+      &kBankScenario,            //
+      &kBatchedReadsScenario,    //
+      &kBootstrapScenario,       //
+      &kDamagedValuesScenario,   //
+      &kEvictionScenario,        //
+      &kFailoverScenario,        //
+      &kLongScriptsScenario,     //
+      &kMinReplicasScenario,     //
+      &kMixedLevelsScenario,     //
+      &kOutOfMemoryScenario,     //
+      &kOwnKeysScenario,         //
+      &kPipelinesScenario,       //
+      &kQueuesScenario,          //
+      &kReadyNodesScenario,      //
+      &kRenewedTtlsScenario,     //
+      &kReplicaofScenario,       //
+      &kSecondFounderScenario,   //
+      &kShortLivedKeysScenario,  //
+      &kSlowReadersScenario,     //
+      &kSplitCommandsScenario,   //
+      &kStrangerScenario,        //
+      &kStreamsScenario,         //
+      &kUniqueKeysScenario,      //
   };
   return kScenarios;
 }

@@ -5,6 +5,7 @@
 #include <array>
 #include <utility>
 
+#include "cluster/data/request_faults.h"
 #include "cluster/data/slow_moves.h"
 #include "sim/world.h"
 
@@ -13,6 +14,7 @@ namespace quoris::sim {
 namespace {
 
 constexpr uint64_t kEnabledPermille = 333;
+constexpr uint64_t kDisruptivePermille = 200;
 constexpr uint64_t kAlwaysPermille = 1'000;
 constexpr std::array<uint64_t, 4> kFiringPermille = {5, 20, 80, 300};
 
@@ -27,10 +29,14 @@ SeededFaultPoints::Point& SeededFaultPoints::point(std::string_view name) {
   const auto found = points_.find(name);
   if (found != points_.end()) return found->second;
   Point& made = points_.emplace(name, Point{.rng = world().rng_for(name)}).first->second;
-  if (made.rng.chance(kEnabledPermille)) {
+  // These make many requests fail, which hides other bugs.
+  const bool is_disruptive = name == data::kLateWritePoint || name == data::kNoResultsPoint;
+  if (made.rng.chance(is_disruptive ? kDisruptivePermille : kEnabledPermille)) {
     made.permille = kFiringPermille[made.rng.below(kFiringPermille.size())];
-    // Its parts have to act together.
-    if (name == data::kSlowMovePoint) made.permille = kAlwaysPermille;
+    // Their parts have to act together.
+    if (is_disruptive || name == data::kSlowMovePoint || name == data::kLostAnswerPoint) {
+      made.permille = kAlwaysPermille;
+    }
   }
   return made;
 }

@@ -1,0 +1,40 @@
+// Fault points that lead a coordinator's requests into rare paths. None fires outside the simulator.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "base/fault_point.h"
+#include "cluster/data/lanes.h"
+
+namespace quoris::data {
+
+// Other nodes are treated like those of release 0.1.0, which neither record nor look up requests.
+inline constexpr std::string_view kNoResultsPoint = "data: other nodes keep no results";
+
+// Some writes time out at the coordinator's next tick, while their primary keeps them waiting.
+inline constexpr std::string_view kLateWritePoint = "data: a write outlasts its timeout";
+
+// The answers to writes that have overtaken a refused one are lost, as if with their primary.
+inline constexpr std::string_view kLostAnswerPoint = "data: the answer behind a refusal is lost";
+
+// Coordinator and primary choose the same writes.
+[[nodiscard]] inline bool is_late_write(uint64_t id, bool is_read) {
+  constexpr uint64_t kOneIn = 16;
+  return FaultPoints::installed != nullptr && !is_read && id % kOneIn == 0 &&
+         FaultPoints::installed->fires(kLateWritePoint);
+}
+
+// A primary has no room for those writes during every other period.
+[[nodiscard]] inline bool holds_late_writes(uint64_t now_us) {
+  constexpr uint64_t kPeriodUs = 200'000;
+  return now_us / kPeriodUs % 2 == 0;
+}
+
+[[nodiscard]] inline bool is_answer_lost(const OpenRequest& request) {
+  return FaultPoints::installed != nullptr && !request.command.is_read && request.is_recorded &&
+         request.previous != nullptr && !request.previous->is_sent &&
+         FaultPoints::installed->fires(kLostAnswerPoint);
+}
+
+}  // namespace quoris::data

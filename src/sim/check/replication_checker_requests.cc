@@ -1,0 +1,154 @@
+// ReplicationChecker: follows each request from its coordinator to its primary and back.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/hash.h"
+#include "cluster/data/lanes.h"
+#include "sim/check/replication_checker.h"
+#include "sim/cluster_looks.h"
+#include "sim/world.h"
+
+namespace quoris::sim {
+
+namespace {
+
+// Older requests and writes are forgotten, and no longer checked.
+constexpr size_t kRememberedMax = 128;
+
+template <class Value>
+void remember(std::map<uint64_t, Value>& by_id, uint64_t id, const Value& value) {
+  by_id.insert_or_assign(id, value);
+  if (by_id.size() > kRememberedMax) by_id.erase(by_id.begin());
+}
+
+}  // namespace
+
+ReplicationChecker::Requests* ReplicationChecker::requests_of(const data::Origin& origin,
+                                                              PartitionIndex index) {
+  if (raw(index) >= states_.size()) return nullptr;
+  auto& requests = states_[raw(index)].requests;
+  if (!has_second_founder()) return &requests[{origin.node, origin.boot}];
+  requests.clear();  // they would have gaps
+  return nullptr;
+}
+
+ReplicationChecker::Requests* ReplicationChecker::requests_of(const data::Coordinator& coordinator,
+                                                              PartitionIndex index) {
+  for (size_t i = 0; i < world().nodes(); ++i) {
+    Machine& machine = world().machine(i);
+    const data::Replicator* const replicator = replicator_of(machine);
+    if (replicator == nullptr || &replicator->coordinator() != &coordinator) continue;
+    return requests_of({.node = machine.member()->number(), .boot = machine.member()->boot()},
+                       index);
+  }
+  return nullptr;
+}
+
+// --- levels -------------------------------------------------------------------------------------
+
+void ReplicationChecker::on_request(const data::Origin& origin, const data::Request& request) {
+  const Level level = request.is_read ? request.read : request.write;
+  if (Requests* const requests = requests_of(origin, request.where.partition)) {
+    remember(requests->unanswered, request.id, {request.attempt, level});
+    requests->last_handled = std::max(requests->last_handled, request.id);
+  }
+}
+
+void ReplicationChecker::on_answer(PartitionIndex index, const topology::Partition& entry,
+                                   const data::Origin& origin, const data::Answer& answer,
+                                   uint64_t count) {
+  Requests* const requests = requests_of(origin, index);
+  if (requests == nullptr) return;
+  const auto asked = requests->unanswered.find(answer.id);
+  if (asked == requests->unanswered.end() || asked->second.first != answer.attempt) return;
+  const Level level = asked->second.second;
+  requests->unanswered.erase(asked);
+  if (answer.outcome != data::Outcome::done || level < Level::quorum) return;
+  const data::Position position{.synced = entry.epoch, .count = count};
+  if (is_on_majority(index, entry.replicas, position)) return;
+  complain_of(index,
+              fmt::format("request {} of node {} is answered before a majority has logged {}",
+                          answer.id, raw(origin.node), position_text(position)));
+}
+
+// --- finality -----------------------------------------------------------------------------------
+
+void ReplicationChecker::on_uncertain(const data::Coordinator& coordinator,
+                                      const data::OpenRequest& write, uint64_t last_id) {
+  if (Requests* const requests = requests_of(coordinator, write.command.partition)) {
+    remember(requests->uncertain, write.id, {.epoch = write.epoch, .last_id = last_id});
+  }
+}
+
+void ReplicationChecker::on_run(const data::Origin& origin, const data::Request& request,
+                                uint64_t change) {
+  Requests* const requests = requests_of(origin, request.where.partition);
+  if (requests == nullptr) return;
+  const Epoch epoch = request.where.epoch;
+  const auto [newest_epoch, newest_id] = requests->newest;
+  requests->newest = std::max(requests->newest, {epoch, request.id});
+  if (change == 0) return;
+  remember(requests->changes, request.id, {.synced = epoch, .count = change});
+  const auto failed = requests->uncertain.find(request.id);
+  if (failed == requests->uncertain.end()) return;
+  if (newest_epoch != epoch || newest_id <= failed->second.last_id) return;
+  complain_of(request.where.partition,
+              fmt::format("request {} of node {} runs behind request {}, which followed its error",
+                          request.id, raw(origin.node), newest_id));
+}
+
+void ReplicationChecker::check_finality(const data::Coordinator& coordinator,
+                                        const data::OpenRequest& read,
+                                        const topology::Partition& entry) {
+  const PartitionIndex index = read.command.partition;
+  Requests* const requests = requests_of(coordinator, index);
+  if (requests == nullptr) return;
+  requests->newest = std::max(requests->newest, {entry.epoch, read.id});
+  for (const auto& [id, failure] : requests->uncertain) {
+    if (read.id <= failure.last_id || failure.epoch != entry.epoch) continue;
+    // Until the primary has got past it, the write may be on its way or waiting.
+    const bool may_still_run = requests->last_handled <= failure.last_id;
+    const auto change = requests->changes.find(id);
+    const bool may_be_lost = change != requests->changes.end() &&
+                             change->second.synced == entry.epoch &&
+                             !is_on_majority(index, entry.replicas, change->second);
+    if (!may_still_run && !may_be_lost) continue;
+    complain_of(index,
+                fmt::format("an agreement read follows the uncertain request {}, which may {}", id,
+                            may_be_lost ? "survive or not" : "still run"));
+  }
+}
+
+// --- absent keys --------------------------------------------------------------------------------
+
+// The machine sees a batch before its replicator has numbered it.
+void ReplicationChecker::note_writes(Machine& machine, std::span<const store::Mutation> batch) {
+  for (const store::Mutation& mutation : batch) {
+    if (raw(mutation.db) >= states_.size()) continue;
+    const data::Partition& partition =
+        replicator_of(machine)->partition(PartitionIndex{raw(mutation.db)});
+    if (!partition.is_led_here()) continue;
+    data::Position position = partition.replica().state().position;
+    ++position.count;
+    std::deque<KeyWrite>& writes = states_[raw(mutation.db)].recent_writes;
+    writes.push_back({.position = position, .key_hash = hash_bytes(mutation.key, {})});
+    if (writes.size() > kRememberedMax) writes.pop_front();
+  }
+}
+
+// Replicas that have the key can agree only on its last write, whose version they both have.
+void ReplicationChecker::check_absence(const data::OpenRequest& read, const data::Position& low,
+                                       const data::Position& high) {
+  const PartitionIndex index = read.command.partition;
+  if (low == high || read.command.key.empty()) return;
+  const uint64_t key_hash = hash_bytes(read.command.key, {});
+  const auto is_between = [&](const KeyWrite& write) {
+    return write.key_hash == key_hash && write.position > low && write.position <= high;
+  };
+  if (std::ranges::none_of(states_[raw(index)].recent_writes, is_between)) return;
+  complain_of(index, fmt::format("replicas at {} and {} agree on {}, which was written in between",
+                                 position_text(low), position_text(high), read.command.key));
+}
+
+}  // namespace quoris::sim

@@ -1,0 +1,258 @@
+// Scenario: a value changes in the memory of one replica, and reads at ALL meet it.
+//
+// In each round a client writes a new key, the value is damaged on one node, and clients read it
+// at ALL until no replica has the damage. No read may return the damaged value, and once the faults
+// are over the reads must repair it. The values are strings and lists, some large or with a TTL.
+//
+// A resync copies what the primary has, damaged or not. So a round is excused as soon as a second
+// node has the damage, or the partition has fewer than three replicas.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/fault_point.h"
+#include "sim/check/copies_checker.h"
+#include "sim/cluster_looks.h"
+#include "sim/scenarios/client_scenario.h"
+#include "sim/search/swarm.h"
+#include "store/corrupt.h"
+#include "store/list_value.h"
+
+namespace quoris::sim {
+
+namespace {
+
+// With fewer, the sound replicas are no majority.
+constexpr uint8_t kOutvotingReplicasMin = 3;
+
+class DamagedValuesScenario final : public ClientScenario {
+ public:
+  using ClientScenario::ClientScenario;
+
+  [[nodiscard]] std::string_view name() const override { return "damaged-values"; }
+
+  void start() override {
+    for (size_t i = 0; i < kReaders; ++i) {
+      ScriptedClient& reader = add_client();
+      repeat(reader, kReadPauseMaxUs, [this, &reader] {
+        if (round_ != nullptr && round_->is_read && reader.is_idle()) read(reader, [] {});
+      });
+    }
+    pause(writer_, kRoundPauseMaxUs, [this] { begin_round(); });
+  }
+
+  void audit() override {
+    is_auditing_ = true;
+    await_repair(world().now_us() + kRepairUs);
+  }
+
+  [[nodiscard]] bool is_idle() const override { return !is_auditing_ && ClientScenario::is_idle(); }
+
+ private:
+  static constexpr size_t kReaders = 3;
+  static constexpr uint64_t kReadPauseMaxUs = 120'000;
+  static constexpr uint64_t kRoundPauseMaxUs = 200'000;
+  static constexpr uint64_t kLookUs = 5'000;
+  static constexpr uint64_t kEpochWaitUs = 1'500'000;
+  // An outvoted primary may have to wait 4 s for its next handover.
+  static constexpr uint64_t kRepairUs = 10'000'000;
+  static constexpr size_t kLargeBytes = 140'000;  // a resync sends this in parts
+  static constexpr size_t kItemBytes = 700;
+  static constexpr char kSoundByte = 'v';
+
+  struct Round {
+    std::string key = {};
+    PartitionIndex partition{0};
+    bool is_list = false;
+    Words items = {};               // a string has one
+    std::set<size_t> damaged = {};  // the machines that have ever had the damage
+    bool is_excused = false;
+    bool is_read = false;
+    Epoch epoch{0};  // in which it was damaged
+    uint64_t read_from_us = 0;
+  };
+
+  // --- a round
+
+  void begin_round() {
+    SimRng& rng = writer_.rng();
+    auto round = std::make_shared<Round>();
+    round->key = fmt::format("{}{}", CopiesChecker::kDamagedKeyPrefix, keys_.size());
+    round->is_list = rng.chance(300);
+    const size_t bytes = rng.chance(60) ? kLargeBytes : rng.between(1, 2 * kItemBytes);
+    round->items = round->is_list
+                       ? Words(1 + bytes / kItemBytes, std::string(kItemBytes, kSoundByte))
+                       : Words{std::string(bytes, kSoundByte)};
+    keys_.push_back(round->key);
+    std::vector<Words> commands = {{round->is_list ? "RPUSH" : "SET", round->key}};
+    commands[0].insert(commands[0].end(), round->items.begin(), round->items.end());
+    if (rng.chance(200)) {
+      commands.push_back({"PEXPIRE", round->key, std::to_string(rng.between(50, 600))});
+    }
+    send(writer_, commands, [this, round](const Replies& replies) {
+      roam(writer_, replies);
+      if (!replies[0].is_ok() || is_finished() || !damage(*round)) return end_round(*round);
+      round_ = round;
+      watch();
+    });
+  }
+
+  // Returns false if the chosen node has no replica with the key.
+  [[nodiscard]] bool damage(Round& round) {
+    const topology::ClusterMap* const map = newest_map(world());
+    if (map == nullptr || map->partitions.empty()) return false;
+    SimRng& rng = writer_.rng();
+    round.partition = map->partition_of(topology::slot_of(round.key));
+    const topology::Partition& entry = map->partitions[raw(round.partition)];
+    Machine* const machine =
+        machine_of(world(), rng.chance(400) ? entry.primary.node
+                                            : entry.replicas[rng.below(entry.replicas.size())]);
+    if (machine == nullptr || !machine->is_serving() || replicator_of(*machine) == nullptr ||
+        !replicator_of(*machine)->partition(round.partition).replica().is_in_sync() ||
+        !store::corrupt_value(machine->node()->storage().store(), DbIndex{raw(round.partition)},
+                              round.key)) {
+      return false;
+    }
+    QUORIS_REACHED("sim: a value is damaged");
+    round.damaged = {machine->index()};
+    round.is_excused = entry.replicas.size() < kOutvotingReplicasMin;
+    round.epoch = entry.epoch;
+    // Some values are first read during a takeover or a move, if one comes soon.
+    round.read_from_us = world().now_us() + (rng.chance(400) ? kEpochWaitUs : 0);
+    return true;
+  }
+
+  void watch() {
+    if (is_finished()) return;
+    Round& round = *round_;
+    if (round.is_excused || !needs_repair(round)) return end_round(*std::exchange(round_, nullptr));
+    const topology::ClusterMap* const map = newest_map(world());
+    const bool is_new_epoch =
+        map != nullptr && map->partitions[raw(round.partition)].epoch > round.epoch;
+    if (!round.is_read && (is_new_epoch || world().now_us() >= round.read_from_us)) {
+      round.is_read = true;
+      read(writer_, [] {});
+    }
+    writer_.after(round.is_read ? kReadPauseMaxUs : kLookUs, [this] { watch(); });
+  }
+
+  void end_round(const Round& round) {
+    if (is_finished()) return;
+    send(writer_, {{"DEL", round.key}}, [this](const Replies& /*replies*/) {
+      pause(writer_, kRoundPauseMaxUs, [this] { begin_round(); });
+    });
+  }
+
+  void read(ScriptedClient& client, Step done) {
+    Words command = {"CONSISTENCY", "ALL", round_->is_list ? "LRANGE" : "GET", round_->key};
+    if (round_->is_list) command.insert(command.end(), {"0", "-1"});
+    send(client, {command},
+         [this, &client, round = round_, done = std::move(done)](const Replies& replies) {
+           check(*round, replies[0]);
+           roam(client, replies);
+           done();
+         });
+  }
+
+  // The key may have expired, or been deleted or lost.
+  void check(const Round& round, const Reply& reply) {
+    if (!reply.is_ok() || reply.is_null() || round.is_excused) return;
+    Words items;
+    if (!round.is_list) items.push_back(reply.value.text);
+    for (const resp::Value& item : reply.value.items) items.push_back(item.text);
+    if (items.empty() || items == round.items) return;
+    complain(fmt::format("a read of {} at ALL returns the value that is damaged on node {} ({})",
+                         round.key, *round.damaged.begin() + 1, describe(reply)));
+  }
+
+  void await_repair(uint64_t until_us) {
+    if (round_ != nullptr && !round_->is_excused && needs_repair(*round_)) {
+      if (world().now_us() < until_us) {
+        return read(writer_, [this, until_us] {
+          writer_.after(kReadPauseMaxUs, [this, until_us] { await_repair(until_us); });
+        });
+      }
+      complain(fmt::format("reads of {} at ALL do not repair it", round_->key));
+    }
+    is_auditing_ = false;
+    // The restarts that follow must find the same values in memory and on disk.
+    std::vector<Words> deletes;
+    deletes.reserve(keys_.size());
+    for (const std::string& key : keys_) deletes.push_back({"DEL", key});
+    if (!deletes.empty()) read_at_end(deletes, [](const Replies& /*replies*/) {});
+  }
+
+  // --- the nodes' memory
+
+  [[nodiscard]] static bool has_damage(Machine& machine, const Round& round) {
+    if (replicator_of(machine) == nullptr) return false;
+    store::Keyspace& keyspace = machine.node()->storage().store().db(DbIndex{raw(round.partition)});
+    const store::Entry* const entry = keyspace.find(keyspace.hashed(round.key));
+    if (entry == nullptr) return false;
+    const store::StringView first = round.is_list ? store::ListView(*entry).at(0) : entry->string();
+    return !first.bytes.starts_with(kSoundByte);
+  }
+
+  [[nodiscard]] bool needs_repair(const Round& round) {
+    const topology::ClusterMap* const map = newest_map(world());
+    if (map == nullptr) return true;
+    return std::ranges::any_of(map->partitions[raw(round.partition)].replicas,
+                               [&](NodeNumber node) {
+                                 Machine* const machine = machine_of(world(), node);
+                                 return machine != nullptr && has_damage(*machine, round);
+                               });
+  }
+
+  void on_turn(Machine& machine) override {
+    if (replicator_of(machine) == nullptr) return;
+    // A round is watched until its last read has ended.
+    if (round_ != nullptr && (watched_.empty() || watched_.back() != round_)) {
+      watched_.push_back(round_);
+    }
+    std::erase_if(watched_, [](const auto& round) { return round.use_count() == 1; });
+    for (const std::shared_ptr<Round>& round : watched_) {
+      if (has_damage(machine, *round)) round->damaged.insert(machine.index());
+      const size_t replicas =
+          replicator_of(machine)->partition(round->partition).entry().replicas.size();
+      if (round->is_excused || (round->damaged.size() < 2 && replicas >= kOutvotingReplicasMin)) {
+        continue;
+      }
+      QUORIS_REACHED("sim: a damaged value may have a majority");
+      round->is_excused = true;
+    }
+  }
+
+  ScriptedClient& writer_ = add_client();
+  std::vector<std::string> keys_;
+  std::shared_ptr<Round> round_;  // shared with its open reads; null between two rounds
+  std::vector<std::shared_ptr<Round>> watched_;
+  bool is_auditing_ = false;
+};
+
+void configure_damaged_values(SimRng& rng, SimOptions& options) {
+  if (!options.is_given("nodes")) {
+    options.nodes = std::max<size_t>(options.nodes, kOutvotingReplicasMin);
+  }
+  if (!options.is_given("replication-factor")) {
+    options.replication_factor = std::max(options.replication_factor, kOutvotingReplicasMin);
+  }
+  if (rng.chance(400))
+    add_fault(options, rng.chance(500) ? FaultKind::join : FaultKind::cancel_wish);
+}
+
+}  // namespace
+
+extern constexpr ScenarioRow kDamagedValuesScenario = {
+    .name = "damaged-values",
+    .help = "a value is damaged on one replica: reads at ALL never return it, and repair it",
+    .permille = 60,
+    .is_exclusive = true,
+    .configure = &configure_damaged_values,
+    .make = &make_scenario<DamagedValuesScenario>};
+
+}  // namespace quoris::sim
