@@ -10,7 +10,9 @@
 #include <string>
 #include <vector>
 
+#include "base/fault_point.h"
 #include "base/units.h"
+#include "cluster/data/request_faults.h"
 #include "sim/clients/scripted_client.h"
 #include "sim/scenarios/scenario.h"
 
@@ -28,6 +30,10 @@ class LongScripts final : public Scenario {
   [[nodiscard]] std::string_view name() const override { return "long-scripts"; }
 
   void start() override {
+    // These fault points make writes uncertain by themselves.
+    for (const std::string_view point : {data::kLateWritePoint, data::kNoResultsPoint}) {
+      if (QUORIS_LIMIT(point, false, true)) failed_us_ = 0;
+    }
     world().queue().schedule(kFormedUs, [this] {
       for (ScriptedClient& client : clients_) write(client);
       run_script_later();
