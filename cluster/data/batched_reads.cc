@@ -40,7 +40,10 @@ void BatchedReads::run(NodeNumber from, const Request& request) {
     reply.waiting[i] = {.partition = index,
                         .count = partitions_[raw(index)]->replica().state().position.count};
   }
-  if (Watcher::installed != nullptr) reply.watched = Watcher::installed->on_read(context_.self());
+  if (Watcher::installed != nullptr) {
+    Watcher::installed->on_request({.node = from, .boot = context_.boot_of(from)}, request);
+    reply.watched = Watcher::installed->on_read(context_.self());
+  }
   if (context_.needs_map_check(reply.level)) reply.round = context_.rounds().join();
   reply.bytes = reply.answer.reply.size() + reply.waiting.size() * sizeof(Part);
   bytes_ += reply.bytes;
