@@ -6,8 +6,8 @@
 // key and resyncs. A primary that lost hands the partition over first, and the client gets the
 // reply of a replica that won.
 //
-// A reply waits until a majority agrees on it. That usually costs no time, because the votes precede
-// the map check that confirms the read.
+// A reply waits until a majority agrees on it. That usually costs no time, because the votes
+// precede the map check that confirms the read.
 // docs/protocol.md, "Anti-entropy".
 #pragma once
 

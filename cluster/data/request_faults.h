@@ -1,4 +1,4 @@
-// Fault points that lead a coordinator's requests into rare paths. None fires outside the simulator.
+// Fault points that lead requests into rare paths. None fires outside the simulator.
 #pragma once
 
 #include <cstdint>
