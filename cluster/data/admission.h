@@ -34,10 +34,10 @@ class Admission {
   void admit(NodeNumber from, Request&& request);
   // Refuses a request instead of admitting it.
   void refuse(NodeNumber from, const Request& request);
-  // Returns true if a command would run at once. `write`: its level, if it may change something.
+  // Returns true if a command would run at once. `write` is its write level, or ONE for a read.
   [[nodiscard]] bool can_run_in_place(PartitionIndex partition, Level write) const;
 
-  // Drops these requests if they still wait, here or in their partition. Returns how many did.
+  // Drops these requests if they still wait, here or in their partition. Returns their number.
   size_t cancel(NodeNumber from, const Cancellation& cancellation);
   // Drops the results of that node's requests that have ended.
   void on_floor(NodeNumber from, const RequestFloor& floor);

@@ -12,8 +12,8 @@ namespace quoris::data {
 
 namespace {
 
-// A reply is refused after about a second, for example because its map check was lost. The gates
-// of the partitions are more patient with the separate requests that follow.
+// A read is refused if its reply has waited for about a second, for example because its map check
+// was lost. The per-partition requests that then repeat the read have the usual, longer timeout.
 constexpr uint64_t kBatchedReadTicksMax = 40;
 
 }  // namespace

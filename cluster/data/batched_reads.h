@@ -21,15 +21,15 @@ class BatchedReads {
     bytes_.attach(context.unanswered_bytes());
   }
 
-  // REQUIRES: request.batched holds valid partitions.
+  // Runs the read or refuses it. REQUIRES: request.batched holds valid partitions.
   void run(NodeNumber from, const Request& request);
   // Sends the replies whose conditions are met.
   void release(uint64_t now_us);
   // Refuses the reads that have waited for too long.
   void tick();
-  // Called before any partition enters a new epoch.
+  // Refuses all waiting reads. Called before any partition enters a new epoch.
   void refuse_all();
-  // The node's next process numbers its requests anew, and must not get these answers.
+  // Called when the node restarts. Its new process reuses request ids, so it must not get these.
   void drop_replies_to(NodeNumber node);
 
  private:
@@ -42,8 +42,8 @@ class BatchedReads {
     NodeNumber to{0};
     Answer answer;
     Level level = Level::quorum;
-    uint64_t watched = 0;  // Watcher::on_read()
-    uint64_t round = 0;    // of ReadRounds; 0: none
+    uint64_t watched = 0;  // from Watcher::on_read(), for the simulator
+    uint64_t round = 0;    // its round of map checks; 0 if it has none
     uint64_t ticks = 0;
     size_t bytes = 0;
     std::vector<Part> waiting;  // the parts that have not passed their gates

@@ -16,8 +16,8 @@ namespace quoris::data {
 
 namespace {
 
-// An old primary without a link counts as lost once a request has waited this long for it. Less:
-// more retries where a busy node hands over. More: clients wait longer for a dead one.
+// A request is retried once it has waited this long for a replaced, disconnected primary. A lower
+// value causes needless retries when that node is only busy; a higher one delays each failover.
 constexpr uint64_t kSilenceUs = 100'000;
 
 // The same timeout for an old primary that still has a link. It may have begun a long command, so
@@ -29,7 +29,7 @@ constexpr uint64_t kLinkedSilenceUs = 250'000;
 constexpr uint64_t kReconnectUs = 2'000'000;
 
 // The replicas are asked for a read that the primary has not answered for this long, and again at
-// this interval. Less: replicas read where a primary is only slow.
+// this interval. A lower value makes replicas run reads whose primary is only slow.
 constexpr uint64_t kReadPatienceUs = 100'000;
 
 // The pause before a request goes again to the primary that refused it.
@@ -40,8 +40,8 @@ constexpr uint64_t kPauseUs = 20'000;
 constexpr uint64_t kFailoverUs = 2'000'000;
 constexpr uint8_t kFailoversMax = 2;
 
-// The floor usually travels with the next request. After a reply of this size it is sent at once,
-// so that the result tables of many idle partitions don't fill up with replies that nobody needs.
+// The floor (the lowest open request id) usually travels with the next request. After a reply of
+// this size it is sent at once, so that idle partitions' result tables can drop the reply.
 constexpr size_t kLargeReplyBytes = 2048;
 
 void set_sent(OpenRequest& request, bool is_sent) {
@@ -72,13 +72,13 @@ bool has_any(const Lane* lane, const Predicate& matches) {
   return false;
 }
 
-// The request has ended, and may have run.
+// Records in the lane that the request has ended and may have run.
 void note_executed(const OpenRequest& request) {
   Lane& lane = *request.lane;
   lane.executed = std::max(lane.executed, request.id);
   if (!request.command.is_read) lane.written = std::max(lane.written, request.id);
   if (lane.unsent == 0) return;
-  // It has run without the earlier requests that were refused.
+  // It has overtaken the earlier requests that were refused, so they must not run any more.
   for (OpenRequest* earlier = request.previous; earlier != nullptr; earlier = earlier->previous) {
     if (!earlier->is_sent && !earlier->is_lost && earlier->attempt > 0) earlier->may_run = false;
   }
@@ -105,7 +105,7 @@ void Coordinator::submit(Command&& command, Ended&& ended) {
   // The replicas get a head start, or the primary would nearly always answer first.
   if (is_early && may_agree(lane)) request.not_before_us = now_us + kPauseUs;
   pump(lane, now_us);
-  // If it were sent later, the next batched read of its connection could overtake it.
+  // A batched read is never sent later, because its connection's next one could overtake it.
   if (is_batched(request) && !request.is_sent) request.is_given_up = true;
   if (is_early) ask_replicas(lane);
 }
@@ -254,7 +254,7 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
   const PartitionIndex partition = command.partition;
   const bool is_read = command.is_read;
   const uint64_t large_id = reply.size() >= kLargeReplyBytes ? request.id : 0;
-  // The report has waited until now, because the primary was silent during the agreement read.
+  // Differing replicas are reported only now, because the primary was silent when they were read.
   if (request.agreement != nullptr && request.agreement->has_seen_difference()) [[unlikely]] {
     delegate_.report_difference(command.partition, command.content);
   }
@@ -302,7 +302,7 @@ void Coordinator::on_refused(OpenRequest& request) {
   pump(*request.lane);
 }
 
-// In the request's own epoch, this is the primary's timeout. Otherwise that epoch has ended.
+// In the request's own epoch this answer means a timeout. After that epoch the request is retried.
 void Coordinator::on_uncertain(OpenRequest& request) {
   const topology::Partition* entry = delegate_.entry(request.command.partition);
   if (entry == nullptr || entry->epoch == request.epoch) return end(request, Outcome::uncertain);
@@ -336,7 +336,7 @@ void Coordinator::retry(OpenRequest& request) {
                           request.executor_busy_us > request.sent_us + command.timeout_us;
   const bool is_unsafe =
       !command.is_read && !request.is_recorded && !QUORIS_PLANTED("data: a write is sent twice");
-  // Nobody would get the reply of an abandoned one, which may be an element that it has popped.
+  // A request of a closed connection is not retried: it might pop an element that nobody receives.
   if (is_endless || is_unsafe || request.is_abandoned || command.content.empty() ||
       is_batched(request)) {
     return end(request, Outcome::refused);
@@ -526,8 +526,8 @@ void Coordinator::abandon_reads(uint64_t connection) {
 
 // --- agreement reads ----------------------------------------------------------------------------
 
-// Replicas could miss an open write of the connection, show a later one that has been answered, or
-// miss an uncertain one that takes effect afterwards.
+// Returns true if replicas may answer the lane's first read. They may not if they could miss an
+// open or uncertain write, or show a later write of the connection that has been answered.
 bool Coordinator::may_agree(const Lane& lane) const {
   const OpenRequest& request = *lane.first;
   const Command& command = request.command;

@@ -1,9 +1,9 @@
 // Coordinator: owns the order, the retries and the deadlines of this node's client requests.
 //
-// Every request joins its lane (lanes.h), whether it is forwarded or has run in place. A lane's
-// requests run in order, even across failovers: those of an older epoch are settled before any goes
-// to the next primary. A request whose primary is lost is retried at the next primary, which looks
-// it up first, so it runs exactly once.
+// A lane (lanes.h) holds one connection's open requests for one partition, whether forwarded or run
+// in place (directly, because this node is the primary). They run in order, even across failovers:
+// those of an older epoch get an outcome before any is sent to the next primary. That primary looks
+// a retry up in its result table first, so each request runs exactly once.
 //
 // Each request ends once: done, refused (it surely did not happen), or uncertain. One that is given
 // up is cancelled, so it can't start after a later request of this node has been answered.
@@ -35,7 +35,7 @@ class Coordinator {
    public:
     virtual ~Delegate() = default;
     [[nodiscard]] virtual uint64_t now_us() const = 0;
-    // These are as in Context and BusyWatch.
+    // These methods are described in context.h and busy_watch.h.
     [[nodiscard]] virtual uint64_t busy_us() const = 0;
     [[nodiscard]] virtual uint64_t paused_us(PartitionIndex partition) const = 0;
     [[nodiscard]] virtual const topology::Partition* entry(PartitionIndex partition) const = 0;
@@ -43,10 +43,10 @@ class Coordinator {
     [[nodiscard]] virtual bool is_busy(NodeNumber node) const = 0;
     [[nodiscard]] virtual bool is_blocked(PartitionIndex partition, Level level) const = 0;
 
-    // The partition's primary has not been heard for a while.
+    // Returns true if nothing has arrived from the partition's primary for a while.
     [[nodiscard]] virtual bool is_silent(PartitionIndex /*partition*/) const { return false; }
 
-    // Whether the node's release has result tables. Returns nothing until the node was heard.
+    // Returns true if the node's release has result tables; nothing until it has sent a frame.
     [[nodiscard]] virtual std::optional<bool> keeps_results(NodeNumber node) const = 0;
 
     // Sends this node's hints for the partition. Returns true if none is left, so that requests may
@@ -55,12 +55,12 @@ class Coordinator {
 
     // Sends the request, and returns its position in the send queue, for take_back().
     virtual uint64_t send(NodeNumber to, const Request& request) = 0;
-    // The request at this position is not sent from now on. Returns true if it surely never runs,
+    // Removes the request at this position from the send queue. Returns true if it can never run,
     // because it has neither left this node nor run here.
     virtual bool take_back(PartitionIndex partition, const topology::Primary& executor,
                            uint64_t position) = 0;
     virtual void cancel(NodeNumber at, Cancellation cancellation) = 0;
-    // Sends the floor to the primary, or to all replicas.
+    // Sends the partition's lowest open request id to its primary, or to all replicas.
     virtual void send_floor(const RequestFloor& floor, bool to_all) = 0;
     // Sends the read to all replicas of its partition.
     virtual void ask_replicas(ReplicaReadRequest question) = 0;
@@ -80,10 +80,10 @@ class Coordinator {
     blocked,  // the command would overtake one of them
   };
 
-  // Tells whether a command may run in place, as far as the order of its connection goes.
+  // Tells whether a command can run in place without overtaking a request of its connection.
   [[nodiscard]] Order order_of(PartitionIndex partition, uint64_t connection, Epoch epoch) const;
-  // Adds a command that has run in place, and returns its id. An empty answer confirms the reply
-  // that it has given. A command without content is never retried.
+  // Adds a command that has run in place, and returns its id. An empty answer confirms the
+  // original reply. A command without content is never retried.
   [[nodiscard]] uint64_t adopt(Command&& command, const InPlaceRun& run, bool has_changed,
                                Ended&& ended);
 
@@ -96,7 +96,7 @@ class Coordinator {
   // batched read could otherwise run after a later one that went to the other primary.
   void give_up_batched_reads();
   void on_restart(NodeNumber node, BootNumber boot);
-  // The executor has promised to refuse these requests.
+  // Marks these requests as unsent, because their primary has promised to refuse them.
   void on_withdrawn(const topology::Primary& executor, const member::Withdrawal& withdrawal);
   void tick();
 
@@ -104,30 +104,30 @@ class Coordinator {
   // Returns true if the lane has a request that is not a probe.
   [[nodiscard]] bool has_open_command(PartitionIndex partition, uint64_t connection) const;
   [[nodiscard]] bool has_open_write(PartitionIndex partition, uint64_t connection) const;
-  // The lane's reads are not sent again, and end with the next tick. They must not see a hint that
-  // the connection is about to write.
+  // Makes the lane's reads fail at the next tick instead of being retried. They must not see a hint
+  // that the connection is about to write.
   void give_up_reads(PartitionIndex partition, uint64_t connection);
-  // The connection has closed. Its reads are given up in all partitions, and no write is retried.
+  // Called when a connection closes. Gives up all its reads, and stops retries of its writes.
   void abandon_reads(uint64_t connection);
 
   [[nodiscard]] size_t open() const { return lanes_.size(); }
 
-  // The reads that replicas have answered by agreement, since the start.
+  // Returns how many reads a quorum of replicas has answered in place of a silent primary.
   [[nodiscard]] uint64_t agreed() const { return agreed_; }
 
-  // The attempts that were sent after an earlier one was lost, since the start.
+  // Returns how many requests were sent again after a lost attempt.
   [[nodiscard]] uint64_t retries() const { return retries_; }
 
  private:
   // A write that has ended as uncertain, and may still take effect in `epoch`.
   struct Unsettled {
     Epoch epoch{0};
-    uint64_t last_id = 0;  // at that time; the confirmed answer to a higher id settles it
+    uint64_t last_id = 0;  // the newest id then; a QUORUM answer to a later id resolves the doubt
   };
 
   [[nodiscard]] uint64_t working_us() const { return delegate_.now_us() - delegate_.busy_us(); }
 
-  // Sends what the lane may send. `now_us`: the time, if the caller has just read it.
+  // Sends the lane's requests that need not wait. `now_us` is the time, or 0 to read the clock.
   void pump(Lane& lane, uint64_t now_us = 0);
   // Returns false if the lane has to wait.
   [[nodiscard]] bool try_send(OpenRequest& request, const topology::Partition& entry,
@@ -147,11 +147,11 @@ class Coordinator {
   // Returns true if the request waits to be sent, but never can be.
   [[nodiscard]] bool is_stranded(const OpenRequest& request,
                                  const topology::Partition* entry) const;
-  // Returns true if the request is a batched read whose answer may take long.
+  // Returns true if the request is a batched read that is unsent, or whose primary is silent.
   [[nodiscard]] bool is_delayed_batch(const OpenRequest& request) const;
-  // Moves the request's deadline while it waits for a node that is working.
+  // Extends the deadline while the primary is busy, works off older requests, or has just changed.
   void extend(OpenRequest& request, const topology::Partition& entry, uint64_t working_us);
-  // Returns true if the executor has been replaced, and has had time to answer.
+  // Returns true if the request's primary has been replaced, and has had enough time to answer.
   [[nodiscard]] bool is_lost(OpenRequest& request, const topology::Partition& entry,
                              uint64_t working_us);
   void give_up(const std::vector<uint64_t>& ids);

@@ -63,7 +63,7 @@ uint64_t Forwarder::send_with_attachments(NodeNumber to, Request request) {
     request.attachments.clear();
     return send(to, request);
   }
-  // A definition is an item of its own, so it stays in the pipe if its request is taken back.
+  // An attachment is defined in a separate message, which stays queued if its request is withdrawn.
   const auto define = [&](const AttachmentDefinition& one) { peers.send(to, one); };
   peers.send(to, peers.at(to).sent_attachments.encode(std::move(request), define));
   return peers.at(to).pipe.last_added();

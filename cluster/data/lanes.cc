@@ -8,7 +8,7 @@ namespace quoris::data {
 
 namespace {
 
-// The requests and lanes that are kept for reuse. They hold under 1 MiB after a burst.
+// So many requests and lanes are kept for reuse. They hold under 1 MiB after a burst.
 constexpr size_t kSpareRequests = 1024;
 
 template <class Node>

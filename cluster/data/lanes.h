@@ -26,16 +26,16 @@ struct OpenRequest {
   // --- all attempts
   uint32_t attempt = 0;
   std::optional<InPlaceRun> in_place;  // the first attempt, if it ran in place
-  Epoch first_epoch{0};                // of the first attempt that was sent
+  Epoch first_epoch{0};                // the epoch of the first attempt that was sent
   bool has_changed = false;            // the run in place changed something
   bool is_recorded = true;             // every attempt went to a node that keeps results
   bool is_in_doubt = false;            // an attempt may have changed something
   bool is_given_up = false;
-  bool was_lost = false;      // some attempt's fate is unknown
+  bool was_lost = false;      // the outcome of some attempt is unknown
   bool may_run = true;        // false: it may only get the result of an earlier attempt
   bool is_abandoned = false;  // its connection has closed
   topology::Primary awaited;  // the primary at the last tick
-  uint8_t failovers = 0;      // how many have extended the deadline
+  uint8_t failovers = 0;      // how many failovers have extended the deadline
 
   // --- the last attempt
   bool is_sent = false;
@@ -52,15 +52,15 @@ struct OpenRequest {
   // --- time
   uint64_t held_us = 0;  // how long this node had been busy in total when the request came
   uint64_t not_before_us = 0;
-  uint64_t due_us = 0;                   // by BusyWatch::working_us()
-  uint64_t replicas_asked_us = 0;        // initially when the request came
+  uint64_t due_us = 0;                   // the deadline, in BusyWatch::working_us() time
+  uint64_t replicas_asked_us = 0;        // when replicas were last asked, or the request came
   std::unique_ptr<Agreement> agreement;  // null until the replicas are asked
 
   // --- set by Lanes
   Lane* lane = nullptr;
   OpenRequest* previous = nullptr;
   OpenRequest* next = nullptr;
-  OpenRequest* older = nullptr;  // in its partition
+  OpenRequest* older = nullptr;  // `older` and `newer` link the requests of a partition
   OpenRequest* newer = nullptr;
   OpenRequest* next_in_table = nullptr;
   OpenRequest* next_free = nullptr;
@@ -142,7 +142,7 @@ class Lanes {
     }
   }
 
-  // One more than the highest partition that has had a request.
+  // Returns one more than the highest partition that has had a request.
   [[nodiscard]] size_t partitions() const { return by_partition_.size(); }
 
  private:

@@ -20,7 +20,7 @@ class LogProgress {
   LogProgress(member::Journal& journal, const Partitions& partitions)
       : journal_(journal), partitions_(partitions) {}
 
-  // The replica has written in this turn. Partition::on_logged() follows with the same arguments.
+  // Records a write of this turn. Partition::on_logged() is called once the write is durable.
   void note_written(PartitionIndex partition, uint64_t generation, uint64_t count,
                     bool is_state_record) {
     std::vector<Written>& fresh = (is_state_record ? states_ : changes_).fresh;
@@ -31,7 +31,7 @@ class LogProgress {
     fresh.back().count = std::max(fresh.back().count, count);
   }
 
-  // The bytes that may still be appended before the log has to catch up.
+  // Returns the bytes that may still be appended before the log has to catch up.
   [[nodiscard]] uint64_t room() const { return journal_.room(); }
 
   // REQUIRES: the log has all writes of the turn. Adds the partitions that advanced to `advanced`.

@@ -101,7 +101,7 @@ struct Acknowledged {
   static constexpr FieldList<&Acknowledged::where, &Acknowledged::count> kFields{};
 };
 
-// The acknowledgements of one turn (bus::kVersionAfterFirstRelease).
+// All acknowledgements of one event loop turn (bus::kVersionAfterFirstRelease).
 struct Acknowledgements {
   std::vector<Acknowledged> all;
 
@@ -248,7 +248,7 @@ struct Lookup {
   static constexpr FieldList<&Lookup::in_place, &Lookup::first_epoch, &Lookup::may_run> kFields{};
 };
 
-// What makes a request safe to retry.
+// The data that lets a primary recognise a retry and keep its order.
 struct RetryInfo {
   uint64_t connection = 0;
   uint64_t floor = 0;     // the sender's lowest open id in this partition
@@ -271,7 +271,7 @@ struct Request {
   std::string content;
   std::optional<RetryInfo> retry = {};
   Attachments attachments = {};              // on the wire only as RequestWithAttachments::indexes
-  std::vector<PartitionIndex> batched = {};  // as in member::Command
+  std::vector<PartitionIndex> batched = {};  // the partitions of a batched read
 
   static constexpr FieldList<&Request::where, &Request::id, &Request::attempt, &Request::read,
                              &Request::write, &Request::is_read, &Request::content>
@@ -420,7 +420,7 @@ struct ReplicaReadReply {
   Position position;
   uint64_t version = 0;
   std::string reply;
-  std::optional<uint64_t> value_hash = {};  // of all keys of the read
+  std::optional<uint64_t> value_hash = {};  // covers all keys of the read
 
   static constexpr FieldList<&ReplicaReadReply::where, &ReplicaReadReply::id,
                              &ReplicaReadReply::position, &ReplicaReadReply::version,
@@ -593,11 +593,11 @@ struct ReadCheck {
   PartitionEpoch where;
   uint64_t id = 0;
   uint64_t count = 0;
-  uint32_t parts = 0;  // of each value, at most so many are hashed
+  uint32_t parts = 0;  // the maximum number of parts that are hashed per value
   std::vector<std::string> keys;
   std::vector<uint64_t> hashes;
   std::string content;  // the read, for a replica that differs to answer; empty if it can't
-  DbIndex database{0};  // of the keys
+  DbIndex database{0};  // the database that holds the keys
 
   static constexpr FieldList<&ReadCheck::where, &ReadCheck::id, &ReadCheck::count,
                              &ReadCheck::parts, &ReadCheck::keys, &ReadCheck::hashes,

@@ -31,7 +31,7 @@ class Partition {
 
   [[nodiscard]] const topology::Partition& entry() const { return entry_; }
 
-  // This process has had its first lease, and takes part in the protocol.
+  // Returns true once this process has had its first lease, and so takes part in the protocol.
   [[nodiscard]] bool is_open() const { return is_open_; }
 
   // Returns true if this node is the primary and serves requests.
@@ -44,7 +44,7 @@ class Partition {
     return is_primary_ && (leadership_ == nullptr || !leadership_->is_complete());
   }
 
-  // Null unless this node is the primary; the takeover may be incomplete.
+  // Returns null unless this node is the primary; the takeover may be incomplete.
   [[nodiscard]] const Leadership* primary_role() const { return leadership_.get(); }
 
   // REQUIRES: is_led_here().
@@ -55,7 +55,7 @@ class Partition {
   // Refuses the request unless this node is the primary in its epoch.
   void on_request(NodeNumber from, const Request& request);
 
-  // As RequestQueue::cancel().
+  // Drops these requests if they still wait, and returns their number.
   size_t cancel(NodeNumber from, std::span<const uint64_t> ids) {
     return leadership_ == nullptr ? 0 : leadership_->queue().cancel(from, ids);
   }
@@ -91,7 +91,7 @@ class Partition {
   void on_logged(uint64_t generation, uint64_t count, bool is_state_record);
 
   // --- messages ---------------------------------------------------------------------------------
-  // May move from `item`.
+  // Handles a message about this partition. May move from `item`.
   void on_item(NodeNumber from, Item& item);
   void on_acknowledged(NodeNumber from, const Acknowledged& message);
   void on_restart(NodeNumber node);
@@ -106,7 +106,7 @@ class Partition {
 
   [[nodiscard]] bool is_replica() const;
   [[nodiscard]] bool is_current(Epoch epoch) const;
-  // `last`: the leadership of the epoch just before, if there was one here.
+  // Starts this node's role in the epoch. `last` is its leadership of the previous epoch, or null.
   void begin(Leadership* last);
   void remember_predecessor(Epoch next);
   [[nodiscard]] uint64_t predecessors_until_us();

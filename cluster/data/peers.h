@@ -58,12 +58,12 @@ class Peers {
 
   [[nodiscard]] const std::map<NodeNumber, Peer>& all() const { return peers_; }
 
-  // Returns true if `boot` is a new process. All that waited for the old one is dropped.
+  // Returns true if `boot` is a new process. The queues of the old process are then dropped.
   [[nodiscard]] bool note_boot(NodeNumber node, BootNumber boot);
 
   void remove(NodeNumber node) { peers_.erase(node); }
 
-  // ReplicatorParts::waiting_bytes_max has changed.
+  // Called when ReplicatorParts::waiting_bytes_max has changed.
   void apply_buffer_limit();
 
   // --- sending ----------------------------------------------------------------------------------
@@ -73,7 +73,7 @@ class Peers {
   }
 
   void send(NodeNumber to, const EncodedItem& item);
-  // The change is dropped if the peer falls too far behind. The peer is then told so.
+  // Queues a change. If the peer falls too far behind, the change is dropped and the peer is told.
   void send_change(NodeNumber to, const EncodedItem& item);
   // Collects an acknowledgement. send_acknowledgements() must follow in the same step of the turn.
   void acknowledge(NodeNumber to, const Acknowledged& acknowledgement);
@@ -86,7 +86,7 @@ class Peers {
   // --- receiving --------------------------------------------------------------------------------
   // REQUIRES: the frame is from the peer's current process.
   void hold(NodeNumber from, Frame frame);
-  // Hands on the items of the held frames that need no newer map than `map`.
+  // Delivers the items of the held frames that need no newer map than `map`.
   void receive(NodeNumber from, LogIndex map, const Receiver& receiver);
   void receive_all(LogIndex map, const Receiver& receiver);
 
@@ -95,20 +95,20 @@ class Peers {
 
   void tick();
 
-  // The limit of a turn has left something to receive or to send.
+  // Returns true if the byte limit of this turn has left something to receive or to send.
   [[nodiscard]] bool has_work() const { return has_work_; }
 
   // --- queries ----------------------------------------------------------------------------------
   [[nodiscard]] bool is_linked(NodeNumber node) const;
-  // A frame from the node's current process has arrived here.
+  // Returns true if a frame from the node's current process has arrived.
   [[nodiscard]] bool has_heard(NodeNumber node) const;
-  // The node is known to speak bus::kVersionAfterFirstRelease.
+  // Returns true if the node is known to speak bus::kVersionAfterFirstRelease.
   [[nodiscard]] bool is_after_first_release(NodeNumber node) const;
-  // The send queue is short enough for background traffic, such as a resync.
+  // Returns true if the send queue is short enough for background traffic, such as a resync.
   [[nodiscard]] bool has_room(NodeNumber node) const;
-  // This many bytes of changes fit into the send queue, and leave as much room for new ones.
+  // Returns true if this many bytes of changes fit into the send queue, with as much room to spare.
   [[nodiscard]] bool fits(NodeNumber node, size_t bytes) const;
-  // A large item is arriving from the node, so it is not silent.
+  // Returns true if a large item is arriving from the node, which therefore is not silent.
   [[nodiscard]] bool is_receiving(NodeNumber node) const;
   [[nodiscard]] bool is_silent(NodeNumber node, uint64_t for_us) const;
 

@@ -85,12 +85,12 @@ class Pipe {
     return ages_.empty() ? 0 : now_us - ages_.front().since_us;
   }
 
-  // Includes the overhead per part.
+  // Returns the queued bytes, including the overhead per part.
   [[nodiscard]] size_t memory() const { return waiting_ + parts_.size() * kPartOverhead; }
 
   // --- receiving ---------------------------------------------------------------------------------
   using Handle = std::function<bool(std::string_view item)>;
-  // Sees a few items shortly before they are handled, in order to prefetch what they will need.
+  // Is called with a few items shortly before they are handled, to prefetch what they will need.
   using Preview = std::function<void(std::span<const std::string_view> items)>;
   static constexpr size_t kPreviewedMax = 16;
 
@@ -139,7 +139,7 @@ class Pipe {
 
   size_t waiting_max_;
   std::deque<Part> parts_;  // the unacknowledged parts
-  // Small items are copied into these blocks. Changes have their own, which a drop can free.
+  // Small items are copied into these blocks. Changes stay apart, so dropping them frees memory.
   std::shared_ptr<std::string> change_block_;
   std::shared_ptr<std::string> other_block_;
   std::deque<Age> ages_;

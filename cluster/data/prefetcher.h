@@ -17,9 +17,9 @@ class Prefetcher {
   Prefetcher(Context& context, const Partitions& partitions)
       : context_(context), partitions_(partitions) {}
 
-  // For encoded items. REQUIRES: there are at most Pipe::kPreviewedMax.
+  // Prefetches for encoded messages. REQUIRES: there are at most Pipe::kPreviewedMax.
   void for_items(std::span<const std::string_view> items) const;
-  // For commands of this node's clients.
+  // Prefetches the state of these partitions.
   void for_partitions(std::span<const PartitionIndex> partitions) const;
 
  private:

@@ -28,7 +28,7 @@ class ReplyGate {
     Level level = Level::quorum;
     uint64_t count = 0;    // the change that the replicas must have
     bool is_read = false;  // the request changed nothing
-    uint64_t watched = 0;  // Watcher::on_read()
+    uint64_t watched = 0;  // from Watcher::on_read(), for the simulator
   };
 
   struct Reply {
@@ -36,16 +36,16 @@ class ReplyGate {
     Answer answer;
     Condition condition;
     bool is_retryable = false;
-    size_t change_bytes = 0;                    // what its change holds in the send queues
-    uint64_t traced = 0;                        // Executor::take_traced()
-    uint64_t round = 0;                         // of ReadRounds; 0: none
-    uint64_t since_us = 0;                      // by BusyWatch::working_us(); set by the next tick
+    size_t change_bytes = 0;                    // the size of its change in the send queues
+    uint64_t traced = 0;                        // from Executor::take_traced(), for TRACE
+    uint64_t round = 0;                         // its round of map checks; 0 if it has none
+    uint64_t since_us = 0;                      // when its timeout began; set by the next tick
     std::shared_ptr<ReadVerdict> verdict = {};  // only for a read at ALL
 
     [[nodiscard]] size_t bytes() const { return answer.reply.size() + change_bytes; }
   };
 
-  // The highest counts that replies of this epoch have relied on. The simulator checks them.
+  // The highest change numbers that this epoch's replies relied on. The simulator checks them.
   struct Promised {
     std::optional<uint64_t> by_quorum;
     std::optional<uint64_t> by_all;
@@ -60,7 +60,7 @@ class ReplyGate {
   // Takes over the replies of the epoch before this one, which this process led too.
   void inherit(ReplyGate& last);
 
-  // Returns true if a reply under this condition may leave now. `now_us`: any time since it ran.
+  // Returns true if a reply with this condition may leave now. `now_us` is any time after its run.
   [[nodiscard]] bool passes(const Condition& condition, uint64_t now_us);
   // The two steps of passes(), for a reply that waits elsewhere and may have joined a `round`.
   [[nodiscard]] bool is_met(const Condition& condition, uint64_t round, uint64_t now_us) const;
@@ -69,9 +69,9 @@ class ReplyGate {
   // Sends the replies whose condition is met. REQUIRES: the primary serves requests.
   void release(uint64_t now_us);
   void tick();
-  // The epoch is over, or its replica will be replaced.
+  // Fails all replies. Called when the epoch ends, or this node's replica will be replaced.
   void give_up_all();
-  // The node's next process numbers its requests anew, and must not get these answers.
+  // Called when the node restarts. Its new process reuses request ids, so it must not get these.
   void drop_replies_to(NodeNumber node);
 
   [[nodiscard]] bool empty() const { return replies_.empty(); }
@@ -86,16 +86,16 @@ class ReplyGate {
     if (!replies_.empty()) store::prefetch_range(replies_.end());
   }
 
-  // The bytes of the replies, and of the changes that they wait for.
+  // Returns the size of the replies, and of the changes that they wait for.
   [[nodiscard]] size_t bytes() const { return bytes_.value(); }
 
-  // The highest count that a client was told of, in this epoch or an earlier one.
+  // Returns the highest change number that a reply has relied on, in this or an earlier epoch.
   [[nodiscard]] uint64_t answered() const { return std::max(answered_, progress_.first()); }
 
   [[nodiscard]] const Promised& promised() const { return promised_; }
 
  private:
-  // While more than this waits, requests are refused.
+  // New requests are refused while the waiting replies exceed one of these limits.
   static constexpr size_t kRepliesMax = 100'000;
   static constexpr size_t kReplyBytesMax = size_t{64} << 20;
 
@@ -109,7 +109,7 @@ class ReplyGate {
   VectorQueue<Reply> replies_;
   Tally bytes_;
   bool has_progressed_ = false;  // the oldest reply has left since the last tick
-  uint64_t progress_us_ = 0;     // no timeout starts earlier
+  uint64_t progress_us_ = 0;     // when replies last made progress; no timeout starts earlier
   uint64_t answered_ = 0;
   Promised promised_;
 };

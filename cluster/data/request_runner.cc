@@ -73,7 +73,7 @@ void RequestRunner::run(NodeNumber from, const Request& request) {
   reply.traced = context_.executor().take_traced();
   if (request.is_read && request.read == Level::all) [[unlikely]] {
     reply.verdict = read_repair_.check(request.content, reply.answer.reply.size());
-    // The votes arrive with the confirmation, so a read that has expired a key needs one too.
+    // Read repair votes arrive with the map check, so even a read that expired a key waits for it.
     if (reply.verdict) reply.condition.is_read = true;
   }
   if (!request.is_read && QUORIS_PLANTED("data: a write without effect is answered as a write")) {
@@ -160,7 +160,7 @@ void RequestRunner::answer_retry(NodeNumber from, const Request& request,
     return gate_.add(std::move(reply));
   }
   QUORIS_REACHED("data: a retry can neither run nor get a result");
-  // The error is confirmed like a read. A deposed primary doesn't know what has survived.
+  // The error waits for a map check like a read: a deposed primary can't know what has survived.
   reply.answer.outcome =
       found.verdict == Verdict::overtaken ? Outcome::overtaken : Outcome::unknown;
   reply.condition.is_read = true;

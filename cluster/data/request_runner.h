@@ -29,15 +29,15 @@ class RequestRunner {
         read_repair_(read_repair) {}
 
   void run(NodeNumber from, const Request& request);
-  // `hint`: the id is the hint's version, and the content its batch.
+  // Applies a hint. `hint.id` is its version, and `hint.content` its batch of mutations.
   void run_hint(NodeNumber from, const Request& hint);
 
-  // A command has run in place. Returns true if its reply may leave. `now_us`: any time since then.
+  // Returns true if the reply of a command that ran in place may leave. `now_us` is after the run.
   [[nodiscard]] bool is_settled(const LocalRun& run, uint64_t now_us);
-  // For a run that is not settled: sends the coordinator an empty answer to `id` once it is.
+  // Sends the coordinator an empty answer to `id` once the run has met its consistency level.
   void await(const LocalRun& run, uint64_t id);
 
-  // A command, expiry or eviction has made this change here.
+  // Replicates a change that a command, expiry or eviction has made on this node.
   void on_change(std::string_view batch);
 
  private:
@@ -59,7 +59,7 @@ class RequestRunner {
   Progress& progress_;
   ReplyGate& gate_;
   ReadRepair& read_repair_;
-  bool holds_changes_ = false;  // while a retryable request runs
+  bool holds_changes_ = false;  // true while a retryable request runs
   size_t last_change_bytes_ = 0;
 };
 

@@ -52,7 +52,7 @@ ResultTable::Shelf& ResultTable::shelf_of(NodeNumber node) {
   return *place;
 }
 
-// With more coordinators the right shelf is not worth guessing.
+// Prefetches the shelves of all coordinators, unless there are too many for that to pay.
 void ResultTable::prefetch_shelves() const {
   if (shelves_.size() <= kPrefetchedShelvesMax)
     store::prefetch_range(shelves_.data(), shelves_.size());

@@ -3,7 +3,7 @@
 //
 // A change carries the reply of the request that made it, and the replies of the same connection's
 // earlier requests that changed nothing. Primary and replicas keep them, in memory only, until the
-// coordinator's floor says that the request has ended.
+// coordinator's floor (its lowest open request id) shows that the request has ended.
 //
 // Invariants: the table holds the results of exactly those changes that the replica has; a resync
 // replaces both together. Whatever was dropped, for any reason, is at or below its coordinator's
@@ -33,7 +33,7 @@ class ResultTable {
     size_t reply_bytes = 0;  // a longer reply is not kept
     size_t read_bytes = 0;   // the same for a request that changed nothing
 
-    // `buffer_limit`: replication-buffer-limit.
+    // `buffer_limit` is the setting replication-buffer-limit.
     [[nodiscard]] static Limits of(size_t buffer_limit, size_t partitions);
   };
 
@@ -49,17 +49,17 @@ class ResultTable {
     std::string_view reply = {};  // valid until the table changes
   };
 
-  // `node_bytes`: the sum over all tables of the node.
+  // `node_bytes` sums the memory of all tables on this node.
   explicit ResultTable(const Tally::Sum& node_bytes) : node_bytes_(node_bytes) {
     bytes_.attach(node_bytes);
   }
 
   // --- every replica ----------------------------------------------------------------------------
-  // The replica has applied the change that carried these results.
+  // Stores the results of a change that the replica has just applied.
   void add(Results&& results, const Limits& limits);
-  // The coordinator's requests below `floor` have ended.
+  // Drops the results of the coordinator's requests below `floor`, which have ended.
   void raise_floor(const Origin& origin, uint64_t floor);
-  // The replica has changed in another way. The table knows nothing until load() or begin_epoch().
+  // Invalidates the table until load() or begin_epoch(), because the replica changed without it.
   void lose();
 
   [[nodiscard]] bool is_lost() const { return !complete_from_; }
@@ -70,19 +70,19 @@ class ResultTable {
   // Called about once a second. Drops the results of coordinators that have become idle.
   void age();
 
-  // The two steps of prefetching what a request or change of this coordinator touches.
+  // These two steps prefetch the memory that the next request or change will touch.
   void prefetch_shelves() const;
   void prefetch_queues() const;
 
   // --- the primary ------------------------------------------------------------------------------
   void begin_epoch(Epoch epoch);
-  // The request has run and changed nothing. Keeps its reply for the connection's next change.
+  // Keeps the reply of a request that changed nothing; its connection's next change replicates it.
   // REQUIRES: request.retry.
   void keep_unreplicated(const Origin& origin, const Request& request, std::string_view reply,
                          const Limits& limits);
   // Another attempt of the request has arrived, so no change may carry the reply that was kept.
   void drop_reply(const Origin& origin, uint64_t id);
-  // The request has made a change. Returns what that change carries. REQUIRES: request.retry.
+  // Returns the results to replicate with the request's change. REQUIRES: request.retry.
   [[nodiscard]] Results results_of(const Origin& origin, const Request& request,
                                    std::string_view reply, const Limits& limits);
   // Looks up a request whose first attempt was sent in `first_epoch`. REQUIRES: request.retry.
@@ -95,13 +95,13 @@ class ResultTable {
     bool is_taken = false;  // a change has carried the reply
   };
 
-  // The results that a lookup has seen.
+  // The results by request id. Only a lookup builds this index.
   struct Index {
     std::map<uint64_t, RequestResult> results;
     std::map<uint64_t, uint64_t> latest;  // the highest id, by connection
   };
 
-  // What is kept for one coordinator.
+  // The results of one coordinator's requests.
   struct Shelf {
     Origin origin;
     uint64_t forgotten = 0;
@@ -114,7 +114,7 @@ class ResultTable {
 
   // Adds the shelf if it is missing.
   [[nodiscard]] Shelf& shelf_of(NodeNumber node);
-  // Null if a later process of that node is known.
+  // Returns null if a later process of that node is known.
   [[nodiscard]] Shelf* shelf_of(const Origin& origin);
   void drop_below(Shelf& shelf, uint64_t floor);
   void drop_oldest(Shelf& shelf);

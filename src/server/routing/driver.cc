@@ -55,7 +55,7 @@ member::Ended Driver::track(Session& session, std::optional<AskedAt> counted, ui
 template <class Callback>
 void Driver::submit(Session& session, Request&& request, Callback callback) {
   member::Command& command = request.command;
-  // The complement of a session's id is a lane that no session uses.
+  // Unordered requests use the complement of the session's id, which is no other session's id.
   command.connection = request.is_ordered ? raw(session.id()) : ~raw(session.id());
   const uint64_t began_ns = runtime_.env().clock.monotonic_ns();
   LinkStamper* const link = runtime_.upstream().link;

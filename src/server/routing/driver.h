@@ -29,11 +29,11 @@ class Driver {
       : runtime_(runtime), connections_(connections), shared_(shared) {}
 
   // --- commands: each takes its place in the connection's output, and is answered there
-  // `timeout_ms` is for commands that wait for replicas. With 0 they wait until they succeed or the
-  // node is isolated.
+  // Starts a plan. `timeout_ms` is for commands that wait for replicas; with 0 they wait until they
+  // succeed or the node is isolated.
   void run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms = {});
 
-  // The plan of most commands, without a Plan object: one request, whose response is the reply.
+  // Sends one request and uses its response as the reply. Most commands need no more than this.
   void forward(Session& session, Request&& request);
 
   // Withholds the reply of a command that has run in place until its level is satisfied. `request`
@@ -41,8 +41,8 @@ class Driver {
   void settle(Session& session, Request&& request, const member::LocalRun& run, ByteChain&& reply,
               uint64_t began_ns);
 
-  // For a command that is answered without a request. Returns the function that takes its reply,
-  // which also waits for the log of this turn.
+  // Reserves a reply slot for a command that sends no request, and returns the function that fills
+  // it. The reply also waits until this turn's writes are in the log.
   [[nodiscard]] std::function<void(std::string_view)> defer_reply(Session& session);
 
   // --- requests without a reply slot. The callback is never called from within the call.
@@ -55,10 +55,10 @@ class Driver {
 
   [[nodiscard]] bool has_work() const { return !next_turn_.empty(); }
 
-  // Adds a request to the statistics. `took_ns`: until its reply could leave.
+  // Adds a request to the statistics. `took_ns` is the time until its reply could leave.
   void count(const AskedAt& asked, member::Outcome outcome, uint64_t took_ns);
 
-  // True if the client sends each command to its primary itself (cluster-client-mode slots).
+  // Returns true if the client sends each command to its primary itself (cluster-client-mode slots).
   [[nodiscard]] bool routes_itself(const Session& session) const;
 
  private:

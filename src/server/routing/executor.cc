@@ -106,7 +106,7 @@ void Executor::select(RemoteRequestReader& request, DbIndex number, Caller& call
   caller.db = layout.sibling(caller.db, request.checked(number, layout.databases()));
 }
 
-// Many short requests in one frame hold the loop as long as one slow command does.
+// Lets the control link run once a millisecond: many short requests can block the loop for long.
 void Executor::breathe() {
   if (exec_.dispatcher().clock_ns() <= breathed_ns_ + kNsPerMs) return;
   breathed_ns_ = exec_.dispatcher().clock_ns();
@@ -368,7 +368,7 @@ void Executor::take_writes(RemoteRequestReader& request, PartitionIndex partitio
   if (runtime_.replication()->standalone_keys().take(partition, request.word())) return;
   reply = "no writes";
   runtime_.log().write(LogLevel::warning,
-                       "cluster: writes that another node gave to partition {} make no sense",
+                       "cluster: another node has sent malformed writes for partition {}",
                        raw(partition));
 }
 

@@ -64,7 +64,7 @@ class Executor final : public member::Executor {
   void select(RemoteRequestReader& request, DbIndex number, Caller& caller);
   // Returns the data command in arguments_, or null if it is unknown or its arity is wrong.
   [[nodiscard]] const command::Command* find_command() const;
-  // `needs`: flags that the command must have.
+  // Runs the request's command, which must have the flags in `needs`.
   void run_command(RemoteRequestReader& request, ForwardedCaller& caller, resp::ReplyWriter& reply,
                    uint32_t needs = 0);
   void run_blocking(RemoteRequestReader& request, ForwardedCaller& caller, std::string& reply);
@@ -86,7 +86,7 @@ class Executor final : public member::Executor {
   NodeNumber origin_{0};  // the sender of the running request
   uint64_t breathed_ns_ = 0;
   std::vector<std::string_view> arguments_;
-  std::vector<DbIndex> databases_;  // of the running batched read
+  std::vector<DbIndex> databases_;  // the keyspaces of the running batched read
 };
 
 }  // namespace quoris::server

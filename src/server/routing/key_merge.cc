@@ -41,8 +41,8 @@ void KeyMerge::begin() {
   keys_ = replication_.standalone_keys().size();
   if (keys_ == 0) return;
   runtime_.log().write(LogLevel::notice,
-                       "cluster: handing over the {} keys that this node had of its own; data "
-                       "commands are answered with -LOADING until all members are through",
+                       "cluster: handing over the {} standalone keys of this node; data "
+                       "commands are answered with -LOADING until all members have finished",
                        keys_);
 }
 
@@ -165,7 +165,7 @@ void KeyMerge::end() {
   runtime_.log().write(
       LogLevel::notice,
       "cluster: the members' keys are brought together ({:.3f} seconds); from now on "
-      "each node answers for all",
+      "each node serves all keys",
       static_cast<double>(took_ns) / static_cast<double>(kNsPerSecond));
 }
 

@@ -1,4 +1,4 @@
-// Router: the planner. It decides from a command's row how the command reaches its data.
+// Router: decides from a command's entry in the command table how the command reaches its data.
 //
 // A command becomes a hint, runs in place if this node is its primary, is forwarded as one request,
 // or gets a Plan. Later commands of the connection go on meanwhile; those for one partition run in
@@ -74,7 +74,7 @@ class Router final : public CommandRouter {
                                        resp::ReplyWriter& reply);
   // Writes an error and returns true if the cluster can't serve this database now.
   [[nodiscard]] bool refuse_database(DbIndex number, resp::ReplyWriter& reply) const;
-  // The same for a SWAPDB that would reach only some of the partitions.
+  // Does the same for a SWAPDB that would reach only some of the partitions.
   [[nodiscard]] bool refuse_swap(const Session& session, const command::CommandSpec& spec,
                                  resp::ReplyWriter& reply) const;
   // Returns the partition of the command's keys, or writes an error (CROSSSLOT, MOVED).
@@ -91,7 +91,7 @@ class Router final : public CommandRouter {
                                   PlannedKey key, resp::ReplyWriter& reply);
   void forward(Session& session, PartitionIndex partition, const command::Command& command,
                Arguments arguments);
-  // True if replicas may answer the command while the primary is silent, hints aside.
+  // Returns true if replicas may answer while the primary is silent. The caller checks for hints.
   [[nodiscard]] bool allows_replicas(const Session& session, const command::Command& command) const;
   [[nodiscard]] Request request_of(const Session& session, PartitionIndex partition,
                                    const command::Command& command, Arguments arguments) const;

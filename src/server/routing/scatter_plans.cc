@@ -33,7 +33,7 @@ step::Send send_to_each(const PlanContext& context, std::span<const PartitionInd
 struct Batch {
   NodeNumber primary{0};
   std::vector<PartitionIndex> partitions = {};
-  std::vector<uint32_t> indexes = {};  // of the keys, among all keys
+  std::vector<uint32_t> indexes = {};  // the index of each key among the command's keys
 };
 
 std::vector<Batch> batches_of(const PlanContext& context, Words keys) {
@@ -63,7 +63,7 @@ bool saves_requests(const Batch& batch) {
          batch.partitions.end();
 }
 
-// Split::by_key and Split::all_partitions: one round of requests, merged as the row says.
+// Split::by_key and Split::all_partitions: one round of requests, merged by CommandSpec::merge.
 class SplitPlan final : public Plan {
  public:
   SplitPlan(const command::Command& command, Words arguments, ReplicaFilter filter,
@@ -222,8 +222,8 @@ class ScanPlan final : public Plan {
   uint64_t cursor_;  // the client's until start(), then within partition_
   size_t wanted_;
   uint64_t partition_ = 0;
-  // Partitions per round; doubles each round. More: a sparse database answers sooner. Fewer: less
-  // is read in vain if the first partitions have enough keys.
+  // The partitions per round; it doubles each round. A higher start answers sooner in a sparse
+  // database, but reads more in vain if the first partitions have enough keys.
   size_t batch_ = 32;
   std::vector<PartitionIndex> asked_;
   size_t found_ = 0;
