@@ -422,7 +422,10 @@ void HintDelivery::on_batch(std::span<const store::Mutation> batch) {
     if (!layout_.is_hints(mutation.db)) [[likely]]
       continue;
     const HintStore::Change change = hints_.note(layout_.number_of(mutation.db), mutation.key);
-    if (change.now != 0) static_cast<void>(send_hint(change.now, true));
+    // An unsent hint leaves at the next tick, or before the next request for its partition.
+    if (change.now != 0 && !QUORIS_FAULT_POINT("data: a new hint is sent late")) {
+      static_cast<void>(send_hint(change.now, true));
+    }
     const bool is_over = change.before != 0 && change.before != change.now;
     if (is_over && (oldest == 0 || change.before < oldest)) oldest = change.before;
   }

@@ -58,7 +58,7 @@ class Driver {
   // Adds a request to the statistics. `took_ns` is the time until its reply could leave.
   void count(const AskedAt& asked, member::Outcome outcome, uint64_t took_ns);
 
-  // Returns true if the client sends each command to its primary itself (cluster-client-mode slots).
+  // Returns true if the client routes commands to primaries itself (cluster-client-mode slots).
   [[nodiscard]] bool routes_itself(const Session& session) const;
 
  private:

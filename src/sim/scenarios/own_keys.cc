@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "sim/cluster_looks.h"
 #include "sim/scenarios/client_scenario.h"
 
 namespace quoris::sim {
@@ -54,6 +55,7 @@ class OwnKeysScenario final : public ClientScenario {
   // What the keys hold. Values are positive; 0 stands for an absent key.
   struct Model {
     std::array<std::string, 2> keys;
+    bool is_apart = false;  // the keys have different hash tags
     uint64_t connection = 0;
     std::array<int64_t, 2> values{};
     std::array<std::set<int64_t>, 2> past = {{{0}, {0}}};
@@ -67,11 +69,29 @@ class OwnKeysScenario final : public ClientScenario {
     size_t open_sends = 0;
   };
 
+  // Returns another hash tag, if possible one that has the same primary in another partition.
+  [[nodiscard]] std::string tag_beside(const std::string& tag) {
+    constexpr int kTries = 16;
+    const topology::ClusterMap* const map = newest_map(world());
+    const auto partition_of = [map](const std::string& key) {
+      return map->partition_of(topology::slot_of(key));
+    };
+    for (int i = 1;; ++i) {
+      std::string other = fmt::format("{{own:{}:{}}}", models_, i);
+      if (i == kTries || map == nullptr || map->partitions.empty()) return other;
+      if (partition_of(other) != partition_of(tag) && primary_of(other) == primary_of(tag)) {
+        return other;
+      }
+    }
+  }
+
   void take_new_keys(Owner& owner) {
     const std::string tag = fmt::format("{{own:{}}}", ++models_);
-    const std::string other = models_ % 2 == 0 ? tag : fmt::format("{{own:{}:apart}}", models_);
-    owner.model = std::make_shared<Model>(
-        Model{.keys = {tag + ":a", other + ":b"}, .connection = owner.client.connection()});
+    const bool is_apart = models_ % 2 == 1;
+    const std::string other = is_apart ? tag_beside(tag) : tag;
+    owner.model = std::make_shared<Model>(Model{.keys = {tag + ":a", other + ":b"},
+                                                .is_apart = is_apart,
+                                                .connection = owner.client.connection()});
     owner.client.pin(owner.client.rng().chance(400) ? primary_of(tag) : std::nullopt);
   }
 
@@ -107,7 +127,9 @@ class OwnKeysScenario final : public ClientScenario {
                             are_reads_weak ? weak_read : linearizable_level(rng), "WRITE",
                             are_writes_weak ? "ANY" : linearizable_level(rng)});
       }
-      const auto kind = static_cast<Kind>(rng.between(raw(Kind::get), raw(Kind::del)));
+      const auto kind = is_hint && owner.model->is_apart && rng.chance(400)
+                            ? Kind::mget
+                            : static_cast<Kind>(rng.between(raw(Kind::get), raw(Kind::del)));
       const size_t key = rng.below(2);
       if (is_hint) add(Kind::set, key);
       add(kind, key);

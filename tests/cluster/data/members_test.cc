@@ -353,7 +353,7 @@ TEST_CASE("members: frames that wait for a map are held once, however often they
   bench.open();
   Pipe pipe;
   for (int i = 0; i < 10; ++i) {
-    pipe.add(std::make_shared<const std::string>(encode_fields(Item(MapCheckRequest{.round = 1}))));
+    pipe.add(EncodedItem(Item(MapCheckRequest{.round = 1})));
     pipe.resend();
     Frame frame{.from = BootNumber{1}, .to = BootNumber{1}, .map = LogIndex{9}, .parts = {}};
     while (pipe.next(frame)) REQUIRE(bench.replicator->on_frame(kThird, frame));

@@ -40,10 +40,12 @@ struct Planning {
     last = plan->start(context);
   }
 
-  void scatter(const std::vector<std::string_view>& words, ReplicaFilter filter = {}) {
+  void scatter(const std::vector<std::string_view>& words, ReplicaFilter filter = {},
+               Batching batching = Batching::never) {
     ByteChain bytes;
     resp::ReplyWriter writer(bytes, client.protocol);
-    auto made = plan_scatter(*table().find_request(words), words, std::move(filter), writer);
+    auto made =
+        plan_scatter(*table().find_request(words), words, std::move(filter), batching, writer);
     if (made != nullptr) return start(std::move(made));
     step::Reply error;
     bytes.copy_to(error.bytes);
