@@ -39,14 +39,14 @@ std::optional<Executor::Key> peek_item(std::string_view item, const Executor& ex
 }  // namespace
 
 void Prefetcher::for_items(std::span<const std::string_view> items) const {
-  struct Lookup {
+  struct KeyLookup {
     const store::Keyspace* keyspace = nullptr;
     std::string_view key;
     uint64_t hash = 0;
   };
 
   store::Store& store = context_.parts().store;
-  std::array<Lookup, Pipe::kPreviewedMax> lookups;
+  std::array<KeyLookup, Pipe::kPreviewedMax> lookups;
   std::array<PartitionIndex, Pipe::kPreviewedMax> touched{};
   size_t count = 0;
   for (const std::string_view item : items) {
@@ -56,12 +56,12 @@ void Prefetcher::for_items(std::span<const std::string_view> items) const {
     lookups[count++] = {.keyspace = keyspace, .key = key->name};
     store::prefetch_range(keyspace);
   }
-  for (Lookup& lookup : std::span(lookups).first(count)) {
+  for (KeyLookup& lookup : std::span(lookups).first(count)) {
     lookup.hash = lookup.keyspace->hashed(lookup.key).hash;
     lookup.keyspace->prefetch_bucket(lookup.hash);
   }
   for_partitions(std::span(touched).first(count));
-  for (const Lookup& lookup : std::span(lookups).first(count)) {
+  for (const KeyLookup& lookup : std::span(lookups).first(count)) {
     lookup.keyspace->prefetch_entry(lookup.hash);
   }
 }

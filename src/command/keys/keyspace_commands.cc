@@ -61,7 +61,8 @@ enum class Flushed : uint8_t { own_database, all };
 // A flush of another database needs data format 4, so it is left out while none is in use.
 void flush_partition(DataContext& context, bool lazily, const std::function<void()>& step) {
   const Databases databases(context);
-  const bool are_in_use = databases.cluster()->support == ClusterDatabases::Support::in_use;
+  const bool are_in_use =
+      databases.cluster() && databases.cluster()->support == ClusterDatabases::Support::in_use;
   for (uint16_t number = 0; number < databases.count(); ++number) {
     const DbIndex db = databases.keyspace(DbIndex{number});
     // A script or transaction may have just made the first write.
