@@ -89,6 +89,10 @@ class Coordinator {
 
   // --- events -----------------------------------------------------------------------------------
   void on_answer(Answer&& answer);
+
+  // Prefetches the request that an answer is about.
+  void prefetch(const Answer& answer) const { lanes_.prefetch(answer.id); }
+
   void on_replica_read_reply(NodeNumber from, ReplicaReadReply answer);
   // Sends the requests that waited. Called when the map has changed or a node has become reachable.
   void look_again();

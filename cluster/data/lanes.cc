@@ -15,6 +15,7 @@ template <class Node>
 Node& allocate_node() {
   Node* const spare = FreeList<Node, kSpareRequests>::take();
   if (spare == nullptr) return *std::make_unique<Node>().release();
+  if (spare->next_free != nullptr) store::prefetch_range(spare->next_free);
   std::destroy_at(spare);
   return *std::construct_at(spare);
 }

@@ -13,6 +13,7 @@
 #include "cluster/data/agreement.h"
 #include "cluster/data/messages.h"
 #include "cluster/member/contract/request.h"
+#include "store/prefetch.h"
 
 namespace quoris::data {
 
@@ -115,6 +116,12 @@ class Lanes {
 
   [[nodiscard]] OpenRequest* find(uint64_t id) {
     return by_id_.find(id, [id](const OpenRequest& request) { return request.id == id; });
+  }
+
+  // Prefetches the request with this id, without reading it.
+  void prefetch(uint64_t id) const {
+    const OpenRequest* const request = by_id_.find(id, [](const OpenRequest&) { return true; });
+    if (request != nullptr) store::prefetch_range(request);
   }
 
   [[nodiscard]] Lane* find(PartitionIndex partition, uint64_t connection) const {

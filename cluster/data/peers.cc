@@ -81,9 +81,12 @@ void Peers::tell_newest(NodeNumber to) {
 void Peers::flush(LogIndex map) {
   work_before_turn_ = parts_.store.breath().total();
   const uint64_t now_us = parts_.now_us();
+  const bool has_ticked = std::exchange(has_ticked_, false);
   for (auto& [node, peer] : peers_) {
     peer.received_bytes = 0;
     peer.pipe.note_time(now_us);
+    // A frame that only acknowledges would wake the peer for nothing, so it waits for a tick.
+    if (!has_ticked && peer.pipe.may_delay()) continue;
     Frame frame{.from = parts_.boot, .to = peer.boot, .map = map, .parts = {}};
     for (size_t bytes = 0; peer.is_up && peer.pipe.next(frame); bytes += frame.parts.size()) {
       if (!parts_.network.send(node, frame)) {
@@ -133,6 +136,7 @@ void Peers::receive_all(LogIndex map, const Receiver& receiver) {
 }
 
 void Peers::tick() {
+  has_ticked_ = true;
   for (auto& [node, peer] : peers_) {
     if (peer.is_up && peer.pipe.is_idle()) peer.alive_us = parts_.now_us();
   }

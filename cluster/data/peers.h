@@ -121,6 +121,7 @@ class Peers {
   std::map<NodeNumber, Peer> peers_;
   uint64_t work_before_turn_ = 0;  // the store's Breath::total()
   bool has_work_ = false;
+  bool has_ticked_ = false;  // since the last flush()
 };
 
 }  // namespace quoris::data

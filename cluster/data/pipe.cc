@@ -130,6 +130,7 @@ bool Pipe::next(Frame& frame) {
   }
   left_before_ = std::exchange(left_, std::max(left_, acknowledged_ + sent_));
   needs_ack_ = false;
+  unreported_ = 0;
   return true;
 }
 
@@ -175,6 +176,7 @@ bool Pipe::receive(const Frame& frame, const Handle& handle, const Preview& prev
     }
     if (number != received_ + 1) return false;
     received_ = number;
+    unreported_ += bytes.size() + kPartOverhead;
     needs_ack_ = true;
     if ((head & kDropped) != 0) {
       item_.clear();

@@ -58,6 +58,11 @@ class Pipe {
 
   [[nodiscard]] bool has_more() const { return sent_ < parts_.size() || needs_ack_; }
 
+  // Returns true if a frame would carry only an acknowledgement that the peer doesn't need soon.
+  [[nodiscard]] bool may_delay() const {
+    return sent_ == parts_.size() && unreported_ < std::min(kUnreportedMax, waiting_max_ / 64);
+  }
+
   // Undoes the last next(), whose frame surely was not sent.
   void take_back(const Frame& frame);
 
@@ -115,6 +120,7 @@ class Pipe {
 
  private:
   static constexpr size_t kPartOverhead = 128;
+  static constexpr size_t kUnreportedMax = size_t{64} << 10;
 
   struct Part {
     Bytes item;  // a large item or a block of small ones; null if the part was dropped
@@ -155,6 +161,7 @@ class Pipe {
   size_t lost_ = 0;            // bytes of the changes dropped for it
   uint64_t received_ = 0;      // number of the last part that was handled
   bool needs_ack_ = false;     // the peer has not been told `received_`
+  size_t unreported_ = 0;      // the bytes received since the last acknowledgement
   std::string item_;           // the parts received so far of a split item
 };
 

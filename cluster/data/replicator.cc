@@ -21,6 +21,9 @@ constexpr size_t kEncodedKept = size_t{64} << 10;
 
 constexpr uint64_t kTicksOfSecond = 40;
 
+// The request of an answer is prefetched this many answers in advance.
+constexpr size_t kAnswersAhead = 3;
+
 HintStore::PartitionOf by_slot(uint16_t partitions) {
   return [partitions](std::string_view key) {
     return topology::partition_of(topology::slot_of(key), partitions);
@@ -471,6 +474,8 @@ void Replicator::on_turn_end() {
   Mailbox& mailbox = context_.mailbox();
   // Answers that are queued during this loop wait for the next turn.
   for (size_t left = mailbox.answers.size(); left > 0 && !mailbox.answers.empty(); --left) {
+    if (mailbox.answers.size() > kAnswersAhead)
+      coordinator_.prefetch(mailbox.answers[kAnswersAhead]);
     Answer answer = std::move(mailbox.answers.front());
     mailbox.answers.pop_front();
     if (answer.id >= HintDelivery::kStampsFrom) {

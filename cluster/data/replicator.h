@@ -85,6 +85,11 @@ class Replicator final : public store::BatchListener {
 
   [[nodiscard]] bool may_batch_reads() const;
 
+  [[nodiscard]] bool is_primary(PartitionIndex partition) const {
+    const topology::Partition* const entry = context_.entry(partition);
+    return entry != nullptr && entry->primary.node == context_.self();
+  }
+
   [[nodiscard]] const Prefetcher& prefetcher() const { return prefetcher_; }
 
   [[nodiscard]] Coordinator& coordinator() { return coordinator_; }

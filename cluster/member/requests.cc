@@ -33,6 +33,10 @@ bool Requests::is_silent(PartitionIndex partition) const {
 
 bool Requests::may_batch_reads() const { return replicator_.may_batch_reads(); }
 
+bool Requests::is_primary(PartitionIndex partition) const {
+  return replicator_.is_primary(partition);
+}
+
 void Requests::prefetch(std::span<const PartitionIndex> partitions) const {
   replicator_.prefetcher().for_partitions(partitions);
 }

@@ -45,6 +45,8 @@ class Requests {
 
   // Returns true if reads may be batched (Command::batched) now.
   [[nodiscard]] bool may_batch_reads() const;
+  // Returns true if the map names this node as the primary, even if it does not serve yet.
+  [[nodiscard]] bool is_primary(PartitionIndex partition) const;
   // Prefetches what commands for these partitions will touch, if they run in place.
   void prefetch(std::span<const PartitionIndex> partitions) const;
 

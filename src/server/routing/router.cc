@@ -153,10 +153,8 @@ Batching Router::batching_of(const Session& session, const command::Command& com
 }
 
 bool Router::prefetch_if_local(DbIndex db) {
-  const member::Member& cluster = *runtime_.cluster();
   const PartitionIndex partition{raw(db)};
-  const topology::Partition* const entry = cluster.map().find(partition);
-  if (entry == nullptr || entry->primary.node != cluster.number()) return false;
+  if (!replication_.requests().is_primary(partition)) return false;
   prefetched_.push_back(partition);
   return true;
 }
