@@ -9,8 +9,8 @@
 namespace quoris::data::testing::batched_reads_test {
 namespace {
 
-constexpr uint16_t kBatchSize = 3;
-const std::vector<PartitionIndex> kBatch = {PartitionIndex{0}, PartitionIndex{1},
+constexpr uint16_t kBatchSize = 4;
+const std::vector<PartitionIndex> kBatch = {PartitionIndex{0}, PartitionIndex{1}, PartitionIndex{3},
                                             PartitionIndex{2}};
 
 // This node becomes the primary of all partitions, and completes the first `served` takeovers.

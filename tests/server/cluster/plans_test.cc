@@ -59,6 +59,7 @@ struct Planning {
   }
 
   [[nodiscard]] const std::vector<Request>& requests() const {
+    if (const auto* const batched = std::get_if<step::SendBatched>(&last)) return batched->requests;
     return std::get<step::Send>(last).requests;
   }
 
@@ -105,6 +106,22 @@ TEST_CASE_METHOD(Planning, "plans: MGET restores the order of its keys", "[serve
   CHECK_FALSE(plan->holds_connection());
   answer({"*2\r\n$2\r\n\r\n\r\n$-1\r\n", "*1\r\n_\r\n", "*1\r\n$1\r\nA\r\n"});
   CHECK(reply() == "*4\r\n$1\r\nA\r\n$2\r\n\r\n\r\n_\r\n$-1\r\n");
+}
+
+TEST_CASE_METHOD(Planning, "plans: a batched MGET asks each primary, or else each partition",
+                 "[server]") {
+  map.members.resize(3);
+  map.partitions[1].primary.node = NodeNumber{2};
+  scatter({"MGET", "a", "c", "b"}, {}, Batching::if_cheaper);
+  CHECK(sent() == Strings{"3: MGET a b", "1: MGET c"});
+  CHECK(requests()[0].command.batched == std::vector{PartitionIndex{3}, PartitionIndex{0}});
+  SECTION("the primaries answer") { answer({"*2\r\n$1\r\nA\r\n$1\r\nB\r\n", "*1\r\n$1\r\nC\r\n"}); }
+  SECTION("it is repeated") {
+    answer({});
+    CHECK(sent() == Strings{"0: MGET b", "1: MGET c", "3: MGET a"});
+    answer({"*1\r\n$1\r\nB\r\n", "*1\r\n$1\r\nC\r\n", "*1\r\n$1\r\nA\r\n"});
+  }
+  CHECK(reply() == "*3\r\n$1\r\nA\r\n$1\r\nC\r\n$1\r\nB\r\n");
 }
 
 TEST_CASE_METHOD(Planning, "plans: MSET keeps the order of a repeated key", "[server]") {
