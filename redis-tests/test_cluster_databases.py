@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import DOWN_S, JOIN_S, Cluster
+from cluster import DOWN_S, JOIN_S, Cluster, ClusterTest
 from compare import Pair, compare
 from harness import QUORIS, need_oracle, quoris_is_oracle, start_oracle
 from moving import check_same
@@ -122,6 +122,15 @@ class BesideRedis(unittest.TestCase):
                 self.same("MULTI", f"INCR {key}", "SELECT 1", "EXEC", f"GET {key}")
         self.same_contents()
 
+    def test_a_script_lists_the_keys_of_a_slot_in_its_database(self):
+        script = "return redis.call('CLUSTER', 'GETKEYSINSLOT', ARGV[1], 9)"
+        for db in DATABASES:
+            client = selected(self, self.cluster.nodes[0], db)
+            key = f"{{a}}{db}".encode()
+            client.call("SET", key, 1)
+            slot = client.call("CLUSTER", "KEYSLOT", key)
+            self.assertEqual(client.call("EVAL", script, 1, key, slot), [key])
+
     def test_a_blocked_client_is_served_only_from_its_database(self):
         waiter = self.connect(2)
         self.same("SELECT 1", pair=waiter)
@@ -146,6 +155,20 @@ class BesideRedis(unittest.TestCase):
                 self.assertIsNone(compare(*listener.read()), line)
         shown = [node.info("keyspace") for node in self.cluster.nodes]
         self.assertEqual([each for each in shown if each], [{"db1": "keys=1,expires=0,avg_ttl=0"}])
+
+
+class FirstSwap(ClusterTest):
+    def test_a_primary_that_offers_one_database_swaps_its_partitions_too(self):
+        cluster = self.cluster(0, "--partitions", "8")
+        first = cluster.add()
+        first.begin()
+        cluster.add("--cluster-client-mode", "slots").begin()
+        cluster.start(1)
+        zero, one = (selected(self, first, db) for db in (0, 1))
+        cluster.wait(lambda: one.call("DBSIZE") == 0, "it has met all members", JOIN_S)
+        zero.call("MSET", *range(2 * KEYS))
+        self.assertEqual(zero.call("SWAPDB", 0, 1), b"OK")
+        self.assertEqual((zero.call("DBSIZE"), one.call("DBSIZE")), (0, KEYS))
 
 
 class Faults(Restoring):

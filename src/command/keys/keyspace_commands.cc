@@ -153,15 +153,19 @@ void handle_swapdb(DataContext& context) {
   constexpr int64_t kLow = std::numeric_limits<int32_t>::min();
   constexpr int64_t kHigh = std::numeric_limits<int32_t>::max();
   const Databases databases(context);
-  const std::string refusal = databases.refusal("SWAPDB");
+  // With several partitions the client's node decides for all of them. A primary that refused its
+  // part would leave the databases half swapped.
+  const bool is_part = databases.cluster() && databases.cluster()->layout.partitions() > 1;
+  const size_t count = is_part ? databases.cluster()->layout.databases() : databases.count();
+  const std::string refusal = is_part ? std::string() : databases.refusal("SWAPDB");
   if (!refusal.empty()) return context.reply().error(refusal);
   const auto first = integer_argument(context.argument(1), kLow, kHigh, errors::kInvalidFirstDb);
   if (!first) return context.reply().error(first.error());
   const auto second = integer_argument(context.argument(2), kLow, kHigh, errors::kInvalidSecondDb);
   if (!second) return context.reply().error(second.error());
-  const auto a = db_of_number(*first, databases.count());
+  const auto a = db_of_number(*first, count);
   if (!a) return context.reply().error(a.error());
-  const auto b = db_of_number(*second, databases.count());
+  const auto b = db_of_number(*second, count);
   if (!b) return context.reply().error(b.error());
   if (*a == *b) {
     context.writer().count_change();

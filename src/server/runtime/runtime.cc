@@ -44,12 +44,12 @@ command::ClusterDatabases Runtime::cluster_databases() const {
     return command::ClusterDatabases{.support = support, .layout = layout()};
   };
   if (cluster_->uses_databases()) return with(Support::in_use);
+  // Without shared data there is only database 0, and it has no partitions.
+  if (cluster_->map().is_founded() && !cluster_->map().shares_data()) return {};
   // Cluster clients expect one database, as in Redis and by default in Valkey.
   if (values().cluster_client_mode == ClusterClientMode::slots) return with(Support::none);
   if (!cluster_->map().is_founded()) return with(Support::unconfirmed);
-  if (!cluster_->map().shares_data() || cluster_->has_seen_first_release()) {
-    return with(Support::none);
-  }
+  if (cluster_->has_seen_first_release()) return with(Support::none);
   return with(cluster_->are_all_upgraded() ? Support::available : Support::unconfirmed);
 }
 

@@ -49,7 +49,12 @@ void for_each_in_slot(NodeContext& context, Slot slot, Visit visit) {
   DbIndex db{0};
   if (node.shared_data != nullptr) {
     const store::PartitionLayout layout = node.runtime.layout();
-    db = layout.keyspace(topology::partition_of(slot, layout.partitions()), context.session().db);
+    // In a script the session names a keyspace, not a database.
+    const Session& session = context.session();
+    const DbIndex number = session.is_in_partition ? layout.number_of(session.db) : session.db;
+    // A client may have selected it before this node knew the number of partitions.
+    if (raw(number) >= layout.databases()) return;
+    db = layout.keyspace(topology::partition_of(slot, layout.partitions()), number);
   }
   node.storage.store().db(db).for_each([&](store::Entry& entry) {
     breath.work();
