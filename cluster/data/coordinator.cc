@@ -164,9 +164,10 @@ bool Coordinator::try_send(OpenRequest& request, const topology::Partition& entr
   // tick() ends the request in both cases. Its outcome decides what the rest of the lane may do.
   if (is_blocked(request) || is_stranded(request, &entry)) return false;
   const std::optional<bool> keeps_results = delegate_.keeps_results(entry.primary.node);
-  if (needs_lookup(request) && !keeps_results) return false;
-  if (is_batched(request) && !keeps_results.value_or(false)) return true;
-  send(request, entry, keeps_results.value_or(false) && !is_batched(request), now_us);
+  // Until the primary's release is known, the request could be neither retried nor cancelled.
+  if (!keeps_results) return false;
+  if (is_batched(request) && !*keeps_results) return true;
+  send(request, entry, *keeps_results && !is_batched(request), now_us);
   return true;
 }
 

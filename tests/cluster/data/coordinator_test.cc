@@ -106,6 +106,17 @@ struct Desk : Coordinator::Delegate {
 
 using Ends = std::vector<std::string>;
 
+TEST_CASE("coordinator: no request goes to a primary whose release is unknown", "[data]") {
+  Desk desk;
+  desk.has_result_tables.reset();
+  desk.ask("INCR a");
+  CHECK(desk.sent.empty());
+  desk.has_result_tables = true;
+  desk.coordinator.tick();
+  REQUIRE(desk.sent.size() == 1);
+  CHECK(desk.sent[0].retry.has_value());
+}
+
 TEST_CASE("coordinator: a write that never left the node is not uncertain", "[data]") {
   Desk desk;
   desk.last_left = 1;
