@@ -5,13 +5,19 @@
 
 #include "base/hash.h"
 #include "cluster/data/lanes.h"
+#include "server/routing/remote_request.h"
 #include "sim/check/replication_checker.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
+#include "store/partition_layout.h"
 
 namespace quoris::sim {
 
 namespace {
+
+uint64_t hash_of_key(DbIndex database, std::string_view key) {
+  return hash_bytes(key, {}) + raw(database);
+}
 
 // Older requests and writes are forgotten, and no longer checked.
 constexpr size_t kRememberedMax = 128;
@@ -124,15 +130,17 @@ void ReplicationChecker::check_finality(const data::Coordinator& coordinator,
 
 // The machine sees a batch before its replicator has numbered it.
 void ReplicationChecker::note_writes(Machine& machine, std::span<const store::Mutation> batch) {
+  const store::PartitionLayout layout(static_cast<uint16_t>(states_.size()));
   for (const store::Mutation& mutation : batch) {
-    if (raw(mutation.db) >= states_.size()) continue;
-    const data::Partition& partition =
-        replicator_of(machine)->partition(PartitionIndex{raw(mutation.db)});
+    if (states_.empty() || !layout.is_replicated(mutation.db)) continue;
+    const PartitionIndex index = layout.partition_of(mutation.db);
+    const data::Partition& partition = replicator_of(machine)->partition(index);
     if (!partition.is_led_here()) continue;
     data::Position position = partition.replica().state().position;
     ++position.count;
-    std::deque<KeyWrite>& writes = states_[raw(mutation.db)].recent_writes;
-    writes.push_back({.position = position, .key_hash = hash_bytes(mutation.key, {})});
+    std::deque<KeyWrite>& writes = states_[raw(index)].recent_writes;
+    writes.push_back({.position = position,
+                      .key_hash = hash_of_key(layout.number_of(mutation.db), mutation.key)});
     if (writes.size() > kRememberedMax) writes.pop_front();
   }
 }
@@ -142,7 +150,8 @@ void ReplicationChecker::check_absence(const data::OpenRequest& read, const data
                                        const data::Position& high) {
   const PartitionIndex index = read.command.partition;
   if (low == high || read.command.key.empty()) return;
-  const uint64_t key_hash = hash_bytes(read.command.key, {});
+  const DbIndex database = server::RemoteRequestReader(read.command.content).database();
+  const uint64_t key_hash = hash_of_key(database, read.command.key);
   const auto is_between = [&](const KeyWrite& write) {
     return write.key_hash == key_hash && write.position > low && write.position <= high;
   };

@@ -99,6 +99,9 @@ void FaultDriver::empty_disk(const Planned& planned) {
   constexpr size_t kVotersMin = 3;
   const raft::Raft& raft = *world_.machine(leader->index()).control()->raft();
   if (raft.configuration().voters.size() < kVotersMin) return;
+  // A node that is leaving may give up its vote before the leader notices this fault.
+  const auto stays = [](const topology::Member& member) { return !member.departs; };
+  if (static_cast<size_t>(std::ranges::count_if(map->members, stays)) < kVotersMin) return;
   // An entry that this node has acknowledged may be a LEAVE, after which two voters remain.
   if (raft.applied_index() < raft.last_index()) return;
   ++played_[static_cast<size_t>(planned.kind)];
