@@ -68,7 +68,18 @@ class Repair(ClusterTest):
 
                 read = [word.replace("%s", str(number)) for word in words]
                 self.assertEqual(asked.ask("CONSISTENCY", "ALL", *read), expected)
+                self.assertEqual(asked.ask("GET", key), "good")
                 cluster.wait(lambda: stat(damaged, "read_repairs") == before + 1,
                              "the read has repaired it", REPAIR_S)
                 self.assertEqual(asked.ask("GET", key), "good")
         self.assertEqual(sum(stat(node, "read_repairs") for node in cluster.nodes), len(cases))
+
+    def test_a_write_after_the_read_builds_on_the_majority(self):
+        cluster = self.settled_cluster()
+        for key, asks_damaged in (("a", True), ("b", False)):
+            primary = cluster.primary_of(key)
+            asked = primary if asks_damaged else cluster.others(primary)[0]
+            self.assertEqual(primary.ask("CONSISTENCY", "ALL", "SET", key, "100"), "OK")
+            self.assertEqual(primary.ask("FAULT", "CORRUPT", key), "OK")
+            self.assertEqual(asked.ask("CONSISTENCY", "ALL", "GET", key), "100")
+            self.assertEqual(asked.ask("INCR", key), 101)

@@ -150,6 +150,8 @@ void Leadership::on_contents(NodeNumber from, const ScrubHashes& held) {
       fmt::format("Partition {}: a value in this node's memory differs from that of most replicas; "
                   "transferring the partition to node {}",
                   raw(index_), raw(from)));
+  // Pause requests at once: a write would replicate the damaged value.
+  hand_over(from);
 }
 
 }  // namespace quoris::data

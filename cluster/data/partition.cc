@@ -294,7 +294,12 @@ void Partition::on(NodeNumber from, ReadCheck& message) {
 
 template <>
 void Partition::on(NodeNumber from, ReadVote& message) {
-  if (leadership_ != nullptr) leadership_->read_repair().on_vote(from, std::move(message));
+  if (leadership_ == nullptr) return;
+  const bool was_outvoted = leadership_->outvoted_by().has_value();
+  leadership_->read_repair().on_vote(from, std::move(message));
+  // Pause requests before the read is answered: a write would replicate the damaged value.
+  const std::optional<NodeNumber> successor = leadership_->outvoted_by();
+  if (successor && !was_outvoted) leadership_->hand_over(*successor);
 }
 
 template <>

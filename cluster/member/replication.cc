@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <optional>
 #include <string_view>
 
 #include "base/assert.h"
@@ -69,6 +70,20 @@ constexpr data::ResyncSizes kTinySlices = {.keys_of_leaf = 2,
 // version that both nodes know.
 void note_peer_version(data::Frame& frame, uint16_t speaks) {
   frame.is_after_first_release = speaks >= bus::kVersionAfterFirstRelease;
+}
+
+// Proposes the successor of an outvoted primary, and returns true if it has. Such a primary drains
+// by itself, so PrimaryTransfers may not expect the report; it only retries a failed transfer.
+bool propose_if_outvoted(Member& member, const data::Replicator& replicator,
+                         PartitionIndex partition, Epoch epoch) {
+  const std::optional<NodeNumber> successor = replicator.outvoted_by(partition);
+  if (!successor || !member.is_well(*successor) || member.leader() == topology::kNoNode) {
+    return false;
+  }
+  topology::SetPrimaries change;
+  change.steps.push_back({.partition = partition, .epoch = epoch, .primary = *successor});
+  member.propose(change, [](const auto& /*result*/) {});
+  return true;
 }
 
 }  // namespace
@@ -151,7 +166,9 @@ void Replication::start(RecoveredReplicas found) {
               },
           .report_drained =
               [this](PartitionIndex partition, Epoch epoch) {
-                primary_transfers_->note_drained(partition, epoch);
+                if (!propose_if_outvoted(parts_.member, *replicator_, partition, epoch)) {
+                  primary_transfers_->note_drained(partition, epoch);
+                }
                 has_events_ = true;
               },
           .log = [this](std::string_view line) { parts_.log.write(LogLevel::warning, "{}", line); },

@@ -123,6 +123,27 @@ TEST_CASE("read repair: an outvoted primary drops the key once another node lead
   CHECK(bench.value_of("b") == "own");
 }
 
+TEST_CASE("read repair: an outvoted primary pauses requests for its handover", "[data]") {
+  CheckedRead read;
+  read.vote(kSecond, 1);
+  read.vote(kThird, 1);
+  REQUIRE(read.answer() == "of node 2");
+  Bench& bench = read.bench;
+  bench.ask(kSecond, 4, "SET b later");
+  bench.pass(500);
+  CHECK(bench.value_of("b") == "own");
+  CHECK(bench.drained == 1);
+  CHECK(read.answer().empty());
+  SECTION("they go to the new primary") {
+    bench.begin_epoch(kSecond, kAll);
+    CHECK(read.answer() == "refused");
+  }
+  SECTION("they run after a second if there is none") {
+    bench.pass(600);
+    CHECK(bench.value_of("b") == "later");
+  }
+}
+
 TEST_CASE("read repair: each key has its own majority", "[data]") {
   CheckedRead read;
   read.vote(kSecond, 1, 1);

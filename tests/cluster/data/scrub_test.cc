@@ -90,6 +90,9 @@ TEST_CASE("review: a primary that most copies contradict is to be replaced", "[d
   CHECK_FALSE(contradict(kThird, 1, 6));
   CHECK_FALSE(contradict(kThird, 2, 5));
   CHECK(contradict(kThird, 1, 5) == kThird);
+  // Requests wait for the handover.
+  bench.ask(kSecond, 2, "SET a y");
+  CHECK(bench.value_of("a") == "x");
   bench.begin_epoch(kThird, kAll);
   CHECK_FALSE(bench.replicator->outvoted_by(PartitionIndex{0}));
 }
