@@ -48,7 +48,7 @@ std::vector<NodeNumber> AccessSync::receivers_of(Partition& partition) const {
   if (partition.is_led_here()) {
     nodes = partition.leadership().progress().in_sync_replicas();
   } else if (partition.replica().is_in_sync()) {
-    // A primary that restarts quickly stays the primary, and only its replicas have the clocks.
+    // Send the clocks to the primary too: after a quick restart it keeps its role but has none.
     nodes.push_back(partition.entry().primary.node);
   }
   std::erase_if(nodes, [this](NodeNumber node) {
@@ -89,7 +89,7 @@ void AccessSync::work() {
   }
 }
 
-// Returns true if there is more to scan.
+// Scans some keys of the partition and sends their access clocks. Returns true if keys remain.
 bool AccessSync::scan_some(PartitionIndex partition) {
   Scan& scan = scans_[raw(partition)];
   const store::PartitionLayout& layout = context_.replica_store().layout();

@@ -40,7 +40,7 @@ class AccessSync {
   // Called when `node` has restarted. It has lost its LRU and LFU clocks and needs a full scan.
   void on_restart(NodeNumber node);
 
-  // Returns false if the message is malformed.
+  // Applies access clocks received from another node. Returns false if the message is malformed.
   [[nodiscard]] bool on_clocks(const AccessClocks& clocks);
 
  private:

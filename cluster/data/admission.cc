@@ -18,7 +18,7 @@ bool has_room_for_reply(const Context& context, const ReplyGate& gate, NodeNumbe
   if (*context.unanswered_bytes() >= limit / kNodeShare) return false;
   if (gate.bytes() >= limit / kPartitionShare) return false;
   if (QUORIS_FAULT_POINT("data: a request waits for room for its reply")) return false;
-  // Changes don't count here: a slow replica must not stop the clients of its node.
+  // Don't count queued changes, because a slow replica must not stall the clients of its node.
   const Peers::Peer* peer = from == context.self() ? nullptr : context.peers().find(from);
   return peer == nullptr ||
          peer->pipe.waiting_bytes() - peer->pipe.change_bytes() < limit / kPeerShare;
@@ -30,7 +30,7 @@ bool Admission::is_outdated(const Request& request) const {
 
 bool Admission::has_room_for(NodeNumber from, const Request& request) const {
   const Partition& partition = partition_of(request);
-  // Such a request doesn't run now: it is refused, or waits for the takeover.
+  // No buffer space is needed yet: this request will be refused, or will wait for the takeover.
   if (!partition.is_led_here() || is_outdated(request)) return true;
   if (is_late_write(request.id, request.is_read) && holds_late_writes(context_.now_us())) {
     return false;
@@ -38,7 +38,7 @@ bool Admission::has_room_for(NodeNumber from, const Request& request) const {
   return has_room_for_reply(context_, partition.leadership().gate(), from);
 }
 
-// Even if this attempt is refused, the earlier requests of its lane may have run again.
+// Drops the reply kept for an earlier attempt: its lane's preceding requests may have run again.
 void Admission::drop_earlier_reply(NodeNumber from, const Request& request) {
   if (request.attempt <= 1 || !request.retry) return;
   partition_of(request).replica().results().drop_reply(

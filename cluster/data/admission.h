@@ -37,11 +37,11 @@ class Admission {
   // Returns true if a command would run at once. `write` is its write level, or ONE for a read.
   [[nodiscard]] bool can_run_in_place(PartitionIndex partition, Level write) const;
 
-  // Drops these requests if they still wait, here or in their partition. Returns their number.
+  // Drops the cancelled requests that still wait here or in their partition. Returns their number.
   size_t cancel(NodeNumber from, const Cancellation& cancellation);
   // Drops the results of that node's requests that have ended.
   void on_floor(NodeNumber from, const RequestFloor& floor);
-  // Called on a restart: the node's new process would mistake the answers for its own.
+  // Drops a restarted node's requests, because its new process would take the answers for its own.
   void drop_requests_of(NodeNumber node);
   // Refuses the requests of past epochs, so that their coordinators send them to the new primary.
   void refuse_outdated();

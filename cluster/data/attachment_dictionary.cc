@@ -29,7 +29,7 @@ void AttachmentDictionary::add(AttachmentPtr attachment) {
 }
 
 RequestWithAttachments AttachmentDictionary::encode(Request request, const Define& define) {
-  // Emptying it between two attachments would invalidate the indexes of the earlier ones.
+  // Reset a full dictionary now: a reset between two attachments would invalidate earlier indexes.
   if (!has_room_for(request.attachments)) *this = {};
   RequestWithAttachments encoded{std::move(request), {}};
   for (AttachmentPtr& attachment : std::exchange(encoded.attachments, {})) {

@@ -47,7 +47,7 @@ class AttachmentDictionary {
   void add(AttachmentPtr attachment);
 
   Attachments entries_;
-  std::unordered_map<std::string_view, uint32_t> indexes_;  // by the names in entries_
+  std::unordered_map<std::string_view, uint32_t> indexes_;  // the index of each name in entries_
   size_t bytes_ = 0;
 };
 

@@ -9,7 +9,7 @@ namespace quoris::data {
 
 namespace {
 
-// A block is this large, or a 16th of the limit if that is less.
+// A backlog block has this size, or a 16th of the backlog's size limit if that is smaller.
 constexpr size_t kBacklogBlockBytes = size_t{64} << 10;
 constexpr size_t kBacklogBlocksMin = 16;
 

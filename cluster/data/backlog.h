@@ -29,9 +29,9 @@ class Backlog {
 
   explicit Backlog(size_t bytes_max) : bytes_max_(bytes_max) {}
 
-  // Returns offset 0 if the record is larger than the limit.
+  // Appends a record and returns its offset, or 0 if the record exceeds the backlog's size limit.
   [[nodiscard]] Offset add(const Record& record);
-  // Returns nothing if the record has been dropped.
+  // Returns the record at `offset`, or nothing if the record has been dropped from the backlog.
   [[nodiscard]] std::optional<Record> find(Offset offset) const;
 
   void set_limit(size_t bytes_max);
@@ -45,7 +45,7 @@ class Backlog {
     std::string records;
   };
 
-  // Drops the oldest blocks until `bytes` more fit. Returns the memory of the last one dropped.
+  // Drops the oldest blocks until `bytes` more fit. Returns the last dropped buffer, for reuse.
   std::string make_room(size_t bytes);
 
   size_t bytes_max_;

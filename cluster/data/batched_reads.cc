@@ -77,7 +77,7 @@ void BatchedReads::release(uint64_t now_us) {
       send(reply, Outcome::done);
       return true;
     }
-    // The lease may have ended meanwhile.
+    // If this node's lease has ended meanwhile, peers must confirm that it is still the primary.
     if (reply.round == 0 && context_.needs_map_check(reply.level)) {
       reply.round = context_.rounds().join();
     }

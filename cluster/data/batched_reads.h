@@ -29,13 +29,13 @@ class BatchedReads {
   void tick();
   // Refuses all waiting reads. Called before any partition enters a new epoch.
   void refuse_all();
-  // Called when the node restarts. Its new process reuses request ids, so it must not get these.
+  // Drops the replies for a restarted node, because its new process reuses the request ids.
   void drop_replies_to(NodeNumber node);
 
  private:
   struct Part {
     PartitionIndex partition{0};
-    uint64_t count = 0;  // the partition's newest change when the read had run
+    uint64_t count = 0;  // the partition's change count right after the read
   };
 
   struct Reply {
@@ -43,10 +43,10 @@ class BatchedReads {
     Answer answer;
     Level level = Level::quorum;
     uint64_t watched = 0;  // from Watcher::on_read(), for the simulator
-    uint64_t round = 0;    // its round of map checks; 0 if it has none
+    uint64_t round = 0;    // the round that confirms the epoch; 0 if none
     uint64_t ticks = 0;
     size_t bytes = 0;
-    std::vector<Part> waiting;  // the parts that have not passed their gates
+    std::vector<Part> waiting;  // the partitions that don't meet the read's level yet
   };
 
   [[nodiscard]] bool can_run(const Request& request) const;

@@ -24,7 +24,7 @@ class BusyWatch {
     return parts_.busy == nullptr ? parts_.now_us() : parts_.busy->working_us();
   }
 
-  // How far that clock is behind the monotonic clock.
+  // Returns the total time that this node has been busy, during which working_us() stood still.
   [[nodiscard]] uint64_t busy_us() const {
     return parts_.busy == nullptr ? 0 : parts_.busy->busy_us();
   }

@@ -24,7 +24,7 @@ void Context::set_buffer_limit(size_t bytes) {
 bool Context::is_current(const topology::Primary& primary) const {
   if (primary.node == parts_.self) return primary.boot == parts_.boot;
   const Peers::Peer* peer = peers_.find(primary.node);
-  // Requests are queued only while the link is up, so one for a dead node is known not to have run.
+  // Require a live link, so that a request for a dead node stays unsent and surely has not run.
   return peer != nullptr && peer->is_up && peer->boot == primary.boot && !peer->pipe.is_full();
 }
 

@@ -42,7 +42,7 @@ struct Mailbox {
   }
 };
 
-// The changes of the running request, which wait for its reply (request_runner.h).
+// The running request's changes, held back until they can carry its reply (request_runner.h).
 struct HeldChanges {
   std::string batches;
   std::vector<size_t> ends;
@@ -50,7 +50,7 @@ struct HeldChanges {
 
 class Context {
  public:
-  // `partitions` and `hint_delivery` are not used during construction.
+  // The constructor only stores `partitions` and `hint_delivery`, so they may be built later.
   Context(const ReplicatorParts& parts, uint16_t count, const Partitions& partitions,
           HintDelivery* hint_delivery);
   Context(const Context&) = delete;
@@ -119,7 +119,7 @@ class Context {
   [[nodiscard]] bool is_current(const topology::Primary& primary) const;
   // Returns true if the partition's primary is unknown or has sent nothing for `for_us`.
   [[nodiscard]] bool is_silent(PartitionIndex partition, uint64_t for_us) const;
-  // See the methods of the same names in BusyWatch.
+  // These forward to the BusyWatch methods of the same names, for the partition's map entry.
   [[nodiscard]] uint64_t paused_us(PartitionIndex partition) const;
   [[nodiscard]] bool is_blocked(PartitionIndex partition, Level level) const;
 
@@ -174,7 +174,7 @@ class Context {
 
   [[nodiscard]] const ReplicationStats& stats() const { return stats_; }
 
-  // Return the bytes held by replies that await a quorum, and by results kept for retries.
+  // These return the bytes held by replies that await a quorum, and by results kept for retries.
   [[nodiscard]] const Tally::Sum& unanswered_bytes() const { return unanswered_bytes_; }
 
   [[nodiscard]] const Tally::Sum& result_bytes() const { return result_bytes_; }

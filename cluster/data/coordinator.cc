@@ -20,19 +20,19 @@ namespace {
 // value causes needless retries when that node is only busy; a higher one delays each failover.
 constexpr uint64_t kSilenceUs = 100'000;
 
-// The same timeout for an old primary that still has a link. It may have begun a long command, so
-// this exceeds the 100 ms after which a busy node says so (member/busy_nodes.cc).
+// A request is retried after this long if its replaced primary is silent but still connected. The
+// time exceeds the 100 ms after which a node reports a long command (member/busy_nodes.cc).
 constexpr uint64_t kLinkedSilenceUs = 250'000;
 
-// A long command at either end lets the data link time out while answers wait behind it. The bus
-// reconnects within its longest backoff and a handshake.
+// How long a request waits for a data link that has timed out behind a long command at either end.
+// The time covers the bus's longest reconnect backoff and a handshake.
 constexpr uint64_t kReconnectUs = 2'000'000;
 
 // The replicas are asked for a read that the primary has not answered for this long, and again at
 // this interval. A lower value makes replicas run reads whose primary is only slow.
 constexpr uint64_t kReadPatienceUs = 100'000;
 
-// The pause before a request goes again to the primary that refused it.
+// The delay before a refused request is sent again to the same primary.
 constexpr uint64_t kPauseUs = 20'000;
 
 // A request that sees a new primary has at least this long left: a takeover may have to wait for
@@ -78,7 +78,7 @@ void note_executed(const OpenRequest& request) {
   lane.executed = std::max(lane.executed, request.id);
   if (!request.command.is_read) lane.written = std::max(lane.written, request.id);
   if (lane.unsent == 0) return;
-  // It has overtaken the earlier requests that were refused, so they must not run any more.
+  // This request has overtaken the earlier ones that were refused, so forbid them to run.
   for (OpenRequest* earlier = request.previous; earlier != nullptr; earlier = earlier->previous) {
     if (!earlier->is_sent && !earlier->is_lost && earlier->attempt > 0) earlier->may_run = false;
   }
@@ -102,7 +102,7 @@ void Coordinator::submit(Command&& command, Ended&& ended) {
       FaultPoints::installed != nullptr ? delegate_.entry(request.command.partition) : nullptr;
   const bool is_early =
       QUORIS_FAULT_POINT(kEarlyAgreementPoint) || (entry != nullptr && is_slow_move(*entry));
-  // The replicas get a head start, or the primary would nearly always answer first.
+  // Under fault injection, delay the send so that the replicas can answer before the primary.
   if (is_early && may_agree(lane)) request.not_before_us = now_us + kPauseUs;
   pump(lane, now_us);
   // A batched read is never sent later, because its connection's next one could overtake it.
@@ -114,13 +114,13 @@ Coordinator::Order Coordinator::order_of(PartitionIndex partition, uint64_t conn
                                          Epoch epoch) const {
   const Lane* const lane = lanes_.find(partition, connection);
   if (lane == nullptr) return Order::first;
-  // A request runs in place only behind others that did, so the ones in between need no check.
+  // Checking the lane's ends is enough: a command runs locally only behind others that did.
   const bool is_in_place = lane->unsent == 0 && lane->last->waits_in_place() &&
                            lane->last->epoch == epoch && lane->first->waits_in_place();
   return is_in_place ? Order::behind : Order::blocked;
 }
 
-// The request's deadline starts only with a retry: until then the ReplyGate answers it in time.
+// Tracks a command that ran locally. Only a retry starts its deadline; ReplyGate times the rest.
 uint64_t Coordinator::adopt(Command&& command, const InPlaceRun& run, bool has_changed,
                             Ended&& ended) {
   OpenRequest& request = lanes_.add(std::move(command), std::move(ended));
@@ -161,7 +161,7 @@ bool Coordinator::try_send(OpenRequest& request, const topology::Partition& entr
                            uint64_t now_us) {
   if (request.is_given_up || (is_batched(request) && request.attempt > 0)) return true;
   if (now_us < request.not_before_us) return false;
-  // tick() ends the request in both cases. Its outcome decides what the rest of the lane may do.
+  // tick() will fail a blocked or unsendable request. Later requests must wait for that outcome.
   if (is_blocked(request) || is_stranded(request, &entry)) return false;
   const std::optional<bool> keeps_results = delegate_.keeps_results(entry.primary.node);
   // Until the primary's release is known, the request could be neither retried nor cancelled.
@@ -177,7 +177,7 @@ bool Coordinator::is_stranded(const OpenRequest& request, const topology::Partit
     return !QUORIS_PLANTED("data: a request is asked again behind a later one");
   }
   if (!needs_lookup(request)) return false;
-  // Release 0.1.0 neither records a request nor looks one up.
+  // A retry is unsafe with a primary of release 0.1.0, which keeps no results to detect duplicates.
   return !request.is_recorded ||
          (entry != nullptr && !delegate_.keeps_results(entry->primary.node).value_or(true));
 }
@@ -185,11 +185,11 @@ bool Coordinator::is_stranded(const OpenRequest& request, const topology::Partit
 void Coordinator::send(OpenRequest& request, const topology::Partition& entry, bool is_retryable,
                        uint64_t now_us) {
   QUORIS_INVARIANT(entry.epoch >= request.epoch);
-  // This attempt may run, and then a later lookup must not confirm the reply of the run in place.
+  // Without a lookup this attempt runs anew, so forget the first, local run: its reply is obsolete.
   if (!needs_lookup(request) && !QUORIS_PLANTED("data: a reply in place outlives a second run")) {
     request.in_place.reset();
   }
-  // The message borrows the command's buffers.
+  // Lend the command's buffers to the message, to avoid copying them.
   Command& command = request.command;
   Request message{.where = {.partition = command.partition, .epoch = entry.epoch},
                   .id = request.id,
@@ -206,7 +206,7 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
     info.floor = lanes_.floor(command.partition);
     info.previous = request.previous == nullptr ? 0 : request.previous->id;
     if (needs_lookup(request)) {
-      // A lost write may run after later requests only if they have seen its lost change: at ONE.
+      // A lost write may rerun unless a later request has completed at QUORUM or above.
       const bool may_redo = !command.is_read && request.id > request.lane->confirmed;
       if (is_passed(request) && !may_redo) request.may_run = false;
       info.lookup = Lookup{.in_place = request.in_place,
@@ -234,8 +234,8 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
 
 void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply) {
   const Command& command = request.command;
-  // A refusal covers only the last attempt, unless the primary has looked up the others. Even then
-  // a later read at ONE may have shown the change of a lost attempt.
+  // If an earlier attempt may have written, a failure is uncertain. The exception: the primary
+  // found no such attempt, and no later request (such as a read at ONE) can have seen its change.
   const bool is_excluded = outcome == Outcome::overtaken && !is_passed(request);
   if (outcome == Outcome::overtaken) outcome = Outcome::refused;
   if (outcome != Outcome::done && request.is_in_doubt && !is_excluded) outcome = Outcome::uncertain;
@@ -255,7 +255,7 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
   const PartitionIndex partition = command.partition;
   const bool is_read = command.is_read;
   const uint64_t large_id = reply.size() >= kLargeReplyBytes ? request.id : 0;
-  // Differing replicas are reported only now, because the primary was silent when they were read.
+  // Report differing replicas only now, because the primary was silent when they were read.
   if (request.agreement != nullptr && request.agreement->has_seen_difference()) [[unlikely]] {
     delegate_.report_difference(command.partition, command.content);
   }
@@ -273,7 +273,7 @@ void Coordinator::on_answer(Answer&& answer) {
   QUORIS_PEER_INVARIANT(answer.id <= lanes_.last_id());
   OpenRequest* const request = lanes_.find(answer.id);
   if (request == nullptr || !request->is_sent || request->attempt != answer.attempt) return;
-  // Only one primary's queue keeps a connection's order, so no later request is in a newer epoch.
+  // A connection's requests are never open in two epochs, because two primaries can't keep order.
   QUORIS_INVARIANT(request->lane->last->epoch <= request->epoch);
   if (answer.outcome == Outcome::refused) return on_refused(*request);
   if (request->is_given_up && is_batched(*request)) return end(*request, Outcome::refused);
@@ -293,7 +293,7 @@ void Coordinator::on_answer(Answer&& answer) {
 }
 
 void Coordinator::on_refused(OpenRequest& request) {
-  // For a command that ran in place, a refusal is a timeout, and the command changed nothing.
+  // Don't resend a batched read, or a command that ran locally: its refusal means a timeout.
   if (request.waits_in_place() || is_batched(request)) return end(request, Outcome::refused);
   set_sent(request, false);
   const topology::Partition* entry = delegate_.entry(request.command.partition);
@@ -303,7 +303,7 @@ void Coordinator::on_refused(OpenRequest& request) {
   pump(*request.lane);
 }
 
-// In the request's own epoch this answer means a timeout. After that epoch the request is retried.
+// Handles an uncertain answer: ends the request if its epoch is current, and otherwise retries.
 void Coordinator::on_uncertain(OpenRequest& request) {
   const topology::Partition* entry = delegate_.entry(request.command.partition);
   if (entry == nullptr || entry->epoch == request.epoch) return end(request, Outcome::uncertain);
@@ -331,8 +331,8 @@ void Coordinator::retry(OpenRequest& request) {
     request.is_in_doubt = true;
     request.lane->written = std::max(request.lane->written, request.id);
   }
-  // The request may be the endless script that has cost its node the partition. A retry would block
-  // the next primary too.
+  // The request may be an endless script that has blocked its primary and caused the failover. A
+  // retry would block the next primary too.
   const bool is_endless = (request.met_blocked_executor && !command.is_read) ||
                           request.executor_busy_us > request.sent_us + command.timeout_us;
   const bool is_unsafe =
@@ -356,8 +356,8 @@ bool Coordinator::take_back(OpenRequest& request) {
   return true;
 }
 
-// A primary that hands over lets requests wait, and refuses them when it learns of the new epoch.
-// It may learn of that later than this node does.
+// Returns true if the request's old primary will not answer any more. A primary that hands over
+// refuses waiting requests once it learns of the new epoch, which may be later than this node.
 bool Coordinator::is_lost(OpenRequest& request, const topology::Partition& entry,
                           uint64_t working_us) {
   if (!request.is_sent) return false;
@@ -433,14 +433,14 @@ bool Coordinator::is_delayed_batch(const OpenRequest& request) const {
 void Coordinator::extend(OpenRequest& request, const topology::Partition& entry,
                          uint64_t working_us) {
   const uint64_t latest_us = working_us + request.command.timeout_us;
-  // Only older requests count as progress: there are finitely many, so the wait ends.
+  // Extend the deadline only when older requests complete. They are finite, so the wait ends.
   const auto completed = completed_.find(entry.primary.node);
   const bool is_queued = completed != completed_.end() && completed->second < request.id;
   request.due_us =
       is_queued
           ? latest_us
           : std::min(latest_us, request.due_us + delegate_.paused_us(request.command.partition));
-  // The wait for the link ends by itself, and the retry after it needs time too.
+  // Keep extending the deadline during the bounded wait for the link, so that a retry has time.
   if (request.is_sent && request.awaits_link) request.due_us = latest_us;
   const topology::Primary before = std::exchange(request.awaited, entry.primary);
   if (before == entry.primary || before.node == NodeNumber{0}) return;
@@ -453,7 +453,7 @@ void Coordinator::tick() {
   const uint64_t working_us = this->working_us();
   std::vector<uint64_t> over;
   std::vector<uint64_t> lost;
-  std::set<const Lane*> unsettled;  // they have an attempt in an old epoch that is not lost yet
+  std::set<const Lane*> unsettled;  // lanes that still await an answer from an old epoch
   lanes_.for_each([&](OpenRequest& request) {
     if (request.waits_in_place()) return;
     if (request.previous == nullptr) ask_replicas(*request.lane);
@@ -468,7 +468,7 @@ void Coordinator::tick() {
       unsettled.insert(request.lane);
     }
   });
-  // A lane's attempts are lost together, or the answer to a later one would overtake a retry.
+  // Retry a lane's requests only together, or a later request's answer could overtake a retry.
   std::erase_if(lost, [&](uint64_t id) { return unsettled.contains(lanes_.find(id)->lane); });
   completed_.clear();
   give_up(over);
@@ -568,7 +568,7 @@ void Coordinator::on_replica_read_reply(NodeNumber from, ReplicaReadReply answer
   const PartitionIndex partition = request->command.partition;
   const topology::Partition* entry = delegate_.entry(partition);
   if (entry == nullptr || entry->epoch != answer.where.epoch) return;
-  // Only replicas at the same position surely have the same values of several keys.
+  // One version can't describe several keys, so such replies must agree by replica position.
   if (request->command.has_keys) answer.version = 0;
   const Position position = answer.position;
   const std::string* reply = request->agreement->add(from, std::move(answer), *entry);

@@ -35,7 +35,7 @@ class Coordinator {
    public:
     virtual ~Delegate() = default;
     [[nodiscard]] virtual uint64_t now_us() const = 0;
-    // These methods are described in context.h and busy_watch.h.
+    // Context and BusyWatch implement and describe the methods below (context.h, busy_watch.h).
     [[nodiscard]] virtual uint64_t busy_us() const = 0;
     [[nodiscard]] virtual uint64_t paused_us(PartitionIndex partition) const = 0;
     [[nodiscard]] virtual const topology::Partition* entry(PartitionIndex partition) const = 0;
@@ -75,15 +75,15 @@ class Coordinator {
   void submit(Command&& command, Ended&& ended);
 
   enum class Order : uint8_t {
-    first,    // the lane is empty
-    behind,   // all its requests have run in place in this epoch
-    blocked,  // the command would overtake one of them
+    first,    // the connection has no open request in the partition
+    behind,   // the connection's open requests all ran locally in this epoch
+    blocked,  // the command would overtake an open request of its connection
   };
 
   // Tells whether a command can run in place without overtaking a request of its connection.
   [[nodiscard]] Order order_of(PartitionIndex partition, uint64_t connection, Epoch epoch) const;
-  // Adds a command that has run in place, and returns its id. An empty answer confirms the
-  // original reply. A command without content is never retried.
+  // Tracks a command that has run directly on this node, and returns its request id. An empty
+  // answer confirms the original reply. A command without content is never retried.
   [[nodiscard]] uint64_t adopt(Command&& command, const InPlaceRun& run, bool has_changed,
                                Ended&& ended);
 
@@ -96,8 +96,8 @@ class Coordinator {
   void on_replica_read_reply(NodeNumber from, ReplicaReadReply answer);
   // Sends the requests that waited. Called when the map has changed or a node has become reachable.
   void look_again();
-  // Called when any partition enters a new epoch. If the partition moved away and back, a delayed
-  // batched read could otherwise run after a later one that went to the other primary.
+  // Gives up all open batched reads; called when any partition enters a new epoch. If a partition
+  // moved away and back, a delayed read could otherwise run after a later one sent elsewhere.
   void give_up_batched_reads();
   void on_restart(NodeNumber node, BootNumber boot);
   // Marks these requests as unsent, because their primary has promised to refuse them.
@@ -126,14 +126,14 @@ class Coordinator {
   // A write that has ended as uncertain, and may still take effect in `epoch`.
   struct Unsettled {
     Epoch epoch{0};
-    uint64_t last_id = 0;  // the newest id then; a QUORUM answer to a later id resolves the doubt
+    uint64_t last_id = 0;  // the newest request id then; a later QUORUM answer ends the doubt
   };
 
   [[nodiscard]] uint64_t working_us() const { return delegate_.now_us() - delegate_.busy_us(); }
 
   // Sends the lane's requests that need not wait. `now_us` is the time, or 0 to read the clock.
   void pump(Lane& lane, uint64_t now_us = 0);
-  // Returns false if the lane has to wait.
+  // Sends the request if possible. Returns false if the lane's later requests have to wait for it.
   [[nodiscard]] bool try_send(OpenRequest& request, const topology::Partition& entry,
                               uint64_t now_us);
   void send(OpenRequest& request, const topology::Partition& entry, bool is_retryable,
@@ -143,17 +143,17 @@ class Coordinator {
   void on_uncertain(OpenRequest& request);
   // Handles a request whose executor can no longer report the outcome of the last attempt.
   void lose(OpenRequest& request);
-  // The last attempt may have run. Queues a retry, or ends the request if it can't have one.
+  // Queues a retry of a request whose last attempt may have run, or ends it if no retry is allowed.
   void retry(OpenRequest& request);
-  // Returns true if the last attempt surely never runs.
+  // Tries to withdraw the request's last attempt. Returns true if that attempt can never run.
   bool take_back(OpenRequest& request);
   [[nodiscard]] bool is_blocked(const OpenRequest& request) const;
-  // Returns true if the request waits to be sent, but never can be.
+  // Returns true if the request is unsent and can never be sent, so that it has to fail.
   [[nodiscard]] bool is_stranded(const OpenRequest& request,
                                  const topology::Partition* entry) const;
   // Returns true if the request is a batched read that is unsent, or whose primary is silent.
   [[nodiscard]] bool is_delayed_batch(const OpenRequest& request) const;
-  // Extends the deadline while the primary is busy, works off older requests, or has just changed.
+  // Extends the deadline after a failover, or while the primary is busy or runs older requests.
   void extend(OpenRequest& request, const topology::Partition& entry, uint64_t working_us);
   // Returns true if the request's primary has been replaced, and has had enough time to answer.
   [[nodiscard]] bool is_lost(OpenRequest& request, const topology::Partition& entry,

@@ -51,13 +51,13 @@ class DeferredRequests {
   [[nodiscard]] bool add(NodeNumber from, std::string_view client, Request&& request,
                          uint64_t now_us);
 
-  // True if serve() would run a request.
+  // Returns true if serve() would run a request.
   [[nodiscard]] bool can_serve(const Predicate& has_room) const;
 
   // Runs queued requests as long as their replies have room. `run` must not call this object.
   void serve(const Predicate& has_room, const Run& run, uint64_t now_us);
 
-  // Removes and returns the matching requests, or all requests of the queues that have stalled.
+  // These remove and return the matching requests, or all requests of the queues that have stalled.
   std::vector<Deferred> take_if(const Predicate& matches);
   std::vector<Deferred> take_stalled(uint64_t now_us);
 
@@ -65,7 +65,7 @@ class DeferredRequests {
   using Client = std::pair<NodeNumber, std::string>;
 
   struct Queue {
-    std::deque<Request> requests;  // never empty
+    std::deque<Request> requests;  // the client's waiting requests; never empty
     size_t memory = 0;
     uint64_t moved_us = 0;
   };

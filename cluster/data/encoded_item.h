@@ -38,7 +38,7 @@ class EncodedItem {
     size_ = static_cast<size_t>(writer.end() - small_.data());
   }
 
-  // Returns null if the item is small.
+  // Returns the shared buffer of a large item, or null if the item is small and stored inline.
   [[nodiscard]] const Bytes& large() const { return large_; }
 
   [[nodiscard]] std::string_view small() const { return {small_.data(), size_}; }

@@ -8,7 +8,7 @@
 
 namespace quoris::data {
 
-// REQUIRES: the batch is not empty.
+// Returns the batch's first few keys as text for the debug log. REQUIRES: the batch is not empty.
 [[nodiscard]] std::string format_keys(std::span<const store::Mutation> batch);
 
 }  // namespace quoris::data

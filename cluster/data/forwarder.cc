@@ -35,7 +35,7 @@ bool Forwarder::has_sent_hints(PartitionIndex partition) {
 
 uint64_t Forwarder::send(NodeNumber to, const Request& request) {
   const PartitionEpoch where = request.where;
-  // No request overtakes a hint.
+  // All hints of the partition must have been sent, so that the request can't overtake one.
   QUORIS_PEER_INVARIANT(
       context_.hint_delivery().hints().are_all_sent(where.partition, where.epoch));
   context_.debug_log(LogTopic::replication, "partition {}: request {} goes to node {}, epoch {}",
@@ -79,7 +79,7 @@ bool Forwarder::take_back(PartitionIndex partition, const topology::Primary& exe
     return std::erase_if(context_.mailbox().requests, is_it) > 0 ||
            admission_.cancel(executor.node, {.partition = partition, .ids = {position}}) > 0;
   }
-  // The pipe to a removed member is gone, so its positions no longer mean anything.
+  // A removed member's send queue is gone, so it is unknown whether the request has left this node.
   const bool is_known = context_.peers().find(executor.node) != nullptr &&
                         context_.map().find(executor.node) != nullptr;
   if (!is_known) return false;
@@ -88,7 +88,7 @@ bool Forwarder::take_back(PartitionIndex partition, const topology::Primary& exe
                                     : position > peer.pipe.last_sent_before_restart();
 }
 
-// If this node is the executor, take_back() has already dropped the waiting requests.
+// Sends a cancellation to a remote primary. For this node, take_back() has dropped the requests.
 void Forwarder::cancel(NodeNumber at, Cancellation cancellation) {
   if (context_.peers().is_after_first_release(at))
     context_.peers().send(at, std::move(cancellation));

@@ -183,7 +183,7 @@ void HintDelivery::take_answer(const Answer& answer) {
     settled_.push_back(answer.id);
   } else {
     QUORIS_REACHED("data: a hint is refused and waits");
-    // Later requests must not overtake the refused hint, so their epoch must have ended too.
+    // A hint is refused only once its epoch has ended; otherwise later requests could overtake it.
     QUORIS_PEER_INVARIANT(answer.outcome == Outcome::uncertain ||
                           context_.entry(write->partition)->epoch > write->epoch);
     hints_.await(answer.id);

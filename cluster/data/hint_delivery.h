@@ -40,7 +40,7 @@ using member::side_of;
 
 class HintDelivery {
  public:
-  // A hint's stamp (its version) is the id of its answer. Stamps start here, above all request ids.
+  // The lowest hint version. Answers use it as their id, so it must lie above all request ids.
   static constexpr uint64_t kStampsFrom = uint64_t{1} << 40;
 
   struct Parts {
@@ -141,7 +141,7 @@ class HintDelivery {
   void note_given_up(DbIndex db, const std::vector<std::string>* batches,
                      const DatabaseTombstones& tombstones);
   void note_given_up(const store::Entry& entry, const ConflictSide& kept);
-  // Returns false if the hint can't be sent now.
+  // Sends the hint with version `stamp` to its primary. Returns false if it can't be sent now.
   bool send_hint(uint64_t stamp, bool is_first);
   void send_waiting_hints();
   void forget_settled();

@@ -30,7 +30,7 @@ class HintStore {
 
   struct Write {
     std::string key;
-    DbIndex database{0};  // as clients number it
+    DbIndex database{0};  // the database number that clients use
     PartitionIndex partition{0};
     // The attempt number and the epoch of the latest send. `attempt` is 0 if it was never sent.
     uint32_t attempt = 0;
@@ -68,7 +68,7 @@ class HintStore {
   // Returns the version of the oldest hint, or 0 if there is no hint.
   [[nodiscard]] uint64_t oldest() const { return writes_.empty() ? 0 : writes_.begin()->first; }
 
-  // Returns null if the hint was deleted, or replaced by a newer write to its key.
+  // Returns the hint with this version, or null if it was deleted or replaced by a newer write.
   [[nodiscard]] Write* find(uint64_t stamp);
 
   // Encodes the write for Hint::batch.
@@ -106,7 +106,7 @@ class HintStore {
   store::Store& store_;
   store::PartitionLayout layout_;
   PartitionOf partition_of_;
-  std::map<uint64_t, Write> writes_;  // by hint version
+  std::map<uint64_t, Write> writes_;  // the stored hints, by version
   using Stamps = std::map<std::string, uint64_t, std::less<>>;
   std::array<Stamps, store::PartitionLayout::kDatabasesMax> stamps_;  // by database and key
   std::set<Waiting> waiting_;

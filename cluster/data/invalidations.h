@@ -38,7 +38,7 @@ class Invalidations {
   // Invalidates all keys, because changes may have been missed.
   void lose_track();
 
-  // Return true if the node, or every member, is known to send invalidations.
+  // These return true if the node, or every member, is known to send invalidations.
   [[nodiscard]] bool is_notified_by(NodeNumber node) const;
   [[nodiscard]] bool is_notified_by_all() const;
 
@@ -51,7 +51,7 @@ class Invalidations {
   // Sends the collected keys to the subscribers.
   void end_turn();
 
-  // Called when the node's process has exited, or the node has left the cluster.
+  // Forgets the subscriptions of a node whose process has exited, or that has left the cluster.
   void on_restart(NodeNumber node);
 
  private:
@@ -59,7 +59,7 @@ class Invalidations {
 
   Context& context_;
   bool is_subscribed_ = false;
-  std::set<NodeNumber> told_;  // nodes that this node has subscribed at
+  std::set<NodeNumber> told_;  // nodes whose invalidations this node has subscribed to
   // The value is true if the subscriber has missed changes.
   std::map<NodeNumber, bool> subscribers_;
   ChangedKeys changed_;  // the keys changed in this turn

@@ -8,7 +8,7 @@ namespace quoris::data {
 
 namespace {
 
-// So many requests and lanes are kept for reuse. They hold under 1 MiB after a burst.
+// The most request and lane objects that are kept for reuse. Together they take under 1 MiB.
 constexpr size_t kSpareRequests = 1024;
 
 template <class Node>
@@ -62,7 +62,7 @@ Lane* Lanes::remove(OpenRequest& request) {
   (request.newer != nullptr ? request.newer->older : requests.newest) = request.older;
   if (!request.is_sent) --lane->unsent;
   by_id_.erase(request);
-  // A spare request must not hold on to memory.
+  // Free the command's memory, because the request object is kept for reuse.
   [[maybe_unused]] const member::Command command = std::move(request.command);
   request.ended = nullptr;
   request.agreement.reset();

@@ -26,35 +26,35 @@ struct OpenRequest {
 
   // --- all attempts
   uint32_t attempt = 0;
-  std::optional<InPlaceRun> in_place;  // the first attempt, if it ran in place
+  std::optional<InPlaceRun> in_place;  // the first attempt, if it ran directly on this node
   Epoch first_epoch{0};                // the epoch of the first attempt that was sent
-  bool has_changed = false;            // the run in place changed something
-  bool is_recorded = true;             // every attempt went to a node that keeps results
+  bool has_changed = false;            // the first, local attempt changed data
+  bool is_recorded = true;             // all attempts went to nodes that have result tables
   bool is_in_doubt = false;            // an attempt may have changed something
   bool is_given_up = false;
-  bool was_lost = false;      // the outcome of some attempt is unknown
-  bool may_run = true;        // false: it may only get the result of an earlier attempt
+  bool was_lost = false;      // some attempt got no answer and may have run
+  bool may_run = true;        // false if a retry may only fetch an earlier attempt's result
   bool is_abandoned = false;  // its connection has closed
   topology::Primary awaited;  // the primary at the last tick
   uint8_t failovers = 0;      // how many failovers have extended the deadline
 
   // --- the last attempt
   bool is_sent = false;
-  bool is_lost = false;  // its outcome is unknown, as opposed to refused
+  bool is_lost = false;  // the attempt may have run; false if it was refused
   bool met_blocked_executor = false;
-  bool awaits_link = false;  // a long command has timed out the link to its executor
+  bool awaits_link = false;  // the link to the primary timed out behind a long command
   Epoch epoch{0};
   topology::Primary executor;
-  uint64_t position = 0;  // returned by Coordinator::Delegate::send()
+  uint64_t position = 0;  // the attempt's position in the send queue, for take_back()
   uint64_t sent_us = 0;
-  uint64_t executor_busy_us = 0;  // when its executor was last seen busy; 0: never
-  uint64_t outdated_us = 0;       // when a tick first saw a later epoch; 0: none has
+  uint64_t executor_busy_us = 0;  // when the primary was last seen busy; 0 if never
+  uint64_t outdated_us = 0;       // when a tick first saw a newer epoch; 0 if none has
 
   // --- time
-  uint64_t held_us = 0;  // how long this node had been busy in total when the request came
+  uint64_t held_us = 0;  // this node's total busy time when the request arrived
   uint64_t not_before_us = 0;
   uint64_t due_us = 0;                   // the deadline, in BusyWatch::working_us() time
-  uint64_t replicas_asked_us = 0;        // when replicas were last asked, or the request came
+  uint64_t replicas_asked_us = 0;        // when replicas were last asked; at first, the arrival
   std::unique_ptr<Agreement> agreement;  // null until the replicas are asked
 
   // --- set by Lanes
@@ -111,7 +111,7 @@ class Lanes {
 
   // Appends an unsent request to its lane.
   OpenRequest& add(member::Command&& command, member::Ended&& ended);
-  // Returns the request's lane, or null if this was the lane's last request.
+  // Removes the request. Returns its lane, or null if the lane has no requests left.
   Lane* remove(OpenRequest& request);
 
   [[nodiscard]] OpenRequest* find(uint64_t id) {

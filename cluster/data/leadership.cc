@@ -75,7 +75,7 @@ void Leadership::on_position_report(NodeNumber from, const PositionReport& messa
 void Leadership::on_acknowledged(NodeNumber from, uint64_t count) {
   QUORIS_PEER_INVARIANT(has_begun_);
   progress_.on_acknowledged(from, count);
-  // This node acknowledges its own writes at the end of a turn, when no request may be started.
+  // Start no requests on this node's own acknowledgement: it comes when the turn is already ending.
   if (from == context_.self()) return;
   context_.debug_log(LogTopic::replication, "partition {}: node {} acknowledged change {}",
                      raw(index_), raw(from), count);

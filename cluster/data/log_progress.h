@@ -34,7 +34,7 @@ class LogProgress {
   // Returns the bytes that may still be appended before the log has to catch up.
   [[nodiscard]] uint64_t room() const { return journal_.room(); }
 
-  // REQUIRES: the log has all writes of the turn. Adds the partitions that advanced to `advanced`.
+  // Adds the partitions with newly durable writes to `advanced`. REQUIRES: the turn is logged.
   void end_turn(PartitionSet& advanced);
 
  private:

@@ -25,7 +25,7 @@
 
 namespace quoris::data {
 
-// Bounds the memory and the time that a peer's DescentStart can ask for.
+// The largest segment height that a peer's DescentStart may ask for. It bounds memory and time.
 inline constexpr unsigned kSegmentHeightMax = 16;
 
 // The leaf hashes of one subtree. The hashes of its inner nodes are computed from them.

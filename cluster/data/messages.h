@@ -29,7 +29,7 @@ struct PartitionEpoch {
 };
 
 // --- results of requests (result_table.h) -------------------------------------------------------
-// Sent only to nodes that know them (bus::kVersionAfterFirstRelease).
+// These messages are sent only to nodes that run a release newer than 0.1.0.
 
 // The process of a coordinator. Its requests are numbered from 1 on.
 struct Origin {
@@ -48,7 +48,7 @@ struct RequestResult {
       kFields{};
 };
 
-// In a change, all requests below `floor` have ended. In a snapshot, their results may be missing.
+// Request results kept for retries. Those below `floor` have ended, or a snapshot may lack them.
 struct Results {
   Origin origin;
   uint64_t floor = 0;
@@ -64,7 +64,7 @@ struct ResultSnapshot {
   static constexpr FieldList<&ResultSnapshot::complete_from, &ResultSnapshot::origins> kFields{};
 };
 
-// Comes just before the InSync that ends a resync: the sender's result table at that position.
+// The sender's result table (replies kept for retries), sent just before a resync's final InSync.
 struct ResyncResults {
   PartitionEpoch where;
   uint64_t request = 0;
@@ -87,7 +87,7 @@ struct Change {
   static constexpr FieldList<&Change::where, &Change::count, &Change::batch> kFields{};
 };
 
-// A Change that includes `results` on the wire (bus::kVersionAfterFirstRelease).
+// A Change whose encoding includes `results`. Sent only to nodes newer than release 0.1.0.
 struct ChangeWithResults : Change {
   static constexpr FieldList<&Change::where, &Change::count, &Change::batch, &Change::results>
       kFields{};
@@ -101,7 +101,7 @@ struct Acknowledged {
   static constexpr FieldList<&Acknowledged::where, &Acknowledged::count> kFields{};
 };
 
-// All acknowledgements of one event loop turn (bus::kVersionAfterFirstRelease).
+// All acknowledgements of one event loop turn. Sent only to nodes newer than release 0.1.0.
 struct Acknowledgements {
   std::vector<Acknowledged> all;
 
@@ -118,9 +118,9 @@ struct ChangesDropped {
 // The state and key count of the sender's replica. Every message of the resync that follows repeats
 // `request`.
 struct PositionReport {
-  // A bit of `request`: the replica has a result table. A field would need a new message, but a
-  // replica reports before it has heard which release a restarted primary runs. Release 0.1.0
-  // never sets the bit, and only repeats it.
+  // This bit of `request` says that the replica has a result table. A separate field would need a
+  // new message type, but a replica reports before it knows which release a restarted primary runs.
+  // Release 0.1.0 never sets the bit, and echoes it unchanged.
   static constexpr uint64_t kHasResults = uint64_t{1} << 62;
 
   PartitionEpoch where;
@@ -140,7 +140,7 @@ struct Fetch {
   PartitionEpoch where;
   uint64_t request = 0;
   Position of;
-  ReplicaState state;  // the primary's own
+  ReplicaState state;  // the state of the new primary's own replica
   uint64_t keys = 0;
 
   static constexpr FieldList<&Fetch::where, &Fetch::request, &Fetch::of, &Fetch::state,
@@ -228,9 +228,9 @@ struct LeafValues {
 
 [[nodiscard]] constexpr bool is_valid(Level level) { return level <= Level::strong; }
 
-// A command that ran in place, on its client's own node. That node has the reply, which is valid if
-// the changes `first` to `last` of that epoch have survived. They are the command's own changes; if
-// it made none, they are the next change of any command.
+// A command that ran directly on its client's node. That node has the reply, which is valid if
+// changes `first` to `last` of `epoch` have survived the failover. These are the command's own
+// changes or, if it made none, the next change of any command.
 struct InPlaceRun {
   Epoch epoch{0};
   uint64_t first = 0;
@@ -242,8 +242,8 @@ struct InPlaceRun {
 // Where the primary has to look for earlier attempts before it runs a retry.
 struct Lookup {
   std::optional<InPlaceRun> in_place;
-  Epoch first_epoch{0};  // in which the request was first sent; 0: it has only run in place
-  bool may_run = true;   // false: a later request of its connection has been answered
+  Epoch first_epoch{0};  // the epoch of the first send; 0 if the request only ran locally
+  bool may_run = true;   // false if a later request of the connection has been answered
 
   static constexpr FieldList<&Lookup::in_place, &Lookup::first_epoch, &Lookup::may_run> kFields{};
 };
@@ -252,7 +252,7 @@ struct Lookup {
 struct RetryInfo {
   uint64_t connection = 0;
   uint64_t floor = 0;     // the sender's lowest open id in this partition
-  uint64_t previous = 0;  // the open request before it of the same connection and partition, or 0
+  uint64_t previous = 0;  // the previous open request of this connection and partition, or 0
   std::optional<Lookup> lookup;
 
   static constexpr FieldList<&RetryInfo::connection, &RetryInfo::floor, &RetryInfo::previous,
@@ -263,14 +263,14 @@ struct RetryInfo {
 // A client's command for the primary of its keys. Only the Executor interprets `content`.
 struct Request {
   PartitionEpoch where;
-  uint64_t id = 0;       // assigned by the sender
-  uint32_t attempt = 0;  // how often it was sent
+  uint64_t id = 0;       // the request's id, assigned by the sender
+  uint32_t attempt = 0;  // how many times the request has been sent
   Level read = Level::quorum;
   Level write = Level::quorum;
   bool is_read = false;  // the command can't change anything
   std::string content;
   std::optional<RetryInfo> retry = {};
-  Attachments attachments = {};              // on the wire only as RequestWithAttachments::indexes
+  Attachments attachments = {};              // encoded only as RequestWithAttachments::indexes
   std::vector<PartitionIndex> batched = {};  // the partitions of a batched read
 
   static constexpr FieldList<&Request::where, &Request::id, &Request::attempt, &Request::read,
@@ -278,14 +278,14 @@ struct Request {
       kFields{};
 };
 
-// A Request that includes `retry` on the wire (bus::kVersionAfterFirstRelease).
+// A Request whose encoding includes `retry`. Sent only to nodes newer than release 0.1.0.
 struct RetryableRequest : Request {
   static constexpr FieldList<&Request::where, &Request::id, &Request::attempt, &Request::read,
                              &Request::write, &Request::is_read, &Request::content, &Request::retry>
       kFields{};
 };
 
-// A Request that includes `batched` on the wire (bus::kVersionAfterFirstRelease).
+// A Request whose encoding includes `batched`. Sent only to nodes newer than release 0.1.0.
 struct BatchedRead : Request {
   static constexpr FieldList<&Request::where, &Request::id, &Request::attempt, &Request::read,
                              &Request::write, &Request::is_read, &Request::content,
@@ -318,7 +318,7 @@ struct MapCheckRequest {
 
 struct MapCheckReply {
   uint64_t round = 0;
-  LogIndex map{0};  // the version that the sender had applied
+  LogIndex map{0};  // the version of the cluster map that the sender had applied
 
   static constexpr FieldList<&MapCheckReply::round, &MapCheckReply::map> kFields{};
 };
@@ -361,7 +361,7 @@ struct DatabaseTombstones {
 struct TombstoneSet {
   uint64_t all = 0;  // every absent key counts as deleted at this version
   std::vector<KeyVersion> keys;
-  // Encoded separately, because release 0.1.0 doesn't know them.
+  // The tombstones of the other databases. Encoded separately, since release 0.1.0 lacks them.
   std::vector<DatabaseTombstones> numbered = {};
 
   bool operator==(const TombstoneSet&) const = default;
@@ -379,7 +379,7 @@ struct ResyncTombstones {
       kFields{};
 };
 
-// Follows ResyncTombstones if other databases have tombstones (bus::kVersionAfterFirstRelease).
+// The tombstones of databases other than 0. Follows ResyncTombstones; unknown to release 0.1.0.
 struct NumberedTombstones {
   PartitionEpoch where;
   uint64_t request = 0;
@@ -401,7 +401,7 @@ struct Floor {
 
 // --- reads while the primary is silent ----------------------------------------------------------
 
-// Asks a replica to run a read for an agreement read. Only the Executor interprets `content`.
+// Asks a replica to run a read because the primary is silent. Only the Executor parses `content`.
 struct ReplicaReadRequest {
   PartitionEpoch where;
   uint64_t id = 0;
@@ -413,14 +413,14 @@ struct ReplicaReadRequest {
       kFields{};
 };
 
-// `version` is the key's version, or 0 if the key is absent.
+// A replica's answer to a ReplicaReadRequest. `version` is the key's version, or 0 if it is absent.
 struct ReplicaReadReply {
   PartitionEpoch where;
   uint64_t id = 0;
   Position position;
   uint64_t version = 0;
   std::string reply;
-  std::optional<uint64_t> value_hash = {};  // covers all keys of the read
+  std::optional<uint64_t> value_hash = {};  // a hash of the values of all keys of the read
 
   static constexpr FieldList<&ReplicaReadReply::where, &ReplicaReadReply::id,
                              &ReplicaReadReply::position, &ReplicaReadReply::version,
@@ -437,8 +437,8 @@ struct Digest {
   static constexpr FieldList<&Digest::where, &Digest::count, &Digest::digest> kFields{};
 };
 
-// The sender's newest version. It precedes answers, so that the receiver stamps its next write
-// above it.
+// The newest write version that the sender knows. It is sent ahead of answers, so that the receiver
+// gives its next write a higher version.
 struct NewestVersion {
   uint64_t version = 0;
 
@@ -451,7 +451,7 @@ struct NewestVersion {
 // that the receiver leads and the sender replicates; 0 if eviction would not help. If nothing can
 // be evicted, these partitions may not grow until the sender reports that it is no longer full.
 struct EvictionRequest {
-  uint64_t round = 0;  // the reply repeats it
+  uint64_t round = 0;  // the round's number, which the reply repeats
   bool is_full = false;
   uint64_t bytes = 0;
 
@@ -460,7 +460,7 @@ struct EvictionRequest {
       kFields{};
 };
 
-// The changes before this message did the eviction. `is_stuck`: nothing more may be evicted.
+// Answers an EvictionRequest, after the evicting changes. `is_stuck`: nothing more can be evicted.
 struct EvictionReply {
   uint64_t round = 0;
   bool is_stuck = false;
@@ -499,16 +499,16 @@ using member::ChangedKeys;
 using member::Requester;
 
 // --- LRU and LFU clocks, cancelled requests ------------------------------------------------------
-// Sent only to nodes that know them (bus::kVersionAfterFirstRelease).
+// These messages are sent only to nodes that run a release newer than 0.1.0.
 
 struct KeyUsage {
   std::string key;
-  uint32_t usage = 0;  // store::usage_of()
+  uint32_t usage = 0;  // the key's LRU or LFU clock, from store::usage_of()
 
   static constexpr FieldList<&KeyUsage::key, &KeyUsage::usage> kFields{};
 };
 
-// Valid in every epoch (access_sync.h).
+// The LRU or LFU clocks of some keys of a partition (access_sync.h). Valid in every epoch.
 struct AccessClocks {
   PartitionIndex partition{0};
   bool is_lfu = false;
@@ -520,10 +520,10 @@ struct AccessClocks {
       kFields{};
 };
 
-// The coordinator has given up on these requests. Those that still wait must not run.
+// Tells a primary that the coordinator has given up these requests, so they must no longer start.
 struct Cancellation {
   PartitionIndex partition{0};
-  std::vector<uint64_t> ids;  // ascending
+  std::vector<uint64_t> ids;  // the request ids, in ascending order
 
   static constexpr FieldList<&Cancellation::partition, &Cancellation::ids> kFields{};
 };
@@ -537,7 +537,7 @@ struct RequestFloor {
 };
 
 // --- Merkle descent (merkle_tree.h) --------------------------------------------------------------
-// Sent only to nodes that know them (bus::kVersionAfterFirstRelease).
+// These messages are sent only to nodes that run a release newer than 0.1.0.
 
 // Starts a resync that descends a Merkle tree of 2^bits leaves. The sender has hashed nothing
 // before change `count`.
@@ -572,7 +572,7 @@ struct TreeQuery {
   static constexpr FieldList<&TreeQuery::where, &TreeQuery::request, &TreeQuery::nodes> kFields{};
 };
 
-// The top of a segment, or the answer to a TreeQuery. No hash includes a change after `count`.
+// Merkle tree hashes: a segment's top, or a TreeQuery's answer. None has a change after `count`.
 struct TreeHashes {
   PartitionEpoch where;
   uint64_t request = 0;
@@ -586,7 +586,7 @@ struct TreeHashes {
 };
 
 // --- read repair (read_repair.h) -----------------------------------------------------------------
-// Sent only to nodes that know them (bus::kVersionAfterFirstRelease).
+// These messages are sent only to nodes that run a release newer than 0.1.0.
 
 // The primary's hashes of the keys of a read, after change `count`.
 struct ReadCheck {
@@ -596,7 +596,7 @@ struct ReadCheck {
   uint32_t parts = 0;  // the maximum number of parts that are hashed per value
   std::vector<std::string> keys;
   std::vector<uint64_t> hashes;
-  std::string content;  // the read, for a replica that differs to answer; empty if it can't
+  std::string content;  // a differing replica runs this read; empty if replicas can't run it
   DbIndex database{0};  // the database that holds the keys
 
   static constexpr FieldList<&ReadCheck::where, &ReadCheck::id, &ReadCheck::count,
@@ -608,8 +608,8 @@ struct ReadCheck {
 struct ReadVote {
   PartitionEpoch where;
   uint64_t id = 0;
-  std::vector<uint64_t> hashes;      // empty: the replica is not at that count
-  std::optional<std::string> reply;  // only if the hashes differ from the primary's
+  std::vector<uint64_t> hashes;      // empty if the replica was not at the check's position
+  std::optional<std::string> reply;  // the replica's own reply, if its hashes differ
 
   static constexpr FieldList<&ReadVote::where, &ReadVote::id, &ReadVote::hashes, &ReadVote::reply>
       kFields{};
@@ -623,7 +623,7 @@ struct RepairKeys {
   static constexpr FieldList<&RepairKeys::where, &RepairKeys::keys> kFields{};
 };
 
-// A ReplicaReadReply with its value hash on the wire.
+// A ReplicaReadReply whose encoding includes `value_hash`.
 struct HashedReplicaReadReply : ReplicaReadReply {
   static constexpr FieldList<&ReplicaReadReply::where, &ReplicaReadReply::id,
                              &ReplicaReadReply::position, &ReplicaReadReply::version,
@@ -634,13 +634,13 @@ struct HashedReplicaReadReply : ReplicaReadReply {
 // Tells the primary that an agreement read has seen different values under the same version.
 struct ReadDifference {
   PartitionEpoch where;
-  std::string content;  // the read
+  std::string content;  // the encoded read command
 
   static constexpr FieldList<&ReadDifference::where, &ReadDifference::content> kFields{};
 };
 
 // --- attachments (attachment_dictionary.h) -------------------------------------------------------
-// Sent only to nodes that know them (bus::kVersionAfterFirstRelease).
+// These messages are sent only to nodes that run a release newer than 0.1.0.
 
 // Appends an entry to the receiver's dictionary. Index 0 empties the dictionary first.
 struct AttachmentDefinition {
@@ -671,7 +671,7 @@ using Item =
                  ReadDifference, AttachmentDefinition, RequestWithAttachments, NumberedTombstones,
                  Acknowledgements, BatchedRead>;
 
-// The ordinal of a message on the wire.
+// Returns the number that identifies a message type on the wire: its index in the Item variant.
 template <class Message, size_t kFrom = 0>
 [[nodiscard]] constexpr uint64_t ordinal_of() {
   if constexpr (std::is_same_v<std::variant_alternative_t<kFrom, Item>, Message>) {
@@ -689,9 +689,9 @@ struct Frame {
   BootNumber to{0};
   LogIndex map{0};            // the sender's map version; the receiver waits until it has it too
   uint64_t acknowledged = 0;  // the last of the receiver's parts that the sender has handled
-  uint64_t first = 0;         // number of the first part here
+  uint64_t first = 0;         // the sequence number of the frame's first part
   std::string parts;          // encoded by Pipe
-  // Not on the wire: the sender speaks bus::kVersionAfterFirstRelease.
+  // True if the sender runs a release newer than 0.1.0. This field is not encoded.
   bool is_after_first_release = true;
 
   static constexpr FieldList<&Frame::from, &Frame::to, &Frame::map, &Frame::acknowledged,

@@ -17,7 +17,7 @@ bool Partition::is_replica() const {
 
 // --- epochs -------------------------------------------------------------------------------------
 
-// The list is bounded: it has at most one entry per process, and none whose lease has ended.
+// Remembers the outgoing primary until its lease ends. The list has at most one entry per process.
 void Partition::remember_predecessor(Epoch next) {
   if (entry_.epoch == Epoch{0} && next == Epoch{1}) return;
   // If epochs were missed, any node may have been the primary.
@@ -63,7 +63,7 @@ void Partition::begin(Leadership* last) {
     if (last != nullptr) leadership_->inherit(*last);
     leadership_->start();
   } else if (entry_.primary.node != context_.self()) {
-    // Nodes without a replica report too: an earlier primary thereby confirms the new epoch.
+    // Report even without a replica: a former primary's report shows that it has stopped serving.
     replica_.report_position(entry_.primary.node);
   }
 }
@@ -172,7 +172,7 @@ void Partition::on_own_change(std::string_view batch) {
 template <>
 void Partition::on(NodeNumber from, Change& message) {
   if (leadership_ != nullptr || from != entry_.primary.node) return;
-  // Fault point: the replica resyncs at the next tick, and acknowledges before it lags again.
+  // Fault point: a new replica drops out of sync after acknowledging, and resyncs at the next tick.
   const bool falls_behind = is_slow_move(entry_) && acknowledged_ && replica_.is_in_sync() &&
                             topology::contains(entry_.future, context_.self());
   if (falls_behind) return replica_.leave_stream(entry_.epoch);
@@ -330,7 +330,7 @@ void Partition::on(NodeNumber from, ReplicaReadRequest& message) {
   const bool is_logged = safe.value_or(0) >= replica_.state().position.count ||
                          QUORIS_PLANTED("data: a copy answers what its log lacks");
   if (!is_replica() || !is_in_sync || !is_logged) return;
-  // Values may be large, so a long send queue skips the reply. The coordinator asks again.
+  // Skip the reply, which may be large, if the send queue is long. The coordinator asks again.
   if (from != context_.self() && !context_.peers().has_room(from)) return;
   const DbIndex database = context_.executor().database_of(message.content);
   const store::Version version = context_.replica_store().version_of(index_, database, message.key);

@@ -44,15 +44,15 @@ class Partition {
     return is_primary_ && (leadership_ == nullptr || !leadership_->is_complete());
   }
 
-  // Returns null unless this node is the primary; the takeover may be incomplete.
+  // Returns this node's Leadership, even during the takeover, or null if it is not the primary.
   [[nodiscard]] const Leadership* primary_role() const { return leadership_.get(); }
 
-  // REQUIRES: is_led_here().
+  // Returns this node's state as the partition's primary. REQUIRES: is_led_here().
   [[nodiscard]] Leadership& leadership() { return *leadership_; }
 
   [[nodiscard]] const Leadership& leadership() const { return *leadership_; }
 
-  // Refuses the request unless this node is the primary in its epoch.
+  // Queues or runs a request. Refuses it unless this node is the primary in the request's epoch.
   void on_request(NodeNumber from, const Request& request);
 
   // Drops these requests if they still wait, and returns their number.
@@ -60,7 +60,7 @@ class Partition {
     return leadership_ == nullptr ? 0 : leadership_->queue().cancel(from, ids);
   }
 
-  // Prefetches what requests and changes touch. Each step follows pointers of the step before.
+  // The number of prefetch steps for a request or change. Each follows pointers loaded by the last.
   static constexpr int kPrefetchSteps = 3;
 
   void prefetch(int step) const {
@@ -120,12 +120,12 @@ class Partition {
   PartitionIndex index_;
   Times times_;
   topology::Partition entry_;
-  bool is_primary_ = false;  // the map names this process
+  bool is_primary_ = false;  // the cluster map names this process as the primary
   bool is_open_ = false;
   Replica replica_;
   std::unique_ptr<Leadership> leadership_;
   std::vector<Predecessor> predecessors_;
-  std::optional<uint64_t> acknowledged_;  // the count last acknowledged in this epoch
+  std::optional<uint64_t> acknowledged_;  // the change count last acknowledged in this epoch
 };
 
 }  // namespace quoris::data

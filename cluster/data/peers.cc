@@ -15,12 +15,12 @@ namespace {
 // handle that much in one turn.
 constexpr size_t kBackgroundQueueMax = size_t{1} << 20;
 
-// Bytes that a turn receives from one peer, and sends to it. More lets a returning member catch up
-// sooner, but delays clients for longer.
+// The most bytes that one event loop turn receives from a peer, and sends to it. A higher limit
+// lets a returning member catch up sooner, but delays clients for longer.
 constexpr size_t kPeerBytesOfTurn = size_t{1} << 20;
 
-// Limits the store's work for received frames, in units of Breath: a megabyte may hold very many
-// elements.
+// The most store work that received frames may cause per turn, in the work units of Breath. A byte
+// limit is not enough, because one megabyte may hold very many elements.
 constexpr uint64_t kStoreWorkOfTurn = 40'000;
 
 }  // namespace
@@ -85,7 +85,7 @@ void Peers::flush(LogIndex map) {
   for (auto& [node, peer] : peers_) {
     peer.received_bytes = 0;
     peer.pipe.note_time(now_us);
-    // A frame that only acknowledges would wake the peer for nothing, so it waits for a tick.
+    // Delay a frame that carries only an acknowledgement until a tick, to avoid waking the peer.
     if (!has_ticked && peer.pipe.may_delay()) continue;
     Frame frame{.from = parts_.boot, .to = peer.boot, .map = map, .parts = {}};
     for (size_t bytes = 0; peer.is_up && peer.pipe.next(frame); bytes += frame.parts.size()) {
@@ -105,10 +105,10 @@ void Peers::flush(LogIndex map) {
 void Peers::hold(NodeNumber from, Frame frame) {
   Peer& peer = at(from);
   peer.is_heard = true;
-  // The flag is never cleared: a replica with a result table must get the result of every change.
+  // The flag stays set until the peer restarts: its result table needs every change's result.
   if (frame.is_after_first_release) peer.is_after_first_release = true;
   peer.alive_us = parts_.now_us();
-  // After a reconnect the peer sends again what is held here.
+  // Drop held frames that this one repeats: after a reconnect the peer resends unacknowledged data.
   while (!peer.held.empty() && peer.held.back().first >= frame.first) peer.held.pop_back();
   peer.held.push_back(std::move(frame));
 }

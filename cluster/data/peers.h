@@ -28,18 +28,18 @@ class Peers {
     AttachmentDictionary received_attachments;
     BootNumber boot{0};
     bool is_up = false;
-    bool is_heard = false;  // a frame of this boot has arrived
+    bool is_heard = false;  // a frame from the peer's current process has arrived
     bool is_after_first_release = false;
-    bool is_malformed = false;  // it has sent a malformed frame
-    uint64_t told_newest = 0;   // the newest version that it was told of
-    uint64_t alive_us = 0;      // when it last sent a frame, or had nothing to acknowledge
+    bool is_malformed = false;  // the peer has sent a malformed frame
+    uint64_t told_newest = 0;   // the newest write version sent to the peer
+    uint64_t alive_us = 0;      // when the peer was last heard, or was up with nothing outstanding
     std::deque<Frame> held;
-    size_t received_bytes = 0;          // in this turn
-    Acknowledgements acknowledgements;  // of this turn, not yet in the pipe
+    size_t received_bytes = 0;          // bytes received from the peer in this turn
+    Acknowledgements acknowledgements;  // collected in this turn and not yet queued
   };
 
   struct Receiver {
-    // Returns false if the item is malformed.
+    // Handles one received message. Returns false if the message is malformed.
     std::function<bool(NodeNumber from, std::string_view item)> on_item;
     Pipe::Preview preview;
   };
@@ -58,7 +58,7 @@ class Peers {
 
   [[nodiscard]] const std::map<NodeNumber, Peer>& all() const { return peers_; }
 
-  // Returns true if `boot` is a new process. The queues of the old process are then dropped.
+  // Records the node's boot number. Returns true, and drops its queues, if the node has restarted.
   [[nodiscard]] bool note_boot(NodeNumber node, BootNumber boot);
 
   void remove(NodeNumber node) { peers_.erase(node); }
@@ -75,7 +75,7 @@ class Peers {
   void send(NodeNumber to, const EncodedItem& item);
   // Queues a change. If the peer falls too far behind, the change is dropped and the peer is told.
   void send_change(NodeNumber to, const EncodedItem& item);
-  // Collects an acknowledgement. send_acknowledgements() must follow in the same step of the turn.
+  // Buffers an acknowledgement for `to`. Call send_acknowledgements() in the same step of the turn.
   void acknowledge(NodeNumber to, const Acknowledged& acknowledgement);
   void send_acknowledgements();
   // Sends the newest version of this node, unless the peer knows it already.
@@ -102,7 +102,7 @@ class Peers {
   [[nodiscard]] bool is_linked(NodeNumber node) const;
   // Returns true if a frame from the node's current process has arrived.
   [[nodiscard]] bool has_heard(NodeNumber node) const;
-  // Returns true if the node is known to speak bus::kVersionAfterFirstRelease.
+  // Returns true if the node is known to run a release newer than 0.1.0.
   [[nodiscard]] bool is_after_first_release(NodeNumber node) const;
   // Returns true if the send queue is short enough for background traffic, such as a resync.
   [[nodiscard]] bool has_room(NodeNumber node) const;
@@ -119,9 +119,9 @@ class Peers {
  private:
   const ReplicatorParts& parts_;
   std::map<NodeNumber, Peer> peers_;
-  uint64_t work_before_turn_ = 0;  // the store's Breath::total()
+  uint64_t work_before_turn_ = 0;  // the store's work counter when this turn began
   bool has_work_ = false;
-  bool has_ticked_ = false;  // since the last flush()
+  bool has_ticked_ = false;  // tick() has run since the last flush()
 };
 
 }  // namespace quoris::data

@@ -44,7 +44,7 @@ void preview_next(std::string_view parts, const Pipe::Preview& preview) {
 }  // namespace
 
 void Pipe::add_change(const EncodedItem& item) {
-  // Changes are dropped until the receiver acknowledges ChangesDropped; it then resyncs anyway.
+  // Drop new changes until the peer acknowledges ChangesDropped, because it will resync anyway.
   if (lost_at_ > acknowledged_) {
     lost_ += (item.large() != nullptr ? item.large()->size() : item.small().size()) + kPartOverhead;
     return;
@@ -85,7 +85,7 @@ void Pipe::append(Part&& part) {
   parts_.push_back(std::move(part));
 }
 
-// A dropped part keeps its number, so the sequence has no gap whether or not it was received.
+// Frees a part's data. The part keeps its number, so the receiver sees no gap in the sequence.
 void Pipe::drop(Part& part) {
   part.item.reset();
   waiting_ -= std::exchange(part.size, 0U);

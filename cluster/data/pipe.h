@@ -53,7 +53,7 @@ class Pipe {
   // Returns the highest position that may have been sent to the process before the last restart().
   [[nodiscard]] uint64_t last_sent_before_restart() const { return left_before_restart_; }
 
-  // Fills `first`, `parts` and `acknowledged`. Returns false if there is nothing to send.
+  // Fills `frame` with unsent data and the acknowledgement. Returns false if nothing is to be sent.
   [[nodiscard]] bool next(Frame& frame);
 
   [[nodiscard]] bool has_more() const { return sent_ < parts_.size() || needs_ack_; }
@@ -95,7 +95,7 @@ class Pipe {
 
   // --- receiving ---------------------------------------------------------------------------------
   using Handle = std::function<bool(std::string_view item)>;
-  // Is called with a few items shortly before they are handled, to prefetch what they will need.
+  // A callback that sees a few items shortly before they are handled, to prefetch their data.
   using Preview = std::function<void(std::span<const std::string_view> items)>;
   static constexpr size_t kPreviewedMax = 16;
 
@@ -106,7 +106,7 @@ class Pipe {
   [[nodiscard]] bool has_begun_item() const { return !item_.empty(); }
 
   // Marks the items up to this position as withdrawn by their sender. Returns the position of the
-  // last item that was handed on, for which it is too late. May be called from within receive().
+  // last item already delivered, which can't be withdrawn. May be called from within receive().
   uint64_t refuse_until(uint64_t position) {
     refused_until_ = std::max(refused_until_, position);
     return received_;
@@ -126,7 +126,7 @@ class Pipe {
     Bytes item;  // a large item or a block of small ones; null if the part was dropped
     size_t begin = 0;
     uint32_t size = 0;
-    bool is_last = true;  // the last part of its item
+    bool is_last = true;  // true if this part ends its item
     bool is_change = false;
   };
 
@@ -156,9 +156,9 @@ class Pipe {
   uint64_t acknowledged_ = 0;  // the number of the last acknowledged part
   size_t sent_ = 0;            // how many of `parts_` are in flight
   size_t waiting_ = 0;         // the bytes of `parts_`
-  size_t changes_ = 0;         // the share of `waiting_` that is changes
-  uint64_t lost_at_ = 0;       // number of the last ChangesDropped
-  size_t lost_ = 0;            // bytes of the changes dropped for it
+  size_t changes_ = 0;         // the bytes of `waiting_` that belong to changes
+  uint64_t lost_at_ = 0;       // the part number of the last ChangesDropped message
+  size_t lost_ = 0;            // the bytes of dropped changes that the peer doesn't know of
   uint64_t received_ = 0;      // number of the last part that was handled
   bool needs_ack_ = false;     // the peer has not been told `received_`
   size_t unreported_ = 0;      // the bytes received since the last acknowledgement

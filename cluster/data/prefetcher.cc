@@ -21,7 +21,7 @@ std::optional<Executor::Key> peek_item(std::string_view item, const Executor& ex
   const bool is_change =
       ordinal == ordinal_of<Change>() || ordinal == ordinal_of<ChangeWithResults>();
   if (!is_change && ordinal != ordinal_of<RetryableRequest>()) return std::nullopt;
-  // Both messages begin with the partition, followed by numbers and then the payload.
+  // Changes and requests begin with the partition, then this many numbers, then the payload.
   constexpr int kNumbersOfChange = 2;
   constexpr int kNumbersOfRequest = 6;
   if (!reader.get(partition)) return std::nullopt;
@@ -67,7 +67,7 @@ void Prefetcher::for_items(std::span<const std::string_view> items) const {
 }
 
 void Prefetcher::for_partitions(std::span<const PartitionIndex> partitions) const {
-  // Up to this many partitions stay in the cache without prefetching.
+  // With this few partitions, their state stays in the CPU cache and needs no prefetching.
   constexpr size_t kCachedPartitions = 16;
   if (partitions_.size() <= kCachedPartitions) return;
   for (int step = 0; step < Partition::kPrefetchSteps; ++step) {

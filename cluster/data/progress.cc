@@ -145,7 +145,7 @@ bool Progress::are_all_in_sync() const {
          std::ranges::all_of(entry_.future, is_in_sync);
 }
 
-// Returns true if an in-sync replica has stopped acknowledging, unless its send queue is full.
+// Returns true if an in-sync replica has stopped acknowledging while its send queue has room.
 bool Progress::is_stuck(NodeNumber node) const {
   const ReplicaProgress& replica_progress = of(node);
   return replica_progress.acknowledged <= replica_.state().position.count &&

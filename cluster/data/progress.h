@@ -54,7 +54,7 @@ class Progress {
   [[nodiscard]] bool do_newcomers_count() const { return newcomers_count_; }
 
   // --- changes ----------------------------------------------------------------------------------
-  // Return the partition's change count at the start of the epoch, and the time of that start.
+  // These return the partition's change count at the start of the epoch, and the time of the start.
   [[nodiscard]] uint64_t first() const { return first_; }
 
   [[nodiscard]] uint64_t began_us() const { return began_us_; }
@@ -69,7 +69,7 @@ class Progress {
 
   [[nodiscard]] bool is_on_all(uint64_t count) const;
 
-  // Returns true if a quorum has confirmed, in this round of ReadRounds, that the epoch is current.
+  // Returns true if a quorum has confirmed in this round of checks that the epoch is current.
   [[nodiscard]] bool is_confirmed(uint64_t round) const {
     return round <= confirmed_round_ || confirm(round);
   }
@@ -77,8 +77,8 @@ class Progress {
   // --- replicas ---------------------------------------------------------------------------------
   // Returns how many changes the replica has not acknowledged; nothing if it is out of sync.
   [[nodiscard]] std::optional<uint64_t> lag_of(NodeNumber node) const;
-  // Returns how many changes the replica lacks by its last report, which may be from an earlier
-  // epoch that this process led.
+  // Returns how many changes the replica lacks according to its last report. The report may be from
+  // an earlier epoch in which this process was the primary too.
   [[nodiscard]] uint64_t lacking_at(NodeNumber node) const;
 
   [[nodiscard]] bool has_in_sync(NodeNumber node) const { return lag_of(node).has_value(); }
@@ -99,10 +99,10 @@ class Progress {
       uint64_t lag_max_us, const std::map<NodeNumber, PositionReport>& position_reports) const;
 
  private:
-  // The time of a wait that began in this turn. Reading the clock for each change would cost more.
+  // Stands in for the start time of a wait until end_turn(), which saves a clock read per change.
   static constexpr uint64_t kThisTurnUs = uint64_t{1} << 62;
 
-  // The change counts are stored plus one, so that 0 means none.
+  // What the primary knows of one replica. Change counts are stored plus one, so 0 means unknown.
   struct ReplicaProgress {
     NodeNumber node{0};
     bool is_present = false;  // one of the present replicas
@@ -116,9 +116,9 @@ class Progress {
   // Selects the present or the future replicas.
   using ReplicaSet = bool ReplicaProgress::*;
 
-  // Adds the node if it is unknown.
+  // Returns the node's progress entry, and creates the entry if the node has none.
   ReplicaProgress& at(NodeNumber node);
-  // Returns an entry of zeros if the node is unknown.
+  // Returns the node's progress entry, or an entry of zeros if the node has none.
   [[nodiscard]] const ReplicaProgress& of(NodeNumber node) const;
   template <class Predicate>
   [[nodiscard]] bool is_majority_of(ReplicaSet set, const Predicate& counts) const;

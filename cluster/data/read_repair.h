@@ -70,7 +70,7 @@ class ReadRepair {
     std::map<NodeNumber, ReadVote> votes;  // includes this node's vote
     std::vector<NodeNumber> awaited;
     std::vector<NodeNumber>
-        exempt;  // in sync, but unable to vote; they agree unless a vote differs
+        exempt;  // in-sync replicas that can't vote; they agree unless a vote differs
     std::shared_ptr<ReadVerdict> verdict;
     uint64_t since_us = 0;
     bool is_decided = false;

@@ -25,7 +25,7 @@ class ReadRounds {
     return round_;
   }
 
-  // Like join(), and each confirmation makes the partition check its replies.
+  // Like join(), and also makes the partition recheck its waiting replies at each confirmation.
   [[nodiscard]] uint64_t join(PartitionIndex partition) {
     waiting_.add(partition);
     return join();
@@ -34,7 +34,7 @@ class ReadRounds {
   // Registers a partition whose reads still wait for an earlier round to be confirmed.
   void await(PartitionIndex partition) { waiting_.add(partition); }
 
-  // Closes the current round. Returns the map check to send to all peers, if a read needs one.
+  // Ends the round. Returns the request that asks peers for their map version, if a read waits.
   [[nodiscard]] std::optional<MapCheckRequest> close() {
     if (!std::exchange(is_open_, false)) return std::nullopt;
     return MapCheckRequest{.round = round_};

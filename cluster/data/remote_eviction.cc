@@ -15,7 +15,7 @@ constexpr uint64_t kRoundBytesMax = uint64_t{16} << 20;
 // The interval between eviction rounds. A longer one saves CPU, but lets memory grow further.
 constexpr uint64_t kBetweenRoundsUs = 1'000;
 
-// The pause after a round that evicted nothing. It delays the effect of a new `maxmemory-policy`.
+// The pause after a round that evicted nothing. A new `maxmemory-policy` may wait this long.
 constexpr uint64_t kRestUs = 100'000;
 
 bool has_replica(const topology::Partition& entry, NodeNumber node) {
@@ -57,7 +57,7 @@ void RemoteEviction::begin_round(uint64_t excess) {
     if (!has_replica(partitions[i], self) || (primary != self && !can_ask(primary))) continue;
     const uint64_t bytes = context_.replica_store().memory(PartitionIndex{i});
     if (primary != self && !partitions_[i]->replica().applies_changes()) {
-      // Evictions don't reach an out-of-sync replica, and its resync may shrink it, so ignore it.
+      // Don't count an out-of-sync replica: evictions don't reach it, and a resync may shrink it.
       excess -= std::min(excess, bytes);
       continue;
     }
@@ -88,7 +88,7 @@ void RemoteEviction::begin_round(uint64_t excess) {
   if (awaited_.empty() || is_in_vain) own_share_ = kAll;
 }
 
-// Nodes that were asked to evict in this round are skipped: they know that this node is full.
+// Tells other nodes that this node is full and can't evict. Nodes asked in this round know that.
 void RemoteEviction::announce_stuck() {
   constexpr uint64_t kNoRound = 0;
   for (const topology::Member& member : context_.map().members) {

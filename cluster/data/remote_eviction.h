@@ -72,7 +72,7 @@ class RemoteEviction {
   Context& context_;
   const Partitions& partitions_;
 
-  // The nodes that were told that this node is above its memory limit, with the round of that.
+  // The nodes that know that this node is over its memory limit, and the round that told each one.
   std::map<NodeNumber, uint64_t> told_;
   std::set<NodeNumber> awaited_;  // nodes that have not replied in this round
   uint64_t round_ = 0;

@@ -67,7 +67,7 @@ void Replica::go_on_installing(bool is_truncated) {
   QUORIS_REACHED("data: a start continues the installation of a resync");
   is_late_ = true;
   ReplicaState target = installation_->target();
-  // The replica may have acknowledged more than the log still has.
+  // If the replica acknowledged changes beyond the resync's position, mark it as truncated.
   if (state_.claim > target.position) {
     target.lose(Completeness::truncated, state_.claim);
     target.claim = std::max(target.claim, state_.claim);
@@ -161,7 +161,7 @@ void Replica::tick(NodeNumber primary) {
 void Replica::drop() {
   if (installation_ != nullptr) give_up_installation();
   ReplicaState none;
-  // A restart replays old map entries, so remember what was acknowledged in a later epoch.
+  // Keep the record of what was acknowledged in a later epoch: a restart replays old map entries.
   if (state_.claim.synced > epoch_) none.claim = state_.claim;
   if (state_ == none && context_.replica_store().is_empty(index_)) return;
   state_ = none;
@@ -209,7 +209,7 @@ uint64_t Replica::add_own(std::string_view batch) {
   return state_.position.count;
 }
 
-// The record needs no fsync of its own: it precedes the write in the log.
+// Logs that this epoch has writes at ONE. No fsync is needed: the record precedes the first write.
 void Replica::claim_unreplicated() {
   state_.claim = state_.position;
   ReplicaStore& replica_store = context_.replica_store();
@@ -233,7 +233,7 @@ bool Replica::take(Epoch of, uint64_t count, const std::string& batch) {
   } else {
     state_.lose(Completeness::partial, state_.position);
   }
-  // Recovery takes the epoch from the last state record, and counts the changes after it.
+  // Log the state if its epoch or completeness changed. Recovery counts the other changes itself.
   if (is_new_epoch || !is_good) replica_store.keep(index_, state_, context_.now_ms());
   replica_store.end();
   if (context_.is_debug_logged(LogTopic::replication)) {
@@ -281,7 +281,7 @@ void Replica::take_next(Change&& change, NodeNumber primary) {
 
 void Replica::on_changes_dropped(NodeNumber primary) {
   if (installation_ == nullptr) return report_position(primary);
-  // Let the installation finish. This dummy change then shows a gap, which causes a resync.
+  // Let the installation finish, then force a resync: this dummy change looks like a gap.
   deferred_changes_.clear();
   deferred_bytes_ = 0;
   deferred_changes_.push_back({.where = where(), .count = kMaxPosition.count, .batch = {}});
@@ -334,9 +334,9 @@ void Replica::on_tail(const TailChange& change) {
 
 void Replica::begin_resync(uint64_t count, unsigned bits) {
   resync_ = std::make_unique<Resync>(count, bits);
-  // A leaf holds between keys_of_leaf keys and twice as many.
+  // Estimate the average leaf size: a leaf holds between keys_of_leaf keys and twice as many.
   const size_t keys_of_leaf = size_t{context_.resync_sizes().keys_of_leaf} * 3 / 2;
-  // With several databases it is unknown which of them the keys are in.
+  // Reserve space only with one database. With several, the keys' distribution is unknown.
   if (!context_.map().uses_databases()) {
     context_.replica_store().expect(index_, keys_of_leaf << bits);
   }
@@ -404,7 +404,7 @@ void Replica::on_values(const LeafValues& values, NodeNumber primary) {
   }
   ReplicaStore& replica_store = context_.replica_store();
   const uint32_t from = std::exchange(resync_->until, values.until);
-  // Parts of the leaf at `until` may have arrived too.
+  // Include the leaf at `until`, because the message may carry the first parts of that leaf.
   const auto behind =
       static_cast<uint32_t>(std::min<size_t>(size_t{values.until} + 1, resync_->covered.leaves()));
   const std::string removal =
@@ -471,7 +471,7 @@ void Replica::note_mismatch(const ScrubHashes& others) {
 
 void Replica::note_damaged(const std::vector<std::string>& keys) {
   if (keys.empty()) return;
-  // Discard a pending mismatch from the scrub, whose next pass will find it again.
+  // Replace a pending scrub mismatch with these keys. The scrub's next pass will find it again.
   if (!mismatch_ || mismatch_->bits != kLeafBitsMax || mismatch_->since_us != 0) {
     mismatch_ = ScrubMismatch{.bits = kLeafBitsMax, .leaves = {}, .since_us = 0};
   }
@@ -643,7 +643,7 @@ Replica::Worked Replica::work(NodeNumber primary) {
     if (progress == Installation::State::going_on) return {.lookups = kLookupsPerBatch};
     installation_.reset();
     if (progress == Installation::State::through) arrive();
-    // The data was for an earlier epoch. tick() reports the position, or a takeover resumes.
+    // Old data doesn't bring the replica in sync; tick() or the takeover continues from here.
     if (std::exchange(is_late_, false)) return {.lookups = kLookupsPerBatch};
     if (progress == Installation::State::failed) {
       report_position(primary);

@@ -235,7 +235,7 @@ class Replica {
   std::deque<Change> deferred_changes_;
   size_t deferred_bytes_ = 0;
 
-  // Grows when the change count is reset, so that on_logged() ignores writes from before that.
+  // Incremented when the change count is reset, so that on_logged() ignores earlier writes.
   uint64_t generation_ = 0;
   uint64_t logged_ = 0;
 };

@@ -24,7 +24,7 @@ using member::Position;
 inline constexpr Position kMaxPosition{.synced = Epoch{std::numeric_limits<uint64_t>::max()},
                                        .count = std::numeric_limits<uint64_t>::max()};
 
-// Ordinals are persisted and sent: append only.
+// Whether a replica has all data of its position. The values are stored and sent: never renumber.
 enum class Completeness : uint8_t {
   complete = 1,
   truncated = 2,  // the latest changes may be lost, after a power cut or log damage

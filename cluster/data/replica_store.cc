@@ -35,7 +35,7 @@ uint64_t mix(uint64_t hash, uint64_t version) {
   return mix_bits((hash ^ (version * 0x9E3779B97F4A7C15ULL)) + version);
 }
 
-// Makes a key's hash differ between databases. That of database 0 stays as it is.
+// Mixes the database number into a key's hash. The hash is unchanged for database 0.
 uint64_t in_database(uint64_t hash, DbIndex number) {
   return hash + raw(number) * 0xD6E8FEB86659FD93ULL;
 }
@@ -82,7 +82,7 @@ size_t ReplicaStore::memory(PartitionIndex partition) const {
 
 uint64_t ReplicaStore::digest(PartitionIndex partition) const {
   uint64_t sum = 0;
-  // Each database has an odd factor of its own. An empty one adds nothing.
+  // Weight each database's digest with its own odd factor, so that the database number counts.
   for_each_keyspace(partition, [&](DbIndex db, const store::Keyspace& one) {
     sum += one.digest() * (2 * uint64_t{raw(layout_.number_of(db))} + 1);
   });

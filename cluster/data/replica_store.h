@@ -151,7 +151,7 @@ class ReplicaStore {
   // Returns null if the key is absent from database `number`, or there is no such database.
   [[nodiscard]] store::Entry* find(PartitionIndex partition, DbIndex number, std::string_view key);
 
-  // Returns kNoVersion if the key is absent.
+  // Returns the key's version, or kNoVersion if the key is absent.
   [[nodiscard]] store::Version version_of(PartitionIndex partition, DbIndex number,
                                           std::string_view key);
 
@@ -229,7 +229,7 @@ class ReplicaStore {
 
   struct InLeaf : Stored {
     uint32_t leaf = 0;
-    uint64_t hash = 0;  // of the key and its database
+    uint64_t hash = 0;  // the hash of the key and its database number
   };
 
   void for_each_in(PartitionIndex partition, unsigned bits, uint32_t from, uint32_t until,

@@ -21,7 +21,7 @@ constexpr size_t kEncodedKept = size_t{64} << 10;
 
 constexpr uint64_t kTicksOfSecond = 40;
 
-// The request of an answer is prefetched this many answers in advance.
+// While answers are handled, the request of the answer this far ahead is prefetched.
 constexpr size_t kAnswersAhead = 3;
 
 HintStore::PartitionOf by_slot(uint16_t partitions) {
@@ -107,7 +107,7 @@ void Replicator::settle_later(Command&& command, const LocalRun& run, Ended&& en
       run, coordinator_.adopt(std::move(command), in_place, after > run.before, std::move(ended)));
 }
 
-// A batched read names no epochs, so it could overtake a hint that has to be sent again.
+// Returns true if reads may be batched. A pending hint forbids it: a batch could overtake it.
 bool Replicator::may_batch_reads() const {
   if (hint_delivery_.hints().size() > 0 && !QUORIS_PLANTED("data: a batched read overtakes a hint"))
     return false;

@@ -55,14 +55,14 @@ class Replicator final : public store::BatchListener {
   // leader, and has applied the map version named in that lease.
   void open();
   void on_link(NodeNumber member, bool is_up);
-  // Returns false if the frame is malformed.
+  // Receives a frame from another node. Returns false if the frame is malformed.
   [[nodiscard]] bool on_frame(NodeNumber from, Frame frame);
-  // Starts transferring the partition to `to`. Parts::report_drained is called once it is ready.
+  // Starts transferring the partition to `to`. `report_drained` is called once it is ready.
   void hand_over(PartitionIndex partition, NodeNumber to);
   // Returns the nodes that could become the primary now. Empty unless this node is the primary.
   [[nodiscard]] std::vector<NodeNumber> successors(PartitionIndex partition) const;
 
-  // See BusyWatch::grant().
+  // Grants a coordinator's request to cancel the requests that this node has not read yet.
   [[nodiscard]] std::optional<Withdrawal> grant_withdrawal(NodeNumber from, Withdrawal withdrawal) {
     return context_.busy().grant(from, withdrawal);
   }
@@ -125,7 +125,7 @@ class Replicator final : public store::BatchListener {
 
   [[nodiscard]] bool is_anti_entropy_paused() const { return is_anti_entropy_paused_; }
 
-  // See Leadership::outvoted_by().
+  // Returns the node that should become primary because a majority found this node's data corrupt.
   [[nodiscard]] std::optional<NodeNumber> outvoted_by(PartitionIndex partition) const {
     return at(partition).is_led_here() ? at(partition).leadership().outvoted_by() : std::nullopt;
   }
@@ -154,7 +154,7 @@ class Replicator final : public store::BatchListener {
     LogIndex map{0};
     uint32_t partitions = 0;
     std::optional<uint32_t> spare_replicas{};  // the minimum of Progress::spare_replicas()
-    bool has_damaged_replicas = false;  // Takeover::is_held_by_damage() is true for some partition
+    bool has_damaged_replicas = false;  // a takeover waits because a replica may have lost writes
   };
 
   [[nodiscard]] Behind behind() const;

@@ -45,14 +45,14 @@ struct ResyncSizes {
 };
 
 struct ReplicatorParts {
-  std::function<uint64_t()> now_us;          // monotonic
+  std::function<uint64_t()> now_us;          // returns the time of the monotonic clock
   std::function<int64_t()> now_ms;           // the cluster time
-  std::function<uint64_t()> lease_until_us;  // 0: this node has no lease
+  std::function<uint64_t()> lease_until_us;  // returns the lease's end; 0 if there is no lease
   // Called when all new replicas of a move are in sync. It is called only once per epoch, so the
   // callee must retry until the Raft leader has the report. It must not call on_map().
   std::function<void(PartitionIndex, Epoch)> report_move;
-  // Called when the partition has no pending request and can get another primary. The rules for
-  // `report_move` apply here too.
+  // Called when the partition has no pending request and can get another primary. The callee must
+  // retry until the Raft leader has the report, and must not call on_map().
   std::function<void(PartitionIndex, Epoch)> report_drained = {};
   std::function<void(std::string_view)> log;
   store::Store& store;

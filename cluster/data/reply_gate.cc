@@ -27,7 +27,7 @@ bool ReplyGate::is_met(const Condition& condition, uint64_t round, uint64_t now_
   switch (condition.level) {
     case Level::any:
     case Level::one:
-      // A quorum is at least as safe, and this node's disk may be failing.
+      // Accept a quorum in place of the local log: it is at least as safe, and this disk may fail.
       return progress_.has_acknowledged(context_.self(), condition.count) ||
              progress_.is_on_quorum(condition.count);
     case Level::all:
@@ -127,7 +127,7 @@ void ReplyGate::release(uint64_t now_us) {
   if (awaits_round) context_.rounds().await(index_);
 }
 
-// Replicas that work through a backlog, or that are busy, are waited for.
+// Times out replies, but keeps waiting while replicas are busy or are catching up.
 void ReplyGate::tick() {
   const bool has_progressed = std::exchange(has_progressed_, false);
   if (replies_.empty()) return;
@@ -144,12 +144,12 @@ void ReplyGate::tick() {
     give_up(replies_.front(), outcome_of_unconfirmed(replies_.front()));
     replies_.pop_front();
   }
-  // A map check is lost if the process that was asked exits, so start a new round.
+  // Ask the peers again to confirm the epoch: the earlier request is lost if a peer has exited.
   if (has_round) static_cast<void>(context_.rounds().join(index_));
 }
 
 void ReplyGate::give_up_all() {
-  // Even a read is in doubt: a later change may have carried its reply to the next primary.
+  // A retryable read is uncertain too: a change may have carried its reply to the next primary.
   for (Reply& reply : replies_) {
     give_up(reply, reply.is_retryable ? Outcome::uncertain : outcome_of_unconfirmed(reply));
   }

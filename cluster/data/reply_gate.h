@@ -23,7 +23,7 @@ namespace quoris::data {
 
 class ReplyGate {
  public:
-  // What a reply waits for.
+  // The condition that must be met before a reply may be sent to the client.
   struct Condition {
     Level level = Level::quorum;
     uint64_t count = 0;    // the change that the replicas must have
@@ -38,9 +38,9 @@ class ReplyGate {
     bool is_retryable = false;
     size_t change_bytes = 0;                    // the size of its change in the send queues
     uint64_t traced = 0;                        // from Executor::take_traced(), for TRACE
-    uint64_t round = 0;                         // its round of map checks; 0 if it has none
+    uint64_t round = 0;                         // the round that confirms the epoch; 0 if none
     uint64_t since_us = 0;                      // when its timeout began; set by the next tick
-    std::shared_ptr<ReadVerdict> verdict = {};  // only for a read at ALL
+    std::shared_ptr<ReadVerdict> verdict = {};  // read repair's result; set only for reads at ALL
 
     [[nodiscard]] size_t bytes() const { return answer.reply.size() + change_bytes; }
   };
@@ -57,12 +57,12 @@ class ReplyGate {
     bytes_.attach(context.unanswered_bytes());
   }
 
-  // Takes over the replies of the epoch before this one, which this process led too.
+  // Takes over the waiting replies of the previous epoch, in which this process was primary too.
   void inherit(ReplyGate& last);
 
   // Returns true if a reply with this condition may leave now. `now_us` is any time after its run.
   [[nodiscard]] bool passes(const Condition& condition, uint64_t now_us);
-  // The two steps of passes(), for a reply that waits elsewhere and may have joined a `round`.
+  // passes() split into its check and its bookkeeping, for a reply that is held outside this gate.
   [[nodiscard]] bool is_met(const Condition& condition, uint64_t round, uint64_t now_us) const;
   void note_passed(const Condition& condition);
   void add(Reply&& reply);
@@ -71,7 +71,7 @@ class ReplyGate {
   void tick();
   // Fails all replies. Called when the epoch ends, or this node's replica will be replaced.
   void give_up_all();
-  // Called when the node restarts. Its new process reuses request ids, so it must not get these.
+  // Drops the replies for a restarted node, because its new process reuses the request ids.
   void drop_replies_to(NodeNumber node);
 
   [[nodiscard]] bool empty() const { return replies_.empty(); }

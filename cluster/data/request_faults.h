@@ -12,20 +12,20 @@ namespace quoris::data {
 // Other nodes are treated like those of release 0.1.0, which neither record nor look up requests.
 inline constexpr std::string_view kNoResultsPoint = "data: other nodes keep no results";
 
-// Some writes time out at the coordinator's next tick, while their primary keeps them waiting.
+// Fault point: some writes time out at their coordinator while they still wait at the primary.
 inline constexpr std::string_view kLateWritePoint = "data: a write outlasts its timeout";
 
-// The answers to writes that have overtaken a refused one are lost, as if with their primary.
+// Fault point: drops the answers to writes that overtook a refused one, as if the primary died.
 inline constexpr std::string_view kLostAnswerPoint = "data: the answer behind a refusal is lost";
 
-// Coordinator and primary choose the same writes.
+// Returns true if the fault point delays this write. Coordinator and primary decide alike.
 [[nodiscard]] inline bool is_late_write(uint64_t id, bool is_read) {
   constexpr uint64_t kOneIn = 16;
   return FaultPoints::installed != nullptr && !is_read && id % kOneIn == 0 &&
          FaultPoints::installed->fires(kLateWritePoint);
 }
 
-// A primary has no room for those writes during every other period.
+// Returns true in every other period of 200 ms, in which the primary delays the chosen writes.
 [[nodiscard]] inline bool holds_late_writes(uint64_t now_us) {
   constexpr uint64_t kPeriodUs = 200'000;
   return now_us / kPeriodUs % 2 == 0;

@@ -39,7 +39,7 @@ void RequestQueue::admit(NodeNumber from, const Request& request, bool is_hint) 
     if (can_run(request.is_read ? request.read : request.write)) return runner_.run(from, request);
     if (lacks_since_us_ == 0) lacks_since_us_ = context_.now_us();
     if (is_replica_given_up()) {
-      // A majority may still vote on a read.
+      // A read at ALL runs without the missing replica, because a majority can still vote on it.
       if (request.is_read) return runner_.run(from, request);
       // The write cannot reach ALL. Refusing it before it runs spares the client an -UNCERTAIN.
       return context_.refuse(from, request, Outcome::unavailable);

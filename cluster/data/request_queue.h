@@ -44,7 +44,7 @@ class RequestQueue {
   size_t cancel(NodeNumber from, std::span<const uint64_t> ids);
   void drop_requests_of(NodeNumber node);
   void refuse_all();
-  // Takes over the queue of the last epoch. Only a planted bug, which tests must catch, calls it.
+  // Takes over the previous epoch's queue. Used only by a deliberate bug that tests must detect.
   void inherit(RequestQueue& last);
 
  private:

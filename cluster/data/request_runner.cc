@@ -73,7 +73,7 @@ void RequestRunner::run(NodeNumber from, const Request& request) {
   reply.traced = context_.executor().take_traced();
   if (request.is_read && request.read == Level::all) [[unlikely]] {
     reply.verdict = read_repair_.check(request.content, reply.answer.reply.size());
-    // Read repair votes arrive with the map check, so even a read that expired a key waits for it.
+    // Even a read that expired a key waits for the epoch check, which brings the read repair votes.
     if (reply.verdict) reply.condition.is_read = true;
   }
   if (!request.is_read && QUORIS_PLANTED("data: a write without effect is answered as a write")) {
@@ -87,7 +87,7 @@ void RequestRunner::run_hint(NodeNumber from, const Request& hint) {
   // Tombstones no longer wait for a removed node, so its hint could revive a deleted key.
   if (context_.map().find(from) == nullptr) return;
   const bool had_key = context_.hint_delivery().take(index_, hint.content);
-  // The answer waits for the hint's change, or for the one that it lost against.
+  // The answer waits until a quorum has the hint's change, or the newer write that superseded it.
   const uint64_t needed = QUORIS_PLANTED("data: an offer is answered at once") ? 0 : count();
   gate_.add({.to = from,
              .answer = {.id = hint.id, .attempt = hint.attempt, .reply = had_key ? "1" : "0"},
@@ -122,7 +122,7 @@ ReplyGate::Condition RequestRunner::condition_of(const LocalRun& run) const {
   } else if (run.is_read) {
     condition.level = run.read;
   } else if (condition.is_read || context_.executor().has_only_read()) {
-    // The reply reports what the command saw, and the client takes it for an acknowledged write.
+    // A write that only read must meet both levels: it reports data, and counts as a write.
     condition.level = stricter(run.read, run.write);
   } else {
     condition.level = run.write;
@@ -152,7 +152,7 @@ void RequestRunner::answer_retry(NodeNumber from, const Request& request,
   if (found.verdict == Verdict::answered) {
     QUORIS_REACHED("data: a retry gets the result of an earlier attempt");
     reply.answer.reply = found.reply;
-    // The table doesn't say whether a write has only read, so its read level counts too.
+    // The stored result doesn't show whether the write changed anything, so apply both levels.
     const Level if_only_read = std::min(request.read, Level::quorum);
     reply.condition.level = request.is_read ? request.read : stricter(request.write, if_only_read);
     if (QUORIS_PLANTED("data: an earlier result needs no quorum"))
@@ -160,7 +160,7 @@ void RequestRunner::answer_retry(NodeNumber from, const Request& request,
     return gate_.add(std::move(reply));
   }
   QUORIS_REACHED("data: a retry can neither run nor get a result");
-  // The error waits for a map check like a read: a deposed primary can't know what has survived.
+  // Confirm the epoch before sending the error: a deposed primary can't know what has survived.
   reply.answer.outcome =
       found.verdict == Verdict::overtaken ? Outcome::overtaken : Outcome::unknown;
   reply.condition.is_read = true;
@@ -185,12 +185,12 @@ void RequestRunner::record(const Origin& origin, const Request& request, std::st
   ResultTable& table = replica_.results();
   const ResultTable::Limits& limits = context_.result_limits();
   HeldChanges& held = context_.held_changes();
-  // The replicas have not voted on this reply, so no retry may get it.
+  // Don't keep the reply of a read at ALL for retries, because the replicas have not voted on it.
   if (held.ends.empty() && request.is_read && request.read == Level::all) return;
   if (held.ends.empty()) return table.keep_unreplicated(origin, request, reply, limits);
   Results results = table.results_of(origin, request, reply, limits);
-  // A request makes several changes if it evicts keys first. A replica that has only some of them
-  // must neither run it again nor answer it.
+  // A request makes several changes if it evicts keys first. Only the last one carries the reply: a
+  // replica that has just some of them must neither rerun the request nor answer it.
   const std::string_view batches = held.batches;
   size_t begin = 0;
   for (size_t i = 0; i + 1 < held.ends.size(); begin = held.ends[i++]) {
@@ -206,7 +206,7 @@ void RequestRunner::record(const Origin& origin, const Request& request, std::st
   table.add(std::move(results), limits);
 }
 
-// The items are a Change and a ChangeWithResults, encoded without a copy of the batch.
+// Sends a change to the replicas, encoded as a Change or ChangeWithResults without a batch copy.
 void RequestRunner::send_change(uint64_t count, std::string_view batch, const Results* results) {
   progress_.note_sent(count);
   const PartitionEpoch where{.partition = index_, .epoch = entry_.epoch};

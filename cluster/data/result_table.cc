@@ -80,7 +80,7 @@ ResultTable::Shelf* ResultTable::shelf_of(const Origin& origin) {
 
 // --- dropping -----------------------------------------------------------------------------------
 
-// REQUIRES: the shelf has a replicated result.
+// Drops the coordinator's oldest result. REQUIRES: the shelf has a replicated result.
 void ResultTable::drop_oldest(Shelf& shelf) {
   Index* const index = shelf.index.get();
   const RequestResult& oldest =
@@ -101,7 +101,7 @@ void ResultTable::drop_unreplicated(Shelf& shelf, uint64_t floor) {
   }
 }
 
-// `appended` is only nearly sorted, so a result below the floor may stay until a later call.
+// Drops the results below `floor`. They are only nearly sorted, so some may stay until later.
 void ResultTable::drop_below(Shelf& shelf, uint64_t floor) {
   drop_unreplicated(shelf, floor);
   while (shelf.index != nullptr && shelf.index->results.begin()->first < floor) drop_oldest(shelf);
@@ -197,7 +197,7 @@ void ResultTable::keep_unreplicated(const Origin& origin, const Request& request
   if (shelf == nullptr) return;
   QUORIS_ASSERT(request.retry.has_value());
   drop_below(*shelf, request.retry->floor);
-  // Half of the limit is reserved for the results of changes, whose requests can't run again.
+  // Keep half of the memory limit for results of writes, because those can't safely run again.
   const bool is_crowded =
       *node_bytes_ > limits.node_bytes / 2 && bytes_.value() > limits.share_bytes / 2;
   if (is_crowded) return;
@@ -212,7 +212,7 @@ void ResultTable::keep_unreplicated(const Origin& origin, const Request& request
   *place = std::move(kept);
 }
 
-// The slot stays, because it leads to the earlier requests of its lane.
+// Drops a request's reply, but keeps its entry, which links to the connection's earlier requests.
 void ResultTable::drop_reply(const Origin& origin, uint64_t id) {
   Shelf* const shelf = shelf_of(origin);
   if (shelf == nullptr) return;
@@ -233,14 +233,14 @@ Results ResultTable::results_of(const Origin& origin, const Request& request,
     if (kept == shelf->unreplicated.end() || kept->result.id != id || kept->is_taken) {
       return std::nullopt;
     }
-    // The slot stays, without its reply, until the floor passes it.
+    // Keep the entry, without its reply, until the coordinator reports that the request has ended.
     bytes_ -= memory_of(kept->result) - sizeof(RequestResult);
     return std::exchange(*kept, {.result = {.id = id, .reply = {}}, .is_taken = true});
   };
-  static_cast<void>(take(request.id));  // an earlier attempt may have changed nothing
+  static_cast<void>(take(request.id));  // drop the reply of an attempt that changed nothing
   for (auto earlier = take(request.retry->previous); earlier; earlier = take(earlier->previous)) {
     if (QUORIS_PLANTED("data: a change carries no earlier replies")) break;
-    // A result without a reply is left out. Its retry is then correctly found to be overtaken.
+    // Skip a result whose reply was dropped. A retry of that request then fails as overtaken.
     if (earlier->result.reply) results.results.push_back(std::move(earlier->result));
   }
   std::ranges::reverse(results.results);

@@ -28,20 +28,20 @@ namespace quoris::data {
 class ResultTable {
  public:
   struct Limits {
-    size_t node_bytes = 0;   // for all tables together, apart from their guaranteed shares
+    size_t node_bytes = 0;   // the limit for all tables of the node, beyond `share_bytes` each
     size_t share_bytes = 0;  // what one table may always keep
     size_t reply_bytes = 0;  // a longer reply is not kept
-    size_t read_bytes = 0;   // the same for a request that changed nothing
+    size_t read_bytes = 0;   // the reply size limit for a request that changed nothing
 
-    // `buffer_limit` is the setting replication-buffer-limit.
+    // Returns the limits for this `replication-buffer-limit` and number of partitions.
     [[nodiscard]] static Limits of(size_t buffer_limit, size_t partitions);
   };
 
   enum class Verdict : uint8_t {
-    absent,     // the request has changed nothing, and may run
-    overtaken,  // it has changed nothing, but a later request of its connection has
-    answered,   // `reply` is its reply
-    unknown,    // it may have run
+    absent,     // no earlier attempt changed anything, so the request may run
+    overtaken,  // the request changed nothing, but a later one of its connection did
+    answered,   // the request has run, and `reply` holds its reply
+    unknown,    // the table can't tell whether the request has run
   };
 
   struct Found {
@@ -59,12 +59,12 @@ class ResultTable {
   void add(Results&& results, const Limits& limits);
   // Drops the results of the coordinator's requests below `floor`, which have ended.
   void raise_floor(const Origin& origin, uint64_t floor);
-  // Invalidates the table until load() or begin_epoch(), because the replica changed without it.
+  // Marks the table as invalid until load() or begin_epoch(), because it has missed changes.
   void lose();
 
   [[nodiscard]] bool is_lost() const { return !complete_from_; }
 
-  // Returns nothing if the table is lost.
+  // Returns a copy of the table for a resync, or nothing if the table is invalid.
   [[nodiscard]] std::optional<ResultSnapshot> snapshot() const;
   void load(ResultSnapshot snapshot);
   // Called about once a second. Drops the results of coordinators that have become idle.
@@ -80,7 +80,7 @@ class ResultTable {
   // REQUIRES: request.retry.
   void keep_unreplicated(const Origin& origin, const Request& request, std::string_view reply,
                          const Limits& limits);
-  // Another attempt of the request has arrived, so no change may carry the reply that was kept.
+  // Drops the reply kept for a request that has been sent again, so that no change replicates it.
   void drop_reply(const Origin& origin, uint64_t id);
   // Returns the results to replicate with the request's change. REQUIRES: request.retry.
   [[nodiscard]] Results results_of(const Origin& origin, const Request& request,
@@ -98,23 +98,23 @@ class ResultTable {
   // The results by request id. Only a lookup builds this index.
   struct Index {
     std::map<uint64_t, RequestResult> results;
-    std::map<uint64_t, uint64_t> latest;  // the highest id, by connection
+    std::map<uint64_t, uint64_t> latest;  // the highest request id of each connection
   };
 
   // The results of one coordinator's requests.
   struct Shelf {
     Origin origin;
     uint64_t forgotten = 0;
-    uint64_t floor = 0;  // from raise_floor(), which may overtake a change
+    uint64_t floor = 0;  // all requests below this id have ended; set by raise_floor()
     unsigned idle_seconds = 0;
     VectorQueue<RequestResult> appended;     // in the order of the changes; find() indexes them
     VectorQueue<Unreplicated> unreplicated;  // ordered by id
-    std::unique_ptr<Index> index;            // null if it would be empty
+    std::unique_ptr<Index> index;            // built by find(); null while it would be empty
   };
 
-  // Adds the shelf if it is missing.
+  // Returns the stored results of that coordinator, and creates an empty set if there is none.
   [[nodiscard]] Shelf& shelf_of(NodeNumber node);
-  // Returns null if a later process of that node is known.
+  // Returns the results of the coordinator `origin`, or null if that node has restarted since.
   [[nodiscard]] Shelf* shelf_of(const Origin& origin);
   void drop_below(Shelf& shelf, uint64_t floor);
   void drop_oldest(Shelf& shelf);
@@ -125,7 +125,7 @@ class ResultTable {
   Tally::Sum node_bytes_;
   Tally bytes_;
   std::vector<Shelf> shelves_;  // ordered by node
-  // The table has the results of all changes from this epoch on. Unset: it is lost.
+  // The first epoch from which the table has the results of all changes. Unset if it is invalid.
   std::optional<Epoch> complete_from_;
 };
 

@@ -85,7 +85,7 @@ std::optional<size_t> ResyncSender::find_changes(Tail& tail) const {
 
 bool ResyncSender::has_tail(NodeNumber to, Tail& tail) const {
   if (tail.count >= state_.position.count) return true;
-  // This check bounds the search.
+  // Give up early if even the overhead of the missing changes would not fit into the send queue.
   const uint64_t missing = state_.position.count - tail.count;
   if (!context_.peers().fits(to, missing * kTailChangeOverhead)) return false;
   const std::optional<size_t> bytes = find_changes(tail);
@@ -204,7 +204,7 @@ size_t ResyncSender::work() {
     if (resync->second.through == uint32_t{1} << resync->second.bits) {
       context_.hint_delivery().send_tombstones(resync->first, where(), resync->second.request);
       send_end(resync->first, resync->second.request);
-      // Track a large resync until the replica has installed it. A new primary never reports that.
+      // Track a large resync until it is installed. Skip a new primary, which won't report that.
       const bool is_much = resync->second.bytes > context_.resync_sizes().bytes_at_once;
       if (is_much && state_.position.synced == epoch_) installing_.insert(resync->first);
       resyncs_.erase(resync);

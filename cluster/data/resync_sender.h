@@ -85,7 +85,7 @@ class ResyncSender {
     uint64_t request = 0;
     uint64_t count = 0;  // the number of the last change that was sent
     uint64_t keys = 0;
-    std::vector<Backlog::Offset> next = {};  // of the changes after it, the newest first
+    std::vector<Backlog::Offset> next = {};  // the changes still to send, the newest first
   };
 
   struct Asked {
@@ -139,7 +139,7 @@ class ResyncSender {
   const ReplicaState& state_;
   const ResultTable& results_;
   Epoch epoch_{0};
-  Backlog::Offset newest_{0};  // of the change at the replica's position
+  Backlog::Offset newest_{0};  // the backlog offset of the replica's newest change
   std::map<NodeNumber, Tail> tails_;
   std::map<NodeNumber, Resync> resyncs_;
   std::map<NodeNumber, Asked> asked_;  // resyncs that are queued in ResyncScheduler

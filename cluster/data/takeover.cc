@@ -20,8 +20,8 @@ namespace {
 constexpr uint64_t kFetchSilenceUs = 250'000;
 constexpr unsigned kFetchDoublings = 5;
 
-// A primary without a result table waits this long for the replicas beyond a majority. Less: open
-// writes end as uncertain if a replica is slow. More: a longer pause if a second node has failed.
+// A primary without a result table waits this long for more reports than a majority. A shorter wait
+// makes open writes uncertain if a replica is slow; a longer one stalls if another node is down.
 constexpr uint64_t kResultsWaitUs = 500'000;
 
 // After this many failed fetches a result table is no longer a reason to fetch.
@@ -115,7 +115,7 @@ bool Takeover::has_results(NodeNumber node) const {
          failed_fetches_ < kResultsFetchesMax;
 }
 
-// This node has the best replica, but could not answer a retry from it.
+// Prefers a replica with a result table, if that is safe, to this node's, which has no table.
 void Takeover::take_with_results(const Choice& own) {
   const Choice others = choose(false, false);
   if (has_results(others.best) && may_discard_own(others)) {
@@ -139,8 +139,8 @@ bool Takeover::may_discard_own(const Choice& others) const {
          others.position.synced == own.position.synced;
 }
 
-// Returns true if a report is missing and worth waiting for. After a restart of the whole cluster
-// no replica has a table, so nothing is awaited.
+// Returns true if a replica that has not reported yet may have a result table, and so is worth
+// waiting for. After a restart of the whole cluster no replica has a table, so none is awaited.
 bool Takeover::may_get_results() const {
   const auto is_missing = [this](NodeNumber node) {
     const topology::Member* const member = context_.map().find(node);
@@ -163,8 +163,8 @@ bool Takeover::is_held_by_damage() const {
   return phase_ == Phase::gathering && choose(false).damaged > 0;
 }
 
-// The last resort when no majority is sure to have all acknowledged writes and no other replica
-// will answer: continues with the best replica, and logs the possible loss.
+// Continues the takeover with the best replica, and logs that writes may be lost. This is the last
+// resort, when no majority surely has all acknowledged writes and no other replica will answer.
 void Takeover::choose_the_rest(size_t lacking) {
   if (replica_.state().claim != Position())
     QUORIS_REACHED("data: a takeover lacks a complete majority");

@@ -81,7 +81,7 @@ class Takeover {
   std::map<NodeNumber, PositionReport> position_reports_;
   NodeNumber source_{0};  // the node whose replica is being copied
   unsigned failed_fetches_ = 0;
-  std::optional<uint64_t> wait_until_us_;  // for the reports that could bring a result table
+  std::optional<uint64_t> wait_until_us_;  // ends the wait for a replica with a result table
 };
 
 }  // namespace quoris::data

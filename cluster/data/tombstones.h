@@ -36,7 +36,7 @@ class Tombstones {
 
   Tombstones(uint16_t partitions, HashSecret secret, size_t keys_max = kKeysMax);
 
-  // Must be called for every batch on this node, in order.
+  // Updates the tombstones from a batch. Must be called for every batch on this node, in order.
   void on_batch(std::span<const store::Mutation> batch);
 
   // Returns the version at which an absent key was deleted, or kNoVersion if it has no tombstone.
@@ -91,7 +91,7 @@ class Tombstones {
     static constexpr FieldList<&Told::until, &Told::speakers> kFields{};
   };
 
-  // Follows a Kept, which has dropped the partition's tombstones in all databases.
+  // Log record with the tombstones of databases other than 0. It follows the partition's Kept.
   struct KeptNumbered {
     PartitionIndex partition{0};
     std::vector<DatabaseTombstones> databases;
@@ -99,7 +99,7 @@ class Tombstones {
     static constexpr FieldList<&KeptNumbered::partition, &KeptNumbered::databases> kFields{};
   };
 
-  // Ordinals are persisted: append only.
+  // A log record about tombstones. The variant's indexes are stored: add new types at the end.
   using Note = std::variant<Kept, Told, KeptNumbered>;
 
   using Numbered = std::map<std::pair<PartitionIndex, DbIndex>, Memory>;
@@ -118,10 +118,10 @@ class Tombstones {
   HashSecret secret_;
   size_t keys_max_;
   store::PartitionLayout layout_;
-  std::vector<Memory> partitions_;  // database 0
-  Numbered numbered_;               // the other databases that have tombstones
+  std::vector<Memory> partitions_;  // the tombstones of database 0, by partition
+  Numbered numbered_;               // the tombstones of databases other than 0
   size_t keys_ = 0;
-  uint64_t newest_of_all_ = 0;  // the highest Memory::all
+  uint64_t newest_of_all_ = 0;  // the newest tombstone that covers all absent keys
   Told told_;
 };
 

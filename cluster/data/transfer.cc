@@ -52,7 +52,7 @@ void Transfer::advance() {
 }
 
 void Transfer::advance_handover() {
-  // Wait until a quorum has every answered write, because a write at ONE may exist only here.
+  // Hand over only when a quorum has every answered write: a write at ONE may exist only here.
   if (!hands_over_ || !gate_.empty() || !progress_.is_on_quorum(gate_.answered())) return;
   hands_over_ = false;
   const auto& report_drained = context_.parts().report_drained;

@@ -27,7 +27,7 @@ class Watcher {
   Watcher& operator=(const Watcher&) = delete;
   virtual ~Watcher() = default;
 
-  // Called when a command has run at a primary and changed nothing. Returns Reply::read.
+  // Called when a command has run at a primary and changed nothing. The result becomes Reply::read.
   [[nodiscard]] virtual uint64_t on_read(NodeNumber primary) = 0;
 
   // Called when the partition's primary sends a reply.
@@ -59,7 +59,7 @@ class Watcher {
   // Called when the primary asks the Raft leader to switch the partition to its new replicas.
   virtual void on_move_complete(PartitionIndex index, const topology::Partition& entry) = 0;
 
-  // Null outside the simulator.
+  // The watcher that the simulator has installed, or null outside the simulator.
   static inline Watcher* installed = nullptr;
 
  protected:

@@ -69,7 +69,7 @@ bool take_writes(store::Store& store, store::MutationSink* sink, DbIndex db, std
   std::vector<Mutation> writes;
   if (!persistence::decode_batches(bytes, writes)) return false;
   const store::Keyspace& keyspace = store.db(db);
-  const Mutation* put = nullptr;  // the last put; pieces may follow it
+  const Mutation* put = nullptr;  // the last put; more pieces of its value may follow
   bool is_taken = false;
   for (const Mutation& write : writes) {
     if (write.db != db || write.version > kVersionMax) return false;

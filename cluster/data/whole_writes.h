@@ -41,7 +41,7 @@ class EncodedWrites final : public store::MutationSink {
   persistence::MutationEncoder encoder_;
 };
 
-// Returns true if such a mutation replaces the key's entire state.
+// Returns true if a mutation of this kind replaces the key's entire state.
 [[nodiscard]] bool says_all(store::MutationKind kind);
 
 // Called for a write that loses because the key has version `winner`.
