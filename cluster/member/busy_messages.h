@@ -1,5 +1,5 @@
 // Messages about long commands (busy_nodes.h). They use the control link, which a busy node still
-// serves. Only peers that speak bus::kVersionAfterFirstRelease get them.
+// serves. They are not sent to nodes of release 0.1.0, which don't know them.
 #pragma once
 
 #include <cstdint>

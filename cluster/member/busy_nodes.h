@@ -39,10 +39,10 @@ class BusyNodes final : public BusyPeers {
     LongScript script;
   };
 
-  // Decides whether a coordinator may cancel its unread requests. Also called during long commands.
+  // Decides which of its queued requests another node may cancel. Runs during long commands too.
   using Grant = std::function<std::optional<Withdrawal>(NodeNumber, const Withdrawal&)>;
 
-  // All arguments outlive this.
+  // All arguments must outlive this object.
   BusyNodes(Clock& clock, bus::Links& links, control::Control& control)
       : clock_(clock), links_(links), control_(control) {}
 
@@ -68,7 +68,7 @@ class BusyNodes final : public BusyPeers {
 
   void set_grant(Grant grant) { grant_ = std::move(grant); }
 
-  // Returns each primary's latest confirmation of cancelled requests since the last call.
+  // Returns, per primary, the latest range of cancelled requests confirmed since the last call.
   [[nodiscard]] std::map<NodeNumber, Withdrawal> take_granted() {
     return std::exchange(granted_, {});
   }
@@ -102,7 +102,7 @@ class BusyNodes final : public BusyPeers {
   Grant grant_;
 
   bool is_turning_ = false;     // the event loop has run since a long command last yielded
-  uint64_t held_since_us_ = 0;  // when the current long command first yielded; 0 if none has
+  uint64_t held_since_us_ = 0;  // start of the running long command's first yield; 0 if none yet
   bool is_busy_ = false;
   uint64_t busy_us_ = 0;     // total time spent busy
   uint64_t counted_us_ = 0;  // the time up to which busy_us_ has been updated

@@ -25,8 +25,8 @@ class DataPath {
   // AllMessages (messages.h), which checks that names are unique.
   [[nodiscard]] virtual std::span<const bus::RowInfo> messages() const = 0;
 
-  // Handles one of these messages, received on the link that its row specifies. An error closes the
-  // link. A malformed message returns Errc::corrupt.
+  // Handles a message of a type listed by messages(). Returning an error closes the link; the error
+  // for a malformed message is Errc::corrupt.
   [[nodiscard]] virtual Status on_message(const bus::Sender& from, bus::Words words) = 0;
 
   // Called when a link becomes usable or unusable. The two calls alternate per member and link.

@@ -10,13 +10,13 @@
 namespace quoris::member {
 namespace {
 
-// A non-member has no node number, and one that runs an older version may have no name.
+// Returns a peer's name for display, or its node number or identity if the name is unknown.
 std::string name_of(const bus::PeerStatus& peer) {
   if (!peer.facts.name.empty()) return peer.facts.name;
   return peer.number == NodeNumber{0} ? peer.facts.identity : fmt::to_string(raw(peer.number));
 }
 
-// The queue sizes cover both open connections and those still being established.
+// Returns the traffic of one peer and kind of link. Queue sizes include links still connecting.
 TrafficStats traffic_of(const bus::PeerStatus& peer, bus::LinkKind kind,
                         const std::vector<bus::LinkStatus>& links) {
   TrafficStats traffic{.node = name_of(peer),
@@ -32,7 +32,7 @@ TrafficStats traffic_of(const bus::PeerStatus& peer, bus::LinkKind kind,
   return traffic;
 }
 
-// REQUIRES: `map` outlives the result.
+// Returns a function from node numbers to names. REQUIRES: `map` outlives the function.
 fault::NodeNamer namer_of(const topology::ClusterMap& map) {
   return [&map](NodeNumber node) {
     const topology::Member* member = map.find(node);

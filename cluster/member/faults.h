@@ -10,8 +10,8 @@
 
 namespace quoris::member {
 
-// Returns the rules in FAULT syntax, with node names from `namer`, and one entry per peer and kind
-// of link. The counters survive reconnects as long as the peer is known.
+// Builds the data for FAULT STATUS: the fault injection rules, with node names from `namer`, and
+// traffic counters per peer and kind of link. The counters of a known peer survive reconnects.
 [[nodiscard]] FaultStatus fault_status_of(const fault::FaultRules& rules,
                                           const fault::NodeNamer& namer,
                                           const std::vector<bus::PeerStatus>& peers,

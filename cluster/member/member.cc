@@ -53,7 +53,7 @@ StreamAcceptor& Member::acceptor() { return bus(); }
 
 // --- a turn -------------------------------------------------------------------------------------
 
-// Move reports need no retry timer: the leader's heartbeats cause several turns a second.
+// Proposes finished moves, then runs the bus. Raft heartbeats trigger this often enough to retry.
 void Member::run_turn() {
   if (!switchboard_->is_breathing()) propose_switches();
   switchboard_->run_turn();

@@ -76,7 +76,7 @@ class Member final : public TurnHandler {
   Member(const Member&) = delete;
   Member& operator=(const Member&) = delete;
 
-  // REQUIRES: start() has not been called. `data` outlives this.
+  // Attaches the data path, which must outlive this object. REQUIRES: start() has not been called.
   void connect(DataPath& data);
 
   // Begins to connect to other nodes.
@@ -100,7 +100,7 @@ class Member final : public TurnHandler {
 
   // --- queries -----------------------------------------------------------------------------------
   [[nodiscard]] bool is_member() const;
-  // Returns 0 until the node has joined. After that the number never changes.
+  // Returns this node's number, or 0 until it has joined. The number never changes afterwards.
   [[nodiscard]] NodeNumber number() const;
   [[nodiscard]] BootNumber boot() const;
   [[nodiscard]] const std::string& identity() const;
@@ -123,23 +123,23 @@ class Member final : public TurnHandler {
   [[nodiscard]] std::optional<int64_t> time_us() const;
   // Returns true if this node hears a majority but gets no lease because of its clock or disk.
   [[nodiscard]] bool is_held_back() const;
-  // Returns true if a majority of the voters answers this node's heartbeats, or is this node.
+  // Returns true if a majority of the Raft voters, counting this node, answers heartbeats.
   [[nodiscard]] bool reaches_majority() const;
   // Returns the members that run release 0.1.0.
   [[nodiscard]] std::vector<NodeNumber> members_of_first_release() const;
   // Returns true if a member ran release 0.1.0 when it was last connected, even if it is down now.
   [[nodiscard]] bool has_seen_first_release() const;
-  // Returns true if every other member has been connected, and ran a later release than 0.1.0.
+  // Returns true if every other member is known to run a release later than 0.1.0.
   [[nodiscard]] bool are_all_upgraded() const;
 
   // Returns true if a database other than 0 has been written to, here or according to the map.
   [[nodiscard]] bool uses_databases() const { return holds_databases_ || map().uses_databases(); }
 
-  // Records in the map that this node holds such a write. Call it in each turn from then on.
+  // Records in the map that databases other than 0 are in use. Call it in every turn once they are.
   void note_databases();
   // Stops admitting nodes of release 0.1.0, because this node holds `what`, which they cannot read.
   void exclude_first_release(std::string_view what);
-  // Returns true if map `version` predates this process's first lease, or it has had no lease yet.
+  // Returns true until this process's first lease, and then if `version` predates that lease's map.
   [[nodiscard]] bool is_from_before(LogIndex version) const;
   // Returns true if gossip shows that another member is alive and fit to be a primary.
   [[nodiscard]] bool is_well(NodeNumber member) const;
@@ -149,7 +149,7 @@ class Member final : public TurnHandler {
   [[nodiscard]] MemberDetails details(NodeNumber member) const;
   [[nodiscard]] BusStats channel() const;
   [[nodiscard]] std::vector<OpenLinkStatus> open_links() const;
-  // Returns nothing until the node has joined.
+  // Returns the Raft status, or nothing until the node has joined.
   [[nodiscard]] std::optional<RaftStatus> raft() const;
   [[nodiscard]] std::optional<GossipStats> gossip() const;
   // Returns the data for FAULT STATUS: the fault injection rules and the message counters.
@@ -185,15 +185,15 @@ class Member final : public TurnHandler {
   // Sets how many partitions led by this node have a replica out of sync, as of `map_version`.
   void set_behind(LogIndex map_version, uint32_t partitions);
 
-  // Tells the other members MemberDetails::spare_replicas and has_damaged_replicas.
+  // Publishes this node's spare_replicas and has_damaged_replicas (see MemberDetails) to others.
   void set_redundancy(std::optional<uint32_t> spare_replicas, bool has_damaged_replicas);
 
   // Sets the TLS client port that the map advertises. 0 means none.
   void set_tls_port(uint16_t port);
 
-  // Announces whether this node is loading its data from disk. In a cluster that shares data, a
-  // loading node has no lease, and its partitions fail over after a while. Set it before start().
-  // Call set_keys() before clearing it, or the cluster treats this node as empty.
+  // Announces whether this node is loading its data from disk; first call it before start(). With
+  // shared data, a loading node gets no lease, and its partitions fail over after a while. Call
+  // set_keys() before set_loading(false), or the cluster treats this node as empty.
   void set_loading(bool is_loading);
 
   struct FaultAnswer {
@@ -215,7 +215,7 @@ class Member final : public TurnHandler {
 
   void propose_switches();
 
-  // These members are declared in dependency order, so that they are destroyed in reverse.
+  // The fields below are declared in dependency order: each is destroyed before those it uses.
   std::unique_ptr<Switchboard> switchboard_;
   std::unique_ptr<control::Control> control_;
   std::unique_ptr<BusyNodes> busy_;

@@ -36,7 +36,7 @@ std::optional<topology::SwitchMoves> MoveReports::take_due(const topology::Clust
   if (choices.empty()) return std::nullopt;
   std::vector<topology::PrimaryStep> steps =
       topology::choose_primaries(map, topology::Among::future, choices);
-  // None of the future replicas can be a primary right now.
+  // No proposal is possible if none of the future replicas can be a primary right now.
   if (steps.empty()) return std::nullopt;
   is_under_way_ = true;
   gathered_us_ = now_us + kGatherUs;

@@ -10,17 +10,17 @@
 namespace quoris::member {
 
 struct Notification {
-  // Ordinals are on the wire: append only. A node closes the link if it receives an unknown kind.
+  // The values are sent between nodes: append only. An unknown kind makes a node close the link.
   enum class Kind : uint8_t {
     message = 1,        // `text` was published on the channel `subject`
     shard_message = 2,  // like `message`, for a shard channel
-    filled = 3,         // the key `subject` is ready; `text`: its database, unless that is 0
-    question = 4,       // report the state of the key `subject`; `text` names the requester
+    filled = 3,         // the key `subject` has data for blocked clients; `text`: its db, if not 0
+    question = 4,       // asks for the state of the key `subject`; `text` names the requester
     report = 5,         // `text` is the answer to a query
-    hot_keys = 6,       // report the `subject` most used keys; `text` names the requester
+    hot_keys = 6,       // asks for the N most used keys (N is in `subject`); `text`: requester
     traced = 7,         // `text` is the trace report of a request that the sender ran
     fsync = 8,          // fsync the log and report replica positions; `text` names the requester
-    // Like `question`; the first byte of `subject` is the key's database. Release 0.1.0 lacks it.
+    // Like `question`, but `subject` begins with a database byte. Release 0.1.0 lacks this kind.
     question_in_database = 9,
   };
 

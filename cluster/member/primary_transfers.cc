@@ -18,9 +18,9 @@ namespace {
 constexpr uint64_t kBetweenUs = 100'000;
 constexpr size_t kForBalanceAtOnce = 128;
 
-// The pause before balancing: a base time plus a time per member. It lets gossip report a node that
-// declines partitions, and lets a restarted node get ready. With a shorter pause, partitions may go
-// to a node that is stopping or starting, which fails requests.
+// The pause before primaries are rebalanced: a base time plus a time per member. It lets gossip
+// announce a node that declines partitions, and lets a restarted node get ready. With a shorter
+// pause, partitions may go to a node that is stopping or starting, which fails requests.
 constexpr uint64_t kToldUs = 600'000;
 constexpr uint64_t kToldForEachUs = 20'000;
 
@@ -42,7 +42,7 @@ void PrimaryTransfers::note_map(uint64_t now_us) {
       map.partitions,
       [this](const topology::Partition& one) { return one.primary.node == member_.number(); }));
   const bool has_more = std::exchange(led_, led) < led;
-  // A node that has just started can't serve until one lease period has passed.
+  // Pause balancing after gaining partitions or a member change: a new node can't serve at once.
   const auto is_new = [before](const topology::Member& one) { return one.changed > before; };
   if (!has_more && std::ranges::none_of(map.members, is_new)) return;
   rests_until_us_ = now_us + kToldUs + map.members.size() * kToldForEachUs;

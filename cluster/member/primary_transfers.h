@@ -23,7 +23,7 @@ class Member;
 
 class PrimaryTransfers {
  public:
-  // `member` outlives this.
+  // `member` must outlive this object.
   explicit PrimaryTransfers(Member& member) : member_(member) {}
 
   // Sets whether to transfer all partitions away, or only those that balance or repair requires.

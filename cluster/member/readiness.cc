@@ -18,8 +18,8 @@ bool has_majority_alive(const topology::ClusterMap& map, const topology::Partiti
   return static_cast<size_t>(alive) > partition.replicas.size() / 2;
 }
 
-// Returns true if the replica is in sync, or is complete in a partition that has lost its majority.
-// Such a partition must not make its surviving nodes unready: they serve other partitions.
+// Returns true if the replica counts as ready: it is in sync, or is complete in a partition that
+// has lost its majority. That loss must not make a node unready, as it serves other partitions.
 bool is_in_place(const topology::ClusterMap& map, const topology::Partition& partition,
                  const data::Replica& replica) {
   return replica.is_in_sync() ||

@@ -16,7 +16,7 @@ namespace quoris::member {
 
 class RemoteEviction {
  public:
-  // `remote_eviction` outlives this.
+  // `remote_eviction` must outlive this object.
   explicit RemoteEviction(data::RemoteEviction& remote_eviction)
       : remote_eviction_(remote_eviction) {}
 

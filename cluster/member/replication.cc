@@ -46,8 +46,8 @@ constexpr uint64_t kWellUs = 5'000'000;
 // wait in vain.
 constexpr uint64_t kSilentMaxUs = 1'000'000;
 
-// The same for a node that reaches a majority, and so expects an election. It exceeds the request
-// timeout. A primary that can't learn of its successor accepts writes at ONE for this long.
+// How long a node that reaches a majority waits for an election before it counts as cut off. This
+// exceeds the request timeout. A deposed primary may accept writes at ONE for this long.
 constexpr uint64_t kElectionMaxUs = 3'000'000;
 
 // The extra time to wait for a lease after a link comes up. The lease arrives over the link to the
@@ -66,8 +66,8 @@ constexpr data::ResyncSizes kTinySlices = {.keys_of_leaf = 2,
                                            .fan_out_bits = 1,
                                            .segment_height = 2};
 
-// Marks whether the frame's sender is newer than release 0.1.0. `speaks` is the newest bus protocol
-// version that both nodes know.
+// Records in the frame whether its sender is newer than release 0.1.0. `speaks` is the newest bus
+// protocol version that both nodes know.
 void note_peer_version(data::Frame& frame, uint16_t speaks) {
   frame.is_after_first_release = speaks >= bus::kVersionAfterFirstRelease;
 }
@@ -132,7 +132,7 @@ void Replication::begin(const Loaded& loaded) {
   const bool is_first = parts_.member.map().is_merging() && !has_recovered_replicas();
   RecoveredReplicas found;
   if (is_first) {
-    // Move the old keys out of database 0 before a state record makes it a replica.
+    // Move the standalone keys out of database 0 before that database becomes partition 0.
     standalone_keys_.move_to_standalone_db(loaded.now_ms);
     // Without its complete log, the node cannot tell whether it has had replicas before.
     const bool is_sure =
@@ -145,7 +145,7 @@ void Replication::begin(const Loaded& loaded) {
   const bool skips_states =
       found.is_truncated && QUORIS_PLANTED("data: a lost end is not written down");
   start(std::move(found));
-  // Log the states as they were just determined, so that the next start always finds them.
+  // Log the recovered replica states, so that the next start finds the same states.
   if (!skips_states) log_replica_states();
 }
 
@@ -229,15 +229,15 @@ void Replication::set_backlog_max(size_t bytes) {
   if (replicator_ != nullptr) replicator_->set_backlog_max(bytes);
 }
 
-// A node that hears a leader again gets a lease within two heartbeats, so it is not cut off.
+// A node that hears a Raft leader is not cut off, because it gets a lease within two heartbeats.
 bool Replication::is_cut_off() const {
   const NodeNumber leader = parts_.member.leader();
   const bool hears_leader = leader != topology::kNoNode && leader != parts_.member.number();
   return is_silent_ && !parts_.member.has_lease() && !parts_.member.is_held_back() && !hears_leader;
 }
 
-// Returns 0 while the replicator is behind the member's map, as it can be after a long command. The
-// lease is valid only for the newer map, which the replicator applies in the next turn.
+// Returns when this node's lease expires, or 0 if the replicator has not applied the latest map yet
+// (as after a long command), because the lease is valid only with that map.
 uint64_t Replication::lease_until_us() const {
   return parts_.member.map().version == entered_map_ ? parts_.member.lease_until_us() : 0;
 }
@@ -248,7 +248,7 @@ bool Replication::can_move_later(PartitionIndex partition) const {
          !data::ReplicaStore(parts_.store, parts_.outbox, partitions_).is_empty(partition);
 }
 
-// An election may begin seconds late: each delayed message of the old leader restarts the timers.
+// Allow time after a majority returns: delayed messages of the old leader can postpone elections.
 bool Replication::awaits_election(uint64_t now_us) {
   if (parts_.member.reaches_majority()) {
     return now_us <= std::max(leased_us_, no_majority_us_) + kElectionMaxUs;
@@ -259,7 +259,7 @@ bool Replication::awaits_election(uint64_t now_us) {
 
 void Replication::tick() {
   const uint64_t now_us = parts_.env.clock.monotonic_ns() / kNsPerUs;
-  // A new Raft term proves contact with a majority, because it needs a majority of pre-votes.
+  // A new Raft term proves contact with a majority, because elections need a majority of pre-votes.
   const Term term = parts_.member.term();
   const bool is_electing = std::exchange(term_, term) != term;
   const bool is_heard = is_electing || parts_.member.has_lease() || parts_.member.is_held_back();
@@ -324,8 +324,8 @@ void Replication::follow_links() {
 }
 
 // Returns true if this node must not be removed yet: it has replicas, hints, or clients awaiting
-// replies. It also returns true if the node is not departing, because the Raft leader may learn of
-// a departure, and check this flag, before the node itself does.
+// replies. Also returns true if the node is not leaving the cluster, because the Raft leader may
+// learn of a departure before the node does, and must not act on an outdated "false".
 bool Replication::keeps_something() const {
   const topology::ClusterMap& map = parts_.member.map();
   const NodeNumber number = parts_.member.number();
@@ -454,7 +454,7 @@ Status Replication::on_message(const bus::Sender& from, bus::Words words) {
   return ok();
 }
 
-// After one frame is dropped, the sender's later frames are too. It resends them on reconnecting.
+// Once the buffer drops a frame, drop that sender's later frames too. The sender resends them all.
 bool Replication::keeps_early(NodeNumber from, const data::Frame& frame) {
   const size_t bytes = sizeof(frame) + frame.parts.size();
   if (early_bytes_ + bytes > kEarlyBytesMax) missed_.insert(from);

@@ -66,8 +66,8 @@ class Replication final : public DataPath, public store::BatchListener {
     store::Outbox& outbox;
     Journal& journal;
     Executor& executor;
-    // Called periodically to release the clients of a departing node that holds no more data.
-    // Returns true while it still waits for some. May be empty if there are no clients.
+    // Called periodically on a node that is leaving the cluster and holds no more data, to release
+    // its clients. Returns true while some clients remain. May be empty if there are no clients.
     std::function<bool()> let_go_of_clients = {};
   };
 
@@ -121,7 +121,7 @@ class Replication final : public DataPath, public store::BatchListener {
   // the partition only here. Returns false if the partition does not exist.
   [[nodiscard]] bool is_led_here(PartitionIndex partition) const;
 
-  // See the methods of the same names in store::PartitionLayout.
+  // These convert between partitions, database numbers and keyspaces; see store::PartitionLayout.
   [[nodiscard]] DbIndex keyspace(PartitionIndex partition, DbIndex number) const {
     return store::PartitionLayout(partitions_).keyspace(partition, number);
   }
@@ -139,7 +139,7 @@ class Replication final : public DataPath, public store::BatchListener {
   // Sets `replication-buffer-limit`.
   void set_buffer_limit(size_t bytes);
 
-  // REQUIRES: has_begun().
+  // Returns the interface for evicting keys on behalf of full nodes. REQUIRES: has_begun().
   [[nodiscard]] RemoteEviction& remote_eviction() { return *remote_eviction_; }
 
   // --- status (replication_status.cc). All REQUIRE: has_begun() ----------------------------------
@@ -166,7 +166,7 @@ class Replication final : public DataPath, public store::BatchListener {
   // --- anti-entropy ------------------------------------------------------------------------------
   // An interval of 0 disables periodic anti-entropy.
   void set_anti_entropy_interval(uint64_t us);
-  // REQUIRES: has_begun().
+  // Pauses or resumes the comparison of replicas. REQUIRES: has_begun().
   void pause_anti_entropy(bool is_paused);
   // Starts anti-entropy for a partition that this node leads. Returns the number of in-sync
   // replicas that are compared. REQUIRES: has_begun().
@@ -177,7 +177,7 @@ class Replication final : public DataPath, public store::BatchListener {
   // from receive() once all possible transfers are complete, or after a second.
   // REQUIRES: has_begun().
   void leave(std::function<void()> done);
-  // Cancels leave(). Its `done` is not called.
+  // Cancels a leave() in progress, without calling its `done` callback.
   void stay();
 
   // Reports whether the disk accepts writes. If it does not, other nodes take over this node's
@@ -212,11 +212,11 @@ class Replication final : public DataPath, public store::BatchListener {
   // Returns true once this process has had a lease, which proves that it is still a member.
   [[nodiscard]] bool is_let_in() const { return is_leased_; }
 
-  // Returns true if the node has had no lease for a second and reaches no majority, or has reached
-  // one for three seconds in vain. Returns false if a leader or a link has just come back.
+  // Returns true if this node is cut off from the cluster: it has had no lease for 1 s and reaches
+  // no majority, or for 3 s although it reaches one. A leader or link that returns resets this.
   [[nodiscard]] bool is_cut_off() const;
 
-  // Called when more of the log is durable. Replies that waited for that leave in the next turn.
+  // Called when more of the log is durable, so that the next turn sends the replies awaiting it.
   void log_advanced() { has_events_ = true; }
 
   [[nodiscard]] bool has_work() const;
@@ -276,7 +276,7 @@ class Replication final : public DataPath, public store::BatchListener {
   StandaloneKeys standalone_keys_;
   std::unique_ptr<ReplicaRecovery> recovery_;  // from watch() until begin()
 
-  // These are created by begin().
+  // The following members are created by begin().
   std::unique_ptr<data::Network> frames_;
   std::unique_ptr<data::Replicator> replicator_;
   std::unique_ptr<Routes> routes_;
@@ -315,9 +315,9 @@ class Replication final : public DataPath, public store::BatchListener {
   // When the node last had a lease or saw an election. A new link sets it to a time in the future,
   // as a grace period.
   uint64_t leased_us_ = 0;
-  uint64_t no_majority_us_ = 0;  // when it last had no lease and reached no majority
+  uint64_t no_majority_us_ = 0;  // last time with no lease and no reachable majority
   Term term_{0};                 // the Raft term at the last tick
-  bool is_silent_ = false;       // at the last tick, it had waited too long for a lease
+  bool is_silent_ = false;       // this node's lease was overdue at the last tick
 
   std::set<NodeNumber> malformed_from_;  // members whose last frame was malformed
   bool has_sent_ = false;                // a frame was sent in this event loop turn

@@ -25,7 +25,7 @@ namespace quoris::member {
 
 class Requests {
  public:
-  // `replicator` outlives this.
+  // `replicator` must outlive this object.
   explicit Requests(data::Replicator& replicator) : replicator_(replicator) {}
 
   void submit(Command&& command, Ended&& ended);
@@ -43,7 +43,7 @@ class Requests {
   // Returns true if the partition's primary is unreachable or has not answered for a while.
   [[nodiscard]] bool is_silent(PartitionIndex partition) const;
 
-  // Returns true if reads may be batched (Command::batched) now.
+  // Returns true if a multi-partition read may now be sent as one request per primary.
   [[nodiscard]] bool may_batch_reads() const;
   // Returns true if the map names this node as the primary, even if it does not serve yet.
   [[nodiscard]] bool is_primary(PartitionIndex partition) const;
@@ -51,17 +51,17 @@ class Requests {
   void prefetch(std::span<const PartitionIndex> partitions) const;
 
   // --- the local fast path -----------------------------------------------------------------------
-  // Returns nothing if the command has to be submitted: this node doesn't lead the partition, or
-  // the command would have to wait. Otherwise the caller runs it now.
+  // Prepares a command to run at once on this node. Returns nothing if the caller must submit()
+  // it instead, because this node is not the partition's primary or the command has to wait.
   [[nodiscard]] std::optional<LocalRun> begin_run(PartitionIndex partition, uint64_t connection,
                                                   Level read, Level write, bool is_read);
 
   // Call it after running a command locally. Returns true if its reply may be sent now. Otherwise
   // settle_later() must be called next. `now_us` may be any time since the command ran.
   [[nodiscard]] bool is_settled(PartitionIndex partition, const LocalRun& run, uint64_t now_us);
-  // Waits until a locally run command meets its consistency level. `ended` gets an empty reply if
-  // the original reply is valid, or a new one if the command ran again after a failover. A command
-  // without `content` is never run again.
+  // Waits until a command that ran here meets its consistency level. `ended` gets an empty string
+  // if the original reply is still valid, or the new reply if the command ran again after a
+  // failover. A command without `content` is never run again.
   void settle_later(Command&& command, const LocalRun& run, Ended&& ended);
 
   // --- hinted handoff ----------------------------------------------------------------------------

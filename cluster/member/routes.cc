@@ -177,7 +177,7 @@ void Routes::on_echo(NodeNumber from, const Echo& echo, NodeNumber by) {
   if (known == routes_.end()) return;
   Route& route = known->second;
   if (!route.is_up) {
-    // The first member that returns an echo becomes the relay.
+    // The route has no relay yet: choose the first member through which a probe is answered.
     if (echo.generation != 0 || !linked_.contains(by)) return;
     route.relay = by;
     return begin_generation(from, route);

@@ -51,7 +51,7 @@ class Routes {
   // Sends over a direct link. Returns false if the link does not accept the message.
   using Send = std::function<bool(NodeNumber to, const Notification& notification)>;
 
-  // `map` outlives this.
+  // `map` must outlive this object.
   Routes(const Self& self, const topology::ClusterMap& map, Send send)
       : self_(self), map_(map), send_(std::move(send)) {}
 
@@ -71,8 +71,8 @@ class Routes {
   void notify(NodeNumber to, const Notification& notification);
 
   // --- events since the last call ----------------------------------------------------------------
-  // Returns (member, true) for a new or reset route, and (member, false) for a lost
-  // one.
+  // Returns the route changes: (member, true) if the route to a member is new or was reset, and
+  // (member, false) if the route was lost.
   [[nodiscard]] std::vector<std::pair<NodeNumber, bool>> take_route_changes() {
     return std::exchange(route_changes_, {});
   }
@@ -101,7 +101,7 @@ class Routes {
     static constexpr FieldList<&Address::from, &Address::to> kFields{};
   };
 
-  // Tests a route. `sent` is the number of frames sent on it so far.
+  // A message that tests a relayed route. `sent` is the number of frames sent on the route so far.
   struct Probe {
     uint64_t generation = 0;
     uint64_t sent = 0;
@@ -128,7 +128,7 @@ class Routes {
         kFields{};
   };
 
-  // Ordinals are on the wire: append only.
+  // A message sent through a relay. The variant's index is on the wire, so only append types.
   using Payload = std::variant<Probe, Echo, RelayedFrame, Notification>;
 
   struct Route {

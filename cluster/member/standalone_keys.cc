@@ -36,7 +36,7 @@ DbIndex StandaloneKeys::standalone_db() const { return data::standalone_db_of(pa
 uint64_t StandaloneKeys::size() const { return store_.db(standalone_db()).size(); }
 
 void StandaloneKeys::move_to_standalone_db(int64_t now_ms) {
-  // There is nothing to do if there are no keys, or if they were moved before a crash.
+  // There is nothing to move if database 0 is empty, or if its keys were moved before a crash.
   if (store_.db(DbIndex{0}).size() == 0 || size() > 0) return;
   const auto change = [&](store::MutationKind kind, DbIndex db) {
     const store::Mutation mutation{
@@ -51,7 +51,7 @@ void StandaloneKeys::move_to_standalone_db(int64_t now_ms) {
     if (outbox_.sink() != nullptr) outbox_.emit(mutation);
   };
   outbox_.begin();
-  // A standalone node had several databases. Any keys left in the others have expired.
+  // Flush the other databases that the node used while standalone: they hold only expired keys.
   for (const DbIndex db : store_.created()) {
     if (db != DbIndex{0} && store_.db(db).size() > 0) change(store::MutationKind::flush, db);
   }

@@ -20,18 +20,18 @@ namespace quoris::member {
 
 class Member;
 
-// Returns a version that is unique in the cluster. Standalone nodes and older builds put no node
-// number in versions, so writes on two nodes may have the same one. The lower node number wins.
+// Returns `version` made unique in the cluster by adding `owner`. Standalone nodes put no node
+// number in versions, so two nodes may have used the same one. On a tie, the lower node wins.
 [[nodiscard]] store::Version version_in_cluster(store::Version version, NodeNumber owner);
 
 class StandaloneKeys {
  public:
-  // All arguments outlive this.
+  // All arguments must outlive this object.
   StandaloneKeys(const Member& member, store::Store& store, store::Outbox& outbox)
       : member_(member), store_(store), outbox_(outbox) {}
 
-  // Moves the keys out of database 0, which becomes a partition. `now_ms` is from data_time_ms().
-  // REQUIRES: the map shares data, and the node has no replicas yet.
+  // Moves the node's standalone keys out of database 0, which is about to hold partition 0.
+  // `now_ms` is from data_time_ms(). REQUIRES: the map shares data; no replicas exist here yet.
   void move_to_standalone_db(int64_t now_ms);
 
   [[nodiscard]] uint64_t size() const;

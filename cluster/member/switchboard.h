@@ -22,8 +22,8 @@ class Switchboard final : private bus::BusOwner {
   Switchboard(const bus::Bus::Environment& env, const bus::BusOptions& options)
       : bus_(env, options, bus::LocalNode{}, *this) {}
 
-  // REQUIRES: the bus has not been started. `control` must be connected first and live as long as
-  // the bus runs. Without a data path, data messages are treated as unknown.
+  // Attaches the message handlers. Without a data path, data messages are treated as unknown.
+  // REQUIRES: the bus is not started; `control` is attached first and lives while the bus runs.
   void connect(control::Control& control) { control_ = &control; }
 
   void connect(DataPath& data) { data_ = &data; }

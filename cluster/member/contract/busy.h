@@ -30,8 +30,8 @@ struct LongScript {
 };
 
 // A range of requests that a coordinator cancels at a primary blocked by a script. Requests are
-// identified by their sequence numbers between the two processes. The coordinator sets `last`. The
-// primary sets `after` to the last one that it has begun to handle, and refuses those in between.
+// identified by sequence number. The coordinator sets `last`. The primary sets `after` to the last
+// request that it has begun to handle, and refuses the requests in (after, last].
 struct Withdrawal {
   BootNumber coordinator{0};
   BootNumber primary{0};
@@ -50,7 +50,7 @@ class BusyPeers {
 
   // A monotonic clock that stands still while this node is busy. Request timeouts use it.
   [[nodiscard]] virtual uint64_t working_us() const = 0;
-  // How far that clock is behind the monotonic clock.
+  // Returns the total time that this node has been busy, which working_us() leaves out.
   [[nodiscard]] virtual uint64_t busy_us() const = 0;
   // Returns false if all other nodes are Activity::normal.
   [[nodiscard]] virtual bool is_any_busy() const = 0;

@@ -58,7 +58,7 @@ class Conflicts {
   uint64_t total_ = 0;
 };
 
-// Describes a key's current state. `entry` is null if the key is absent, as of version `removed`.
+// Describes a key's current value, or its deletion at version `removed` if `entry` is null.
 [[nodiscard]] ConflictSide side_of(const store::Entry* entry, store::Version removed);
 // Describes a write that replaces or deletes a key's whole value.
 [[nodiscard]] ConflictSide side_of(const store::Mutation& write);

@@ -16,7 +16,7 @@ namespace quoris::member {
 
 // --- client-side caching (CLIENT TRACKING). These types are sent between nodes. ------------------
 
-// A client that wants no invalidations for its own writes (NOLOOP). Node 0 means no such client.
+// Identifies a client that wants no invalidations for its own writes (NOLOOP). Node 0 means none.
 struct Requester {
   NodeNumber node{0};
   uint64_t client = 0;  // the client's id on that node
@@ -41,11 +41,11 @@ struct ChangedKeys {
   static constexpr FieldList<&ChangedKeys::is_all, &ChangedKeys::keys> kFields{};
 };
 
-// The commands that an Executor runs must report their changes to the store's outbox.
+// Runs client requests at a primary. Commands must report their changes to the store's outbox.
 class Executor {
  public:
   virtual ~Executor() = default;
-  // REQUIRES: this node is the partition's primary, and all earlier changes to it are emitted.
+  // Runs a request. REQUIRES: this node is the primary, and has emitted all earlier changes.
   virtual void execute(PartitionIndex partition, std::string_view content, std::string& reply) = 0;
 
   // Like execute(), for a request with attachments. Replicas never answer such a request.
@@ -54,13 +54,13 @@ class Executor {
     execute(partition, inline_attachments(content, attachments), reply);
   }
 
-  // Returns an equivalent content that needs no attachments.
+  // Returns the request `content` rewritten to contain its attachments (script bodies) inline.
   [[nodiscard]] virtual std::string inline_attachments(std::string_view content,
                                                        const Attachments& /*attachments*/) const {
     return std::string(content);
   }
 
-  // Runs a batched read (Command::batched). REQUIRES: as execute(), for all its partitions.
+  // Runs one read over several partitions. REQUIRES: the preconditions of execute() for each.
   virtual void execute_batched(std::span<const PartitionIndex> partitions, std::string_view content,
                                std::string& reply) {
     for (const PartitionIndex partition : partitions) execute(partition, content, reply);
@@ -99,8 +99,8 @@ class Executor {
   // changed the partition, by expiry or eviction.
   [[nodiscard]] virtual bool has_only_read() const { return false; }
 
-  // Returns a part of `content` that identifies the client's connection. Requests with the same
-  // result share one queue while they wait for buffer space for their replies.
+  // Returns the bytes of `content` that identify the client's connection. The primary uses them to
+  // keep each connection's requests in one queue while it lacks buffer space for replies.
   [[nodiscard]] virtual std::string_view client_of(std::string_view /*content*/) const {
     return {};
   }
@@ -116,7 +116,7 @@ class Executor {
   virtual void on_changed(const ChangedKeys& /*changed*/) {}
 
   // --- tracing
-  // Returns the run number of the request that execute() has just run, or 0 if it is not traced.
+  // Returns the TracedRuns id of the request that execute() has just run, or 0 if it is untraced.
   [[nodiscard]] virtual uint64_t take_traced() { return 0; }
 
   // Called when the reply of a traced request is sent. `run` is from take_traced().

@@ -13,14 +13,14 @@
 
 namespace quoris::member {
 
-// Ordinals are on the wire: append only.
+// How a request ended. The values are sent between nodes, so only append new ones.
 enum class Outcome : uint8_t {
   done = 1,         // the reply is available
   refused = 2,      // the request did not run, and may be retried
   uncertain = 3,    // the request may have run, or may still take effect
-  unavailable = 4,  // like refused, but retries would fail for a while
-  busy = 5,         // like unavailable, because a script blocks a node; never on the wire
-  // These two outcomes answer only retries, and the coordinator never passes them on.
+  unavailable = 4,  // the request did not run, and retries would fail for a while
+  busy = 5,         // did not run, because a script blocks a node; never sent between nodes
+  // The last two outcomes occur only for retries. The coordinator never returns them to callers.
   overtaken = 6,  // the request did not run, but a later one of its connection did
   unknown = 7,    // the primary can't tell whether an earlier attempt has run
 };
@@ -37,19 +37,19 @@ struct Command {
   Level write = Level::quorum;
   bool is_read = false;  // the command is read-only
   std::string content;   // opaque bytes for the Executor
-  // Used if replicas may answer the read: `key` is its only key, or `has_keys` says it has several.
+  // For a read that replicas may answer: `key` is its only key, or `has_keys` is set if several.
   std::string key = {};
   bool has_keys = false;
   // True for the internal reads of WAIT and similar commands, which may outlive their command.
   bool is_probe = false;
   uint64_t timeout_us = kRequestUs;
-  Attachments attachments = {};  // what `content` refers to by name, each once
-  // For a batched read: all partitions that it covers, `partition` included. They have one primary.
-  // Such a read is sent at once or not at all, and is never retried.
+  Attachments attachments = {};  // the script bodies that `content` refers to, each once
+  // For a read that spans partitions (such as MGET): all of them, `partition` included. They must
+  // have the same primary. Such a read is sent at once or not at all, and is never retried.
   std::vector<PartitionIndex> batched = {};
 };
 
-// Receives a command's outcome. It is called later from the event loop, never during submit().
+// Receives a command's outcome. The event loop calls this callback later, never during submit().
 using Ended = std::function<void(Outcome outcome, std::string&& reply)>;
 
 // A command on the local fast path: it runs at once, because its client's node is the primary.

@@ -36,7 +36,7 @@ struct ReplicationStats {
   uint64_t keys_repaired = 0;      // keys that repairs wrote or deleted
 };
 
-// The progress of another node's replicas, over the partitions whose primary is this node.
+// How far another node's replicas lag, in the partitions whose primary is this node.
 struct PeerProgress {
   NodeNumber node{0};
   bool is_linked = false;  // the node is reachable
@@ -44,8 +44,8 @@ struct PeerProgress {
   uint32_t replicas = 0;
   uint32_t in_sync = 0;
   uint64_t lag = 0;      // changes that the node lacks, as of its last report
-  size_t lag_bytes = 0;  // size of the changes that it has not acknowledged
-  uint64_t lag_us = 0;   // age of the oldest of those changes
+  size_t lag_bytes = 0;  // size of the changes that the node has not acknowledged
+  uint64_t lag_us = 0;   // age of the oldest change that the node has not acknowledged
 };
 
 // Counts of current resyncs: outgoing to remote replicas, and incoming to local ones.

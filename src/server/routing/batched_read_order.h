@@ -20,7 +20,7 @@ namespace quoris::server {
 
 class BatchedReadOrder {
  public:
-  // Gets the responses of a read, or none if the read has to be repeated.
+  // Receives a batched read's responses, or an empty list if the read has to be repeated.
   using Resume = std::function<void(Responses)>;
 
   // Adds the connection's next read, and returns the callback for its responses.
@@ -34,7 +34,7 @@ class BatchedReadOrder {
 
   void advance(SessionId session);
 
-  // A read is shared with its callback, which may come after the read was repeated.
+  // The open reads of each session. Shared, because a callback may fire after its read is retried.
   std::unordered_map<SessionId, VectorQueue<std::shared_ptr<Read>>> reads_;
 };
 

@@ -23,7 +23,7 @@ namespace {
 constexpr std::string_view kReplicaMissing =
     "-UNAVAILABLE nothing was done: ALL needs every copy of these keys, and one is missing\r\n";
 
-// The error names the command that kills what blocks the other node.
+// Returns the -BUSY error, which names SCRIPT KILL or FUNCTION KILL depending on what is running.
 std::string_view busy_reply(const member::BusyNodes& busy) {
   static const std::string script_reply = '-' + std::string(errors::kBusy) + "\r\n";
   static const std::string function_reply = '-' + std::string(errors::kBusyFunction) + "\r\n";
@@ -37,7 +37,7 @@ std::string_view busy_reply(const member::BusyNodes& busy) {
 
 // --- requests -----------------------------------------------------------------------------------
 
-// The callback is a template parameter so that both closures share one allocation.
+// `Callback` is a template parameter so that it and its wrapper need only one allocation.
 template <class Callback>
 member::Ended Driver::track(Session& session, std::optional<AskedAt> counted, uint64_t began_ns,
                             Callback callback) {
@@ -55,7 +55,7 @@ member::Ended Driver::track(Session& session, std::optional<AskedAt> counted, ui
 template <class Callback>
 void Driver::submit(Session& session, Request&& request, Callback callback) {
   member::Command& command = request.command;
-  // Unordered requests use the complement of the session's id, which is no other session's id.
+  // Requests are ordered per connection id, so give unordered ones an id that no session has.
   command.connection = request.is_ordered ? raw(session.id()) : ~raw(session.id());
   const uint64_t began_ns = runtime_.env().clock.monotonic_ns();
   LinkStamper* const link = runtime_.upstream().link;
@@ -197,7 +197,7 @@ void Driver::take_step(const RunPtr& run, Session& session, Step next) {
   }
 }
 
-// Only a read that succeeds is counted here; otherwise the requests that repeat it are.
+// Sends a batched read. Only a success enters the statistics, as a failed read is sent again.
 void Driver::send_batched(const RunPtr& run, Session& session, std::vector<Request> requests) {
   ++session.open_batched_reads;
   const SessionId id = session.id();
@@ -214,7 +214,7 @@ void Driver::send_batched(const RunPtr& run, Session& session, std::vector<Reque
 }
 
 void Driver::ask_fsync(const RunPtr& run, uint64_t timeout_us) {
-  // Release 0.1.0 treats this question as a malformed message and closes the link.
+  // Skip nodes of release 0.1.0, which treat the fsync query as malformed and close the link.
   std::vector<NodeNumber> nodes = shared_.node_queries().answering_nodes();
   for (const NodeNumber older : runtime_.cluster()->members_of_first_release()) {
     std::erase(nodes, older);

@@ -36,8 +36,8 @@ class Driver {
   // Sends one request and uses its response as the reply. Most commands need no more than this.
   void forward(Session& session, Request&& request);
 
-  // Withholds the reply of a command that has run in place until its level is satisfied. `request`
-  // runs it again after a failover.
+  // Holds back the reply of a command that ran on this node until its consistency level is met.
+  // `request` is sent to the new primary if a failover happens first.
   void settle(Session& session, Request&& request, const member::LocalRun& run, ByteChain&& reply,
               uint64_t began_ns);
 
@@ -50,7 +50,7 @@ class Driver {
   void send_all(Session& session, std::vector<Request> requests,
                 std::function<void(std::vector<Response>&&)> ended);
 
-  // Continues the plans that wait for a turn. REQUIRES: no command runs.
+  // Resumes the plans that wait for the next event loop turn. REQUIRES: no command is running.
   void begin_turn();
 
   [[nodiscard]] bool has_work() const { return !next_turn_.empty(); }
@@ -63,7 +63,7 @@ class Driver {
 
  private:
   struct Run;
-  // Shared by the callbacks of the current step, the timeout and Isolation.
+  // A running plan, shared by the callbacks for its responses, its timeout and node isolation.
   using RunPtr = std::shared_ptr<Run>;
 
   [[nodiscard]] PlanContext context_of(const Run& run, const Session& session) const;

@@ -24,10 +24,10 @@ namespace quoris::server {
 
 namespace {
 
-// Records that a command would block. Its client blocks on the node that sent the request.
+// Records that a command would block, instead of blocking: the client waits on its own node.
 class NotingBlocker final : public command::Blocker {
  public:
-  // `words` holds the command's words by the time it runs.
+  // `words` is read later, and must hold the command's arguments by the time wait() is called.
   NotingBlocker(RemoteWaits& waits, NodeNumber node, DbIndex db,
                 const std::vector<std::string_view>& words, BlockingAnswer& answer, bool has_waited)
       : waits_(waits),
@@ -65,7 +65,7 @@ class NotingBlocker final : public command::Blocker {
   WaitAgain again_;
 };
 
-// While it lives, changes are attributed to a remote client (CLIENT TRACKING NOLOOP).
+// While this guard exists, changes are attributed to a remote client (CLIENT TRACKING NOLOOP).
 class RemoteClientRuns {
  public:
   RemoteClientRuns(Tracking& tracking, const member::Requester& client)
@@ -89,7 +89,7 @@ class RemoteClientRuns {
 
 void Executor::begin(RemoteRequestReader& request, PartitionIndex partition,
                      ForwardedCaller& caller) {
-  QUORIS_ASSERT(runtime_.knows_time());  // the first lease has waited for it
+  QUORIS_ASSERT(runtime_.knows_time());  // a node gets no lease before it knows the time
   caller.db = DbIndex{raw(partition)};
   caller.is_in_partition = true;
   if (request.database() != DbIndex{0}) [[unlikely]]
@@ -106,7 +106,7 @@ void Executor::select(RemoteRequestReader& request, DbIndex number, Caller& call
   caller.db = layout.sibling(caller.db, request.checked(number, layout.databases()));
 }
 
-// Lets the control link run once a millisecond: many short requests can block the loop for long.
+// Serves the cluster's control link at most once per ms, so that many requests can't starve it.
 void Executor::breathe() {
   if (exec_.dispatcher().clock_ns() <= breathed_ns_ + kNsPerMs) return;
   breathed_ns_ = exec_.dispatcher().clock_ns();
@@ -146,7 +146,7 @@ void Executor::execute_batched(std::span<const PartitionIndex> partitions, std::
   bytes.copy_to(reply);
 }
 
-// The first argument is the key of nearly every command.
+// Guesses a request's key for prefetching. In nearly every command the key is the first argument.
 std::optional<Executor::Key> Executor::guess_key(PartitionIndex partition,
                                                  std::string_view content) const {
   RemoteRequestReader request(content);
@@ -262,7 +262,7 @@ Executor::ReadKeys Executor::keys_of(std::string_view content) const {
     const command::Command* const command =
         words.empty() ? nullptr : runtime_.commands().find_original_request(words);
     if (command == nullptr || !command->arity_fits(words.size())) break;
-    // Scripts have the flag `noscript`, and may read keys that they don't name.
+    // Replicas must not run scripts (flagged `noscript`), which may read keys that they don't name.
     found.can_replica_answer = request.kind() == RemoteRequestKind::command &&
                                command->has(command::readonly) && !command->has(command::noscript);
     const auto keys = command::find_keys(*command, words);
@@ -272,7 +272,7 @@ Executor::ReadKeys Executor::keys_of(std::string_view content) const {
   return found;
 }
 
-// Only a node of another version sends a command that this one lacks.
+// Returns null for an unknown command, which only a node of another version can have sent.
 const command::Command* Executor::find_command() const {
   if (arguments_.empty()) return nullptr;
   const command::Command* const command = runtime_.commands().find_original_request(arguments_);
@@ -301,7 +301,7 @@ void Executor::run_blocking(RemoteRequestReader& request, ForwardedCaller& calle
   ByteChain bytes;
   resp::ReplyWriter writer(bytes, caller.protocol);
   if (awaited != 0) {
-    // As on a single node, a key of another type keeps the client waiting, except for a stream.
+    // The client stays blocked unless the key holds the awaited type. Stream reads always rerun.
     arguments_.clear();
     const std::string_view key = request.word();
     const bool is_stream = awaited == raw(store::Type::stream) + uint64_t{1};

@@ -30,8 +30,8 @@ struct AckCount {
 // Counts the reports for one WAITAOF, over several rounds of queries. Pure.
 class FsyncTally {
  public:
-  // REQUIRES: a quorum of each partition has confirmed the client's writes, and `map` was read
-  // after that.
+  // Starts a tally for the client's writes to `partitions`. REQUIRES: a quorum of each partition
+  // has confirmed those writes, and `map` was read after that.
   FsyncTally(const topology::ClusterMap& map, const std::vector<PartitionIndex>& partitions);
 
   // Adds one round of reports, one per node, and returns how many replicas have fsynced the writes.

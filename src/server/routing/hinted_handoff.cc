@@ -38,7 +38,7 @@ bool is_blind_put(BlindWrite kind, std::span<const std::string_view> arguments) 
   return true;
 }
 
-// REQUIRES: the command is a blind write.
+// Returns true if the write sets a TTL. REQUIRES: it is a blind write (see command::BlindWrite).
 bool sets_expiry(BlindWrite kind, std::span<const std::string_view> arguments) {
   return kind == BlindWrite::put_with_ttl ||
          (kind == BlindWrite::put_with_options && arguments.size() > 3);
@@ -97,8 +97,8 @@ bool HintedHandoff::is_any_open(const Session& session,
   });
 }
 
-// On an isolated node, pending reads are abandoned in favour of the hint. Pending writes are not,
-// because they may be in flight and run when the network partition ends.
+// Returns true if a hint would overtake a pending request of the connection. An isolated node
+// abandons its pending reads, so only writes count there: they may still run when it reconnects.
 bool HintedHandoff::would_pass(const Session& session,
                                const std::vector<std::string_view>& keys) const {
   if (!replication_.is_cut_off()) return is_any_open(session, keys);
@@ -131,7 +131,7 @@ bool HintedHandoff::write(Session& session, const command::Command& command, Arg
   // Store no hint if min-replicas-to-write is set, because only the primary can check it.
   if (!replication_.requests().may_store_hints() || requires_replicas(runtime_.values()))
     return false;
-  // Until the map says so, FLUSHALL leaves no tombstones in the other databases.
+  // Store no hint outside database 0 until the map enables it: FLUSHALL would leave no tombstone.
   if (session.db != DbIndex{0} && !runtime_.cluster()->map().uses_databases()) return false;
   if (!runtime_.knows_time()) [[unlikely]] {
     // Without the cluster time no expiry can be computed, and the hint's version would lose to
@@ -237,7 +237,7 @@ bool HintedHandoff::read(Session& session, const command::Command& command, Argu
   const std::vector<std::string_view> keys = keys_in(command, arguments);
   const bool is_of_many = keys.size() > 1 && command.spec->split == command::Split::by_key;
   if (keys.empty() || (keys.size() > 1 && !is_of_many) || !is_any_away(keys)) return false;
-  // The patterns of SORT_RO may name keys of other partitions.
+  // Don't answer locally if the command may read keys of other partitions (SORT_RO patterns).
   if (reads_unnamed_keys(command)) return false;
   // Don't overtake the connection's pending requests, unless this node is isolated anyway.
   if (!replication_.is_cut_off() && is_any_open(session, keys)) return false;

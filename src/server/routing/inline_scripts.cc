@@ -32,7 +32,7 @@ std::string inline_scripts(std::string_view content, const Attachments& scripts)
     }
     append_fields(inlined, words);
   }
-  // The trace number follows, if there is one.
+  // Copy the rest of the request, which is the trace number if there is one.
   inlined.append(request.position(), content.data() + content.size());
   return inlined;
 }

@@ -25,7 +25,7 @@ constexpr uint64_t kIsolationCheckNs = 100 * kNsPerMs;
 // rounds would disconnect all subscribers. With a longer one, clients wait longer in vain.
 constexpr uint32_t kChecksUntilIsolated = 30;
 
-// Sessions are swept on every fifth check, which also paces subscribers that reconnect at once.
+// Scan the sessions on every fifth check. This also slows subscribers that reconnect at once.
 constexpr uint32_t kChecksPerSweep = 5;
 
 }  // namespace
@@ -50,7 +50,7 @@ void Isolation::check() {
 
 bool Isolation::is_isolated() const {
   if (checks_without_lease_ < kChecksUntilIsolated) return false;
-  // A node that hears the others but is not heard by them learns that they have declared it down.
+  // Check the map too: a node that can receive but not send learns there that it was declared down.
   const topology::Member* const self = runtime_.cluster()->map().find(runtime_.cluster()->number());
   return replication_.is_cut_off() || self == nullptr || self->state == topology::MemberState::down;
 }

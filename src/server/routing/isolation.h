@@ -27,7 +27,7 @@ class Session;
 
 class Isolation {
  public:
-  // All arguments outlive this.
+  // All arguments must outlive this object.
   Isolation(Runtime& runtime, Connections& connections, member::Replication& replication,
             Router& router)
       : runtime_(runtime), connections_(connections), replication_(replication), router_(router) {}
@@ -38,9 +38,9 @@ class Isolation {
   // True if the node is cut off or declared down, and has had no lease for longer than an election.
   [[nodiscard]] bool is_isolated() const;
 
-  // Registers a wait for replicas that has no timeout (WAIT, WAITCONVERGED). `fail` gets the error
-  // reply if the node becomes isolated, even if the wait has ended by then. A session that writes
-  // at ANY keeps waiting: this is how it learns that its writes were handed off.
+  // Registers a WAIT or WAITCONVERGED that has no timeout. If the node becomes isolated, `fail` is
+  // called with the error reply, even if the wait has ended by then. Sessions that write at ANY are
+  // exempt, because they wait in order to learn when their hints have been delivered.
   using Fail = std::function<void(std::string_view reply)>;
   void watch_wait(const Session& session, Fail fail);
 

@@ -19,14 +19,14 @@ namespace quoris::server {
 
 namespace {
 
-// The timeout for sending one slice. A single value may be gigabytes, and if it timed out before
-// arriving, it would be resent forever.
+// The timeout for sending one slice of keys. It is long because a single value may be gigabytes,
+// and a slice that always timed out would be resent forever.
 constexpr uint64_t kSliceTimeoutUs = 120 * kUsPerSecond;
 
 constexpr uint64_t kLogProgressNs = 5 * kNsPerSecond;
 
-// The first and the longest delay before a failed snapshot is retried; it doubles each time.
-// Shorter: more work for a full disk, and more log lines. Longer: the merge resumes later.
+// The first and the longest delay before a failed snapshot is retried; the delay doubles each time.
+// Shorter delays burden a full disk and the log. Longer ones resume the merge later.
 constexpr uint64_t kSaveAgainNs = kNsPerSecond / 10;
 constexpr uint64_t kSaveAgainMaxNs = 5 * kNsPerSecond;
 
@@ -84,7 +84,7 @@ void KeyMerge::send_slice() {
   }
 }
 
-// The log has these deletions after any writes that this node accepted as the keys' primary.
+// Deletes the standalone keys that their primaries accepted, after any local writes of them.
 void KeyMerge::remove_taken() {
   for (const std::vector<std::string>& keys : std::exchange(taken_, {})) {
     replication_.standalone_keys().remove(keys, runtime_.data_time_ms());
@@ -159,7 +159,7 @@ void KeyMerge::log_progress() {
 
 void KeyMerge::end() {
   has_ended_ = true;
-  // Keys that arrived after this node declared itself done are in no snapshot yet.
+  // Without a log, save again: keys may have arrived from other nodes since the last snapshot.
   if (storage_.durability().directory() != nullptr && !runtime_.values().appendonly) save({});
   const uint64_t took_ns = runtime_.env().clock.monotonic_ns() - began_ns_;
   runtime_.log().write(

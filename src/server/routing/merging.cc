@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::string_view kLineEnd = "\r\n";
 
-// Returns the number behind the type byte of the first line.
+// Returns the number in a RESP reply's first line, such as 3 for "*3" or ":3".
 int64_t header_number(std::string_view reply) {
   int64_t number = 0;
   if (!reply.empty()) std::from_chars(reply.data() + 1, reply.data() + reply.size(), number);
@@ -34,7 +34,7 @@ std::string_view take_element(std::string_view& bytes) {
   return element;
 }
 
-// Turns one part's `refusal` into the error of a command whose other parts were done.
+// Builds the error for a split command that was only partly done, from a failed part's `refusal`.
 std::string done_in_part(std::string_view refusal) {
   constexpr std::string_view kClaim = " nothing was done:";
   std::string reason(refusal.substr(1));

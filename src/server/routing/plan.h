@@ -22,8 +22,8 @@ namespace quoris::server {
 
 // A request for the primary of one partition.
 struct Request {
-  member::Command command;  // the Driver fills in its connection
-  // The level that statistics count it under; empty if internal.
+  member::Command command;  // the Driver sets command.connection
+  // The consistency level under which statistics count the request; empty for internal requests.
   std::optional<AskedAt> counted = {};
   bool is_ordered = true;  // if false, the connection's other requests don't wait for this one
 
@@ -31,14 +31,14 @@ struct Request {
   [[nodiscard]] static Request of(const Consistency& levels, PartitionIndex partition, bool is_read,
                                   std::string content);
 
-  // Returns an internal read that waits for the replicas to catch up. Hints may overtake it.
+  // Returns an internal read that is answered once the replicas that `level` needs have caught up.
   [[nodiscard]] static Request probe(Level level, PartitionIndex partition, std::string content);
 
-  // Lets replicas answer this read while the primary is silent.
+  // Lets replicas answer this read if the primary does not respond.
   void allow_replicas(std::string_view first_key, size_t key_count);
 };
 
-// A write at ANY that does not become a hint runs at QUORUM, so that it is never lost.
+// Returns the level for a write sent to a primary. ANY becomes QUORUM, so the write isn't lost.
 [[nodiscard]] inline Level write_level(const Consistency& levels) {
   return levels.write == Level::any ? Level::quorum : levels.write;
 }
@@ -51,7 +51,7 @@ struct Response {
   member::Outcome outcome = member::Outcome::done;
   std::string reply;  // the executor's answer if the outcome is `done`, otherwise a RESP error
 
-  // REQUIRES: the answer is RESP. A binary answer may begin like an error.
+  // Returns true for an error reply. REQUIRES: `reply` is RESP; binary data may begin with '-' too.
   [[nodiscard]] bool is_error() const { return reply.starts_with('-'); }
 };
 
@@ -64,7 +64,7 @@ struct Send {
   std::vector<Request> requests;  // if empty, the plan waits for its timeout
 };
 
-// Sends batched reads. The plan gets their responses, or none if it has to ask each partition.
+// Sends one read per primary. If that fails, the plan gets no responses and asks each partition.
 struct SendBatched {
   std::vector<Request> requests;
 };
@@ -115,15 +115,15 @@ class Plan {
   Plan() = default;
   Plan(const Plan&) = delete;
   Plan& operator=(const Plan&) = delete;
-  // A plan may outlive the node: its destructor must not use references to it.
+  // A plan may outlive the node, so its destructor must not access the node.
   virtual ~Plan() = default;
 
   // Returns the first step. The command's arguments are valid only during this call.
   [[nodiscard]] virtual Step start(const PlanContext& context) = 0;
   [[nodiscard]] virtual Step next(const PlanContext& context, Responses responses) = 0;
 
-  // True if the connection's next command waits for the reply. A plan that sends in several rounds
-  // needs this, or later commands would overtake it.
+  // Returns true if the connection's next command must wait for this plan's reply. A plan that
+  // sends several rounds of requests needs this, or later commands would overtake it.
   [[nodiscard]] virtual bool holds_connection() const { return true; }
 
   // Returns the reply to send when the timeout given to Driver::run() expires.

@@ -80,7 +80,7 @@ RemoteRequestReader::RemoteRequestReader(std::string_view bytes)
   if ((flags & kInDatabase) != 0) database_ = database_number();
 }
 
-// The trace number is the last eight bytes.
+// Reads the trace number from the last eight bytes of the request.
 void RemoteRequestReader::read_trace() {
   if (static_cast<size_t>(end_ - at_) < sizeof(trace_)) {
     is_good_ = false;

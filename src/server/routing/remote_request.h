@@ -1,10 +1,10 @@
 // RemoteRequest: the encoding of a client's request on its way to the primary, which may be the
 // client's own node. Pure.
 //
-// It is written from views and read as views, so a request is copied once. Layout: kind, flags, the
-// client's address and name, its number, its user and its database if the flags say so, then
-// numbers (varints) and words (a varint length and the bytes). A traced request ends with eight
-// more bytes. The reader trusts no length.
+// The writer and reader use string views, so a request is copied once. Layout: kind, flags, the
+// client's address and name; its id, user and database if the flags say so; then numbers (varints)
+// and words (a varint length and the bytes). A traced request ends with an eight-byte trace
+// number. The reader checks every length against the size of the input.
 #pragma once
 
 #include <cstdint>
@@ -20,11 +20,11 @@
 
 namespace quoris::server {
 
-// Ordinals are on the wire: append only.
+// The kind of a request. The values are sent between nodes, so only append new ones.
 enum class RemoteRequestKind : uint8_t {
   command = 1,  // the words of one command
-  // The number of watched keys, each key and version, then each command's words. An empty list of
-  // words selects a database: its number follows, and more watched keys as at the beginning.
+  // A MULTI/EXEC. Content: the count of watched keys, each key and version, then each command's
+  // words. An empty word list means SELECT: the database and its watched keys follow.
   transaction = 2,
   versions = 3,  // the keys whose versions WATCH needs
   // A blocking command. The content is the requesting node's number; then 0 for a first attempt, or
@@ -45,14 +45,14 @@ inline constexpr std::string_view kInSyncReply = "1";
 
 // The answer to RemoteRequestKind::transaction.
 struct TransactionAnswer {
-  bool ran = false;  // if true, there is one reply per command; otherwise one null or error
+  bool ran = false;  // true: one reply per command; false: a single null or error reply
   std::vector<std::string> replies;  // encoded in the client's RESP version
 
   static constexpr FieldList<&TransactionAnswer::ran, &TransactionAnswer::replies> kFields{};
 };
 
-// The answer to RemoteRequestKind::blocking. A WaitAgain (server/exec/wait_again.h) follows it
-// if retries differ from the command as it was sent.
+// The primary's answer to a blocking command such as BLPOP. If retries need other arguments than
+// the original command, an encoded WaitAgain (server/exec/wait_again.h) follows the answer.
 struct BlockingAnswer {
   bool waits = false;          // the command found nothing, and has no reply yet
   int64_t timeout_ms = 0;      // the command's timeout; 0: none
@@ -67,8 +67,8 @@ struct BlockingAnswer {
 
 class RemoteRequestWriter {
  public:
-  // The ACL rules of `user` apply at the primary. It is null unless the command needs_rules(), so
-  // that releases without users can read the request.
+  // Begins a request. The primary enforces the ACL rules of `user`. Pass null unless the command
+  // needs_rules(), because older releases can't read a request that names a user.
   RemoteRequestWriter(RemoteRequestKind kind, const Caller& caller,
                       const access::User* user = nullptr);
 
@@ -93,7 +93,7 @@ class RemoteRequestReader {
  public:
   explicit RemoteRequestReader(std::string_view bytes);
 
-  // False after malformed input. All further numbers are 0 then, and words and lists are empty.
+  // Returns false after malformed input. Further reads then return 0, or empty words and lists.
   [[nodiscard]] bool is_good() const { return is_good_; }
 
   [[nodiscard]] bool at_end() const { return at_ == end_; }
@@ -108,7 +108,7 @@ class RemoteRequestReader {
 
   [[nodiscard]] std::string_view name() const { return name_; }
 
-  // Returns the client's id, as given by Caller::number_for_others().
+  // Returns the client's id, which is sent only for CLIENT TRACKING NOLOOP, or 0 if none was sent.
   [[nodiscard]] uint64_t client() const { return client_; }
 
   // The user whose ACL rules apply while the request runs, if the client is restricted.
@@ -117,7 +117,7 @@ class RemoteRequestReader {
   // The database that the client has selected.
   [[nodiscard]] DbIndex database() const { return database_; }
 
-  // Returns `number` if it is below `count`. Otherwise the request is malformed, and it returns 0.
+  // Returns the database `number` if it is below `count`. Otherwise clears is_good() and returns 0.
   [[nodiscard]] DbIndex checked(DbIndex number, size_t count) {
     is_good_ = is_good_ && raw(number) < count;
     return is_good_ ? number : DbIndex{0};
@@ -129,7 +129,7 @@ class RemoteRequestReader {
   // The next byte to be read.
   [[nodiscard]] const char* position() const { return at_; }
 
-  // Skips what precedes the words of the first command. Returns false for a kind without commands.
+  // Advances to the words of the request's first command. Returns false if the request has none.
   [[nodiscard]] bool skip_to_commands();
 
   [[nodiscard]] uint64_t number();

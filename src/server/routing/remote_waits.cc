@@ -27,8 +27,8 @@ constexpr uint64_t kRetryClaimsUs = 100'000;
 
 // --- on the client's node -----------------------------------------------------------------------
 
-// The first attempt of a blocking command. If the client blocks, this plan's reply is empty and the
-// real one is written when the wait ends.
+// The plan for the first attempt of a blocking command. If the client blocks, the plan's reply is
+// empty, and the real reply is written when the wait ends.
 class RemoteWaits::FirstAttempt final : public Plan {
  public:
   FirstAttempt(RemoteWaits& waits, Session& session, uint64_t ticket)
@@ -142,7 +142,7 @@ void RemoteWaits::schedule_claims() {
   }));
 }
 
-// Polls for every client blocked in XREAD, and for the first client of every other queue.
+// Polls the awaited keys of all clients blocked in XREAD, and of the head of every other queue.
 void RemoteWaits::poll(bool claims_only) {
   WaitIndex::Queue polling;
   for (const auto& [key, waiters] : waits_.index().queues()) {
@@ -164,12 +164,12 @@ void RemoteWaits::Wait::note_filled(std::string_view key) {
 }
 
 void RemoteWaits::Wait::note_poll(std::string_view key) {
-  // A stream is polled by retrying the command, because only it can detect new entries.
+  // Poll a stream by rerunning the blocked command, since only the command can detect new entries.
   if (queue.type == store::Type::stream) return note_filled(key);
   if (std::ranges::find(to_poll, key) == to_poll.end()) to_poll.emplace_back(key);
 }
 
-// If the first client has a request in flight, it keeps its place and retries after the response.
+// Wakes the queue's first client. If it has a request in flight, it retries after the response.
 void RemoteWaits::wake_queue(std::string_view key, const QueueId& queue, uint64_t after) {
   while (const auto next =
              waits_.index().next({.db = queue.database, .name = key, .type = queue.type}, after)) {
@@ -182,7 +182,7 @@ void RemoteWaits::wake_queue(std::string_view key, const QueueId& queue, uint64_
   }
 }
 
-// Wakes the queues of all types, since the primary doesn't say what the key holds.
+// Wakes the clients blocked on the key, for every type: the notification doesn't name the type.
 void RemoteWaits::wake(DbIndex database, std::string_view key) {
   for (uint64_t after = 0;
        const auto next = starting_index_.next({.db = database, .name = key}, after);) {
@@ -229,7 +229,7 @@ void RemoteWaits::retry(SessionId id) {
   };
   const std::string refusal =
       exec_.rights().refusal(session, Rights::Way::direct, *wait.request.command, wait.arguments());
-  // Fail from a timer to avoid recursion: the next client then retries and may be refused too.
+  // Report an ACL refusal from a timer: refusing the queued clients one by one would recurse.
   if (!refusal.empty()) {
     static_cast<void>(runtime_.env().timers.schedule(0, [ended, refusal] {
       ended(member::Outcome::uncertain, fmt::format("-{}\r\n", refusal));
@@ -323,7 +323,7 @@ void RemoteWaits::key_filled(DbIndex db, std::string_view key) {
   for (const NodeNumber node : nodes) shared_.notifier().notify_key_ready(node, database, key);
 }
 
-// A flush fills no key. After a swap the waiters' own retries find out what their keys hold.
+// After SWAPDB, wakes all clients blocked in either database, so that they recheck their keys.
 void RemoteWaits::dbs_swapped(DbIndex a, DbIndex b) {
   if (a == b) return;
   for (const DbIndex db : {a, b}) {

@@ -77,7 +77,7 @@ class RemoteWaits final : public store::KeyWaiters {
     DbIndex database{0};
     store::Type type = store::Type::string;
     std::string group{};  // the consumer group of a stream
-    std::string claim{};  // see WaitAgain::claim()
+    std::string claim{};  // the min-idle-time of XREADGROUP CLAIM, or empty
 
     auto operator<=>(const QueueId&) const = default;
   };
@@ -126,8 +126,8 @@ class RemoteWaits final : public store::KeyWaiters {
   SharedData& shared_;
   Router& router_;
   WaitTable<Wait> waits_;
-  // The commands whose first attempt is in flight, by ticket, and indexed by all of their words.
-  // They record which keys become ready, because a notification may overtake their response.
+  // Blocking commands whose first attempt is in flight, by ticket and indexed by every argument.
+  // Each records the keys that become ready, because a wake-up may arrive before the response.
   std::map<uint64_t, Wait> starting_;
   WaitIndex starting_index_;
   uint64_t last_ticket_ = 0;

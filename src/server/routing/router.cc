@@ -48,7 +48,7 @@ Routed Router::route(Session& session, const command::Command& command, Argument
   const command::CommandSpec& spec = *command.spec;
   if (spec.has(command::runs_queue)) return route_exec(session, reply);
   if (spec.has(command::watches) && !session.in_multi()) {
-    // Only a primary can keep the promise of WATCH, whatever the read level is.
+    // WATCH always needs the primary, so a node that is cut off refuses it like a write.
     if (refuse_database(session.db, reply) || refuse_if_cut_off(session, true, reply)) {
       return Routed::away;
     }
@@ -81,7 +81,7 @@ Routed Router::route_exec(Session& session, resp::ReplyWriter& reply) {
       exec_.tracking().note_sent(session, queued, arguments);
     });
   }
-  // The handler of EXEC deals with everything that needs no primary.
+  // An aborted transaction, or one without data commands or WATCH, needs no primary: run it here.
   if (transaction.broken || transaction.outdated) return Routed::here;
   if (!has_data_command(transaction) && !session.is_watching()) return Routed::here;
   if (!refuse_database(highest_database(runtime_, session), reply) &&
@@ -138,7 +138,7 @@ bool Router::route_data(Session& session, const command::Command& command, Argum
 }
 
 bool Router::may_batch(const Session& session, const command::Command& command) const {
-  // A read at ALL compares the replicas of each partition, and one at ONE may use any replica.
+  // Batch only at QUORUM or STRONG. ALL must compare replicas, and ONE may read from any replica.
   const Level level = session.consistency.read;
   if (level != Level::quorum && level != Level::strong) return false;
   if (!is_batchable(command) || driver_.routes_itself(session)) return false;
@@ -179,7 +179,7 @@ std::optional<PartitionIndex> Router::partition_of(const Session& session,
     slot = topology::slot_of(arguments[static_cast<size_t>(command.first_key)]);
   } else if (partitions() > 1) {
     const auto keys = command::find_keys(command, arguments);
-    // With a bad key count, for example, the handler reports the error. Any partition will do.
+    // If no key is found (a bad key count, say), any partition will do: the handler reports errors.
     if (!keys || keys->empty()) return PartitionIndex{0};
     slot = topology::slot_of(arguments[keys->front().position]);
     const bool is_one_slot = are_in_one_slot(*keys, arguments);
@@ -217,8 +217,8 @@ bool Router::lies_apart(const command::Command& command, Arguments arguments) co
 bool Router::run_in_place(Session& session, PartitionIndex partition,
                           const command::Command& command, Arguments arguments, PlannedKey key,
                           resp::ReplyWriter& reply) {
-  // Inside another command's batch (CONSISTENCY ALL SET k v) its changes could not be told apart.
-  // Requests of the REPLICAOF link need their stamps.
+  // Don't run in place inside another command's batch (CONSISTENCY ALL SET k v), whose changes
+  // would mix with these. Nor for the REPLICAOF link, whose requests must carry a LinkStamp.
   if (storage_.outbox().is_open() || session.is_source) return false;
   const Consistency levels = session.consistency;
   const bool is_write = command.may_change_data();
@@ -242,7 +242,7 @@ bool Router::run_in_place(Session& session, PartitionIndex partition,
     return true;
   }
   if (!is_apart) apart = reply.out().take_behind(begin);
-  // A script that has blocked this node would block the next primary too.
+  // Don't retry a script that ran past busy-reply-threshold: it would block the next primary too.
   const auto threshold_ms = static_cast<uint64_t>(runtime_.values().busy_reply_threshold_ms);
   const bool has_blocked = threshold_ms > 0 && (ended_ns - began_ns) / kNsPerMs >= threshold_ms;
   const bool may_retry = !has_blocked && !Scripts::is_debugged(caller, command);
@@ -281,7 +281,7 @@ void Router::debug_object(Session& session, std::string_view key) {
 }
 
 bool Router::allows_replicas(const Session& session, const command::Command& command) const {
-  // Replicas send no invalidations.
+  // A client that tracks its reads (CLIENT TRACKING) needs the primary, which sends invalidations.
   if (session.tracking() != nullptr && session.tracking()->keeps_reads()) return false;
   return command.has(command::readonly) && command.has(command::fast) &&
          !driver_.routes_itself(session);
@@ -296,7 +296,7 @@ Request Router::request_of(const Session& session, PartitionIndex partition,
   return request;
 }
 
-// Writes at ONE are refused too: they would be lost once another primary has taken over.
+// When cut off, refuse even writes at ONE: they would be lost once another primary takes over.
 bool Router::refuse_if_cut_off(const Session& session, bool is_write, resp::ReplyWriter& reply) {
   if (!replication_.is_cut_off()) [[likely]]
     return false;
@@ -309,7 +309,7 @@ bool Router::refuse_if_cut_off(const Session& session, bool is_write, resp::Repl
 bool Router::refuse_database(DbIndex number, resp::ReplyWriter& reply) const {
   if (number == DbIndex{0}) return false;
   const command::ClusterDatabases databases = runtime_.cluster_databases();
-  // The client has selected it before this node knew the members or the number of partitions.
+  // A client may have selected the database before this node knew whether the cluster offers it.
   if (!databases.is_available()) {
     reply.error(errors::kDatabasesUnconfirmed);
   } else if (raw(number) >= databases.count()) {

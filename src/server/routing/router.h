@@ -64,7 +64,7 @@ class Router final : public CommandRouter {
 
  private:
   [[nodiscard]] Routed route_exec(Session& session, resp::ReplyWriter& reply);
-  // Returns true if the command was sent, and false if it has run in place or was refused.
+  // Routes a data command. Returns true if it was sent, false if it ran here or was refused.
   [[nodiscard]] bool route_data(Session& session, const command::Command& command,
                                 Arguments arguments, PlannedKey key, resp::ReplyWriter& reply);
   [[nodiscard]] Batching batching_of(const Session& session, const command::Command& command) const;
@@ -74,7 +74,7 @@ class Router final : public CommandRouter {
                                        resp::ReplyWriter& reply);
   // Writes an error and returns true if the cluster can't serve this database now.
   [[nodiscard]] bool refuse_database(DbIndex number, resp::ReplyWriter& reply) const;
-  // Does the same for a SWAPDB that would reach only some of the partitions.
+  // Writes an error and returns true for a SWAPDB that would reach only some of the partitions.
   [[nodiscard]] bool refuse_swap(const Session& session, const command::CommandSpec& spec,
                                  resp::ReplyWriter& reply) const;
   // Returns the partition of the command's keys, or writes an error (CROSSSLOT, MOVED).
@@ -85,13 +85,13 @@ class Router final : public CommandRouter {
   // Returns the address for clients of the partition's primary, if that is another node.
   [[nodiscard]] std::optional<std::string> remote_primary(const Session& session,
                                                           PartitionIndex partition) const;
-  // Returns false, having done nothing, unless the command can run on this node at once.
+  // Runs the command on this node if it can run at once. Otherwise does nothing and returns false.
   [[nodiscard]] bool run_in_place(Session& session, PartitionIndex partition,
                                   const command::Command& command, Arguments arguments,
                                   PlannedKey key, resp::ReplyWriter& reply);
   void forward(Session& session, PartitionIndex partition, const command::Command& command,
                Arguments arguments);
-  // Returns true if replicas may answer while the primary is silent. The caller checks for hints.
+  // Returns true if replicas may answer the read when the primary doesn't. Ignores pending hints.
   [[nodiscard]] bool allows_replicas(const Session& session, const command::Command& command) const;
   [[nodiscard]] Request request_of(const Session& session, PartitionIndex partition,
                                    const command::Command& command, Arguments arguments) const;

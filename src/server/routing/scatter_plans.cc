@@ -63,7 +63,7 @@ bool saves_requests(const Batch& batch) {
          batch.partitions.end();
 }
 
-// Split::by_key and Split::all_partitions: one round of requests, merged by CommandSpec::merge.
+// Splits a command by key or over all partitions, and merges the replies (CommandSpec::merge).
 class SplitPlan final : public Plan {
  public:
   SplitPlan(const command::Command& command, Words arguments, ReplicaFilter filter,
@@ -149,12 +149,12 @@ class SplitPlan final : public Plan {
   Words arguments_;  // valid during one call only
   ReplicaFilter filter_;
   Batching batching_;
-  std::string whole_;  // the encoded command, in case a batched read has to be repeated
+  std::string whole_;  // the whole command, encoded, to repeat a failed batched read
   std::vector<uint32_t> positions_;
 };
 
-// SCAN. The client's cursor holds the partition above that partition's own cursor. It stays below
-// 2^53, because some clients keep numbers as doubles.
+// The plan of SCAN. The client's cursor has the partition in its high bits and that partition's
+// cursor in its low bits. It stays below 2^53, because some clients store numbers as doubles.
 class ScanPlan final : public Plan {
  public:
   ScanPlan(Words arguments, uint64_t cursor, size_t wanted)
@@ -182,10 +182,10 @@ class ScanPlan final : public Plan {
   }
 
  private:
-  static constexpr int kInnerBits = 48;  // of a keyspace's cursor
+  static constexpr int kInnerBits = 48;  // the width of a partition's own SCAN cursor
   static constexpr int kCursorBits = 53;
 
-  // The low bits of the inner cursor that do not fit. Dropping them repeats some keys.
+  // Returns how many low bits of a partition's cursor the client's cursor omits. Keys may repeat.
   static int dropped_bits(const PlanContext& context) {
     return std::max(0, std::countr_zero(context.partition_count()) + kInnerBits - kCursorBits);
   }
@@ -219,18 +219,18 @@ class ScanPlan final : public Plan {
   }
 
   std::vector<std::string> words_;
-  uint64_t cursor_;  // the client's until start(), then within partition_
+  uint64_t cursor_;  // the client's cursor until start(); then the cursor within partition_
   size_t wanted_;
   uint64_t partition_ = 0;
-  // The partitions per round; it doubles each round. A higher start answers sooner in a sparse
-  // database, but reads more in vain if the first partitions have enough keys.
+  // How many partitions the next round scans; doubles each round. A higher start answers sooner in
+  // a sparse database, but wastes reads if the first partitions have enough keys.
   size_t batch_ = 32;
   std::vector<PartitionIndex> asked_;
   size_t found_ = 0;
   std::string keys_;  // in RESP
 };
 
-// RANDOMKEY: draws a partition by its number of keys, then asks that partition for a key.
+// The plan of RANDOMKEY: picks a partition, weighted by key count, and asks it for a random key.
 class RandomKeyPlan final : public Plan {
  public:
   Step start(const PlanContext& context) override {

@@ -27,7 +27,7 @@ struct KeyGroups {
   std::vector<Group> groups;
   std::vector<uint32_t> keys;  // the index of each key among all keys, group after group
 
-  // Every `stride`-th of the words is a key, starting with the first.
+  // Groups the keys by partition. Every `stride`-th word is a key, starting with the first word.
   [[nodiscard]] static KeyGroups of(std::span<const std::string_view> words, size_t stride,
                                     uint32_t partition_count);
 };
@@ -38,11 +38,11 @@ using ReplicaFilter = std::function<bool(std::string_view key)>;
 // Returns true if the command is a read that one primary can run for several partitions at once.
 [[nodiscard]] bool is_batchable(const command::Command& command);
 
-// Whether such a read becomes one request per primary instead of one per partition.
+// Whether a read such as MGET is sent as one request per primary instead of one per partition.
 enum class Batching : uint8_t { never, if_cheaper, always };
 
-// Returns null, and writes an error, if the arguments are invalid. Without a filter only primaries
-// answer. REQUIRES: the row has a Split, and the cluster has more than one partition.
+// Plans a command that spans partitions; returns null and writes an error for invalid arguments.
+// With no `filter`, only primaries answer. REQUIRES: the command has a Split; partitions > 1.
 [[nodiscard]] std::unique_ptr<Plan> plan_scatter(const command::Command& command,
                                                  std::span<const std::string_view> arguments,
                                                  ReplicaFilter filter, Batching batching,

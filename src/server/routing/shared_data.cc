@@ -56,10 +56,10 @@ void SharedData::receive(ClusterObserver& observer) {
 
 // --- the log ------------------------------------------------------------------------------------
 
-// Without a log, every change counts as durable at once.
+// Returns the log position after the last turn. Without a log, changes count as durable at once.
 uint64_t SharedData::appended() const { return raw(storage_.durability().end_of_turn()); }
 
-// While standalone keys are merged, wait for the fsync: their sender deletes them on the reply.
+// Returns the durable log position. A key merge needs fsync, as senders then delete their keys.
 uint64_t SharedData::acknowledged() const {
   return runtime_.is_merging() ? synced() : raw(storage_.durability().acknowledged());
 }

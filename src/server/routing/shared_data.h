@@ -34,13 +34,13 @@ class SharedData final : private member::Journal {
   SharedData(const SharedData&) = delete;
   SharedData& operator=(const SharedData&) = delete;
 
-  // Returns true if the cluster shares data, as far as this node knows.
+  // Returns true if the cluster is in shared-data mode, as far as this node knows.
   [[nodiscard]] bool is_wanted() const;
 
   // Makes recovery collect the replica states. REQUIRES: the node is a member.
   void watch(persistence::Recovery::Options& recovery) { replication_.watch(recovery); }
 
-  // See Replication::has_recovered_replicas().
+  // Returns true if recovery found replicas on disk. Returns false from begin() on.
   [[nodiscard]] bool has_recovered_replicas() const {
     return replication_.has_recovered_replicas();
   }

@@ -10,8 +10,8 @@
 
 namespace quoris::server {
 
-// Returns true if all such keys are in the slot: each pattern has a hash tag of that slot before
-// its first '*'. Returns true for all other commands. REQUIRES: the arity fits.
+// Returns true if all keys that SORT's BY and GET patterns can name are in `slot`, by a hash tag
+// before the first '*'. Returns true for other commands. REQUIRES: the arity is valid.
 [[nodiscard]] bool patterns_stay_in(Slot slot, const command::Command& command,
                                     std::span<const std::string_view> arguments);
 

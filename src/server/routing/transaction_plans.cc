@@ -99,7 +99,7 @@ class ExecPlan final : public Plan {
     session_.unwatch();
     Request request = Request::of(context.levels, partition_, is_read, content.take());
     request.command.attachments = std::move(scripts);
-    // A transaction that reads and writes has to satisfy both levels.
+    // A transaction that both reads and writes must satisfy the stricter of the two levels.
     if (!is_read && (transaction_.flags_of_all & command::readonly) != 0) {
       request.command.write = stricter(request.command.read, request.command.write);
     }
@@ -149,7 +149,7 @@ class ExecPlan final : public Plan {
     }
   }
 
-  // Encodes the data commands that the user may still run. Returns true if one of them may write.
+  // Encodes the queued data commands that ACL rules still allow. Returns true if any may write.
   bool add_commands(RemoteRequestWriter& content, Attachments& scripts) {
     bool may_write = false;
     size_t next_position = 0;
@@ -206,7 +206,7 @@ class ExecPlan final : public Plan {
   Session& session_;
   PartitionIndex partition_;
   Transaction transaction_;
-  DbIndex encoded_db_{0};                  // the database at the end of the request so far
+  DbIndex encoded_db_{0};                  // the database selected after the commands so far
   std::map<size_t, std::string> refused_;  // ACL errors, by position in the queue
   TransactionAnswer answer_;
 };

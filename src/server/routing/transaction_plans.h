@@ -35,7 +35,7 @@ struct Transaction;
 [[nodiscard]] std::unique_ptr<Plan> plan_watch(Storage& storage, Session& session,
                                                std::span<const std::string_view> keys);
 
-// The plan takes over the session's transaction and watched keys when it starts.
+// Returns the plan of EXEC, which takes over the session's queue and watched keys when it starts.
 [[nodiscard]] std::unique_ptr<Plan> plan_exec(Runtime& runtime, Storage& storage, Exec& exec,
                                               Session& session, PartitionIndex partition);
 

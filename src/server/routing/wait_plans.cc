@@ -45,7 +45,7 @@ class ReplicaWaitPlan final : public Plan {
     }
     known_.replicas = static_cast<int64_t>(level_ == Level::all ? replicas : replicas / 2 + 1) - 1;
     if (wait_.is_met_by(known_)) return step::Reply{timeout_reply()};
-    // If ALL was not enough, the client wants more replicas than exist, so wait for the timeout.
+    // If ALL was not enough, WAIT asks for more replicas than exist, so wait for its timeout.
     if (std::exchange(level_, Level::all) == Level::all) return step::Send{};
     return start(context);
   }
@@ -88,8 +88,8 @@ class ReplicaWaitPlan final : public Plan {
   bool is_paused_ = false;
 };
 
-// Probes all partitions. If some are out of sync, polls one of them until it is in sync, and then
-// probes the rest again.
+// The plan of WAITCONVERGED. It probes all partitions. If some are out of sync, it polls one of
+// them until that one is in sync, and then probes the rest again.
 class ConvergencePlan final : public Plan {
  public:
   Step start(const PlanContext& context) override {

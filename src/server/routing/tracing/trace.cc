@@ -11,7 +11,7 @@ namespace quoris::server {
 
 namespace {
 
-// Only the slowest parts are shown, because more would hide what is slow.
+// A trace shows only this many of a request's parts, the slowest, to keep the output readable.
 constexpr size_t kShownParts = 3;
 
 struct TraceLine {

@@ -17,7 +17,7 @@
 
 namespace quoris::server {
 
-// Ordinals are on the wire: append only. Unknown events are not shown.
+// A step of a request. Values are sent between nodes: append only. TRACE omits unknown events.
 enum class TraceEvent : uint8_t {
   arrived = 1,
   began = 2,
@@ -47,7 +47,7 @@ struct TraceReport {
       kFields{};
 };
 
-// A part of a request, as the requesting node sees it.
+// The part of a traced request that went to one partition, as seen by the client's node.
 struct TracePart {
   PartitionIndex partition{0};
   NodeNumber to{0};

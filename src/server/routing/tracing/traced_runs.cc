@@ -12,8 +12,8 @@ namespace quoris::server {
 
 namespace {
 
-// After the reply, a trace waits for the replicas for one to two times this long. A longer wait
-// shows slower replicas, but delays the reply of TRACE while a replica is down.
+// After the reply, a trace waits for the replicas for one or two periods of this length. A longer
+// period shows slower replicas, but delays the reply of TRACE while a replica is down.
 constexpr uint64_t kPatienceUs = 250'000;
 
 // A run whose reply has not been sent after this many periods of kPatienceUs is ended.
@@ -79,7 +79,7 @@ void TracedRuns::end(uint64_t number, bool has_changed) {
 void TracedRuns::note_answered(uint64_t number) {
   const auto found = runs_.find(number);
   if (found == runs_.end()) return;
-  // Record the acknowledgements of this turn first, because they released the reply.
+  // Record this turn's replica acknowledgements first, so that they precede the reply in the trace.
   poll_replicas(found->second);
   found->second.is_answered = true;
   add(found->second, TraceEvent::answered);

@@ -36,10 +36,10 @@ class TracedRuns {
   // run's number, or 0 if there are too many runs.
   [[nodiscard]] uint64_t begin(NodeNumber requester, uint64_t trace,
                                std::optional<PartitionIndex> partition);
-  // Called when the request has run. `has_changed` says whether it changed data.
+  // Called when the traced request `run` has executed. `has_changed` is true if it changed data.
   void end(uint64_t run, bool has_changed);
 
-  // Returns and clears the number of the run that ended last, or 0 if none has ended since.
+  // Returns and clears the id of the traced request that last finished executing; 0 if none has.
   [[nodiscard]] uint64_t take_last() { return std::exchange(ended_last_, 0); }
 
   // Called when the reply is sent to the requester. A standalone node infers this from its log.
@@ -61,7 +61,7 @@ class TracedRuns {
     bool has_ended = false;
     bool has_changed = false;
     bool is_answered = false;
-    bool was_answered = false;  // the value of is_answered at the previous timer check
+    bool was_answered = false;  // is_answered as of the previous timer check
     bool is_written = false;
     bool is_synced = false;
     unsigned patience = 0;  // periods of kPatienceUs that have passed
