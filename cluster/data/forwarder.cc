@@ -90,8 +90,7 @@ bool Forwarder::take_back(PartitionIndex partition, const topology::Primary& exe
 
 // Sends a cancellation to a remote primary. For this node, take_back() has dropped the requests.
 void Forwarder::cancel(NodeNumber at, Cancellation cancellation) {
-  if (context_.peers().is_after_first_release(at))
-    context_.peers().send(at, std::move(cancellation));
+  if (context_.peers().is_after_first_release(at)) context_.peers().send(at, cancellation);
 }
 
 void Forwarder::send_floor(const RequestFloor& floor, bool to_all) {
@@ -133,7 +132,7 @@ void Forwarder::report_difference(PartitionIndex partition, std::string_view con
   if (primary == context_.self()) {
     context_.mailbox().requests.emplace_back(std::move(report));
   } else if (context_.peers().is_after_first_release(primary)) {
-    context_.peers().send(primary, std::move(report));
+    context_.peers().send(primary, report);
   }
 }
 

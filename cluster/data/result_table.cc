@@ -253,7 +253,7 @@ ResultTable::Found ResultTable::find(const Origin& origin, const Request& reques
   QUORIS_ASSERT(request.retry.has_value());
   Shelf* const shelf = shelf_of(origin);
   if (shelf == nullptr) return {.verdict = Verdict::unknown};
-  static const Index kEmpty;
+  const Index none;
   if (shelf->index == nullptr && !shelf->appended.empty()) shelf->index = std::make_unique<Index>();
   for (RequestResult& result : shelf->appended) {
     uint64_t& latest = shelf->index->latest[result.connection];
@@ -263,7 +263,7 @@ ResultTable::Found ResultTable::find(const Origin& origin, const Request& reques
     slot->second = std::move(result);
   }
   shelf->appended.clear();
-  const Index& index = shelf->index != nullptr ? *shelf->index : kEmpty;
+  const Index& index = shelf->index != nullptr ? *shelf->index : none;
   if (const auto found = index.results.find(request.id); found != index.results.end()) {
     const std::optional<std::string>& reply = found->second.reply;
     return reply ? Found{.verdict = Verdict::answered, .reply = *reply}

@@ -32,6 +32,7 @@ bool is_copied_whole(const Entry& entry) {
 template <class Buffer>
 void clear_undo_buffer(Buffer& buffer) {
   buffer.clear();
+  // NOLINTNEXTLINE(bugprone-sizeof-expression): the elements may be pointers
   if (buffer.capacity() * sizeof(typename Buffer::value_type) > kKeptUndoBytes) {
     Buffer().swap(buffer);
   }

@@ -63,8 +63,8 @@ void flush_partition(DataContext& context, bool lazily, const std::function<void
   const Databases databases(context);
   const bool are_in_use =
       databases.cluster() && databases.cluster()->support == ClusterDatabases::Support::in_use;
-  for (uint16_t number = 0; number < databases.count(); ++number) {
-    const DbIndex db = databases.keyspace(DbIndex{number});
+  for (size_t number = 0; number < databases.count(); ++number) {
+    const DbIndex db = databases.keyspace(static_cast<DbIndex>(number));
     // A script or transaction may have just made the first write.
     if (number == 0 || are_in_use || std::as_const(context.store()).db(db).size() > 0) {
       context.writer().flush_other(db, lazily, step);
