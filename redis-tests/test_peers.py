@@ -135,8 +135,9 @@ class Values(unittest.TestCase):
         for client in (source, target):
             client.call("FLUSHALL")
         peer_data.fill(source)
+        # A payload has no TTL. List the keys again afterwards, because one may have expired.
+        source.pipeline([("PERSIST", key) for key in source.call("KEYS", "*")])
         keys = source.call("KEYS", "*")
-        source.pipeline([("PERSIST", key) for key in keys])  # a time is no part of the value
         payloads = source.pipeline([("DUMP", key) for key in keys])
         replies = target.pipeline([("RESTORE", key, 0, payload.value)
                                    for key, payload in zip(keys, payloads)])
