@@ -28,6 +28,7 @@
 #include "sim/clients/cluster_operator.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/scenario.h"
+#include "sim/scenarios/transactions/across_partitions.h"
 #include "sim/search/seeded_fault_points.h"
 #include "sim/search/swarm.h"
 
@@ -222,15 +223,17 @@ void Run::add_clients() {
                            .database = static_cast<DbIndex>(options_.database)}));
     faults_.add_client(*clients_.back());
   }
+  const Scenario::Context context{.world = world_,
+                                  .options = options_,
+                                  .disturbances = faults_.disturbances(),
+                                  .faults = faults_,
+                                  .losses = losses_,
+                                  .time = time_};
   for (const std::string& name : options_.scenarios) {
-    scenarios_.push_back(find_scenario(name)->make({.world = world_,
-                                                    .options = options_,
-                                                    .disturbances = faults_.disturbances(),
-                                                    .faults = faults_,
-                                                    .losses = losses_,
-                                                    .time = time_}));
-    checkers_.push_back(scenarios_.back().get());
+    scenarios_.push_back(find_scenario(name)->make(context));
   }
+  if (options_.shared) scenarios_.push_back(make_leftover_check(context));
+  for (const auto& scenario : scenarios_) checkers_.push_back(scenario.get());
 }
 
 bool Run::clients_are_idle() const {

@@ -24,6 +24,17 @@ TEST_CASE("client scenarios: all pass together under crashes and partitions", "[
   CHECK(report.passed());
 }
 
+TEST_CASE("client scenarios: transactions stay atomic under crashes and partitions", "[sim]") {
+  const std::string scenarios = GENERATE(
+      "transaction-groups,transaction-lists,transaction-order,transaction-queues,"
+      "transaction-transfers,transaction-ttls",
+      "transaction-memory");
+  const SimReport report =
+      run_simulation(small_cluster_with(scenarios, {"--faults", "kill,long_cut"}), 1);
+  INFO(complaints_of(report));
+  CHECK(report.passed());
+}
+
 TEST_CASE("client scenarios: a failover causes no error at the other nodes", "[sim]") {
   const SimOptions options =
       options_of({"--search", "--scenario", "failover", "--time", "20s", "--partitions", "4"});

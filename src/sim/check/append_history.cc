@@ -11,67 +11,6 @@
 
 namespace quoris::sim {
 
-// Edges mean "takes effect before". The first vertices are the operations.
-class AppendHistory::Graph {
- public:
-  static constexpr size_t kNone = ~size_t{0};
-
-  explicit Graph(size_t vertices) : successors_(vertices) {}
-
-  [[nodiscard]] size_t add_vertex() {
-    successors_.emplace_back();
-    return successors_.size() - 1;
-  }
-
-  // Does nothing if `from` is kNone.
-  void add_edge(size_t from, size_t to) {
-    if (from != kNone) successors_[from].push_back(to);
-  }
-
-  // The vertices of a cycle in order; empty if there is none.
-  [[nodiscard]] std::vector<size_t> find_cycle() const {
-    const size_t start = vertex_on_cycle();
-    if (start == kNone) return {};
-    // Breadth first, for the shortest cycle through that vertex.
-    std::vector<size_t> parent(successors_.size(), kNone);
-    std::vector<size_t> queue = {start};
-    for (size_t i = 0; parent[start] == kNone; ++i) {
-      for (const size_t next : successors_[queue[i]]) {
-        if (parent[next] != kNone) continue;
-        parent[next] = queue[i];
-        queue.push_back(next);
-      }
-    }
-    std::vector<size_t> cycle = {parent[start]};
-    while (cycle.back() != start) cycle.push_back(parent[cycle.back()]);
-    std::ranges::reverse(cycle);
-    return cycle;
-  }
-
- private:
-  // Depth first: an edge to a vertex on the current path closes a cycle.
-  [[nodiscard]] size_t vertex_on_cycle() const {
-    std::vector<size_t> edges_taken(successors_.size(), 0);
-    std::vector<bool> is_on_path(successors_.size(), false);
-    for (size_t root = 0; root < successors_.size(); ++root) {
-      for (std::vector<size_t> path = {root}; !path.empty();) {
-        const size_t vertex = path.back();
-        is_on_path[vertex] = edges_taken[vertex] < successors_[vertex].size();
-        if (!is_on_path[vertex]) {
-          path.pop_back();
-          continue;
-        }
-        const size_t next = successors_[vertex][edges_taken[vertex]++];
-        if (is_on_path[next]) return next;
-        path.push_back(next);
-      }
-    }
-    return kNone;
-  }
-
-  std::vector<std::vector<size_t>> successors_;
-};
-
 size_t AppendHistory::add(Entry entry) {
   entries_.push_back(std::move(entry));
   return entries_.size() - 1;
@@ -202,23 +141,15 @@ void AppendHistory::add_connection_order(const std::vector<bool>& is_effective,
   }
 }
 
-// A chain of one vertex for each reply keeps the number of edges linear.
 void AppendHistory::add_real_time_order(Graph& graph) const {
-  std::map<uint64_t, size_t> replies;  // vertices, by time
+  std::vector<Graph::Moment> ends;
+  std::vector<Graph::Moment> starts;
   for (size_t id = 0; id < entries_.size(); ++id) {
-    if (entries_[id].outcome != Outcome::ok) continue;
-    const auto [reply, is_new] = replies.try_emplace(entries_[id].ended_us);
-    if (is_new) reply->second = graph.add_vertex();
-    graph.add_edge(id, reply->second);
+    const Entry& entry = entries_[id];
+    starts.push_back({.operation = id, .at_us = entry.sent_us});
+    if (entry.outcome == Outcome::ok) ends.push_back({.operation = id, .at_us = entry.ended_us});
   }
-  size_t previous = Graph::kNone;
-  for (const auto& reply : replies) {
-    graph.add_edge(std::exchange(previous, reply.second), reply.second);
-  }
-  for (size_t id = 0; id < entries_.size(); ++id) {
-    const auto later = replies.lower_bound(entries_[id].sent_us);
-    if (later != replies.begin()) graph.add_edge(std::prev(later)->second, id);
-  }
+  graph.add_time_order(std::move(ends), starts);
 }
 
 void AppendHistory::add_finality(Graph& graph) const {
@@ -246,13 +177,14 @@ std::string AppendHistory::check_order() const {
   add_connection_order(is_effective, graph);
   add_real_time_order(graph);
   add_finality(graph);
-  std::vector<size_t> cycle = graph.find_cycle();
+  const std::vector<Graph::Link> cycle = graph.find_cycle();
   if (cycle.empty()) return {};
-  std::erase_if(cycle, [this](size_t vertex) { return vertex >= entries_.size(); });
   std::string text =
       fmt::format("each of {} operations must precede the next, in a cycle:", cycle.size());
   for (size_t i = 0; i < cycle.size(); ++i) {
-    if (i < kShownMax / 2 || i + kShownMax / 2 >= cycle.size()) text += " " + describe(cycle[i]);
+    if (i < kShownMax / 2 || i + kShownMax / 2 >= cycle.size()) {
+      text += " " + describe(cycle[i].operation);
+    }
   }
   return text;
 }

@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include "sim/check/dependency_graph.h"
 #include "sim/history.h"
 
 namespace quoris::sim {
@@ -71,7 +72,7 @@ class AppendHistory {
   [[nodiscard]] std::string check_order() const;
 
  private:
-  class Graph;
+  using Graph = DependencyGraph;
 
   [[nodiscard]] std::string_view longest_read(size_t log) const;
   [[nodiscard]] std::string check_tokens(size_t log, std::string_view content) const;

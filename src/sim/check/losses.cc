@@ -44,6 +44,13 @@ bool Losses::excuses(PartitionIndex partition, std::optional<uint64_t> acknowled
   return is_excused;
 }
 
+bool Losses::excuses_period(PartitionIndex partition, uint64_t from_us, uint64_t to_us) {
+  return std::ranges::any_of(of(partition), [&](const Loss& loss) {
+    // The moment of the period that is closest to the loss.
+    return excuses(partition, std::min(std::max(loss.at_us, from_us), to_us));
+  });
+}
+
 std::span<const Losses::Loss> Losses::of(PartitionIndex partition) const {
   const auto found = losses_.find(partition);
   return found == losses_.end() ? std::span<const Loss>() : found->second;

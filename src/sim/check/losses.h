@@ -48,6 +48,9 @@ class Losses final : public Checker {
                              std::optional<uint64_t> acknowledged_us = std::nullopt);
   [[nodiscard]] bool excuses(PartitionIndex partition, std::optional<uint64_t> acknowledged_us);
 
+  // The same for any write that was acknowledged in that period.
+  [[nodiscard]] bool excuses_period(PartitionIndex partition, uint64_t from_us, uint64_t to_us);
+
   // The allowed losses of a partition so far, oldest first.
   [[nodiscard]] std::span<const Loss> of(PartitionIndex partition) const;
 

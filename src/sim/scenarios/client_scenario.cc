@@ -15,8 +15,8 @@ namespace {
 bool is_expected_error(const Reply& reply) {
   static constexpr auto kCodes = std::to_array<std::string_view>(
       {"BUSY", "BUSYGROUP", "CLOSED", "EXECABORT", "LOADING", "MISCONF", "NOGROUP", "NOPRIMARY",
-       "NOREPLICAS", "NOTSENT", "OOM", "TIMEOUT", "UNAVAILABLE", "UNCERTAIN"});
-  return std::ranges::find(kCodes, reply.code()) != kCodes.end();
+       "NOREPLICAS", "NOTSENT", "OOM", "TIMEOUT", "TRYAGAIN", "UNAVAILABLE", "UNCERTAIN"});
+  return std::ranges::find(kCodes, reply.code()) != kCodes.end() || reply.value.text == kNoSuchKey;
 }
 
 }  // namespace
@@ -97,12 +97,9 @@ void ClientScenario::read_at_end(const std::vector<Words>& reads, ScriptedClient
 void ClientScenario::complain_unless_lost(std::string_view key, const ActivePeriod& period,
                                           const std::string& violation) {
   if (violation.empty()) return;
-  Losses& losses = context().losses;
   if (const topology::ClusterMap* const map = newest_map(world())) {
-    for (const Losses::Loss& loss : losses.of(map->partition_of(topology::slot_of(key)))) {
-      // The moment of the period that is closest to the loss.
-      if (losses.excuses(key, std::min(std::max(loss.at_us, period.from_us), period.to_us))) return;
-    }
+    const PartitionIndex partition = map->partition_of(topology::slot_of(key));
+    if (context().losses.excuses_period(partition, period.from_us, period.to_us)) return;
   }
   complain(fmt::format("{}: {}", key, violation));
 }

@@ -17,6 +17,9 @@
 
 namespace quoris::sim {
 
+// The error of RENAME without its source, which needs no fault to explain it.
+constexpr std::string_view kNoSuchKey = "ERR no such key";
+
 // Time from the first request on some keys to the last reply.
 struct ActivePeriod {
   uint64_t from_us = ~uint64_t{0};

@@ -1,7 +1,8 @@
 // Scenario: one node at a time is killed, frozen or cut off; clients of the others get no error.
 //
-// Each client pipelines increments, reads and conditional writes on keys of its own, so every reply
-// is known when its command is sent. The next outage begins when all replicas are in sync again.
+// Each client pipelines increments, reads, conditional writes and transactions across partitions on
+// keys of its own, so every reply is known when its command is sent. The next outage begins when
+// all replicas are in sync again.
 // Errors are allowed only at the lost node itself, and during a failover that takes about as long
 // as the request timeout.
 //
@@ -20,6 +21,8 @@
 #include "base/fault_point.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/client_scenario.h"
+#include "sim/scenarios/transactions/across_partitions.h"
+#include "sim/scenarios/transactions/pipeline.h"
 
 namespace quoris::sim {
 
@@ -83,7 +86,7 @@ class FailoverScenario final : public ClientScenario {
   struct Prediction {
     size_t key = 0;
     Words command;
-    std::string expected;  // as text_of() gives it
+    std::string expected;  // as reply_text() gives it
   };
 
   struct Outage {
@@ -108,7 +111,12 @@ class FailoverScenario final : public ClientScenario {
     SimRng& rng = owner.client.rng();
     std::vector<Prediction> steps;
     for (uint64_t left = rng.between(1, rng.chance(400) ? kDepthMax : 2); left > 0; --left) {
-      add_command(rng, *owner.model, steps);
+      const bool may_span = kHasTransactionsAcrossPartitions || context().options.partitions == 1;
+      if (may_span && rng.chance(200)) {
+        add_transaction(rng, *owner.model, steps);
+      } else {
+        add_command(rng, *owner.model, steps);
+      }
     }
     std::vector<Words> commands;
     commands.reserve(steps.size());
@@ -150,10 +158,25 @@ class FailoverScenario final : public ClientScenario {
     }
   }
 
-  [[nodiscard]] static std::string text_of(const resp::Value& value) {
-    if (value.kind == resp::Value::Kind::null) return "nil";
-    if (value.kind == resp::Value::Kind::integer) return std::to_string(value.integer);
-    return value.items.size() == 1 ? fmt::format("[{}]", text_of(value.items[0])) : value.text;
+  // Its keys usually lie in several partitions.
+  static void add_transaction(SimRng& rng, Model& model, std::vector<Prediction>& steps) {
+    const Words keys(model.keys.begin(), model.keys.end());
+    std::vector<Words> commands;
+    Words results;
+    for (size_t i = 0; i < kKeys; ++i) {
+      const bool writes = rng.chance(600);
+      commands.push_back({writes ? "INCR" : "GET", keys[i]});
+      if (writes) ++model.values[i];
+      results.push_back(model.values[i] == 0 ? "nil" : std::to_string(model.values[i]));
+    }
+    Pipeline pipeline;
+    pipeline.add_atomic(rng, commands, keys, {});
+    for (const Words& command : pipeline.commands()) {
+      steps.push_back({.command = command, .expected = command[0] == "MULTI" ? "OK" : "QUEUED"});
+    }
+    steps.back().expected = fmt::format("[{}]", fmt::join(results, " "));
+    if (rng.chance(700)) return;
+    steps.push_back({.command = join_words({"MGET"}, keys), .expected = steps.back().expected});
   }
 
   void check(Model& model, const Prediction& step, const Reply& reply) {
@@ -163,7 +186,7 @@ class FailoverScenario final : public ClientScenario {
       return complain(fmt::format("{} fails with '{}' ({}); {}", fmt::join(step.command, " "),
                                   reply.value.text, describe(reply), describe_last_outage()));
     }
-    const std::string text = text_of(reply.value);
+    const std::string text = reply_text(reply.value);
     if (!model.is_valid || text == step.expected) return;
     model.is_valid = false;
     complain_unless_lost(model.keys[step.key], model.period,

@@ -3,17 +3,23 @@
 // QueueHistory checks each list; a new one begins every few seconds. Beside these, each sleeper is
 // the only consumer of a list that is seldom filled, and waits without a timeout. Whatever faults
 // its wait has gone through, it must be served when an element arrives at the end.
+//
+// In `transaction-queues` the keys share no hash tag: BLMOVE has its destination in another
+// partition, and BLPOP also waits for a second key.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/text.h"
 #include "sim/check/queue_history.h"
+#include "sim/check/transaction_losses.h"
 #include "sim/scenarios/client_scenario.h"
+#include "sim/scenarios/transactions/across_partitions.h"
 
 namespace quoris::sim {
 
@@ -21,9 +27,14 @@ namespace {
 
 class QueuesScenario final : public ClientScenario {
  public:
-  using ClientScenario::ClientScenario;
+  explicit QueuesScenario(const Context& context, bool spans_partitions = false)
+      : ClientScenario(context), spans_partitions_(spans_partitions) {
+    if (spans_partitions) losses_.emplace(context.world, context.losses, std::string(name()));
+  }
 
-  [[nodiscard]] std::string_view name() const override { return "queues"; }
+  [[nodiscard]] std::string_view name() const override {
+    return spans_partitions_ ? "transaction-queues" : "queues";
+  }
 
   void start() override {
     for (size_t i = 0; i < kProducers; ++i)
@@ -84,7 +95,8 @@ class QueuesScenario final : public ClientScenario {
 
   [[nodiscard]] Queue& queue_named(const std::string& name) {
     Queue& queue = queues_[name];
-    queue.key = fmt::format("{{queue:{}}}", name);
+    queue.key = spans_partitions_ ? fmt::format("{}:{}", this->name(), name)
+                                  : fmt::format("{{queue:{}}}", name);
     return queue;
   }
 
@@ -120,9 +132,12 @@ class QueuesScenario final : public ClientScenario {
   void pop(ScriptedClient& client, Queue& queue, const std::string& timeout_s,
            ScriptedClient::Done done) {
     const bool moves = client.rng().chance(500);
-    const Words command =
+    Words command =
         moves ? Words{"BLMOVE", queue.key, queue.destination(), "LEFT", "RIGHT", timeout_s}
               : Words{"BLPOP", queue.key, timeout_s};
+    if (spans_partitions_ && !moves) {
+      command.insert(command.begin() + (client.rng().chance(500) ? 1 : 2), queue.key + ":empty");
+    }
     const size_t index = queue.history.pops.size();
     queue.history.pops.push_back({.moves = moves});
     auto record = [&queue, index, done = std::move(done)](const Replies& replies) {
@@ -212,7 +227,12 @@ class QueuesScenario final : public ClientScenario {
     if (const std::string violation = history.check_origins(); !violation.empty()) {
       return complain(fmt::format("{}: {}", queue.key, violation));
     }
-    complain_unless_lost(queue.key, queue.period, history.check_queue());
+    const std::string violation = history.check_queue();
+    const auto is_excused = [&](const std::string& key) {
+      return losses_ && losses_->excuses(key, queue.period.from_us, queue.period.to_us);
+    };
+    if (violation.empty() || is_excused(queue.key) || is_excused(queue.destination())) return;
+    complain_unless_lost(queue.key, queue.period, violation);
   }
 
   // The final push may have failed, or gone to an earlier wait whose connection is gone.
@@ -222,6 +242,8 @@ class QueuesScenario final : public ClientScenario {
                          sleeper.queue.key, sleeper.node + 1));
   }
 
+  bool spans_partitions_;
+  std::optional<TransactionLosses> losses_;  // if it spans partitions
   std::vector<ScriptedClient*> producers_;
   std::deque<Sleeper> sleepers_;
   std::map<std::string, Queue> queues_;  // by name
@@ -235,5 +257,14 @@ extern constexpr ScenarioRow kQueuesScenario = {
     .help = "RPUSH with BLPOP and BLMOVE: each element once and in order, no consumer stuck",
     .permille = 200,
     .make = &make_scenario<QueuesScenario>};
+
+extern constexpr ScenarioRow kTransactionQueuesScenario = {
+    .name = "transaction-queues",
+    .help = "the scenario queues, with the keys of each BLPOP and BLMOVE in several partitions",
+    .permille = transaction_permille(20),
+    .configure = &configure_transactions,
+    .make = [](const Scenario::Context& context) -> std::unique_ptr<Scenario> {
+      return std::make_unique<QueuesScenario>(context, true);
+    }};
 
 }  // namespace quoris::sim

@@ -3,6 +3,8 @@
 // Each key is created once, so it lives for one unbroken span. Nothing is found gone before the end
 // of an acknowledged TTL, and nothing that was found gone is found again. Two holders of the lock
 // are at least its TTL apart.
+//
+// In `transaction-ttls` half of the requests run in a transaction with a key of another partition.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -12,8 +14,11 @@
 #include <vector>
 
 #include "base/units.h"
+#include "sim/check/transaction_losses.h"
 #include "sim/clients/scripted_client.h"
 #include "sim/scenarios/scenario.h"
+#include "sim/scenarios/transactions/across_partitions.h"
+#include "sim/scenarios/transactions/pipeline.h"
 #include "sim/search/swarm.h"
 
 namespace quoris::sim {
@@ -61,12 +66,16 @@ struct ExpiringItem {
 
 class RenewedTtls final : public Scenario {
  public:
-  explicit RenewedTtls(const Context& context) : Scenario(context) {
+  explicit RenewedTtls(const Context& context, bool uses_transactions = false)
+      : Scenario(context), prefix_(uses_transactions ? "transaction-ttls" : "ttl") {
+    if (uses_transactions) transaction_losses_.emplace(context.world, context.losses, prefix_);
     for (size_t i = 0; i < kHolders + kReaders + kLockers; ++i)
       clients_.emplace_back(context.world);
   }
 
-  [[nodiscard]] std::string_view name() const override { return "renewed-ttls"; }
+  [[nodiscard]] std::string_view name() const override {
+    return transaction_losses_ ? "transaction-ttls" : "renewed-ttls";
+  }
 
   void start() override {
     for (size_t i = 0; i < clients_.size(); ++i) {
@@ -90,7 +99,6 @@ class RenewedTtls final : public Scenario {
   static constexpr size_t kLockers = 2;
   static constexpr uint64_t kRenewalsMax = 16;
   static constexpr uint64_t kPauseMaxUs = 80'000;
-  static constexpr std::string_view kLock = "ttl:lock";
   static constexpr uint64_t kLockMs = 600;
 
   struct Grant {
@@ -103,13 +111,30 @@ class RenewedTtls final : public Scenario {
     client.after(client.rng().below(kPauseMaxUs), std::move(next));
   }
 
+  [[nodiscard]] std::string lock_key() const { return prefix_ + ":lock"; }
+
+  // Sends the commands, alone or in a transaction. The last reply is that of the last command.
+  void send(ScriptedClient& client, std::vector<Words> commands, ScriptedClient::Done done) {
+    SimRng& rng = client.rng();
+    if (!transaction_losses_ || rng.chance(500)) return client.send(commands, std::move(done));
+    const Words keys = {commands[0][1], fmt::format("{}:counter:{}", prefix_, rng.below(8))};
+    commands.insert(commands.begin(), Words{rng.chance(500) ? "INCR" : "GET", keys[1]});
+    Pipeline pipeline;
+    pipeline.add_atomic(rng, commands, keys, {});
+    client.send(pipeline.commands(), [done = std::move(done)](const Replies& replies) {
+      Reply reply = replies.back();
+      if (!reply.value.items.empty()) reply.value = replies.back().value.items.back();
+      done({reply});
+    });
+  }
+
   void create(ScriptedClient& client) {
     if (is_finished()) return;
     if (client.is_idle()) client.reconnect();
-    const ExpiringItem item{.key = fmt::format("ttl:{}", ++names_),
+    const ExpiringItem item{.key = fmt::format("{}:{}", prefix_, ++names_),
                             .is_field = client.rng().chance(400),
                             .ttl_ms = client.rng().between(120, 400)};
-    client.send(item.creation(), [this, &client, item](const Replies& replies) {
+    send(client, item.creation(), [this, &client, item](const Replies& replies) {
       if (!replies.back().is_ok()) return pause_then(client, [this, &client] { create(client); });
       items_.push_back(item);
       items_.back().note_promise(replies.back());
@@ -121,7 +146,7 @@ class RenewedTtls final : public Scenario {
   void renew_later(ScriptedClient& client, ExpiringItem& item, uint64_t left) {
     client.after(item.ttl_ms * kUsPerMs / 2, [this, &client, &item, left] {
       if (left == 0 || is_finished()) return create(client);
-      client.send({item.renewal()}, [&item](const Replies& replies) {
+      send(client, {item.renewal()}, [&item](const Replies& replies) {
         const Reply& reply = replies.front();
         if (!reply.is_ok()) return;
         const bool is_renewed =
@@ -139,7 +164,7 @@ class RenewedTtls final : public Scenario {
     if (items_.empty()) return pause_then(client, read_again);
     const size_t recent = std::min(items_.size(), 2 * kHolders);
     ExpiringItem& item = items_[items_.size() - 1 - client.rng().below(recent)];
-    client.send({item.read()}, [&client, &item, read_again](const Replies& replies) {
+    send(client, {item.read()}, [&client, &item, read_again](const Replies& replies) {
       const Reply& reply = replies.front();
       if (reply.is_ok()) item.note(reply, !reply.is_null());
       if (!reply.is_ok() || client.rng().chance(30)) client.reconnect();
@@ -151,10 +176,10 @@ class RenewedTtls final : public Scenario {
   void lock(ScriptedClient& client, std::optional<uint64_t> held) {
     if (is_finished()) return;
     const uint64_t token = held ? *held : ++names_;
-    Words set = {"SET", std::string(kLock), std::to_string(token), "PX", std::to_string(kLockMs)};
+    Words set = {"SET", lock_key(), std::to_string(token), "PX", std::to_string(kLockMs)};
     const Words condition = held ? Words{"IFEQ", std::to_string(token)} : Words{"NX"};
     set.insert(set.end(), condition.begin(), condition.end());
-    client.send({set}, [this, &client, token](const Replies& replies) {
+    send(client, {set}, [this, &client, token](const Replies& replies) {
       const Reply& reply = replies.front();
       const bool is_granted = reply.is_ok() && !reply.is_null();
       if (is_granted) grants_.push_back({token, reply.sent_us, reply.ended_us});
@@ -195,17 +220,20 @@ class RenewedTtls final : public Scenario {
             !surely_holds_at(other, one.ended_us)) {
           continue;
         }
-        report(kLock, fmt::format("was granted to two clients, at {} us and at {} us", one.ended_us,
-                                  other.ended_us));
+        report(lock_key(), fmt::format("was granted to two clients, at {} us and at {} us",
+                                       one.ended_us, other.ended_us));
       }
     }
   }
 
   void report(std::string_view key, const std::string& what) {
     if (!context().time.expiry_slack_us()) return context().losses.count_excuse();
+    if (transaction_losses_ && transaction_losses_->excuses(key, 0, world().now_us())) return;
     if (!context().losses.excuses(key)) complain(fmt::format("{} {}", key, what));
   }
 
+  std::string prefix_;                                   // of the keys
+  std::optional<TransactionLosses> transaction_losses_;  // if it uses transactions
   std::deque<ScriptedClient> clients_;
   std::deque<ExpiringItem> items_;  // whose creation was acknowledged
   std::vector<Grant> grants_;
@@ -227,5 +255,18 @@ extern constexpr ScenarioRow kRenewedTtlsScenario = {
     .permille = 350,
     .configure = &add_ttl_faults,
     .make = &make_scenario<RenewedTtls>};
+
+extern constexpr ScenarioRow kTransactionTtlsScenario = {
+    .name = "transaction-ttls",
+    .help = "the scenario renewed-ttls, with transactions across partitions",
+    .permille = transaction_permille(20),
+    .configure =
+        [](SimRng& rng, SimOptions& options) {
+          configure_transactions(rng, options);
+          add_ttl_faults(rng, options);
+        },
+    .make = [](const Scenario::Context& context) -> std::unique_ptr<Scenario> {
+      return std::make_unique<RenewedTtls>(context, true);
+    }};
 
 }  // namespace quoris::sim

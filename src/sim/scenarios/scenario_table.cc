@@ -30,36 +30,50 @@ extern const ScenarioRow kSlowReadersScenario;
 extern const ScenarioRow kSplitCommandsScenario;
 extern const ScenarioRow kStrangerScenario;
 extern const ScenarioRow kStreamsScenario;
+extern const ScenarioRow kTransactionGroupsScenario;
+extern const ScenarioRow kTransactionListsScenario;
+extern const ScenarioRow kTransactionMemoryScenario;
+extern const ScenarioRow kTransactionOrderScenario;
+extern const ScenarioRow kTransactionQueuesScenario;
+extern const ScenarioRow kTransactionTransfersScenario;
+extern const ScenarioRow kTransactionTtlsScenario;
 extern const ScenarioRow kUniqueKeysScenario;
 
 // NOLINTEND(readability-identifier-naming)
 
 std::span<const ScenarioRow* const> scenario_rows() {
   static constexpr std::array kScenarios = {
-      &kAccessClocksScenario,    //
-      &kBankScenario,            //
-      &kBatchedReadsScenario,    //
-      &kBootstrapScenario,       //
-      &kDamagedValuesScenario,   //
-      &kEvictionScenario,        //
-      &kFailoverScenario,        //
-      &kLongScriptsScenario,     //
-      &kMinReplicasScenario,     //
-      &kMixedLevelsScenario,     //
-      &kOutOfMemoryScenario,     //
-      &kOwnKeysScenario,         //
-      &kPipelinesScenario,       //
-      &kQueuesScenario,          //
-      &kReadyNodesScenario,      //
-      &kRenewedTtlsScenario,     //
-      &kReplicaofScenario,       //
-      &kSecondFounderScenario,   //
-      &kShortLivedKeysScenario,  //
-      &kSlowReadersScenario,     //
-      &kSplitCommandsScenario,   //
-      &kStrangerScenario,        //
-      &kStreamsScenario,         //
-      &kUniqueKeysScenario,      //
+      &kAccessClocksScenario,          //
+      &kBankScenario,                  //
+      &kBatchedReadsScenario,          //
+      &kBootstrapScenario,             //
+      &kDamagedValuesScenario,         //
+      &kEvictionScenario,              //
+      &kFailoverScenario,              //
+      &kLongScriptsScenario,           //
+      &kMinReplicasScenario,           //
+      &kMixedLevelsScenario,           //
+      &kOutOfMemoryScenario,           //
+      &kOwnKeysScenario,               //
+      &kPipelinesScenario,             //
+      &kQueuesScenario,                //
+      &kReadyNodesScenario,            //
+      &kRenewedTtlsScenario,           //
+      &kReplicaofScenario,             //
+      &kSecondFounderScenario,         //
+      &kShortLivedKeysScenario,        //
+      &kSlowReadersScenario,           //
+      &kSplitCommandsScenario,         //
+      &kStrangerScenario,              //
+      &kStreamsScenario,               //
+      &kTransactionGroupsScenario,     //
+      &kTransactionListsScenario,      //
+      &kTransactionMemoryScenario,     //
+      &kTransactionOrderScenario,      //
+      &kTransactionQueuesScenario,     //
+      &kTransactionTransfersScenario,  //
+      &kTransactionTtlsScenario,       //
+      &kUniqueKeysScenario,            //
   };
   return kScenarios;
 }
