@@ -15,7 +15,7 @@ NOT_YET = set("""
 OURS_ALONE = {"waitaof", "cluster|myshardid",
               "nodes", "ring", "fault", "conflicts", "repair", "cluster|cancel", "cluster|join",
               "cluster|leave", "cluster|moves", "cluster|plan", "cluster|rebalance",
-              "cluster|remove", "consistency",
+              "cluster|remove", "cluster|config", "consistency",
               "client|setinfo", "client|no-touch", "explain", "latency|loop", "waitconverged",
               "increx", "msetex", "xackdel", "xdelex", "xnack",
               "delex", "delifeq", "digest", "hexpire", "hpexpire", "hexpireat", "hpexpireat",
@@ -34,6 +34,9 @@ CHANGED_ROWS = {"blpop", "brpop", "blmove", "brpoplpush", "bzpopmin", "bzpopmax"
 # These take FORCE, which changes their arity and their arguments.
 CHANGED_ROWS |= {"script|kill", "function|kill"}
 OTHER_ARGUMENTS |= {"script|kill", "function|kill"}
+# These take CLUSTER. SLOWLOG GET keeps its arity.
+CHANGED_ROWS |= {"monitor", "slowlog|len", "slowlog|reset"}
+OTHER_ARGUMENTS |= {"monitor", "slowlog|get", "slowlog|len", "slowlog|reset"}
 CHANGED_DOCS = {"zrank", "zrevrank", "hscan"}
 
 SUBCOMMANDS = 9  # place of the subcommands in a row of COMMAND INFO

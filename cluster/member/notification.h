@@ -22,6 +22,11 @@ struct Notification {
     fsync = 8,          // fsync the log and report replica positions; `text` names the requester
     // Like `question`, but `subject` begins with a database byte. Release 0.1.0 lacks this kind.
     question_in_database = 9,
+    // Release 0.1.0 lacks these too. src/server/admin/cluster_wide defines their contents.
+    barrier = 10,       // asks whether a pause or a setting is in force
+    slowlog = 11,       // reads or resets the slow log
+    monitor = 12,       // starts, renews or ends the subscription of MONITOR CLUSTER
+    monitor_line = 13,  // `text` is a line for MONITOR CLUSTER
   };
 
   Kind kind = Kind::message;

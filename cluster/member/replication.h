@@ -190,6 +190,9 @@ class Replication final : public DataPath, public store::BatchListener {
   // Sends a notification to every other member.
   void notify_all(const Notification& notification);
 
+  // Returns the bytes that a notification to `node` would queue behind.
+  [[nodiscard]] size_t queued_bytes(NodeNumber node);
+
   // Returns true if a data link has a long send queue and its peer does not count as stalled yet.
   [[nodiscard]] bool has_congested_link();
 

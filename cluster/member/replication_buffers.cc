@@ -5,6 +5,7 @@
 #include "cluster/data/replicator.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
+#include "cluster/member/routes.h"
 
 namespace quoris::member {
 
@@ -20,6 +21,16 @@ constexpr uint64_t kCongestedMaxUs = 500'000;
 void Replication::set_buffer_limit(size_t bytes) {
   buffer_limit_ = bytes;
   if (replicator_ != nullptr) replicator_->set_buffer_limit(bytes);
+}
+
+size_t Replication::queued_bytes(NodeNumber node) {
+  const bool is_relayed = routes_ && routes_->has(node);  // then any link may carry it
+  size_t bytes = 0;
+  for (const topology::Member& member : parts_.member.map().members) {
+    if (member.number != node && !is_relayed) continue;
+    bytes = std::max(bytes, parts_.member.links().queued_bytes(member.number, bus::LinkKind::data));
+  }
+  return bytes;
 }
 
 bool Replication::has_congested_link() {

@@ -119,6 +119,7 @@ MemberDetails Member::details(NodeNumber member) const {
   const membership::Member* heard =
       control_->gossip() == nullptr ? nullptr : control_->gossip()->find(member);
   if (heard != nullptr) details.incarnation = raw(heard->standing.incarnation);
+  details.is_loading = heard != nullptr && (heard->notes.flags & membership::Notes::kLoading) != 0;
   if (heard != nullptr && heard->load) {
     details.load = NodeLoad{.memory = heard->load->memory,
                             .maxmemory = heard->load->maxmemory,

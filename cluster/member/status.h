@@ -71,6 +71,7 @@ struct MemberDetails {
   std::optional<uint32_t> spare_replicas{};
   // True if a takeover on the member is waiting because replicas may have lost acknowledged writes.
   bool has_damaged_replicas = false;
+  bool is_loading = false;  // the member has been reading its data from disk for some time
 };
 
 // --- links --------------------------------------------------------------------------------------

@@ -1,12 +1,19 @@
 #include "server/connection/client_pause.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "command/spec.h"
 #include "server/connection/connections.h"
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
+
+namespace {
+
+constexpr uint32_t kWriteFlags = command::write | command::may_replicate;
+
+}  // namespace
 
 void ClientPause::begin(Pause kind, int64_t until_ms) {
   runtime_.set_pause(std::max(runtime_.pause(), kind));
@@ -40,7 +47,20 @@ void ClientPause::retry_postponed() {
 
 bool ClientPause::holds_back(uint32_t flags) const {
   if (!runtime_.is_paused()) return false;
-  return runtime_.pause() == Pause::all || (flags & (command::write | command::may_replicate)) != 0;
+  return runtime_.pause() == Pause::all || (flags & kWriteFlags) != 0;
+}
+
+void ClientPause::set_awaits_map(bool awaits_map) {
+  if (std::exchange(awaits_map_, awaits_map) && !awaits_map) retry_postponed();
+}
+
+bool ClientPause::holds_back(const Session& session, const command::Command& command,
+                             uint32_t flags) const {
+  if (holds_back(flags)) return true;
+  if (runtime_.pause() == Pause::data) {
+    return command.spec->handler != nullptr || (flags & command::readonly) != 0;
+  }
+  return awaits_map_ && (flags & kWriteFlags) != 0 && session.consistency.write != Level::any;
 }
 
 void ClientPause::postpone(Session& session) {

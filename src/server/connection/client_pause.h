@@ -30,6 +30,16 @@ class ClientPause {
   // True if commands with these flags have to wait.
   [[nodiscard]] bool holds_back(uint32_t flags) const;
 
+  // Holds back writes, except at ANY, while this node may have missed a pause of its cluster.
+  void set_awaits_map(bool awaits_map);
+
+  // False if no command has to wait.
+  [[nodiscard]] bool is_active() const { return runtime_.is_paused() || awaits_map_; }
+
+  // True if the session's command has to wait. `flags` include those of a script or transaction.
+  [[nodiscard]] bool holds_back(const Session& session, const command::Command& command,
+                                uint32_t flags) const;
+
   // Notes that the session's next command was held back: it comes again when the pause ends.
   void postpone(Session& session);
 
@@ -48,6 +58,7 @@ class ClientPause {
 
   int64_t until_ms_ = 0;
   TimerId timer_{0};
+  bool awaits_map_ = false;
   std::vector<SessionId> postponed_;
 };
 

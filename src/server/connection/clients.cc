@@ -240,25 +240,38 @@ void Clients::add_monitor(Session& session) {
 
 void Clients::remove_monitor(Session& session) {
   if (!session.monitor) return;
-  session.monitor = false;
+  session.monitor = session.monitors_cluster = false;
   std::erase(monitors_, &session);
 }
 
 void Clients::feed_monitors(const Caller& from, std::span<const std::string_view> arguments) {
-  const int64_t now_us = runtime_.now_us();
-  std::string line = fmt::format(
-      "+{}.{:06} [{} {}]", now_us / 1'000'000, now_us % 1'000'000,
-      raw(from.is_in_partition ? runtime_.layout().number_of(from.db) : from.db), from.address());
-  for (const std::string_view argument : arguments) {
-    line += ' ';
-    line += quote_for_display(argument);
-  }
-  line += "\r\n";
+  const std::string address = from.address();
+  const MonitorLine line{
+      .time_us = runtime_.now_us(),
+      .db = from.is_in_partition ? runtime_.layout().number_of(from.db) : from.db,
+      .address = address,
+      .arguments = arguments};
+  if (remote_monitors_) remote_monitors_(line);
+  if (monitors_.empty()) return;
+  const std::string encoded = line.encoded();
+  for (Session* session : monitors_) feed_monitor(*session, encoded);
+}
+
+bool Clients::has_cluster_monitors() const {
+  return std::ranges::any_of(monitors_, &Session::monitors_cluster);
+}
+
+void Clients::feed_cluster_monitors(std::string_view line) {
   for (Session* session : monitors_) {
-    if (session->closing() || session->muted()) continue;
-    session->out().append(line);
-    connections_.replies().mark(*session);
+    if (session->monitors_cluster) feed_monitor(*session, line);
   }
+}
+
+void Clients::feed_monitor(Session& session, std::string_view line) {
+  if (session.closing() || session.muted()) return;
+  session.out().append(line);
+  connections_.replies().mark(session);
+  if (session.monitors_cluster) connections_.replies().check_limit(session);
 }
 
 // --- dismissal -----------------------------------------------------------------------------------

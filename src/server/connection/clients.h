@@ -19,6 +19,7 @@
 
 #include "base/ids.h"
 #include "base/stream.h"
+#include "server/connection/monitor_line.h"
 #include "server/connection/session.h"
 
 namespace quoris::server {
@@ -95,9 +96,18 @@ class Clients final : public StreamAcceptor {
   void add_monitor(Session& session);
   void remove_monitor(Session& session);
 
-  [[nodiscard]] bool has_monitors() const { return !monitors_.empty(); }
+  [[nodiscard]] bool has_monitors() const { return !monitors_.empty() || remote_monitors_; }
 
   void feed_monitors(const Caller& from, std::span<const std::string_view> arguments);
+
+  // Receives each command for the monitors of other nodes. Empty if there are none.
+  using RemoteMonitors = std::function<void(const MonitorLine&)>;
+
+  void set_remote_monitors(RemoteMonitors feed) { remote_monitors_ = std::move(feed); }
+
+  [[nodiscard]] bool has_cluster_monitors() const;
+  // Sends an encoded line of another node to the sessions in MONITOR CLUSTER.
+  void feed_cluster_monitors(std::string_view line);
 
   // --- dismissal --------------------------------------------------------------------------------
   // Begins to dismiss all clients, because the node ends: they get the answers to what they have
@@ -117,6 +127,7 @@ class Clients final : public StreamAcceptor {
  private:
   void destroy(Session& session);
   void check(Session& session);
+  void feed_monitor(Session& session, std::string_view line);
   // Closes each connection when all that came over it is answered. False: none is left.
   [[nodiscard]] bool close_answered();
 
@@ -127,6 +138,7 @@ class Clients final : public StreamAcceptor {
   std::vector<Session*> ready_;
   std::vector<SessionId> closed_;
   std::vector<Session*> monitors_;
+  RemoteMonitors remote_monitors_;
   size_t blocked_ = 0;
   uint64_t next_id_ = 1;
   SessionId checked_{0};           // the last session that tick() has checked

@@ -256,7 +256,8 @@ void Replies::check_limit(Session& session) {
   const size_t pending = session.output_memory();
   if (pending == 0) return;
   const SettingValues& values = runtime_.values();
-  const OutputLimit& limit = values.client_output_buffer_limit[session.is_subscribed() ? 2 : 0];
+  const bool is_subscriber = session.is_subscribed() || session.monitors_cluster;
+  const OutputLimit& limit = values.client_output_buffer_limit[is_subscriber ? 2 : 0];
   const int64_t now_s = runtime_.now_us() / 1'000'000;
   const bool stranger = connections_.is_stranger(session);
   const size_t unsent = session.out().size() + session.stream().unsent();

@@ -128,6 +128,7 @@ class Session final : public StreamHandler, public Caller {
   }
 
   bool monitor = false;
+  bool monitors_cluster = false;  // MONITOR CLUSTER; `monitor` is set too
   bool no_evict = false;
   bool follows_redirects = false;  // CLIENT CAPA redirect
   bool is_inner = false;           // an InnerClient's: no connection, and never idle

@@ -160,6 +160,11 @@ class ReplyBehindMessages {
 
 }  // namespace
 
+std::string unknown_command_error(std::span<const std::string_view> arguments) {
+  return fmt::format("ERR unknown command '{}', with args beginning with: {}",
+                     shown_part(arguments[0], kShownMax), first_arguments(arguments));
+}
+
 uint64_t Dispatcher::read_clock() {
   clock_ns_ = runtime_.env().clock.monotonic_ns();
   return clock_ns_;
@@ -228,9 +233,10 @@ bool Dispatcher::run(const Planned& planned) {
         (session.open_batched_reads > 0 && !exec_.routing()->may_batch(session, command) &&
          !QUORIS_PLANTED("server: a write overtakes a batched read"));
     const FormationGate& gate = runtime_.formation_gate();
+    const ClientPause& pause = connections_.client_pause();
     if (session.awaits_requests ||
-        (runtime_.is_paused() && connections_.client_pause().holds_back(
-                                     flags_to_run(session, command, planned.arguments))) ||
+        (pause.is_active() &&
+         pause.holds_back(session, command, flags_to_run(session, command, planned.arguments))) ||
         (gate.is_closed() && gate.holds_back(command, planned.arguments))) {
       session.has_counted_next = true;
       return false;
@@ -369,9 +375,7 @@ bool Dispatcher::refused(const Planned& planned, resp::ReplyWriter& reply) {
       session.close_now();
       return true;
     }
-    reject(session, nullptr, reply,
-           fmt::format("ERR unknown command '{}', with args beginning with: {}",
-                       shown_part(arguments[0], kShownMax), first_arguments(arguments)));
+    reject(session, nullptr, reply, unknown_command_error(arguments));
     return true;
   }
   if (command->is_container() && arguments.size() > 1) {
@@ -630,8 +634,9 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
   const command::CommandSpec& spec = *command.spec;
   if (spec.has(command::write)) has_only_read_ = false;
   // While CLIENT PAUSE keeps the data as it is, reads don't remove what has expired.
-  const bool keeps_expired =
-      caller.keeps_expired || runtime_.is_paused() || storage_.durability().refuses();
+  const bool keeps_expired = caller.keeps_expired ||
+                             (runtime_.is_paused() && !spec.has(command::write)) ||
+                             storage_.durability().refuses();
   store::ExpiredKeys expired =
       keeps_expired ? store::ExpiredKeys::hide : store::ExpiredKeys::remove;
   if (runtime_.upstream().is_active()) [[unlikely]] {
@@ -743,7 +748,7 @@ void Dispatcher::note_duration(const Caller& caller, const command::Command& com
   runtime_.command_logs().note(values, finished,
                                {.caller = caller,
                                 .shown_arguments = redacted(arguments),
-                                .time_s = runtime_.now_us() / 1'000'000,
+                                .time_us = runtime_.now_us(),
                                 .is_from_script = exec_.scripts().is_running()});
 }
 

@@ -41,12 +41,17 @@ std::string_view busy_reply(const member::BusyNodes& busy) {
 template <class Callback>
 member::Ended Driver::track(Session& session, std::optional<AskedAt> counted, uint64_t began_ns,
                             Callback callback) {
-  if (counted && counted->is_write) ++session.open_writes;
+  if (counted && counted->is_write) {
+    ++session.open_writes;
+    ++open_writes_;
+  }
   return [this, id = session.id(), counted, began_ns, callback = std::move(callback)](
              Outcome outcome, std::string&& reply) {
     if (counted) count(*counted, outcome, runtime_.env().clock.monotonic_ns() - began_ns);
-    if (counted && counted->is_write)
+    if (counted && counted->is_write) {
+      --open_writes_;
       connections_.clients().note_request_ended(id, &Session::open_writes);
+    }
     if (outcome != Outcome::done) reply = error_reply(outcome);
     callback(outcome, std::move(reply));
   };
@@ -214,11 +219,7 @@ void Driver::send_batched(const RunPtr& run, Session& session, std::vector<Reque
 }
 
 void Driver::ask_fsync(const RunPtr& run, uint64_t timeout_us) {
-  // Skip nodes of release 0.1.0, which treat the fsync query as malformed and close the link.
-  std::vector<NodeNumber> nodes = shared_.node_queries().answering_nodes();
-  for (const NodeNumber older : runtime_.cluster()->members_of_first_release()) {
-    std::erase(nodes, older);
-  }
+  const std::vector<NodeNumber> nodes = shared_.node_queries().upgraded_nodes();
   const auto on_reports = [this, run](const std::vector<std::string>& reports) {
     std::vector<Response> responses(reports.size());
     for (size_t i = 0; i < reports.size(); ++i) responses[i].reply = reports[i];

@@ -55,6 +55,9 @@ class Driver {
 
   [[nodiscard]] bool has_work() const { return !next_turn_.empty(); }
 
+  // Returns true if a write is in flight, even one whose connection has closed.
+  [[nodiscard]] bool has_open_writes() const { return open_writes_ > 0; }
+
   // Adds a request to the statistics. `took_ns` is the time until its reply could leave.
   void count(const AskedAt& asked, member::Outcome outcome, uint64_t took_ns);
 
@@ -86,6 +89,7 @@ class Driver {
   SharedData& shared_;
   std::vector<RunPtr> next_turn_;
   BatchedReadOrder batched_reads_;
+  size_t open_writes_ = 0;
 };
 
 }  // namespace quoris::server

@@ -31,6 +31,14 @@ std::vector<NodeNumber> NodeQueries::answering_nodes() const {
   return nodes;
 }
 
+std::vector<NodeNumber> NodeQueries::upgraded_nodes() const {
+  std::vector<NodeNumber> nodes = answering_nodes();
+  for (const NodeNumber older : runtime_.cluster()->members_of_first_release()) {
+    std::erase(nodes, older);
+  }
+  return nodes;
+}
+
 void NodeQueries::ask(Notification::Kind kind, std::string_view subject,
                       const std::vector<NodeNumber>& nodes, Ended ended, uint64_t answer_time_us) {
   // Query numbers include the boot number, so that a late answer from before a restart is ignored.

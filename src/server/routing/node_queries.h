@@ -31,6 +31,9 @@ class NodeQueries {
   // Returns the members that are not down.
   [[nodiscard]] std::vector<NodeNumber> answering_nodes() const;
 
+  // The same without nodes of release 0.1.0, which close the link at a kind that they don't know.
+  [[nodiscard]] std::vector<NodeNumber> upgraded_nodes() const;
+
   // Sends a query with the given `subject`. `ended` is never called from inside this call.
   void ask(member::Notification::Kind kind, std::string_view subject,
            const std::vector<NodeNumber>& nodes, Ended ended,

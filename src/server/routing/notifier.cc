@@ -43,6 +43,12 @@ void Notifier::receive(ClusterObserver& observer) {
       case Notification::Kind::hot_keys:
         observer.on_hot_keys(notification);
         break;
+      case Notification::Kind::barrier:
+      case Notification::Kind::slowlog:
+      case Notification::Kind::monitor:
+      case Notification::Kind::monitor_line:
+        observer.on_cluster_wide(notification);
+        break;
       case Notification::Kind::fsync:
         answer_fsync(runtime_, storage_, shared_, notification);
         break;

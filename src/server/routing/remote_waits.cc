@@ -216,7 +216,7 @@ void RemoteWaits::retry(SessionId id) {
   Wait& wait = waits_.at(id);
   if (wait.is_in_flight || (wait.filled.empty() && wait.to_poll.empty())) return;
   if (session.is_leaving()) return;  // an element popped for a closing client would be lost
-  if (!wait.is_read() && runtime_.refuses_writes_of(session)) return;
+  if (!wait.is_read() && (runtime_.is_paused() || runtime_.refuses_writes_of(session))) return;
   wait.is_in_flight = true;
   wait.is_poll = wait.filled.empty();
   session.blocked().is_taking = wait.may_take();

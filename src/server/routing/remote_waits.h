@@ -62,6 +62,9 @@ class RemoteWaits final : public store::KeyWaiters {
   // popping an element is unblocked only when that request ends.
   void fail_all();
 
+  // Retries the blocked clients that a CLIENT PAUSE has kept from taking elements.
+  void resume() { poll(false); }
+
   // --- on the primary ---------------------------------------------------------------------------
   void note_interest(NodeNumber node, DbIndex db, std::span<const std::string_view> keys);
   void key_filled(DbIndex db, std::string_view key) override;

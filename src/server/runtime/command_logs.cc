@@ -23,7 +23,7 @@ void CommandLogs::note(const SettingValues& values, const FinishedCommand& comma
   const auto offer = [&](CommandLogType type, uint64_t amount, int64_t threshold,
                          int64_t entries_max) {
     if (!reaches(amount, threshold) || entries_max == 0) return;
-    of(type).note(origin.shown_arguments, amount, origin.time_s, origin.caller.address(),
+    of(type).note(origin.shown_arguments, amount, origin.time_us, origin.caller.address(),
                   origin.caller.name(), static_cast<size_t>(entries_max));
   };
   offer(CommandLogType::slow, command.microseconds, values.slowlog_log_slower_than_us,

@@ -46,7 +46,7 @@ class CommandLogs {
   struct Origin {
     const Caller& caller;
     std::span<const std::string_view> shown_arguments;  // without passwords
-    int64_t time_s = 0;
+    int64_t time_us = 0;
     bool is_from_script = false;  // no client has sent it, so it is not a request
   };
 

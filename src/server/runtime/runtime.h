@@ -48,8 +48,8 @@ enum class StopPhase : uint8_t {
   sealed,        // nothing is executed any more
 };
 
-// What CLIENT PAUSE holds back.
-enum class Pause : uint8_t { none, write, all };
+// What CLIENT PAUSE holds back. `data`, reads and writes, is the effect of another node's ALL.
+enum class Pause : uint8_t { none, write, data, all };
 
 class Runtime {
  public:
@@ -137,6 +137,11 @@ class Runtime {
   // --- the cluster ------------------------------------------------------------------------------
   // Null: the node runs alone.
   [[nodiscard]] member::Member* cluster() const { return cluster_; }
+
+  // False if clients are told that this is a standalone Redis, as with cluster-client-mode single.
+  [[nodiscard]] bool reports_cluster_mode() const {
+    return cluster_ != nullptr && values().cluster_client_mode != ClusterClientMode::single;
+  }
 
   // Null unless the cluster replicates its data and this node has loaded its part.
   [[nodiscard]] member::Replication* replication() const { return replication_; }

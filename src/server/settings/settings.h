@@ -37,7 +37,7 @@ enum class AccessLevel : uint8_t { no, local, yes };
 // tls-auth-clients: whether a client has to show a certificate.
 enum class ClientCertificate : uint8_t { no, yes, optional };
 
-enum class ClusterClientMode : uint8_t { any, slots };
+enum class ClusterClientMode : uint8_t { any, slots, single };
 
 // The service manager that started the process and waits to hear of it.
 enum class Supervised : uint8_t { upstart, systemd, automatic, no };

@@ -26,7 +26,7 @@ constexpr std::string_view kEvictionPolicies[] = {
     "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl",
     "allkeys-lru",  "allkeys-lfu",  "allkeys-random",  "noeviction"};
 constexpr std::string_view kAccessLevels[] = {"no", "local", "yes"};
-constexpr std::string_view kClientModes[] = {"any", "slots"};
+constexpr std::string_view kClientModes[] = {"any", "slots", "single"};
 constexpr std::string_view kSupervised[] = {"upstart", "systemd", "auto", "no"};
 constexpr std::string_view kChannelDefaults[] = {"allchannels", "resetchannels"};
 constexpr std::string_view kSyslogFacilities[] = {"user",   "local0", "local1", "local2", "local3",
@@ -625,7 +625,8 @@ constexpr SettingRow kRows[] = {
      .help = "What clients of this node expect of a cluster. `any`: any node answers for all keys. "
              "`slots`: clients that route by themselves, as they do with Redis Cluster: they are "
              "sent to the owner of a key (`-MOVED`), commands without keys are about this node's "
-             "part, and commands on several keys need them in one slot."},
+             "part, and commands on several keys need them in one slot. `single`: like `any`, but "
+             "the node describes itself as a standalone Redis."},
     {.name = "close-on-uncertain",
      .group = SettingGroup::cluster,
      .flags = not_in_redis,

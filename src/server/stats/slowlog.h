@@ -13,15 +13,25 @@
 #include <string_view>
 #include <vector>
 
+#include "base/fields.h"
+#include "base/units.h"
+
 namespace quoris::server {
 
 struct SlowlogEntry {
   uint64_t id = 0;
-  int64_t time_s = 0;
+  int64_t time_us = 0;
   uint64_t amount = 0;  // microseconds, or bytes in the logs of large requests and replies
   std::vector<std::string> arguments;
   std::string client_address;
   std::string client_name;
+
+  [[nodiscard]] int64_t time_s() const { return time_us / kUsPerSecond; }
+
+  static constexpr FieldList<&SlowlogEntry::id, &SlowlogEntry::time_us, &SlowlogEntry::amount,
+                             &SlowlogEntry::arguments, &SlowlogEntry::client_address,
+                             &SlowlogEntry::client_name>
+      kFields{};
 };
 
 class Slowlog {
@@ -31,8 +41,11 @@ class Slowlog {
 
   // An argument as it is shown: at most its first kArgumentBytesMax bytes, and how many follow.
   [[nodiscard]] static std::string shortened(std::string_view argument);
+  // The arguments as they are shown: at most kArgumentsMax, each of them shortened.
+  [[nodiscard]] static std::vector<std::string> shortened(
+      std::span<const std::string_view> arguments);
 
-  void note(std::span<const std::string_view> arguments, uint64_t amount, int64_t time_s,
+  void note(std::span<const std::string_view> arguments, uint64_t amount, int64_t time_us,
             std::string client_address, std::string_view client_name, size_t entries_max);
 
   // Newest first.

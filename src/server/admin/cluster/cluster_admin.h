@@ -1,8 +1,11 @@
-// ClusterAdmin: passes cluster events to the code behind EXPLAIN, HOTKEYS and SENTINEL.
+// ClusterAdmin: passes cluster events to the code behind EXPLAIN, HOTKEYS, SENTINEL and the
+// commands that act on all nodes.
 #pragma once
 
 #include "server/admin/cluster/cluster_commands.h"
 #include "server/admin/cluster/explainer.h"
+#include "server/admin/cluster_wide/cluster_monitor.h"
+#include "server/admin/cluster_wide/cluster_pause.h"
 #include "server/admin/sentinel/master_queries.h"
 #include "server/admin/sentinel/master_switches.h"
 #include "server/routing/shared_data.h"
@@ -15,13 +18,21 @@ class ClusterAdmin final : public ClusterObserver {
       : node_(node),
         explainer_(node, shared.replication(), shared.node_queries()),
         master_switches_(node, cluster),
-        master_queries_(node) {}
+        master_queries_(node),
+        monitor_(node, cluster),
+        pause_(node, cluster) {}
 
   [[nodiscard]] Explainer& explainer() { return explainer_; }
 
   [[nodiscard]] MasterSwitches& master_switches() { return master_switches_; }
 
   [[nodiscard]] MasterQueries& master_queries() { return master_queries_; }
+
+  [[nodiscard]] ClusterMonitor& monitor() { return monitor_; }
+
+  [[nodiscard]] ClusterPause& pause() { return pause_; }
+
+  void on_cluster_wide(const member::Notification& notification) override;
 
   void on_explain(const member::Notification& question) override {
     explainer_.on_question(question);
@@ -34,6 +45,8 @@ class ClusterAdmin final : public ClusterObserver {
   void refresh() override {
     master_switches_.refresh();
     master_queries_.check();
+    monitor_.drop_expired();
+    pause_.refresh();
   }
 
  private:
@@ -41,6 +54,8 @@ class ClusterAdmin final : public ClusterObserver {
   Explainer explainer_;
   MasterSwitches master_switches_;
   MasterQueries master_queries_;
+  ClusterMonitor monitor_;
+  ClusterPause pause_;
 };
 
 }  // namespace quoris::server

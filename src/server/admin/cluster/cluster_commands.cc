@@ -27,7 +27,7 @@ using command::is;
 constexpr std::string_view kNodeIsNoMaster = "ERR The specified node is not a master";
 
 void reply_kept(NodeContext& context, ClusterReplies::Kind kind) {
-  if (clustered(context) == nullptr) return;
+  if (in_cluster_mode(context) == nullptr) return;
   Modules& node = context.node();
   const auto write = [&node, kind](resp::ReplyWriter& reply, const ClusterView& view) {
     node.cluster_replies.write(kind, view, reply);
@@ -107,6 +107,12 @@ member::Member* clustered(NodeContext& context) {
   return cluster;
 }
 
+member::Member* in_cluster_mode(NodeContext& context) {
+  if (context.node().runtime.reports_cluster_mode()) return context.node().runtime.cluster();
+  context.reply().error(errors::kNoCluster);
+  return nullptr;
+}
+
 member::Member* as_member(NodeContext& context) {
   member::Member* cluster = clustered(context);
   if (cluster == nullptr || cluster->is_member()) return cluster;
@@ -115,7 +121,7 @@ member::Member* as_member(NodeContext& context) {
 }
 
 void handle_cluster_info(NodeContext& context) {
-  const member::Member* cluster = clustered(context);
+  const member::Member* cluster = in_cluster_mode(context);
   if (cluster == nullptr) return;
   const ClusterStats stats =
       cluster_stats(cluster_view_for(context.node(), context.session().stream()));
@@ -138,7 +144,7 @@ void handle_cluster_shards(NodeContext& context) {
 }
 
 void handle_cluster_replicas(NodeContext& context) {
-  if (clustered(context) == nullptr) return;
+  if (in_cluster_mode(context) == nullptr) return;
   const ClusterView view = cluster_view_for(context.node(), context.session().stream());
   if (view.master == topology::kNoNode) return handle_cluster_not_ours(context);
   const topology::Member* const master = view.map().find_identity(context.argument(2));
@@ -155,26 +161,26 @@ void handle_cluster_replicas(NodeContext& context) {
 }
 
 void handle_cluster_myid(NodeContext& context) {
-  const member::Member* cluster = clustered(context);
+  const member::Member* cluster = in_cluster_mode(context);
   if (cluster != nullptr) context.reply().bulk(cluster->identity());
 }
 
 // With a sole master all nodes form one shard, whose id survives failovers. Otherwise each node is
 // a shard of its own.
 void handle_cluster_myshardid(NodeContext& context) {
-  const member::Member* cluster = clustered(context);
+  const member::Member* cluster = in_cluster_mode(context);
   if (cluster == nullptr) return;
   const bool is_one_shard = sole_master(context.node()) != topology::kNoNode;
   context.reply().bulk(script::sha1_hex(is_one_shard ? cluster->map().id : cluster->identity()));
 }
 
 void handle_cluster_keyslot(NodeContext& context) {
-  if (clustered(context) == nullptr) return;
+  if (in_cluster_mode(context) == nullptr) return;
   context.reply().integer(raw(topology::slot_of(context.argument(2))));
 }
 
 void handle_cluster_countkeysinslot(NodeContext& context) {
-  if (clustered(context) == nullptr) return;
+  if (in_cluster_mode(context) == nullptr) return;
   const auto slot = command::integer_argument(context.argument(2));
   if (!slot) return context.reply().error(slot.error());
   if (!is_slot(*slot)) return context.reply().error(errors::kInvalidSlot);
@@ -187,7 +193,7 @@ void handle_cluster_countkeysinslot(NodeContext& context) {
 }
 
 void handle_cluster_getkeysinslot(NodeContext& context) {
-  if (clustered(context) == nullptr) return;
+  if (in_cluster_mode(context) == nullptr) return;
   const auto slot = command::integer_argument(context.argument(2));
   if (!slot) return context.reply().error(slot.error());
   const auto count_max = command::integer_argument(context.argument(3));
@@ -206,7 +212,7 @@ void handle_cluster_getkeysinslot(NodeContext& context) {
 
 // Lists each link to a peer separately, as Redis does with its two connections per peer.
 void handle_cluster_links(NodeContext& context) {
-  const member::Member* cluster = clustered(context);
+  const member::Member* cluster = in_cluster_mode(context);
   if (cluster == nullptr) return;
   resp::ReplyWriter& reply = context.reply();
   const int64_t now_ms = context.node().runtime.env().clock.wall_us() / kUsPerMs;
@@ -230,7 +236,7 @@ void handle_cluster_links(NodeContext& context) {
 }
 
 void handle_cluster_not_ours(NodeContext& context) {
-  if (clustered(context) == nullptr) return;
+  if (in_cluster_mode(context) == nullptr) return;
   const auto row = std::ranges::find_if(
       kNotOurs, [&](const NotOurs& entry) { return entry.name == context.command().spec->name; });
   QUORIS_ASSERT(row != kNotOurs.end());
@@ -238,11 +244,11 @@ void handle_cluster_not_ours(NodeContext& context) {
 }
 
 void handle_cluster_mode(NodeContext& context) {
-  if (clustered(context) != nullptr) context.reply().ok();
+  if (in_cluster_mode(context) != nullptr) context.reply().ok();
 }
 
 void handle_asking(NodeContext& context) {
-  if (clustered(context) == nullptr) return;
+  if (in_cluster_mode(context) == nullptr) return;
   context.session().is_asking = true;
   context.reply().ok();
 }
@@ -252,6 +258,8 @@ void handle_cluster_help(NodeContext& context) {
   static constexpr auto kLines = std::to_array<std::string_view>({
       "CANCEL",
       "    Cancels pending LEAVE, REMOVE, and changes of weights, racks or replication factor.",
+      "CONFIG SET <name> <value> [<name> <value> ...]|UNSET <name> [<name> ...]|GET <pattern>",
+      "    Changes settings on all nodes, returns them to each node's own value, or lists them.",
       "COUNTKEYSINSLOT <slot>",
       "    Counts this node's keys in the slot. Scans every key.",
       "FAILOVER [<node>]",

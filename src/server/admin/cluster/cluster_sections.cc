@@ -81,7 +81,7 @@ member::BusStats channel_of(Modules& node) {
 
 void write_cluster_section(Modules& node, InfoWriter& out) {
   const member::Member* cluster = node.runtime.cluster();
-  out.add("cluster_enabled", cluster == nullptr ? 0 : 1);
+  out.add("cluster_enabled", node.runtime.reports_cluster_mode() ? 1 : 0);
   if (cluster == nullptr) return;
   const ClusterView view = cluster->view();
   const topology::ClusterMap& map = view.map();

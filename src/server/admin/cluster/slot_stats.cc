@@ -121,7 +121,7 @@ std::vector<SlotKeys> count_keys(Modules& node, const SlotChoice& choice) {
 }  // namespace
 
 void handle_cluster_slot_stats(NodeContext& context) {
-  if (clustered(context) == nullptr) return;
+  if (in_cluster_mode(context) == nullptr) return;
   const ParsedChoice choice = parse_choice(context);
   if (!choice) return context.reply().error(choice.error());
   std::vector<SlotKeys> slots = count_keys(context.node(), *choice);

@@ -7,6 +7,7 @@
 #include "command/args.h"
 #include "command/errors.h"
 #include "command/help.h"
+#include "server/admin/cluster/cluster_admin.h"
 #include "server/admin/commands/client_filter.h"
 #include "server/admin/modules.h"
 #include "server/exec/client_list.h"
@@ -209,13 +210,17 @@ void handle_client_pause(NodeContext& context) {
   // A pause this long ends with UNPAUSE or the process; the bound keeps sums in range.
   constexpr int64_t kLongestMs = int64_t{100} * 365 * 24 * 3600 * 1000;
   Modules& node = context.node();
-  node.connections.client_pause().begin(kind,
-                                        node.runtime.now_ms() + std::min(*timeout_ms, kLongestMs));
+  const int64_t until_ms = node.runtime.now_ms() + std::min(*timeout_ms, kLongestMs);
+  node.connections.client_pause().begin(kind, until_ms);
+  if (node.cluster_admin != nullptr)
+    return node.cluster_admin->pause().begin(context, kind, until_ms);
   context.reply().ok();
 }
 
 void handle_client_unpause(NodeContext& context) {
-  context.node().connections.client_pause().end();
+  Modules& node = context.node();
+  node.connections.client_pause().end();
+  if (node.cluster_admin != nullptr) return node.cluster_admin->pause().end(context);
   context.reply().ok();
 }
 

@@ -41,21 +41,6 @@ void log_change(NodeContext& context, const SettingRow& row) {
       row.has(sensitive) ? (value.empty() ? "empty" : "another one") : shown_word(value));
 }
 
-// The value of a setting that is a secret, or that is not known here: Redis's masterauth, a slip of
-// the pen. Where names and values don't pair, all that follows the name: a secret with a space in
-// it may have become two arguments.
-void redact_secrets(NodeContext& context) {
-  const bool in_pairs = context.count() % 2 == 0;
-  for (size_t index = 2; index < context.count(); ++index) {
-    const SettingRow* row = find_setting(context.argument(index));
-    const bool in_place_of_name = in_pairs && index % 2 == 0;
-    const bool is_secret = row == nullptr ? in_place_of_name : row->has(sensitive);
-    if (!is_secret) continue;
-    if (!in_pairs) return context.redact_from(index + 1);
-    context.redact(index + 1);
-  }
-}
-
 // Clients ask for it to detect a cluster. It is no setting here: it mirrors INFO's cluster_enabled.
 void add_cluster_enabled(NodeContext& context, std::vector<Settings::NamedText>& found) {
   constexpr std::string_view kName = "cluster-enabled";
@@ -66,10 +51,30 @@ void add_cluster_enabled(NodeContext& context, std::vector<Settings::NamedText>&
   std::erase_if(found, [kName](const Settings::NamedText& each) {
     return equals_ignoring_case(each.first, kName);
   });
-  found.emplace_back(kName, context.node().runtime.cluster() == nullptr ? "no" : "yes");
+  found.emplace_back(kName, context.node().runtime.reports_cluster_mode() ? "yes" : "no");
 }
 
 }  // namespace
+
+// The value of a setting that is a secret, or that is not known here: Redis's masterauth, a slip of
+// the pen. Where names and values don't pair, all that follows the name: a secret with a space in
+// it may have become two arguments.
+void redact_secrets(NodeContext& context, size_t first) {
+  const bool in_pairs = (context.count() - first) % 2 == 0;
+  for (size_t index = first; index < context.count(); ++index) {
+    const SettingRow* row = find_setting(context.argument(index));
+    const bool in_place_of_name = in_pairs && (index - first) % 2 == 0;
+    const bool is_secret = row == nullptr ? in_place_of_name : row->has(sensitive);
+    if (!is_secret) continue;
+    if (!in_pairs) return context.redact_from(index + 1);
+    context.redact(index + 1);
+  }
+}
+
+Status apply_on_edge(Modules& node, const SettingRow& row) {
+  if (!row.has(on_edge)) return ok();
+  return node.runtime.edge().apply_setting(row.name, node.runtime.values());
+}
 
 void handle_config_get(NodeContext& context) {
   std::vector<Settings::NamedText> found =
@@ -85,7 +90,7 @@ void handle_config_get(NodeContext& context) {
 
 void handle_config_set(NodeContext& context) {
   resp::ReplyWriter& reply = context.reply();
-  redact_secrets(context);
+  redact_secrets(context, 2);
   if (context.count() % 2 != 0) {
     reply.error(command::errors::kSyntax);
     return;
@@ -105,8 +110,7 @@ void handle_config_set(NodeContext& context) {
           Error{Errc::invalid_argument,
                 "the cluster's map has the default user: ACL SETUSER default changes it"});
     }
-    return row.has(on_edge) ? node.runtime.edge().apply_setting(row.name, node.runtime.values())
-                            : ok();
+    return apply_on_edge(node, row);
   });
   if (!status) {
     reply.error(status.error().message);

@@ -3,9 +3,21 @@
 // REQUIRES of each: the arity fits (the dispatcher checks it).
 #pragma once
 
+#include <cstddef>
+
+#include "base/result.h"
+
 namespace quoris::server {
 
 class NodeContext;
+struct Modules;
+struct SettingRow;
+
+// Hides the secrets among the names and values that begin at argument `first`.
+void redact_secrets(NodeContext& context, size_t first);
+
+// Lets the node's edge act on a setting that has just changed, if it needs to.
+[[nodiscard]] Status apply_on_edge(Modules& node, const SettingRow& row);
 
 void handle_config_get(NodeContext& context);
 void handle_config_set(NodeContext& context);

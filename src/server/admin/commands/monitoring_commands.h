@@ -11,6 +11,9 @@ namespace quoris::server {
 
 class NodeContext;
 
+// Returns true if the last argument is the option CLUSTER.
+[[nodiscard]] bool ends_with_cluster(const NodeContext& context);
+
 void handle_slowlog_get(NodeContext& context);
 void handle_slowlog_len(NodeContext& context);
 void handle_slowlog_reset(NodeContext& context);

@@ -6,6 +6,7 @@
 #include "command/errors.h"
 #include "command/help.h"
 #include "command/valkey_errors.h"
+#include "server/admin/cluster_wide/cluster_slowlog.h"
 #include "server/admin/commands/monitoring_commands.h"
 #include "server/admin/modules.h"
 #include "server/exec/node_context.h"
@@ -17,17 +18,6 @@ namespace errors = command::errors;
 
 constexpr std::string_view kDefaultEntryCount = "10";
 
-void reply_entry(resp::ReplyWriter& reply, const SlowlogEntry& entry) {
-  reply.array(6);
-  reply.integer(static_cast<int64_t>(entry.id));
-  reply.integer(entry.time_s);
-  reply.integer(static_cast<int64_t>(entry.amount));
-  reply.array(entry.arguments.size());
-  for (const std::string& argument : entry.arguments) reply.bulk(argument);
-  reply.bulk(entry.client_address);
-  reply.bulk(entry.client_name);
-}
-
 // How many entries to show at most; -1 stands for all.
 command::Parsed<size_t> entry_count_argument(std::string_view text) {
   const auto given = parse_int64(text);
@@ -38,7 +28,7 @@ command::Parsed<size_t> entry_count_argument(std::string_view text) {
 void reply_newest_entries(resp::ReplyWriter& reply, const Slowlog& log, size_t count) {
   const size_t shown = std::min(count, log.entries().size());
   reply.array(shown);
-  for (size_t index = 0; index < shown; ++index) reply_entry(reply, log.entries()[index]);
+  for (size_t index = 0; index < shown; ++index) write_slowlog_entry(reply, log.entries()[index]);
 }
 
 // The log that COMMANDLOG's last argument names. Null: there is none, and the error is written.
@@ -52,36 +42,51 @@ Slowlog* named_command_log(NodeContext& context) {
   return nullptr;
 }
 
+void run_with_cluster_option(NodeContext& context, SlowlogAction action) {
+  if (context.count() != 3 || !ends_with_cluster(context)) {
+    // Redis has no argument here, and answers any with this error.
+    return context.reply().error(errors::wrong_arity(context.command().full_name));
+  }
+  run_on_all_slowlogs(context, {.action = action});
+}
+
 }  // namespace
 
 void handle_slowlog_get(NodeContext& context) {
-  if (context.count() > 3) {
+  const bool is_for_cluster = ends_with_cluster(context);
+  const size_t arguments = context.count() - (is_for_cluster ? 1 : 0);
+  if (arguments > 3) {
     return context.reply().error(errors::bad_subcommand_call(context.argument(1), "SLOWLOG"));
   }
   const auto count =
-      entry_count_argument(context.count() == 3 ? context.argument(2) : kDefaultEntryCount);
+      entry_count_argument(arguments == 3 ? context.argument(2) : kDefaultEntryCount);
   if (!count) return context.reply().error(count.error());
+  if (is_for_cluster) {
+    return run_on_all_slowlogs(context, {.action = SlowlogAction::get, .count = *count});
+  }
   reply_newest_entries(context.reply(), context.node().runtime.slowlog(), *count);
 }
 
 void handle_slowlog_len(NodeContext& context) {
+  if (context.count() > 2) return run_with_cluster_option(context, SlowlogAction::len);
   context.reply().integer(static_cast<int64_t>(context.node().runtime.slowlog().entries().size()));
 }
 
 void handle_slowlog_reset(NodeContext& context) {
+  if (context.count() > 2) return run_with_cluster_option(context, SlowlogAction::reset);
   context.node().runtime.slowlog().reset();
   context.reply().ok();
 }
 
 void handle_slowlog_help(NodeContext& context) {
   static constexpr auto kLines = std::to_array<std::string_view>({
-      "GET [<count>]",
+      "GET [<count>] [CLUSTER]",
       "    The newest entries of the slow log (10 of them, -1: all). Each has its number, the time",
       "    in seconds since 1970, its duration in microseconds, the arguments, and the client's",
-      "    address and name.",
-      "LEN",
+      "    address and name. With CLUSTER: the entries of all nodes, each with its node's name.",
+      "LEN [CLUSTER]",
       "    How many entries there are.",
-      "RESET",
+      "RESET [CLUSTER]",
       "    Drop all entries.",
   });
   command::reply_help(context.reply(), "SLOWLOG", kLines);

@@ -42,20 +42,6 @@ std::string default_value(const SettingRow& row) {
   return format_setting(row, defaults);
 }
 
-// Returns the setting's value in the map, or nullopt if each node uses its own value.
-std::optional<std::string> value_in_map(const ClusterMap& map, const SettingRow& row,
-                                        NodeNumber self) {
-  if (const std::optional<PlacementSetting> placement = placement_setting_of(row, self))
-    return present_value(map, *placement);
-  if (const std::string* value = map.find_setting(name_in_map(row))) return *value;
-  // The leader reads these settings only from the map, so a missing entry means the default.
-  if (name_in_map(row) == topology::kMoveRateSetting ||
-      (row.name == topology::kBootstrapExpectSetting && topology::is_forming(map))) {
-    return default_value(row);
-  }
-  return std::nullopt;
-}
-
 // Returns false for the default of a topology setting, which at startup means "not specified".
 bool says_something(const SettingRow& row, std::string_view value) {
   return !row.is_fixed() || value != default_value(row);
@@ -70,6 +56,19 @@ std::vector<ChangeStep> steps_to(const PlacementSetting& placement) {
 }
 
 }  // namespace
+
+std::optional<std::string> value_in_map(const ClusterMap& map, const SettingRow& row,
+                                        NodeNumber self) {
+  if (const std::optional<PlacementSetting> placement = placement_setting_of(row, self))
+    return present_value(map, *placement);
+  if (const std::string* value = map.find_setting(name_in_map(row))) return *value;
+  // The leader reads these settings only from the map, so a missing entry means the default.
+  if (name_in_map(row) == topology::kMoveRateSetting ||
+      (row.name == topology::kBootstrapExpectSetting && topology::is_forming(map))) {
+    return default_value(row);
+  }
+  return std::nullopt;
+}
 
 void MapSettings::refresh() {
   const ClusterMap& map = cluster_.map();
@@ -109,35 +108,37 @@ bool set_in_map(NodeContext& context, std::span<const Settings::Change> changes)
     if (row != nullptr && row->has(in_map)) shared = &change;
   }
   if (shared == nullptr) return false;
+  change_in_map(context, *shared, count == 1);
+  return true;
+}
+
+void change_in_map(NodeContext& context, const Settings::Change& wanted, bool is_alone,
+                   std::function<void(const ChangeDone&)> then) {
+  Modules& node = context.node();
+  const member::Member& cluster = *node.runtime.cluster();
   const auto refuse = [&](std::string_view reason) {
-    context.reply().error(config_set_failed(shared->name, reason).message);
-    return true;
+    context.reply().error(config_set_failed(wanted.name, reason).message);
   };
-  if (count > 1) return refuse("the cluster's map has it: set it in a command of its own");
+  if (!is_alone) return refuse("the cluster's map has it: set it in a command of its own");
   if (!context.may_block()) return refuse("the cluster's map has it: not inside MULTI");
-  const Result<std::string> value = node.runtime.settings().parsed(*shared);
-  if (!value) {
-    context.reply().error(value.error().message);
-    return true;
-  }
-  const SettingRow& row = *find_setting(shared->name);
-  std::optional<PlacementSetting> placement = placement_setting_of(row, cluster->number());
+  const Result<std::string> value = node.runtime.settings().parsed(wanted);
+  if (!value) return context.reply().error(value.error().message);
+  const SettingRow& row = *find_setting(wanted.name);
+  std::optional<PlacementSetting> placement = placement_setting_of(row, cluster.number());
   if (placement && placement->kind != PlacementSetting::Kind::rack && *value == "0") {
     return refuse("argument must be at least 1");
   }
   if (row.name == topology::kMinReplicasSetting && *value != "0" &&
-      !cluster->members_of_first_release().empty()) {
+      !cluster.members_of_first_release().empty()) {
     return refuse("a member runs an older version, which would ignore it");
   }
   if (placement) {
     placement->value = *value;
-    change_map(context, steps_to(*placement));
-  } else {
-    const topology::SetSetting change{.name = std::string(name_in_map(row)), .value = *value};
-    change_map(context,
-               {[change](const ClusterMap& /*map*/) { return topology::MapChange(change); }});
+    return change_map(context, steps_to(*placement), {}, std::move(then));
   }
-  return true;
+  const topology::SetSetting change{.name = std::string(name_in_map(row)), .value = *value};
+  change_map(context, {[change](const ClusterMap& /*map*/) { return topology::MapChange(change); }},
+             {}, std::move(then));
 }
 
 std::vector<topology::Setting> settings_to_found_with(const Settings& settings) {

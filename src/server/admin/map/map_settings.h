@@ -5,11 +5,15 @@
 // `repair-interval` until they are set for the cluster.
 #pragma once
 
+#include <functional>
+#include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "base/ids.h"
 #include "cluster/topology/cluster_map.h"
+#include "server/admin/map/map_changes.h"
 #include "server/settings/settings_table.h"
 
 namespace quoris::member {
@@ -38,6 +42,15 @@ class MapSettings {
 // Handles CONFIG SET if a change affects a setting in the map, and returns true; the reply is
 // written at once or when the map has the change. Returns false if all changes are local.
 [[nodiscard]] bool set_in_map(NodeContext& context, std::span<const Settings::Change> changes);
+
+// Changes one setting that has `in_map`, and replies. `is_alone`: the command changes no other
+// setting. `then` is that of change_map(). REQUIRES: this node is a member.
+void change_in_map(NodeContext& context, const Settings::Change& wanted, bool is_alone,
+                   std::function<void(const ChangeDone&)> then = {});
+
+// Returns the setting's value in the map, or nullopt if each node uses its own value.
+[[nodiscard]] std::optional<std::string> value_in_map(const topology::ClusterMap& map,
+                                                      const SettingRow& row, NodeNumber self);
 
 // Returns the initial map settings for a cluster that this node bootstraps.
 [[nodiscard]] std::vector<topology::Setting> settings_to_found_with(const Settings& settings);

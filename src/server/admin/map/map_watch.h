@@ -1,6 +1,7 @@
 // MapWatch: applies each newer cluster map to this node, whether or not it replicates data yet.
 #pragma once
 
+#include "server/admin/map/map_config.h"
 #include "server/admin/map/map_functions.h"
 #include "server/admin/map/map_settings.h"
 #include "server/admin/map/map_users.h"
@@ -12,6 +13,7 @@ struct MapWatch {
   // `node` and `cluster` must outlive this object.
   MapWatch(Modules& node, member::Member& cluster)
       : settings(node, cluster),
+        config(node, cluster),
         moves(node, cluster),
         functions(node, cluster),
         users(node, cluster) {}
@@ -19,12 +21,14 @@ struct MapWatch {
   // REQUIRES: no data command is running.
   void refresh() {
     settings.refresh();
+    config.refresh();
     moves.refresh();
     functions.refresh();
     users.refresh();
   }
 
   MapSettings settings;
+  MapConfig config;
   MoveWatch moves;
   MapFunctions functions;
   MapUsers users;

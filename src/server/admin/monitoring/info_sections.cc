@@ -28,7 +28,7 @@ void write_server(Modules& node, InfoWriter& out) {
   out.add("redis_version", kRedisVersion);
   out.add("redis_git_sha1", "00000000");
   out.add_zeros({"redis_git_dirty", "redis_build_id"});
-  out.add("redis_mode", node.runtime.cluster() == nullptr ? "standalone" : "cluster");
+  out.add("redis_mode", node.runtime.reports_cluster_mode() ? "cluster" : "standalone");
   out.add("os", host.os);
   out.add("arch_bits", host.arch_bits);
   out.add("monotonic_clock", host.monotonic_clock);

@@ -288,7 +288,7 @@ void write_slow(const Look& look, JsonWriter& out) {
   const std::deque<SlowlogEntry>& entries = look.node.runtime.slowlog().entries();
   for (size_t i = 0; i < std::min(entries.size(), kSlowMax); ++i) {
     out.begin_object();
-    out.number("time_s", entries[i].time_s);
+    out.number("time_s", entries[i].time_s());
     out.number("us", entries[i].amount);
     out.text("command", one_line(entries[i].arguments));
     out.text("client", entries[i].client_address);

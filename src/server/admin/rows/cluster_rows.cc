@@ -6,6 +6,7 @@
 
 #include "command/row_parts.h"
 #include "server/admin/cluster/cluster_commands.h"
+#include "server/admin/cluster_wide/cluster_config.h"
 #include "server/admin/rows/rows.h"
 
 namespace quoris::server {
@@ -183,6 +184,21 @@ constexpr auto kPauseOrResume = std::array{word("pause", "PAUSE"), word("resume"
 constexpr auto kMovesArguments = std::to_array<Argument>(
     {{.name = "what", .type = ArgumentType::oneof, .arguments = kPauseOrResume}});
 
+constexpr auto kNameAndValue = std::to_array<Argument>({{.name = "name"}, {.name = "value"}});
+
+constexpr auto kClusterConfigActions = std::to_array<Argument>({
+    {.name = "setting",
+     .type = ArgumentType::block,
+     .token = "SET",
+     .flags = Argument::multiple,
+     .arguments = kNameAndValue},
+    {.name = "name", .token = "UNSET", .flags = Argument::multiple},
+    {.name = "pattern", .token = "GET", .flags = Argument::multiple},
+});
+
+constexpr auto kClusterConfigArguments = std::to_array<Argument>(
+    {{.name = "action", .type = ArgumentType::oneof, .arguments = kClusterConfigActions}});
+
 constexpr uint32_t kChanges = admin | stale | no_async_loading;
 
 // Returns the row of an unsupported Redis subcommand, whose error names the alternative.
@@ -316,6 +332,15 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .complexity = "O(N), N being the partitions; the answer comes once the map says so",
      .summary = "Cancels pending topology changes: LEAVE, weights, racks, replication factor.",
      .node_handler = &handle_cluster_cancel},
+    {.name = "CONFIG",
+     .arity = -4,
+     .flags = kChanges | noscript | no_multi,
+     .group = CommandGroup::cluster,
+     .since = "0.2.0",
+     .complexity = "O(N), N being the nodes; the answer comes once all that are up have the change",
+     .summary = "Changes settings on all nodes, present and future, or lists such settings.",
+     .arguments = kClusterConfigArguments,
+     .node_handler = &handle_cluster_config},
     not_ours_report("COUNT-FAILURE-REPORTS", kNodeIdArgument, "3.0.0"),
     {.name = "COUNTKEYSINSLOT",
      .arity = 3,

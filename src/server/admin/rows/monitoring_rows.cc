@@ -17,8 +17,16 @@ constexpr auto kSlowlogGetHistory = std::to_array<HistoryNote>({
     {"4.0.0", "Entries show the client's address and name."},
 });
 
+constexpr auto kClusterOption = std::to_array<Argument>({
+    {.name = "cluster",
+     .type = ArgumentType::pure_token,
+     .token = "CLUSTER",
+     .flags = Argument::optional},
+});
+
 constexpr auto kSlowlogGetArguments = std::to_array<Argument>({
     {.name = "count", .type = ArgumentType::integer, .flags = Argument::optional},
+    kClusterOption[0],
 });
 
 constexpr auto kSlowlogLenTips = std::array{kAllNodes, kSum, kNondeterministic};
@@ -36,22 +44,24 @@ constexpr auto kSlowlogSubcommands = std::to_array<CommandSpec>({
      .arguments = kSlowlogGetArguments,
      .node_handler = &handle_slowlog_get},
     {.name = "LEN",
-     .arity = 2,
+     .arity = -2,
      .flags = admin | loading | stale,
      .tips = kSlowlogLenTips,
      .group = CommandGroup::server,
      .since = "2.2.12",
      .complexity = "O(1)",
      .summary = "Counts the entries of the slow log.",
+     .arguments = kClusterOption,
      .node_handler = &handle_slowlog_len},
     {.name = "RESET",
-     .arity = 2,
+     .arity = -2,
      .flags = admin | loading | stale,
      .tips = kEveryNodeTips,
      .group = CommandGroup::server,
      .since = "2.2.12",
      .complexity = "O(N), N being the entries",
      .summary = "Empties the slow log.",
+     .arguments = kClusterOption,
      .node_handler = &handle_slowlog_reset},
     {.name = "HELP",
      .arity = 2,
@@ -310,11 +320,12 @@ constexpr auto kMonitoringRows = std::to_array<CommandSpec>({
      .summary = "Commands on the use of memory.",
      .subcommands = kMemorySubcommands},
     {.name = "MONITOR",
-     .arity = 1,
+     .arity = -1,
      .flags = admin | noscript | loading | stale,
      .group = CommandGroup::server,
      .since = "1.0.0",
      .summary = "Shows the commands of all clients as they are run.",
+     .arguments = kClusterOption,
      .node_handler = &handle_monitor},
 });
 

@@ -13,6 +13,11 @@ namespace {
 
 constexpr auto kMasterName = std::to_array<Argument>({{.name = "master-name"}});
 
+template <void (*kHandler)(NodeContext&)>
+void unless_standalone(NodeContext& context) {
+  if (!refuse_sentinel_as_standalone(context)) kHandler(context);
+}
+
 constexpr CommandSpec sentinel_report(std::string_view name, std::string_view since,
                                       std::string_view summary, void (*handler)(NodeContext&)) {
   CommandSpec row;
@@ -36,8 +41,8 @@ constexpr CommandSpec about_master(std::string_view name, std::string_view since
 }
 
 constexpr CommandSpec sentinel_help() {
-  CommandSpec row =
-      sentinel_report("HELP", "6.2.0", "Explains the subcommands.", &handle_sentinel_help);
+  CommandSpec row = sentinel_report("HELP", "6.2.0", "Explains the subcommands.",
+                                    &unless_standalone<handle_sentinel_help>);
   row.flags = loading | stale;
   row.complexity = "O(1)";
   return row;
@@ -45,7 +50,7 @@ constexpr CommandSpec sentinel_help() {
 
 constexpr CommandSpec sentinel_slaves() {
   CommandSpec row = about_master("SLAVES", "2.8.0", "The old name of SENTINEL REPLICAS.",
-                                 &handle_sentinel_replicas);
+                                 &unless_standalone<handle_sentinel_replicas>);
   row.deprecated_since = "5.0.0";
   row.replaced_by = "`SENTINEL REPLICAS`";
   return row;
@@ -53,18 +58,20 @@ constexpr CommandSpec sentinel_slaves() {
 
 constexpr auto kSentinelSubcommands = std::to_array<CommandSpec>({
     about_master("CKQUORUM", "2.8.4", "Tells whether a majority of the nodes lives.",
-                 &handle_sentinel_ckquorum),
+                 &unless_standalone<handle_sentinel_ckquorum>),
     about_master("GET-MASTER-ADDR-BY-NAME", "2.8.4", "Returns the address of the master.",
-                 &handle_sentinel_get_master_address),
+                 &unless_standalone<handle_sentinel_get_master_address>),
     sentinel_help(),
-    about_master("MASTER", "2.8.4", "Shows the master.", &handle_sentinel_master),
+    about_master("MASTER", "2.8.4", "Shows the master.",
+                 &unless_standalone<handle_sentinel_master>),
     sentinel_report("MASTERS", "2.8.4", "Shows it by each name that the cluster answers to.",
-                    &handle_sentinel_masters),
-    sentinel_report("MYID", "6.2.0", "Tells this node's id.", &handle_sentinel_myid),
+                    &unless_standalone<handle_sentinel_masters>),
+    sentinel_report("MYID", "6.2.0", "Tells this node's id.",
+                    &unless_standalone<handle_sentinel_myid>),
     about_master("REPLICAS", "5.0.0", "Lists the living nodes but the master as replicas.",
-                 &handle_sentinel_replicas),
+                 &unless_standalone<handle_sentinel_replicas>),
     about_master("SENTINELS", "2.8.4", "Lists the other living nodes as sentinels.",
-                 &handle_sentinel_sentinels),
+                 &unless_standalone<handle_sentinel_sentinels>),
     sentinel_slaves(),
 });
 

@@ -47,6 +47,12 @@ void reply_named(NodeContext& context, void (*write)(resp::ReplyWriter&, const C
 
 }  // namespace
 
+bool refuse_sentinel_as_standalone(NodeContext& context) {
+  if (context.node().runtime.reports_cluster_mode()) return false;
+  context.reply().error(unknown_command_error(context.arguments()));
+  return true;
+}
+
 void handle_sentinel_get_master_address(NodeContext& context) {
   if (!named_view(context)) return context.reply().null_array();
   Modules& node = context.node();

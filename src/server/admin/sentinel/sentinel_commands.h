@@ -8,6 +8,10 @@ namespace quoris::server {
 
 class NodeContext;
 
+// With cluster-client-mode single, answers as a standalone Redis does and returns true. Some
+// libraries take any server that answers SENTINEL MASTERS for a sentinel.
+[[nodiscard]] bool refuse_sentinel_as_standalone(NodeContext& context);
+
 void handle_sentinel_ckquorum(NodeContext& context);
 void handle_sentinel_get_master_address(NodeContext& context);
 void handle_sentinel_help(NodeContext& context);

@@ -1,0 +1,16 @@
+#include "server/admin/cluster/cluster_admin.h"
+
+#include "server/admin/cluster_wide/barrier.h"
+#include "server/admin/cluster_wide/cluster_slowlog.h"
+
+namespace quoris::server {
+
+void ClusterAdmin::on_cluster_wide(const member::Notification& notification) {
+  using Kind = member::Notification::Kind;
+  if (notification.kind == Kind::barrier) return answer_barrier(node_, notification);
+  if (notification.kind == Kind::slowlog) return answer_slowlog_query(node_, notification);
+  if (notification.kind == Kind::monitor) return monitor_.on_subscription(notification);
+  monitor_.on_line(notification);
+}
+
+}  // namespace quoris::server

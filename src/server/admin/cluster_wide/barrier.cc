@@ -1,0 +1,129 @@
+#include "server/admin/cluster_wide/barrier.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "base/field_codec.h"
+#include "base/units.h"
+#include "cluster/member/member.h"
+#include "server/admin/cluster/cluster_admin.h"
+#include "server/admin/cluster_wide/members.h"
+#include "server/admin/map/map_watch.h"
+#include "server/admin/modules.h"
+
+namespace quoris::server {
+namespace {
+
+// Long enough for a frozen member to be declared down, and for its writes to be retried elsewhere.
+constexpr uint64_t kBarrierTimeoutNs = 10 * kNsPerSecond;
+
+// The delay between two polls. A shorter one answers sooner, but sends more messages.
+constexpr uint64_t kBarrierPollUs = 5'000;
+
+struct BarrierQuery {
+  LogIndex version{0};
+  bool drains_writes = false;
+  std::vector<std::string> settings;
+
+  static constexpr FieldList<&BarrierQuery::version, &BarrierQuery::drains_writes,
+                             &BarrierQuery::settings>
+      kFields{};
+};
+
+struct BarrierAnswer {
+  NodeNumber node{0};
+  bool has_passed = false;
+  std::string failure;
+
+  static constexpr FieldList<&BarrierAnswer::node, &BarrierAnswer::has_passed,
+                             &BarrierAnswer::failure>
+      kFields{};
+};
+
+// Shared by the callbacks of the polls.
+struct BarrierWait {
+  Modules& node;
+  Barrier barrier;
+  std::string query;
+  uint64_t deadline_ns = 0;
+  std::vector<NodeNumber> passed{};
+  std::vector<std::string> problems{};
+};
+
+void poll_barrier(const std::shared_ptr<BarrierWait>& wait);
+
+void schedule_barrier_poll(const std::shared_ptr<BarrierWait>& wait, uint64_t delay_us) {
+  static_cast<void>(
+      wait->node.runtime.env().timers.schedule(delay_us, [wait] { poll_barrier(wait); }));
+}
+
+void on_barrier_answers(const std::shared_ptr<BarrierWait>& wait,
+                        const std::vector<std::string>& answers) {
+  Modules& node = wait->node;
+  for (const std::string& encoded : answers) {
+    const auto answer = decode_fields<BarrierAnswer>(encoded);
+    if (!answer || !answer->has_passed) continue;
+    if (std::ranges::find(wait->passed, answer->node) != wait->passed.end()) continue;
+    wait->passed.push_back(answer->node);
+    if (answer->failure.empty()) continue;
+    wait->problems.push_back(
+        fmt::format("{} failed ({})", member_names(node, {&answer->node, 1}), answer->failure));
+  }
+  if (wait->barrier.is_obsolete && wait->barrier.is_obsolete()) return wait->barrier.done({});
+  const std::vector<NodeNumber> missing = missing_members(node, wait->passed);
+  if (!missing.empty()) {
+    if (node.runtime.env().clock.monotonic_ns() < wait->deadline_ns) {
+      return schedule_barrier_poll(wait, kBarrierPollUs);
+    }
+    wait->problems.push_back(member_names(node, missing) + " did not confirm it");
+  }
+  wait->barrier.done(fmt::format("{}", fmt::join(wait->problems, ", and ")));
+}
+
+void poll_barrier(const std::shared_ptr<BarrierWait>& wait) {
+  SharedData* const shared = wait->node.shared_data;
+  if (shared == nullptr) return on_barrier_answers(wait, {});  // this node is still loading
+  NodeQueries& queries = shared->node_queries();
+  queries.ask(
+      member::Notification::Kind::barrier, wait->query, queries.upgraded_nodes(),
+      [wait](const std::vector<std::string>& answers) { on_barrier_answers(wait, answers); });
+}
+
+}  // namespace
+
+void await_barrier(Modules& node, Barrier barrier) {
+  const BarrierQuery query{.version = node.runtime.cluster()->map().version,
+                           .drains_writes = barrier.drains_writes,
+                           .settings = barrier.settings};
+  const uint64_t deadline_ns = node.runtime.env().clock.monotonic_ns() + kBarrierTimeoutNs;
+  schedule_barrier_poll(std::make_shared<BarrierWait>(BarrierWait{.node = node,
+                                                                  .barrier = std::move(barrier),
+                                                                  .query = encode_fields(query),
+                                                                  .deadline_ns = deadline_ns}),
+                        0);
+}
+
+void answer_barrier(Modules& node, const member::Notification& question) {
+  const auto query = decode_fields<BarrierQuery>(question.subject);
+  if (!query) return;
+  SharedData& shared = *node.shared_data;
+  const MapConfig& config = node.map_watch->config;
+  node.cluster_admin->pause().refresh();
+  BarrierAnswer answer{.node = node.runtime.cluster()->number(),
+                       .has_passed = config.seen() >= query->version,
+                       .failure = {}};
+  if (query->drains_writes &&
+      (!node.runtime.is_paused() || shared.router().driver().has_open_writes() ||
+       shared.replication().status().pending_hints > 0)) {
+    answer.has_passed = false;
+  }
+  for (const std::string& name : query->settings) {
+    if (answer.failure.empty()) answer.failure = config.failure(name);
+  }
+  shared.node_queries().answer(question, encode_fields(answer));
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,33 @@
+// The barrier: waits until every member that is up has put this node's cluster map in force.
+//
+// It polls the members, because queries and answers may be lost. A member that is down is not
+// waited for: it gets the map before it gets a lease.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "cluster/member/notification.h"
+
+namespace quoris::server {
+
+struct Modules;
+
+struct Barrier {
+  // Also waits until each member is paused, and has no write in flight and no hint to deliver.
+  bool drains_writes = false;
+  // The settings of CLUSTER CONFIG about which members report failures.
+  std::vector<std::string> settings{};
+  // If set, ends the wait with success as soon as it returns true.
+  std::function<bool()> is_obsolete{};
+  // Receives what went wrong on which members, or an empty string. Called in a later turn.
+  std::function<void(const std::string& problem)> done;
+};
+
+// REQUIRES: this node is a member.
+void await_barrier(Modules& node, Barrier barrier);
+
+void answer_barrier(Modules& node, const member::Notification& question);
+
+}  // namespace quoris::server

@@ -1,0 +1,56 @@
+#include "server/admin/cluster_wide/members.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cluster/member/member.h"
+#include "command/errors.h"
+#include "server/admin/cluster/cluster_commands.h"
+#include "server/admin/modules.h"
+#include "server/exec/node_context.h"
+
+namespace quoris::server {
+
+bool may_query_members(NodeContext& context) {
+  const member::Member* const cluster = as_member(context);
+  if (cluster == nullptr) return false;
+  const std::vector<NodeNumber> older = cluster->members_of_first_release();
+  if (!context.may_block()) {
+    context.reply().error(command::errors::kNotInMulti);
+  } else if (!older.empty()) {
+    context.reply().error(
+        fmt::format("ERR this command needs release 0.2.0 on all nodes: upgrade {}",
+                    member_names(context.node(), older)));
+  } else if (!cluster->map().shares_data()) {
+    context.reply().error("ERR this command needs a cluster whose nodes share their keys");
+  } else if (context.node().shared_data == nullptr) {
+    context.reply().error(command::errors::kLoading);
+  } else {
+    return true;
+  }
+  return false;
+}
+
+std::vector<NodeNumber> missing_members(Modules& node, std::span<const NodeNumber> heard) {
+  const member::Member& cluster = *node.runtime.cluster();
+  std::vector<NodeNumber> missing;
+  for (const topology::Member& member : cluster.map().members) {
+    if (std::ranges::find(heard, member.number) != heard.end()) continue;
+    const bool is_excused =
+        member.state == topology::MemberState::down || cluster.details(member.number).is_loading;
+    if (!is_excused || member.number == cluster.number()) missing.push_back(member.number);
+  }
+  return missing;
+}
+
+std::string member_names(Modules& node, std::span<const NodeNumber> members) {
+  std::vector<std::string> names;
+  for (const NodeNumber number : members) {
+    const topology::Member* const member = node.runtime.cluster()->map().find(number);
+    names.push_back(member != nullptr ? member->name : std::to_string(raw(number)));
+  }
+  return fmt::format("{}", fmt::join(names, ", "));
+}
+
+}  // namespace quoris::server

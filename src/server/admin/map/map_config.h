@@ -1,0 +1,67 @@
+// MapConfig: applies the settings of CLUSTER CONFIG SET to this node.
+//
+// They are all stored in one setting of the cluster map, so a command changes all of its settings
+// or none. A node applies an entry once per start, so a later CONFIG SET overrides it on that node.
+// When an entry is removed, the node returns to the value that it had before.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/fields.h"
+#include "base/ids.h"
+#include "cluster/topology/cluster_map.h"
+
+namespace quoris::member {
+class Member;
+}
+
+namespace quoris::server {
+
+struct Modules;
+
+// The map setting that holds the encoded entries. Release 0.1.0 ignores it.
+inline constexpr std::string_view kClusterConfigSetting = "cluster-config";
+
+struct ConfigEntry {
+  std::string name;
+  std::string value;  // as CONFIG GET shows it
+  // The map version when it was set, so that nodes apply it again if the same value is set again.
+  LogIndex version{0};
+
+  bool operator==(const ConfigEntry&) const = default;
+  static constexpr FieldList<&ConfigEntry::name, &ConfigEntry::value, &ConfigEntry::version>
+      kFields{};
+};
+
+[[nodiscard]] std::vector<ConfigEntry> config_entries(const topology::ClusterMap& map);
+
+class MapConfig {
+ public:
+  // `node` and `cluster` must outlive this object.
+  MapConfig(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
+
+  // Applies the entries of a newer map. REQUIRES: no data command is running.
+  void refresh();
+
+  // Returns the version of the last map that was applied.
+  [[nodiscard]] LogIndex seen() const { return seen_; }
+
+  // Returns why this node could not apply the setting, or an empty string if it did.
+  [[nodiscard]] std::string failure(const std::string& name) const;
+
+ private:
+  void apply(const std::string& name, const std::string& value);
+
+  Modules& node_;
+  member::Member& cluster_;
+  LogIndex seen_{0};
+  std::vector<ConfigEntry> applied_;
+  std::map<std::string, std::string> own_values_;  // the values that the entries have replaced
+  std::map<std::string, std::string> failures_;
+};
+
+}  // namespace quoris::server
