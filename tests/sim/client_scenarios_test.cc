@@ -74,6 +74,7 @@ TEST_CASE("client scenarios: each reports a planted bug", "[sim]") {
       {"replicaof", "kill", "4", "store: a transaction is many batches"},
       {"split-commands", "long_cut", "4", "server: a split write reports its first error"},
       {"streams", "crash_at_write", "1", "data: a write is sent twice"},
+      {"transaction-lists", "crash_at_write", "1", "data: a write is sent twice"},
   }));
   INFO(scenario);
   const SimOptions options = small_cluster_with(
