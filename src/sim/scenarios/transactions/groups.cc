@@ -88,12 +88,13 @@ class TransactionGroups final : public TransactionScenario {
 
   void add_request(Worker& worker, Pipeline& pipeline) override {
     SimRng& rng = worker.rng();
-    if (rng.chance(25)) return add_database_request(rng, pipeline);
-    if (rng.chance(250)) return add_hinted_request(rng, pipeline);
+    const bool may_write = !worker.is_reader();
+    if (may_write && rng.chance(30)) return add_database_request(rng, pipeline);
+    if (may_write && rng.chance(300)) return add_hinted_request(rng, pipeline);
     const uint64_t number = 2 * current_round() + rng.below(2);
     Group& group = groups_[number];
     if (group.keys.empty()) group.keys = make_keys(std::to_string(number), rng.between(2, 5));
-    if (rng.chance(400)) return add_write(rng, group, pipeline);
+    if (may_write && rng.chance(500)) return add_write(rng, group, pipeline);
     const uint64_t choice = rng.below(10);
     if (choice < 6) return pipeline.add(join_words({"MGET"}, group.keys), read_handler(group));
     if (choice < 7) {

@@ -145,15 +145,17 @@ class TransactionLists final : public TransactionScenario {
   void add_request(Worker& worker, Pipeline& pipeline) override {
     Round& round = open_round(worker, pipeline);
     SimRng& rng = worker.rng();
-    if (fills_memory_ && rng.chance(150)) add_filler(rng, pipeline);
+    const bool may_write = !worker.is_reader();
+    if (may_write && fills_memory_ && rng.chance(200)) add_filler(rng, pipeline);
     const uint64_t choice = rng.below(100);
     if (choice < 30) {
-      add_command(worker, round, draw_step(rng, round, rng.below(round.keys.size())), pipeline);
+      const size_t list = rng.below(round.keys.size());
+      add_command(worker, round, draw_step(rng, round, list, may_write), pipeline);
     } else if (choice < 58) {
       add_multi(worker, round, pipeline);
     } else if (choice < 66) {
       add_watch(worker, round, pipeline);
-    } else if (choice < 88) {
+    } else if (choice < 88 || !may_write) {
       add_script(worker, round, pipeline);
     } else {
       add_pointer_script(worker, round, pipeline);
@@ -180,15 +182,15 @@ class TransactionLists final : public TransactionScenario {
     return round;
   }
 
-  [[nodiscard]] static ListStep draw_step(SimRng& rng, Round& round, size_t list,
-                                          bool may_append = true) {
+  [[nodiscard]] static ListStep draw_step(SimRng& rng, Round& round, size_t list, bool may_append) {
     if (may_append && rng.chance(550)) return round.append_to(list);
     if (rng.chance(round.padding == 0 ? 600 : 100)) return {.kind = Kind::read_all, .list = list};
     return {.kind = rng.chance(500) ? Kind::read_last : Kind::read_length, .list = list};
   }
 
-  [[nodiscard]] static std::vector<ListStep> draw_steps(SimRng& rng, Round& round) {
-    const bool may_append = rng.chance(800);
+  [[nodiscard]] static std::vector<ListStep> draw_steps(const Worker& worker, Round& round) {
+    SimRng& rng = worker.rng();
+    const bool may_append = !worker.is_reader() && rng.chance(900);
     std::vector<ListStep> steps;
     for (uint64_t left = rng.between(2, 5); left > 0; --left) {
       steps.push_back(draw_step(rng, round, rng.below(round.history.lists.size()), may_append));
@@ -217,7 +219,7 @@ class TransactionLists final : public TransactionScenario {
   }
 
   void add_multi(Worker& worker, Round& round, Pipeline& pipeline) {
-    const std::vector<ListStep> steps = draw_steps(worker.rng(), round);
+    const std::vector<ListStep> steps = draw_steps(worker, round);
     const size_t id = begin(worker, round, steps, round.keys_of(steps), Route::partition);
     pipeline.add_multi(round.commands_of(steps), [this, &round, id](const Reply& reply) {
       end_with_results(round, id, reply);
@@ -235,7 +237,7 @@ class TransactionLists final : public TransactionScenario {
     reads.reserve(watched.size());
     for (const ListStep& step : watched)
       reads.push_back(add_command(worker, round, step, pipeline));
-    const std::vector<ListStep> steps = draw_steps(rng, round);
+    const std::vector<ListStep> steps = draw_steps(worker, round);
     const Words keys = join_words(round.keys_of(steps), round.keys_of(watched));
     const size_t id = begin(worker, round, steps, keys, Route::partition);
     pipeline.add_multi(round.commands_of(steps), [this, &round, id, reads](const Reply& reply) {
@@ -255,7 +257,7 @@ class TransactionLists final : public TransactionScenario {
 
   void add_script(Worker& worker, Round& round, Pipeline& pipeline) {
     SimRng& rng = worker.rng();
-    std::vector<ListStep> steps = draw_steps(rng, round);
+    std::vector<ListStep> steps = draw_steps(worker, round);
     if (rng.chance(250)) {
       for (ListStep& step : steps) step.list = steps[0].list;
     }

@@ -38,6 +38,11 @@ void TransactionScenario::send_requests(Worker& worker) {
   constexpr uint64_t kDepthMax = 8;
   if (worker.open_sends >= kOpenSendsMax) return;
   SimRng& rng = worker.rng();
+  worker.client.pin(std::nullopt);
+  if (worker.is_reader() && worker.open_sends == 0 && rng.chance(100)) {
+    worker.client.reconnect();
+    worker.client.pin(primary_of(""));  // slot 0, which is in the sequencer's partition
+  }
   Pipeline pipeline;
   for (uint64_t left = rng.between(1, rng.chance(250) ? kDepthMax : 2); left > 0; --left) {
     add_request(worker, pipeline);

@@ -33,6 +33,10 @@ class TransactionScenario : public ClientScenario {
 
     [[nodiscard]] SimRng& rng() const { return client.rng(); }
 
+    // One worker often connects to the sequencer's node. It should only read, because then no write
+    // holds it up at a deposed primary.
+    [[nodiscard]] bool is_reader() const { return index == 0; }
+
     // Names the current connection among those of all workers. Never 0.
     [[nodiscard]] uint64_t connection() const { return client.connection() * kWorkers + index; }
   };
