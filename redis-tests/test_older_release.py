@@ -82,6 +82,21 @@ class TwoReleases(Ends):
                         "EVAL", "return redis.call('DEL', KEYS[1])", 1, key).value)
                     self.assertIn(b"no permissions", client.ask("DEL", key).value)
 
+    def test_commands_for_all_nodes_name_the_older_ones(self):
+        cluster = self.older_cluster(3)
+        older, _, newer = cluster.nodes
+        self.assertEqual(newer.terminate(), 0)
+        newer.binary = QUORIS
+        newer.begin(bare=True)
+        self.wait_in_service(cluster, newer)
+        for words in (("MONITOR", "CLUSTER"), ("SLOWLOG", "LEN", "CLUSTER"),
+                      ("CLUSTER", "CONFIG", "SET", "hz", 20)):
+            self.assertRegex(newer.reply(*words), "^-ERR .*upgrade n1, n2")
+        self.assertEqual(newer.ask("CLIENT", "PAUSE", 600_000, "WRITE"), "OK")
+        for number in range(20):
+            self.assertEqual(older.ask("SET", f"key:{number}", 1), "OK")
+        self.assertEqual(newer.ask("CLIENT", "UNPAUSE"), "OK")
+
     def test_either_takes_over_from_the_other(self):
         cluster = self.older_cluster(3)
         newer = cluster.nodes[0]
