@@ -55,12 +55,19 @@ void ClientPause::set_awaits_map(bool awaits_map) {
 }
 
 bool ClientPause::holds_back(const Session& session, const command::Command& command,
-                             uint32_t flags) const {
+                             std::span<const std::string_view> arguments, uint32_t flags) const {
   if (holds_back(flags)) return true;
   if (runtime_.pause() == Pause::data) {
     return command.spec->handler != nullptr || (flags & command::readonly) != 0;
   }
-  return awaits_map_ && (flags & kWriteFlags) != 0 && session.consistency.write != Level::any;
+  if (!awaits_map_) return false;
+  if (!command.has(command::sets_levels)) {
+    return (flags & kWriteFlags) != 0 && session.consistency.write != Level::any;
+  }
+  // For CONSISTENCY, its level and the command inside it decide.
+  if (!runs_at_level(command, arguments) || parse_level(arguments[1]) == Level::any) return false;
+  const command::Command* const inner = runtime_.commands().find(arguments[2]);
+  return inner != nullptr && (inner->flags & kWriteFlags) != 0;
 }
 
 void ClientPause::postpone(Session& session) {

@@ -7,6 +7,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
+#include <string_view>
 #include <vector>
 
 #include "base/ids.h"
@@ -38,7 +40,7 @@ class ClientPause {
 
   // True if the session's command has to wait. `flags` include those of a script or transaction.
   [[nodiscard]] bool holds_back(const Session& session, const command::Command& command,
-                                uint32_t flags) const;
+                                std::span<const std::string_view> arguments, uint32_t flags) const;
 
   // Notes that the session's next command was held back: it comes again when the pause ends.
   void postpone(Session& session);

@@ -236,7 +236,8 @@ bool Dispatcher::run(const Planned& planned) {
     const ClientPause& pause = connections_.client_pause();
     if (session.awaits_requests ||
         (pause.is_active() &&
-         pause.holds_back(session, command, flags_to_run(session, command, planned.arguments))) ||
+         pause.holds_back(session, command, planned.arguments,
+                          flags_to_run(session, command, planned.arguments))) ||
         (gate.is_closed() && gate.holds_back(command, planned.arguments))) {
       session.has_counted_next = true;
       return false;

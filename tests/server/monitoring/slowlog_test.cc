@@ -10,7 +10,7 @@ namespace quoris::server::slowlog_test {
 namespace {
 
 void note(Slowlog& log, const std::vector<std::string_view>& arguments, size_t entries_max = 10) {
-  log.note(arguments, 1234, 5, "127.0.0.1:1", "bob", entries_max);
+  log.note(arguments, 1234, 5'000'001, "127.0.0.1:1", "bob", entries_max);
 }
 
 TEST_CASE("slow log: the newest entry stands first, with a number of its own", "[server]") {
@@ -22,7 +22,7 @@ TEST_CASE("slow log: the newest entry stands first, with a number of its own", "
   CHECK(entry.id == 1);
   CHECK(entry.arguments == std::vector<std::string>{"GET", "b"});
   CHECK(entry.amount == 1234);
-  CHECK(entry.time_us == 5);
+  CHECK(entry.time_s() == 5);
   CHECK(entry.client_address == "127.0.0.1:1");
   CHECK(entry.client_name == "bob");
 }

@@ -177,6 +177,8 @@ bool ClusterPause::awaits_map() {
   const uint64_t now_us = node_.runtime.env().clock.monotonic_ns() / kNsPerUs;
   if (const uint64_t lease_us = cluster_.lease_until_us(); lease_us > 0) {
     trusted_until_us_ = lease_us + kLeaseGraceUs;
+  } else if (trusted_until_us_ == 0 && cluster_.boot() == BootNumber{1}) {
+    trusted_until_us_ = now_us + kLeaseGraceUs;  // it has just got its map from the leader
   }
   // A node that is held back still gets the map, and one that is cut off refuses writes.
   if (now_us < trusted_until_us_ || (trusted_until_us_ > 0 && cluster_.is_held_back()) ||
