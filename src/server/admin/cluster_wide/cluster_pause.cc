@@ -175,11 +175,9 @@ bool ClusterPause::awaits_map() {
   // The simulator pauses no clients, and tests the data path with writes that use a stale map.
   if (node_.shared_data == nullptr || FaultPoints::installed != nullptr) return false;
   const uint64_t now_us = node_.runtime.env().clock.monotonic_ns() / kNsPerUs;
-  if (const uint64_t lease_us = cluster_.lease_until_us(); lease_us > 0) {
-    trusted_until_us_ = lease_us + kLeaseGraceUs;
-  } else if (trusted_until_us_ == 0 && cluster_.boot() == BootNumber{1}) {
-    trusted_until_us_ = now_us + kLeaseGraceUs;  // it has just got its map from the leader
-  }
+  // A node that has just joined has got its map from the leader.
+  const bool is_new = trusted_until_us_ == 0 && cluster_.boot() == BootNumber{1};
+  if (is_new || cluster_.has_lease()) trusted_until_us_ = now_us + kLeaseGraceUs;
   // A node that is held back still gets the map, and one that is cut off refuses writes.
   if (now_us < trusted_until_us_ || (trusted_until_us_ > 0 && cluster_.is_held_back()) ||
       node_.shared_data->replication().is_cut_off()) {
