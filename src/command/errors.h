@@ -561,6 +561,16 @@ inline constexpr std::string_view kNoSuchMaster = "ERR No such master with that 
          "master. Not enough available Sentinels to reach the majority and authorize a failover";
 }
 
+inline constexpr std::string_view kSwapInTransaction =
+    "ERR SWAPDB can't be part of a transaction or script in a cluster with several partitions";
+inline constexpr std::string_view kDebugInTransaction =
+    "ERR this DEBUG command can't run in a script that spans partitions";
+inline constexpr std::string_view kSequencedTooLarge =
+    "ERR nothing was done: this transaction across partitions exceeds transaction-size-limit";
+inline constexpr std::string_view kSequencedUnstable =
+    "ERR nothing was done: this script across partitions uses other keys each time it runs";
+inline constexpr std::string_view kSequencedKilled =
+    "ERR nothing was done: the script was killed by a user with SCRIPT KILL or FUNCTION KILL";
 inline constexpr std::string_view kCrossSlot =
     "CROSSSLOT Keys in request don't hash to the same slot";
 inline constexpr std::string_view kSlotOutOfRange = "ERR Invalid or out of range slot";

@@ -132,7 +132,7 @@ class Restorer {
     keys_of_job_ = 0;
     seen_before_job_ = filler_.seen();
     for (const DbIndex db : store.created()) {
-      if (store.db(db).size() == 0 || (partitions > 0 && !layout.is_replicated(db))) continue;
+      if (store.db(db).size() == 0 || (partitions > 0 && !layout.holds_keys(db))) continue;
       keyspaces[partitions > 0 ? layout.number_of(db) : db].push_back(db);
       keys_of_job_ += store.db(db).size();
     }

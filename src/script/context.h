@@ -28,6 +28,8 @@ class ScriptRandom {
     return static_cast<int32_t>(state_ >> 17);
   }
 
+  [[nodiscard]] uint64_t& state() { return state_; }
+
  private:
   uint64_t state_ = 0x1234ABCD330E;
 };

@@ -78,6 +78,8 @@ class Engine {
   [[nodiscard]] size_t count() const { return by_sha1_.size(); }
 
   // Bytes of the interpreter, and of the scripts' texts.
+  [[nodiscard]] uint64_t& random_state() { return interpreter_.random_state(); }
+
   [[nodiscard]] size_t interpreter_memory() const { return interpreter_.memory(); }
 
   [[nodiscard]] size_t text_memory() const { return text_memory_; }

@@ -110,6 +110,8 @@ void Interpreter::restart() {
   context_->random = random;
 }
 
+uint64_t& Interpreter::random_state() { return context_->random.state(); }
+
 bool Interpreter::is_running() const { return context_->host != nullptr; }
 
 size_t Interpreter::memory() const { return context_->used; }

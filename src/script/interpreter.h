@@ -27,6 +27,9 @@ class Interpreter {
 
   [[nodiscard]] lua_State* lua() const { return lua_; }
 
+  // The state of math.random. Restoring it repeats the same numbers.
+  [[nodiscard]] uint64_t& random_state();
+
   [[nodiscard]] Context& context() { return *context_; }
 
   // The place of the real table of globals.

@@ -84,6 +84,8 @@ class Libraries {
   [[nodiscard]] size_t functions() const { return by_name_.size(); }
 
   // Bytes of the interpreter, and of the texts.
+  [[nodiscard]] uint64_t& random_state() { return interpreter_.random_state(); }
+
   [[nodiscard]] size_t interpreter_memory() const { return interpreter_.memory(); }
 
   [[nodiscard]] size_t text_memory() const;

@@ -49,11 +49,11 @@ std::optional<Victim> Evictor::pick_random(Store& store, const EvictionRule& rul
     } else {
       keyspace.sample(rng, 1, true, [&found](Entry& entry) { found = &entry; });
     }
-    if (found != nullptr && found->key() == kLinkMarkerKey) {
-      // The marker is never evicted: take another key, if there is one.
+    if (found != nullptr && rule.is_protected(db, found->key())) {
+      // Take another key, if there is one.
       found = nullptr;
-      keyspace.sample(rng, 2, rule.expiring_only, [&found](Entry& entry) {
-        if (entry.key() != kLinkMarkerKey) found = &entry;
+      keyspace.sample(rng, 2, rule.expiring_only, [&](Entry& entry) {
+        if (!rule.is_protected(db, entry.key())) found = &entry;
       });
     }
     if (found != nullptr) return Victim{.db = db, .entry = found};
@@ -72,7 +72,7 @@ size_t Evictor::look_around(Store& store, const EvictionRule& rule, Rng& rng, in
     ++sampled;
     keyspace.sample(rng, rule.samples, rule.expiring_only, [&](Entry& entry) {
       ++seen;
-      if (entry.key() == kLinkMarkerKey) return;
+      if (rule.is_protected(db, entry.key())) return;
       consider(score_of(entry, rule.order, store.access(), now_ms), db, entry.key());
     });
   }
@@ -106,6 +106,7 @@ std::optional<Victim> Evictor::best(Store& store, const EvictionRule& rule) {
   while (count_ > 0) {
     const Candidate& candidate = pool_[--count_];
     if (raw(candidate.db) >= store.databases() || !rule.fits(candidate.db)) continue;
+    if (rule.is_protected(candidate.db, candidate.key)) continue;
     Keyspace& keyspace = store.db(candidate.db);
     Entry* entry = keyspace.find(keyspace.hashed(candidate.key));
     if (entry != nullptr && (entry->has_expiry() || !rule.expiring_only)) {

@@ -17,6 +17,7 @@
 #include <string>
 
 #include "base/env.h"
+#include "store/link_marker_key.h"
 #include "store/store.h"
 
 namespace quoris::store {
@@ -34,6 +35,13 @@ struct EvictionRule {
   size_t samples = 5;          // maxmemory-samples
   // Keys of this database may go. Empty: of all.
   std::function<bool(DbIndex)> may_evict = {};
+
+  // Returns true for a key that must stay for now. Empty: there is none.
+  std::function<bool(DbIndex, std::string_view)> is_locked = {};
+
+  [[nodiscard]] bool is_protected(DbIndex db, std::string_view key) const {
+    return key == kLinkMarkerKey || (is_locked && is_locked(db, key));
+  }
 
   [[nodiscard]] bool fits(DbIndex db) const { return !may_evict || may_evict(db); }
 };

@@ -5,6 +5,15 @@
 
 namespace quoris::store {
 
+namespace {
+
+size_t bytes_of(const Mutation& mutation) {
+  constexpr size_t kUsualOverhead = 16;
+  return kUsualOverhead + mutation.key.size() + mutation.value.size();
+}
+
+}  // namespace
+
 void Outbox::begin() { ++depth_; }
 
 void Outbox::end() {
@@ -23,7 +32,7 @@ void Outbox::end() {
 
 void Outbox::truncate(size_t size) {
   QUORIS_ASSERT(size <= batch_.size());
-  for (const Mutation& mutation : open_batch().subspan(size)) batch_bytes_ -= mutation.value.size();
+  for (const Mutation& mutation : open_batch().subspan(size)) batch_bytes_ -= bytes_of(mutation);
   batch_.resize(size);
   if (batch_.empty()) bytes_.clear();
 }
@@ -40,7 +49,7 @@ void Outbox::emit(const Mutation& mutation) {
   // The caller's bytes live as long as its call only, the batch until its end.
   kept.key = bytes_.copy(mutation.key);
   kept.value = bytes_.copy(mutation.value);
-  batch_bytes_ += kept.value.size();
+  batch_bytes_ += bytes_of(kept);
 }
 
 }  // namespace quoris::store

@@ -51,6 +51,9 @@ class Outbox final : public MutationSink {
   // What the open batch holds so far.
   [[nodiscard]] std::span<const Mutation> open_batch() const { return batch_; }
 
+  // Returns about the size that the open batch has when it is encoded.
+  [[nodiscard]] size_t open_bytes() const { return batch_bytes_; }
+
   // Drops all but the first `size` mutations of the open batch, after their changes were undone.
   void truncate(size_t size);
 

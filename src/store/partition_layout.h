@@ -5,7 +5,8 @@
 //   P, P+1, P+2     replica states, hints for database 0, standalone keys
 //   from P+3 on     one row of P+1 keyspaces for each further database: its partitions, then its
 //                   hints. The store creates these keyspaces on first use.
-// One more row, behind the last database, is reserved for records that clients never see.
+// One more row, behind the last database, has each partition's transaction records. Behind it is the
+// sequencer's workspace, one keyspace per database, which is empty except while a batch runs.
 //
 // These indexes are in logs, snapshots and replicated changes, so they must never change.
 #pragma once
@@ -36,7 +37,7 @@ class PartitionLayout {
   // The number of keyspaces that always exist, and the number of all of them.
   [[nodiscard]] constexpr size_t fixed() const { return size_t{partitions_} + 3; }
 
-  [[nodiscard]] constexpr size_t size() const { return fixed() + (databases() - 1U) * row(); }
+  [[nodiscard]] constexpr size_t size() const { return first_workspace() + databases(); }
 
   // `number` is a database as clients name it. REQUIRES: raw(number) < databases().
   [[nodiscard]] constexpr DbIndex keyspace(PartitionIndex partition, DbIndex number) const {
@@ -47,14 +48,24 @@ class PartitionLayout {
     return number == DbIndex{0} ? static_cast<DbIndex>(row()) : in_row(number, partitions_);
   }
 
-  // Returns the keyspace of database `number` in the same partition, or among the same hints.
+  [[nodiscard]] constexpr DbIndex records(PartitionIndex partition) const {
+    return in_row(DbIndex{databases()}, raw(partition));
+  }
+
+  [[nodiscard]] constexpr DbIndex workspace(DbIndex number) const {
+    return static_cast<DbIndex>(first_workspace() + raw(number));
+  }
+
+  // Returns the keyspace of database `number` in the same partition, hints or workspace.
   [[nodiscard]] constexpr DbIndex sibling(DbIndex index, DbIndex number) const {
+    if (is_workspace(index)) return workspace(number);
     return is_hints(index) ? hints(number) : keyspace(partition_of(index), number);
   }
 
-  // Returns the number by which clients know the keyspace's database.
+  // Returns the number by which clients know the keyspace's database; databases() for records.
   [[nodiscard]] constexpr DbIndex number_of(DbIndex index) const {
     if (raw(index) < fixed()) return DbIndex{0};
+    if (is_workspace(index)) return static_cast<DbIndex>(raw(index) - first_workspace());
     return static_cast<DbIndex>((raw(index) - fixed()) / row() + 1);
   }
 
@@ -62,6 +73,7 @@ class PartitionLayout {
   [[nodiscard]] constexpr PartitionIndex partition_of(DbIndex index) const {
     if (raw(index) < fixed()) [[likely]]
       return PartitionIndex{raw(index)};
+    if (is_workspace(index)) return PartitionIndex{partitions_};
     const size_t column = (raw(index) - fixed()) % row();
     return static_cast<PartitionIndex>(column < partitions_ ? column : row());
   }
@@ -70,12 +82,27 @@ class PartitionLayout {
     return raw(partition_of(index)) < partitions_;
   }
 
+  [[nodiscard]] constexpr bool is_records(DbIndex index) const {
+    return raw(index) >= fixed() && is_replicated(index) && raw(number_of(index)) == databases();
+  }
+
+  // Returns true for a database of a partition.
+  [[nodiscard]] constexpr bool holds_keys(DbIndex index) const {
+    return is_replicated(index) && !is_records(index);
+  }
+
+  [[nodiscard]] constexpr bool is_workspace(DbIndex index) const {
+    return raw(index) >= fixed() && raw(index) >= first_workspace();
+  }
+
   [[nodiscard]] constexpr bool is_hints(DbIndex index) const {
     return raw(partition_of(index)) == row();
   }
 
  private:
   [[nodiscard]] constexpr size_t row() const { return size_t{partitions_} + 1; }
+
+  [[nodiscard]] constexpr size_t first_workspace() const { return fixed() + databases() * row(); }
 
   [[nodiscard]] constexpr DbIndex in_row(DbIndex number, size_t column) const {
     return static_cast<DbIndex>(fixed() + (raw(number) - 1U) * row() + column);

@@ -22,6 +22,7 @@
 
 namespace quoris::store {
 
+class KeyObserver;
 class UndoLog;
 
 class Store {
@@ -69,6 +70,11 @@ class Store {
   // Null unless changes are being recorded for a rollback.
   [[nodiscard]] UndoLog* undo_log() const { return undo_log_; }
 
+  // Null unless a transaction across partitions runs.
+  [[nodiscard]] KeyObserver* observer() const { return observer_; }
+
+  void set_observer(KeyObserver* observer) { observer_ = observer; }
+
   // A walk of all databases goes by where they were when it began: SWAPDB moves them meanwhile.
   void begin_origins();
   // The database that is at `origin` in that order. REQUIRES: raw(origin) < databases().
@@ -110,6 +116,7 @@ class Store {
   CollectionLimits limits_;
   Breath breath_;
   UndoLog* undo_log_ = nullptr;
+  KeyObserver* observer_ = nullptr;
   size_t lazily_freed_ = 0;
   DataFormat format_ = DataFormat::first;
 };

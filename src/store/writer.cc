@@ -4,13 +4,20 @@
 #include <cstring>
 
 #include "base/assert.h"
+#include "store/key_observer.h"
 #include "store/link_marker_key.h"
 #include "store/undo_log.h"
 
 namespace quoris::store {
 
+Entry* Writer::look_up(const HashedKey& key) {
+  if (store_.observer() != nullptr) [[unlikely]]
+    store_.observer()->on_key(db_, key);
+  return keyspace_.find(key);
+}
+
 Entry* Writer::find_live(const HashedKey& key) {
-  Entry* entry = keyspace_.find(key);
+  Entry* entry = look_up(key);
   if (entry == nullptr || !is_over(*entry)) return entry;
   expire_found(key, *entry);
   return nullptr;
@@ -53,7 +60,7 @@ Entry* Writer::find_for_read(const HashedKey& key, LookupFlags flags) {
   if (expired_keys_ == ExpiredKeys::remove) {
     entry = find_live(key);
   } else {
-    entry = keyspace_.find(key);
+    entry = look_up(key);
     if (entry != nullptr && is_over(*entry)) entry = nullptr;
   }
   if (entry != nullptr && entry->has_field_times()) [[unlikely]] {
@@ -223,6 +230,7 @@ void Writer::evict(Entry& entry) {
 }
 
 void Writer::flush(bool lazily, const std::function<void()>& step) {
+  if (store_.observer() != nullptr) store_.observer()->on_flush(db_);
   const size_t removed = keyspace_.size();
   const Version version = stamp();
   if (undo_log() != nullptr) [[unlikely]]
@@ -254,7 +262,7 @@ void Writer::swap_with(DbIndex other_db) {
 }
 
 Version Writer::watched_version(const HashedKey& key) {
-  const Entry* entry = keyspace_.find(key);
+  const Entry* entry = look_up(key);
   return entry == nullptr || is_over(*entry) ? kNoVersion : entry->version();
 }
 

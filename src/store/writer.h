@@ -298,6 +298,8 @@ class Writer {
     return entry.has_expiry() && is_over(entry.expire_at_ms());
   }
 
+  // Returns the entry, whether or not it has expired. Every lookup of a command comes through here.
+  [[nodiscard]] Entry* look_up(const HashedKey& key);
   // The entry, unless its time has come: then it is removed.
   [[nodiscard]] Entry* find_live(const HashedKey& key);
   void expire_found(const HashedKey& key, Entry& entry);

@@ -10,10 +10,17 @@
 #include "command/data_context.h"
 #include "command/keys/databases.h"
 #include "command/scan_options.h"
+#include "store/key_observer.h"
 #include "store/link_marker_key.h"
 
 namespace quoris::command {
 namespace {
+
+// Lets a transaction across partitions fetch the names of the keys that match.
+void announce_listing(DataContext& context, std::string_view pattern) {
+  store::KeyObserver* const observer = context.store().observer();
+  if (observer != nullptr) observer->on_listing(context.writer().db(), pattern);
+}
 
 // The keys that one SCAN call met. Entries stay where they are until something is changed.
 struct Scanned {
@@ -23,6 +30,7 @@ struct Scanned {
 };
 
 Scanned scan(DataContext& context, uint64_t cursor, const ScanOptions& options) {
+  announce_listing(context, options.pattern);
   Scanned result;
   const auto visit = [&](store::Entry& entry) {
     context.step();
@@ -62,7 +70,8 @@ enum class Flushed : uint8_t { own_database, all };
 void flush_partition(DataContext& context, bool lazily, const std::function<void()>& step) {
   const Databases databases(context);
   const bool are_in_use =
-      databases.cluster() && databases.cluster()->support == ClusterDatabases::Support::in_use;
+      context.store().observer() != nullptr ||
+      (databases.cluster() && databases.cluster()->support == ClusterDatabases::Support::in_use);
   for (size_t number = 0; number < databases.count(); ++number) {
     const DbIndex db = databases.keyspace(static_cast<DbIndex>(number));
     // A script or transaction may have just made the first write.
@@ -96,11 +105,15 @@ void handle_dbsize(DataContext& context) {
   for (const DbIndex db : context.databases()) {
     if (store::Keyspace* const keyspace = context.store().find(db)) keys += keys_in(*keyspace);
   }
+  if (store::KeyObserver* const observer = context.store().observer()) {
+    keys += observer->on_count(context.writer().db());
+  }
   context.reply().integer(static_cast<int64_t>(keys));
 }
 
 void handle_keys(DataContext& context) {
   const std::string_view pattern = context.argument(1);
+  announce_listing(context, pattern);
   resp::ReplyWriter& reply = context.reply();
   const auto deferred = reply.open();
   size_t count = 0;
@@ -136,6 +149,7 @@ void handle_scan(DataContext& context) {
 
 void handle_randomkey(DataContext& context) {
   constexpr int kTriesMax = 100;
+  announce_listing(context, "*");
   store::Keyspace& keyspace = context.keyspace();
   for (int i = 0; i < kTriesMax; ++i) {
     store::Entry* entry = keyspace.random(context.rng());
@@ -169,6 +183,8 @@ void handle_swapdb(DataContext& context) {
   if (!b) return context.reply().error(b.error());
   if (*a == *b) {
     context.writer().count_change();
+  } else if (context.store().observer() != nullptr) {
+    return context.reply().error(errors::kSwapInTransaction);
   } else if (databases.cluster()) {
     context.writer().in(databases.keyspace(*a)).swap_by_rewriting(databases.keyspace(*b));
   } else {
