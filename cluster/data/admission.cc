@@ -9,6 +9,7 @@
 #include "cluster/data/hint_delivery.h"
 #include "cluster/data/partition.h"
 #include "cluster/data/request_faults.h"
+#include "cluster/data/transactions/sequencer.h"
 
 namespace quoris::data {
 
@@ -42,7 +43,7 @@ bool Admission::has_room_for(NodeNumber from, const Request& request) const {
 void Admission::drop_earlier_reply(NodeNumber from, const Request& request) {
   if (request.attempt <= 1 || !request.retry) return;
   partition_of(request).replica().results().drop_reply(
-      {.node = from, .boot = context_.boot_of(from)}, request.id);
+      context_.origin_of(from, request.where.partition), request.id);
 }
 
 void Admission::refuse(NodeNumber from, const Request& request) {
@@ -52,6 +53,9 @@ void Admission::refuse(NodeNumber from, const Request& request) {
 
 void Admission::admit(NodeNumber from, Request&& request) {
   drop_earlier_reply(from, request);
+  if (context_.is_sequencer(request.where.partition)) [[unlikely]] {
+    return sequencer_.admit(from, std::move(request));
+  }
   if (is_outdated(request) || (deferred_.empty() && has_room_for(from, request))) [[likely]] {
     return pass_on(from, request);
   }
@@ -74,7 +78,9 @@ bool Admission::can_run_in_place(PartitionIndex partition, Level write) const {
   Partition& led = *partitions_[raw(partition)];
   const bool follows_hint =
       context_.mailbox().hints > 0 || context_.hint_delivery().hints().waiting_for(partition) != 0;
-  return led.is_led_here() && !follows_hint && deferred_.empty() &&
+  const bool is_locked =
+      led.locks() != nullptr && !QUORIS_PLANTED("transactions: a command in place ignores locks");
+  return led.is_led_here() && !is_locked && !follows_hint && deferred_.empty() &&
          has_room_for_reply(context_, led.leadership().gate(), context_.self()) &&
          led.leadership().queue().can_run(write);
 }
@@ -113,15 +119,18 @@ void Admission::refuse_outdated() {
 }
 
 void Admission::drop_requests_of(NodeNumber node) {
+  sequencer_.drop_requests_of(node);
   deferred_.take_if([node](NodeNumber from, const Request& /*request*/) { return from == node; });
 }
 
 void Admission::on_floor(NodeNumber from, const RequestFloor& floor) {
-  partitions_[raw(floor.partition)]->replica().results().raise_floor(
-      {.node = from, .boot = context_.boot_of(from)}, floor.floor);
+  partitions_[raw(context_.serving(floor.partition))]->replica().results().raise_floor(
+      context_.origin_of(from, floor.partition), floor.floor);
 }
 
 size_t Admission::cancel(NodeNumber from, const Cancellation& cancellation) {
+  if (context_.is_sequencer(cancellation.partition))
+    return sequencer_.cancel(from, cancellation.ids);
   const auto matches = [&](NodeNumber node, const Request& request) {
     return node == from && std::ranges::binary_search(cancellation.ids, request.id);
   };

@@ -3,7 +3,7 @@
 // A request goes on to its partition's RequestQueue when there is room for its reply, and waits
 // here until then. A command of this node's own client may instead run in place (directly, without
 // a request) if it would neither wait nor overtake anything.
-// docs/protocol.md, "Memory".
+// A transaction across partitions goes to the Sequencer's queue. docs/protocol.md, "Memory".
 #pragma once
 
 #include <span>
@@ -13,6 +13,8 @@
 #include "cluster/data/reply_gate.h"
 
 namespace quoris::data {
+
+class Sequencer;
 
 // Requests wait while a buffer exceeds replication-buffer-limit divided by its share: unanswered
 // requests of all partitions (kNodeShare), those of the request's partition (kPartitionShare), or
@@ -28,8 +30,12 @@ inline constexpr size_t kPeerShare = 8;
 
 class Admission {
  public:
-  Admission(Context& context, const Partitions& partitions, BatchedReads& batched_reads)
-      : context_(context), partitions_(partitions), batched_reads_(batched_reads) {}
+  Admission(Context& context, const Partitions& partitions, BatchedReads& batched_reads,
+            Sequencer& sequencer)
+      : context_(context),
+        partitions_(partitions),
+        batched_reads_(batched_reads),
+        sequencer_(sequencer) {}
 
   void admit(NodeNumber from, Request&& request);
   // Refuses a request instead of admitting it.
@@ -53,7 +59,7 @@ class Admission {
 
  private:
   [[nodiscard]] Partition& partition_of(const Request& request) const {
-    return *partitions_[raw(request.where.partition)];
+    return *partitions_[raw(context_.serving(request.where.partition))];
   }
 
   [[nodiscard]] bool is_outdated(const Request& request) const;
@@ -64,6 +70,7 @@ class Admission {
   Context& context_;
   const Partitions& partitions_;
   BatchedReads& batched_reads_;
+  Sequencer& sequencer_;
   DeferredRequests deferred_;
 };
 

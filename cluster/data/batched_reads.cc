@@ -20,9 +20,17 @@ constexpr uint64_t kBatchedReadTicksMax = 40;
 
 bool BatchedReads::can_run(const Request& request) const {
   if (QUORIS_FAULT_POINT("data: a batched read is refused")) return false;
-  return std::ranges::all_of(request.batched, [this](PartitionIndex index) {
+  bool has_footprint = false;
+  return std::ranges::all_of(request.batched, [&](PartitionIndex index) {
     Partition& partition = *partitions_[raw(index)];
-    return partition.is_led_here() && partition.leadership().queue().is_open();
+    if (!partition.is_led_here() || !partition.leadership().queue().is_open()) return false;
+    const PartitionLocks* const locks = partition.locks();
+    if (locks == nullptr || QUORIS_PLANTED("transactions: a batched read ignores locks"))
+      return true;
+    if (!std::exchange(has_footprint, true)) {
+      context_.transactions().find_footprint(request.content, context_.footprint());
+    }
+    return !locks->conflicts_with(context_.footprint());
   });
 }
 

@@ -44,8 +44,18 @@ bool Context::is_blocked(PartitionIndex partition, Level level) const {
   return known != nullptr && busy_.is_blocked(*known, level);
 }
 
+void Context::execute(NodeNumber from, const Request& request, std::string& reply) const {
+  Executor& executor = parts_.executor;
+  executor.note_origin(from);
+  if (request.attachments.empty()) {
+    executor.execute(request.where.partition, request.content, reply);
+  } else {
+    executor.execute_with(request.where.partition, request.content, request.attachments, reply);
+  }
+}
+
 void Context::answer(NodeNumber to, Answer&& answer) {
-  if (to == parts_.self) return mailbox_.answers.push_back(std::move(answer));
+  if (to == parts_.self) return mailbox_.add(std::move(answer));
   // Send this node's newest version before the answer. The client may write again as soon as it has
   // the answer, and that write must get a higher version.
   peers_.tell_newest(to);

@@ -9,6 +9,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/assert.h"
 #include "base/log.h"
 #include "base/tally.h"
 #include "base/vector_queue.h"
@@ -20,6 +21,7 @@
 #include "cluster/data/replica_store.h"
 #include "cluster/data/result_table.h"
 #include "cluster/data/resync_scheduler.h"
+#include "cluster/data/transactions/records.h"
 #include "cluster/topology/cluster_map.h"
 
 namespace quoris::data {
@@ -31,14 +33,24 @@ class HintDelivery;
 // Messages that wait, in arrival order, for a later step of this event loop turn.
 struct Mailbox {
   // Messages that this node has sent to itself.
-  std::deque<std::variant<Request, Hint, ReplicaReadRequest, ReadDifference>> requests;
+  std::deque<
+      std::variant<Request, Hint, ReplicaReadRequest, ReadDifference, BatchStep, OutcomeQuery>>
+      requests;
   size_t hints = 0;  // the number of hints in `requests`
   // Answers from any node to the requests that this node coordinates.
   VectorQueue<Answer> answers;
   std::deque<std::pair<NodeNumber, ReplicaReadReply>> replica_read_replies;
+  // Messages for the sequencer.
+  VectorQueue<Answer> step_answers;
+  std::vector<OutcomeQuery> outcome_queries;
+
+  void add(Answer&& answer) {
+    (answer.attempt == kStepAttempt ? step_answers : answers).push_back(std::move(answer));
+  }
 
   [[nodiscard]] bool empty() const {
-    return requests.empty() && answers.empty() && replica_read_replies.empty();
+    return requests.empty() && answers.empty() && replica_read_replies.empty() &&
+           step_answers.empty() && outcome_queries.empty();
   }
 };
 
@@ -80,6 +92,8 @@ class Context {
 
   void set_buffer_limit(size_t bytes);
 
+  void set_transaction_limit(size_t bytes) { parts_.transaction_bytes_max = bytes; }
+
   void log(std::string_view line) const { parts_.log(line); }
 
   // Writes a debug log line if the topic is enabled. A disabled topic costs two comparisons.
@@ -103,8 +117,34 @@ class Context {
 
   void open() { is_open_ = true; }
 
-  // Returns the partition's entry in the map, or null before open().
-  [[nodiscard]] const topology::Partition* entry(PartitionIndex partition) const {
+  [[nodiscard]] uint16_t partitions() const { return count_; }
+
+  [[nodiscard]] PartitionIndex partition_of(std::string_view key) const {
+    if (parts_.partition_of) return parts_.partition_of(key);
+    return topology::partition_of(topology::slot_of(key), count_);
+  }
+
+  [[nodiscard]] bool is_sequencer(PartitionIndex index) const {
+    return index == member::sequencer_of(count_);
+  }
+
+  // Returns the partition that serves the requests addressed to `index`.
+  [[nodiscard]] PartitionIndex serving(PartitionIndex index) const {
+    return is_sequencer(index) ? kSequencerPartition : index;
+  }
+
+  // Returns the coordinator's name in a result table. Its requests to the sequencer have floors and
+  // an order of their own, so they are kept under a node number that no member has.
+  [[nodiscard]] Origin origin_of(NodeNumber node, PartitionIndex addressed) const {
+    constexpr uint16_t kSequenced = uint16_t{1} << 15;
+    return {
+        .node = is_sequencer(addressed) ? static_cast<NodeNumber>(raw(node) | kSequenced) : node,
+        .boot = boot_of(node)};
+  }
+
+  // Returns the map entry of the partition or of the sequencer, or null before open().
+  [[nodiscard]] const topology::Partition* entry(PartitionIndex index) const {
+    const PartitionIndex partition = serving(index);
     const bool is_known = is_open_ && raw(partition) < map_.partitions.size();
     return is_known ? &map_.partitions[raw(partition)] : nullptr;
   }
@@ -127,11 +167,40 @@ class Context {
   void answer(NodeNumber to, Answer&& answer);
   void refuse(NodeNumber to, const Request& request, Outcome outcome = Outcome::refused);
   void answer_replica_read(NodeNumber to, ReplicaReadReply answer);
+
+  template <class Message>
+  void send(NodeNumber to, Message&& message) {
+    if (to != parts_.self) return peers_.send(to, message);
+    mailbox_.requests.emplace_back(std::forward<Message>(message));
+  }
+
   // Queues a hint for a partition led by this node, in order with the requests of local clients.
   void deliver_hint_locally(Hint hint);
 
   // --- services ---------------------------------------------------------------------------------
   [[nodiscard]] Executor& executor() const { return parts_.executor; }
+
+  // Runs a request of node `from` through the Executor.
+  void execute(NodeNumber from, const Request& request, std::string& reply) const;
+
+  [[nodiscard]] member::TransactionRunner& transactions() const {
+    member::TransactionRunner* const runner = parts_.executor.transactions();
+    QUORIS_ASSERT(runner != nullptr);
+    return *runner;
+  }
+
+  [[nodiscard]] Records& records() { return records_; }
+
+  [[nodiscard]] const Records& records() const { return records_; }
+
+  // Returns a buffer that is valid until its next use.
+  [[nodiscard]] member::Footprint& footprint() { return footprint_; }
+
+  [[nodiscard]] member::TransactionStats& transaction_stats() { return transaction_stats_; }
+
+  [[nodiscard]] const member::TransactionStats& transaction_stats() const {
+    return transaction_stats_;
+  }
 
   [[nodiscard]] const ResyncSizes& resync_sizes() const { return parts_.resyncs; }
 
@@ -188,6 +257,7 @@ class Context {
   ResultTable::Limits result_limits_;
   HintDelivery* hint_delivery_;
   ReplicaStore replica_store_;
+  Records records_{parts_.store, parts_.outbox, count_};
   Peers peers_{parts_};
   BusyWatch busy_{parts_, map_, peers_};
   ReadRounds rounds_;
@@ -198,6 +268,8 @@ class Context {
   HeldChanges held_changes_;
   PartitionSet touched_;
   ReplicationStats stats_;
+  member::TransactionStats transaction_stats_;
+  member::Footprint footprint_;
   Tally::Sum unanswered_bytes_ = Tally::make_sum();
   Tally::Sum result_bytes_ = Tally::make_sum();
 };

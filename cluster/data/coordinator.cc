@@ -54,12 +54,6 @@ bool is_passed(const OpenRequest& request) {
   return request.attempt > 0 && request.id < request.lane->executed;
 }
 
-// Returns true if the primary must look for earlier attempts of this request or of a later write.
-bool needs_lookup(const OpenRequest& request) {
-  if (QUORIS_PLANTED("data: a write is sent twice")) return false;
-  return request.attempt > 0 && (request.id <= request.lane->written || is_passed(request));
-}
-
 bool is_batched(const OpenRequest& request) { return !request.command.batched.empty(); }
 
 OpenRequest* first_of(const Lane* lane) { return lane == nullptr ? nullptr : lane->first; }
@@ -157,8 +151,16 @@ void Coordinator::pump(Lane& lane, uint64_t now_us) {
   while (request != nullptr && try_send(*request, *entry, now_us)) request = request->next;
 }
 
+bool Coordinator::needs_lookup(const OpenRequest& request) const {
+  if (request.attempt == 0 || QUORIS_PLANTED("data: a write is sent twice")) return false;
+  // A commit record also has the replies of reads that shared a batch with another client's write.
+  if (request.command.partition == sequencer_) return true;
+  return request.id <= request.lane->written || is_passed(request);
+}
+
 bool Coordinator::try_send(OpenRequest& request, const topology::Partition& entry,
                            uint64_t now_us) {
+  if (request.lane->parked == request.id) return false;
   if (request.is_given_up || (is_batched(request) && request.attempt > 0)) return true;
   if (now_us < request.not_before_us) return false;
   // tick() will fail a blocked or unsendable request. Later requests must wait for that outcome.
@@ -205,6 +207,7 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
     info.connection = command.connection;
     info.floor = lanes_.floor(command.partition);
     info.previous = request.previous == nullptr ? 0 : request.previous->id;
+    info.first = request.lane->first->id;
     if (needs_lookup(request)) {
       // A lost write may rerun unless a later request has completed at QUORUM or above.
       const bool may_redo = !command.is_read && request.id > request.lane->confirmed;
@@ -245,6 +248,7 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
   if (outcome == Outcome::uncertain) {
     Unsettled& unsettled = unsettled_[command.partition];
     unsettled = {.epoch = std::max(unsettled.epoch, request.epoch), .last_id = lanes_.last_id()};
+    delegate_.on_unsettled(command.partition, command.connection);
     if (Watcher::installed != nullptr) {
       Watcher::installed->on_uncertain(*this, request, lanes_.last_id());
     }
@@ -278,6 +282,7 @@ void Coordinator::on_answer(Answer&& answer) {
   if (answer.outcome == Outcome::refused) return on_refused(*request);
   if (request->is_given_up && is_batched(*request)) return end(*request, Outcome::refused);
   if (answer.outcome == Outcome::uncertain) return on_uncertain(*request);
+  if (answer.outcome == Outcome::redirected) return park(*request);
   if (answer.outcome == Outcome::unknown) return end(*request, Outcome::refused);
   if (answer.outcome == Outcome::done && !request->waits_in_place()) {
     if (is_answer_lost(*request)) return retry(*request);
@@ -313,6 +318,43 @@ void Coordinator::on_uncertain(OpenRequest& request) {
     request.due_us = working_us() + request.command.timeout_us;
   }
   retry(request);
+}
+
+// --- redirects ----------------------------------------------------------------------------------
+
+void Coordinator::park(OpenRequest& request) {
+  // No attempt has changed anything, or the primary would have found its result.
+  request.is_in_doubt = false;
+  if (request.command.script == 0 || request.is_given_up) return end(request, Outcome::refused);
+  set_sent(request, false);
+  request.lane->parked = request.id;
+  delegate_.on_parked(request);
+}
+
+void Coordinator::redirect(uint64_t id) {
+  Command copy = lanes_.find(id)->command;
+  copy.partition = sequencer_;
+  copy.timeout_us = member::kTransactionUs;
+  submit(std::move(copy), [this, id](Outcome outcome, std::string&& reply) {
+    end_parked(id, outcome, std::move(reply));
+  });
+}
+
+void Coordinator::end_parked(uint64_t id, Outcome outcome, std::string&& reply) {
+  OpenRequest& request = *lanes_.find(id);
+  request.lane->parked = 0;
+  for (OpenRequest* later = request.next; later != nullptr; later = later->next) {
+    later->not_before_us = 0;
+    // The script may still run, and these requests must not overtake it.
+    if (outcome == Outcome::uncertain) later->is_given_up = true;
+  }
+  // The next call of the same script needs no attempt at the primary.
+  OpenRequest* const next = request.next;
+  if (next != nullptr && next->command.script == request.command.script && !next->is_sent &&
+      !next->was_lost && !next->is_given_up) {
+    park(*next);
+  }
+  end(request, outcome, std::move(reply));
 }
 
 // --- retries ------------------------------------------------------------------------------------
@@ -443,7 +485,8 @@ void Coordinator::extend(OpenRequest& request, const topology::Partition& entry,
   // Keep extending the deadline during the bounded wait for the link, so that a retry has time.
   if (request.is_sent && request.awaits_link) request.due_us = latest_us;
   const topology::Primary before = std::exchange(request.awaited, entry.primary);
-  if (before == entry.primary || before.node == NodeNumber{0}) return;
+  const bool has_new_primary = before != entry.primary && before.node != NodeNumber{0};
+  if (!has_new_primary && !has_new_lock_taker_) return;
   if (request.failovers == kFailoversMax) return;
   ++request.failovers;
   request.due_us = std::max(request.due_us, std::min(latest_us, working_us + kFailoverUs));
@@ -454,8 +497,14 @@ void Coordinator::tick() {
   std::vector<uint64_t> over;
   std::vector<uint64_t> lost;
   std::set<const Lane*> unsettled;  // lanes that still await an answer from an old epoch
+  // Requests may be waiting for the locks of a sequencer that has failed.
+  const topology::Primary last_taker = std::exchange(lock_taker_, delegate_.lock_taker());
+  has_new_lock_taker_ = last_taker != lock_taker_ && last_taker.node != NodeNumber{0};
   lanes_.for_each([&](OpenRequest& request) {
-    if (request.waits_in_place()) return;
+    const uint64_t parked = request.lane->parked;
+    if (request.waits_in_place() || request.id == parked) return;
+    if (parked != 0 && request.id > parked)
+      request.due_us = working_us + request.command.timeout_us;
     if (request.previous == nullptr) ask_replicas(*request.lane);
     const topology::Partition* entry = delegate_.entry(request.command.partition);
     if (entry != nullptr) extend(request, *entry, working_us);
@@ -506,6 +555,30 @@ bool Coordinator::has_open_command(PartitionIndex partition, uint64_t connection
 bool Coordinator::has_open_write(PartitionIndex partition, uint64_t connection) const {
   return has_any(lanes_.find(partition, connection),
                  [](const OpenRequest& one) { return !one.command.is_read; });
+}
+
+std::vector<uint64_t> Coordinator::open_transactions(uint64_t connection) const {
+  std::vector<uint64_t> ids;
+  const Lane* const lane = lanes_.find(sequencer_, connection);
+  for (const OpenRequest* one = first_of(lane); one != nullptr; one = one->next)
+    ids.push_back(one->id);
+  return ids;
+}
+
+std::vector<uint64_t> Coordinator::open_commands(uint64_t connection) const {
+  std::vector<uint64_t> ids;
+  size_t lanes_left = lanes_.count_max(connection) - (has_lane(sequencer_, connection) ? 1 : 0);
+  for (size_t i = 0; lanes_left > 0 && i < std::min<size_t>(lanes_.partitions(), raw(sequencer_));
+       ++i) {
+    const auto partition = static_cast<PartitionIndex>(i);
+    const Lane* const lane =
+        lanes_.has_any(partition) ? lanes_.find(partition, connection) : nullptr;
+    if (lane != nullptr) --lanes_left;
+    for (const OpenRequest* one = first_of(lane); one != nullptr; one = one->next) {
+      if (!one->command.is_probe) ids.push_back(one->id);
+    }
+  }
+  return ids;
 }
 
 void Coordinator::give_up_reads(PartitionIndex partition, uint64_t connection) {

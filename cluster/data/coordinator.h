@@ -67,9 +67,21 @@ class Coordinator {
 
     // Asks the partition's primary to compare the keys of this read.
     virtual void report_difference(PartitionIndex /*partition*/, std::string_view /*content*/) {}
+
+    // --- transactions across partitions
+    // Returns the sequencer's process if its locks may delay requests, and otherwise node 0.
+    [[nodiscard]] virtual topology::Primary lock_taker() const { return {}; }
+
+    // Called when a write has ended as uncertain.
+    virtual void on_unsettled(PartitionIndex /*partition*/, uint64_t /*connection*/) {}
+
+    // Called when a script was redirected. It waits for redirect() or end_parked().
+    virtual void on_parked(const OpenRequest& /*request*/) {}
   };
 
-  explicit Coordinator(Delegate& delegate) : delegate_(delegate) {}
+  // `sequencer` is the index under which transactions are submitted.
+  explicit Coordinator(Delegate& delegate, PartitionIndex sequencer = PartitionIndex{UINT16_MAX})
+      : delegate_(delegate), sequencer_(sequencer) {}
 
   // --- requests ---------------------------------------------------------------------------------
   void submit(Command&& command, Ended&& ended);
@@ -114,6 +126,33 @@ class Coordinator {
   // Called when a connection closes. Gives up all its reads, and stops retries of its writes.
   void abandon_reads(uint64_t connection);
 
+  // --- transactions (transactions/connection_order.h) --------------------------------------------
+  [[nodiscard]] bool has_lane(PartitionIndex partition, uint64_t connection) const {
+    return lanes_.has_any(partition) && lanes_.find(partition, connection) != nullptr;
+  }
+
+  // These return the ids of the connection's open requests to the sequencer, or to partitions.
+  [[nodiscard]] std::vector<uint64_t> open_transactions(uint64_t connection) const;
+  [[nodiscard]] std::vector<uint64_t> open_commands(uint64_t connection) const;
+
+  // Returns nothing if the request has ended.
+  [[nodiscard]] std::optional<PartitionIndex> partition_of(uint64_t id) {
+    const OpenRequest* const request = lanes_.find(id);
+    return request == nullptr ? std::nullopt : std::optional(request->command.partition);
+  }
+
+  [[nodiscard]] uint64_t last_id() const { return lanes_.last_id(); }
+
+  // Returns true if an uncertain write of this node may still take effect in the partition.
+  [[nodiscard]] bool is_unsettled(PartitionIndex partition) const {
+    return unsettled_.contains(partition);
+  }
+
+  // Submits a copy of a parked request to the sequencer. The request ends together with the copy.
+  void redirect(uint64_t id);
+  void end_parked(uint64_t id, Outcome outcome, std::string&& reply);
+
+  // --- statistics -------------------------------------------------------------------------------
   [[nodiscard]] size_t open() const { return lanes_.size(); }
 
   // Returns how many reads a quorum of replicas has answered in place of a silent primary.
@@ -140,6 +179,9 @@ class Coordinator {
             uint64_t now_us);
   void end(OpenRequest& request, Outcome outcome, std::string&& reply = {});
   void on_refused(OpenRequest& request);
+  void park(OpenRequest& request);
+  // Returns true if the primary must look for earlier attempts of this request or of a later write.
+  [[nodiscard]] bool needs_lookup(const OpenRequest& request) const;
   void on_uncertain(OpenRequest& request);
   // Handles a request whose executor can no longer report the outcome of the last attempt.
   void lose(OpenRequest& request);
@@ -164,7 +206,10 @@ class Coordinator {
   void ask_replicas(Lane& lane);
 
   Delegate& delegate_;
+  PartitionIndex sequencer_;
   Lanes lanes_;
+  topology::Primary lock_taker_;     // as of the last tick
+  bool has_new_lock_taker_ = false;  // it has changed in this tick
   // The oldest request that each primary has completed since the last tick.
   std::map<NodeNumber, uint64_t> completed_;
   std::map<PartitionIndex, Unsettled> unsettled_;

@@ -18,6 +18,20 @@ constexpr uint64_t kReadSilentUs = 80'000;
 
 }  // namespace
 
+topology::Primary Forwarder::lock_taker() const {
+  const topology::Partition* const entry = context_.entry(kSequencerPartition);
+  // The first transaction sets this flag of the map too.
+  const bool is_used =
+      entry != nullptr && context_.partitions() > 1 && context_.map().uses_databases();
+  return is_used ? entry->primary : topology::Primary();
+}
+
+uint64_t Forwarder::paused_us(PartitionIndex partition) const {
+  if (!context_.busy().is_any_busy()) return 0;
+  const bool may_wait_for_locks = context_.busy().is_busy(lock_taker().node);
+  return context_.paused_us(may_wait_for_locks ? kSequencerPartition : partition);
+}
+
 bool Forwarder::is_silent(PartitionIndex partition) const {
   return context_.is_silent(partition, kReadSilentUs);
 }
@@ -30,13 +44,14 @@ std::optional<bool> Forwarder::keeps_results(NodeNumber node) const {
 }
 
 bool Forwarder::has_sent_hints(PartitionIndex partition) {
-  return context_.hint_delivery().send_hints_for(partition);
+  return context_.is_sequencer(partition) || context_.hint_delivery().send_hints_for(partition);
 }
 
 uint64_t Forwarder::send(NodeNumber to, const Request& request) {
   const PartitionEpoch where = request.where;
   // All hints of the partition must have been sent, so that the request can't overtake one.
   QUORIS_PEER_INVARIANT(
+      context_.is_sequencer(where.partition) ||
       context_.hint_delivery().hints().are_all_sent(where.partition, where.epoch));
   context_.debug_log(LogTopic::replication, "partition {}: request {} goes to node {}, epoch {}",
                      raw(where.partition), request.id, raw(to), raw(where.epoch));

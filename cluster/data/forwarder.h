@@ -4,21 +4,21 @@
 #include "cluster/data/admission.h"
 #include "cluster/data/coordinator.h"
 #include "cluster/data/invalidations.h"
+#include "cluster/data/transactions/connection_order.h"
 
 namespace quoris::data {
 
 class Forwarder final : public Coordinator::Delegate {
  public:
-  Forwarder(Context& context, Admission& admission, Invalidations& invalidations)
-      : context_(context), admission_(admission), invalidations_(invalidations) {}
+  Forwarder(Context& context, Admission& admission, Invalidations& invalidations,
+            ConnectionOrder& order)
+      : context_(context), admission_(admission), invalidations_(invalidations), order_(order) {}
 
   [[nodiscard]] uint64_t now_us() const override { return context_.now_us(); }
 
   [[nodiscard]] uint64_t busy_us() const override { return context_.busy().busy_us(); }
 
-  [[nodiscard]] uint64_t paused_us(PartitionIndex partition) const override {
-    return context_.paused_us(partition);
-  }
+  [[nodiscard]] uint64_t paused_us(PartitionIndex partition) const override;
 
   [[nodiscard]] const topology::Partition* entry(PartitionIndex partition) const override {
     return context_.entry(partition);
@@ -46,6 +46,13 @@ class Forwarder final : public Coordinator::Delegate {
   void send_floor(const RequestFloor& floor, bool to_all) override;
   void ask_replicas(ReplicaReadRequest question) override;
   void report_difference(PartitionIndex partition, std::string_view content) override;
+  [[nodiscard]] topology::Primary lock_taker() const override;
+
+  void on_unsettled(PartitionIndex partition, uint64_t connection) override {
+    order_.note_unsettled(partition, connection);
+  }
+
+  void on_parked(const OpenRequest& request) override { order_.on_parked(request); }
 
  private:
   uint64_t send_with_attachments(NodeNumber to, Request request);
@@ -53,6 +60,7 @@ class Forwarder final : public Coordinator::Delegate {
   Context& context_;
   Admission& admission_;
   Invalidations& invalidations_;
+  ConnectionOrder& order_;
 };
 
 }  // namespace quoris::data

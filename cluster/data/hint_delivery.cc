@@ -105,7 +105,8 @@ bool HintDelivery::send_hint(uint64_t stamp, bool is_first) {
     const bool may_crowd = is_first && context_.peers().is_linked(to);
     if (!may_crowd && !context_.peers().has_room(to)) return false;
   }
-  write.attempt = ++attempts_;
+  if (++attempts_ == kStepAttempt) ++attempts_;
+  write.attempt = attempts_;
   write.epoch = entry->epoch;
   Hint hint{.where = {.partition = write.partition, .epoch = entry->epoch},
             .stamp = stamp,
@@ -229,7 +230,7 @@ bool HintDelivery::take(PartitionIndex partition, std::string_view batch) {
   const auto is_of_key = [&write](const auto& mutation) { return mutation.key == write.key; };
   if (write.version > kVersionMax || !std::ranges::all_of(mutations_, is_of_key)) return false;
   const DbIndex db = write.db;
-  if (layout_.partition_of(db) != partition || raw(db) >= store_.databases()) return false;
+  if (layout_.partition_of(db) != partition || !layout_.holds_keys(db)) return false;
   store_.versions().observe(write.version);
   store::Keyspace& keyspace = store_.db(db);
   const store::HashedKey key = keyspace.hashed(write.key);

@@ -41,7 +41,7 @@ using member::side_of;
 class HintDelivery {
  public:
   // The lowest hint version. Answers use it as their id, so it must lie above all request ids.
-  static constexpr uint64_t kStampsFrom = uint64_t{1} << 40;
+  static constexpr uint64_t kStampsFrom = uint64_t{1} << 50;
 
   struct Parts {
     Context& context;

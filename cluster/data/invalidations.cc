@@ -67,6 +67,7 @@ void Invalidations::note(std::span<const store::Mutation> batch) {
   for (const store::Mutation& mutation : batch) {
     if (mutation.kind == store::MutationKind::flush || bytes_ > kBytesMax) return note_all();
     if (!changes_key(mutation) || mutation.key == store::kLinkMarkerKey) continue;
+    if (context_.replica_store().layout().is_records(mutation.db)) continue;
     const bool is_by_client = mutation.kind != store::MutationKind::expire;
     changed_.keys.push_back(
         {.key = std::string(mutation.key), .by = is_by_client ? by : Requester{}});

@@ -37,6 +37,7 @@ OpenRequest& Lanes::add(member::Command&& command, member::Ended&& ended) {
     lane->partition = command.partition;
     lane->connection = command.connection;
     lanes_.insert(*lane);
+    ++lane_counts_[lane->connection % kLaneCounters];
   }
   OpenRequests& requests = by_partition_[raw(command.partition)];
   OpenRequest& request = allocate_node<OpenRequest>();
@@ -69,6 +70,7 @@ Lane* Lanes::remove(OpenRequest& request) {
   FreeList<OpenRequest, kSpareRequests>::put(&request);
   if (lane->first != nullptr) return lane;
   lanes_.erase(*lane);
+  --lane_counts_[lane->connection % kLaneCounters];
   FreeList<Lane, kSpareRequests>::put(lane);
   return nullptr;
 }

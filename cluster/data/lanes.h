@@ -85,6 +85,7 @@ struct Lane {
   uint64_t executed = 0;
   uint64_t written = 0;
   uint64_t confirmed = 0;  // the highest id that has ended as done, at QUORUM or above
+  uint64_t parked = 0;     // the id of a redirected script, which holds back the later requests
 
   // --- set by Lanes
   PartitionIndex partition{0};
@@ -130,6 +131,15 @@ class Lanes {
     });
   }
 
+  // Returns how many lanes the connection may have at most.
+  [[nodiscard]] size_t count_max(uint64_t connection) const {
+    return lane_counts_[connection % kLaneCounters];
+  }
+
+  [[nodiscard]] bool has_any(PartitionIndex partition) const {
+    return raw(partition) < by_partition_.size() && by_partition_[raw(partition)].oldest != nullptr;
+  }
+
   // Returns the lowest id of the partition that has not ended. REQUIRES: it has had a request.
   [[nodiscard]] uint64_t floor(PartitionIndex partition) const {
     const OpenRequest* const oldest = by_partition_[raw(partition)].oldest;
@@ -153,6 +163,8 @@ class Lanes {
   [[nodiscard]] size_t partitions() const { return by_partition_.size(); }
 
  private:
+  static constexpr size_t kLaneCounters = 4096;
+
   struct OpenRequests {
     OpenRequest* oldest = nullptr;
     OpenRequest* newest = nullptr;
@@ -161,6 +173,8 @@ class Lanes {
   std::vector<OpenRequests> by_partition_;  // owns the requests, and through them the lanes
   ChainedTable<OpenRequest> by_id_;
   ChainedTable<Lane> lanes_;
+  // The number of lanes by connection, where many connections share each counter.
+  std::vector<uint32_t> lane_counts_ = std::vector<uint32_t>(kLaneCounters);
   uint64_t last_id_ = 0;
 };
 

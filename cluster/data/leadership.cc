@@ -53,7 +53,9 @@ void Leadership::advance() {
   }
   if (context_.now_us() < wait_until_us_) return;
   is_active_ = true;
+  participant_.start();
   queue_.set_open(true);
+  participant_.serve_waiting();
 }
 
 void Leadership::resync(NodeNumber node, const PositionReport& position_report) {
@@ -95,6 +97,7 @@ void Leadership::on_predecessors_gone() {
 void Leadership::on_restart(NodeNumber node) {
   gate_.drop_replies_to(node);
   queue_.drop_requests_of(node);
+  runner_.on_restart(node);
   progress_.note_out_of_sync(node, std::nullopt);
   const Takeover::Phase before = takeover_.phase();
   takeover_.on_restart(node);
@@ -112,6 +115,7 @@ void Leadership::tick() {
   advance();
   if (transfer_.end_expired_pause()) queue_.set_open(true);
   queue_.tick();
+  participant_.tick();
   read_repair_.tick();
   gate_.tick();
   release(context_.now_us());

@@ -4,7 +4,7 @@
 //   1. Takeover finds the best replica, and makes it this node's.
 //   2. The epoch begins, and the other replicas resync. An earlier primary may still answer reads.
 //   3. Requests are served: RequestQueue admits them, RequestRunner runs them, and ReplyGate holds
-//      each reply until Progress shows enough acknowledgements.
+//      each reply until Progress shows enough acknowledgements. Participant serves the sequencer.
 //   4. Transfer may pause them, to end the epoch without failing any.
 //
 // Invariant: every request that is pending at the end of the epoch is answered by end(), or carried
@@ -18,6 +18,7 @@
 
 #include "cluster/data/request_queue.h"
 #include "cluster/data/takeover.h"
+#include "cluster/data/transactions/participant.h"
 #include "cluster/data/transfer.h"
 
 namespace quoris::data {
@@ -41,7 +42,7 @@ class Leadership {
   // Returns true if no request, read repair or move is pending, so tick() has nothing to do.
   [[nodiscard]] bool is_at_rest() const {
     return queue_.is_open() && queue_.is_idle() && gate_.empty() && read_repair_.is_idle() &&
-           !entry_.is_moving();
+           !entry_.is_moving() && participant_.is_idle();
   }
 
   // Returns true if requests are served and all replicas are in sync.
@@ -60,6 +61,10 @@ class Leadership {
   [[nodiscard]] ReplyGate& gate() { return gate_; }
 
   [[nodiscard]] RequestQueue& queue() { return queue_; }
+
+  [[nodiscard]] const PartitionLocks& locks() const { return locks_; }
+
+  [[nodiscard]] Participant& participant() { return participant_; }
 
   [[nodiscard]] RequestRunner& runner() { return runner_; }
 
@@ -117,7 +122,9 @@ class Leadership {
   ReplyGate gate_{context_, index_, entry_, progress_};
   ReadRepair read_repair_{context_, index_, replica_, entry_, progress_};
   RequestRunner runner_{context_, index_, replica_, entry_, progress_, gate_, read_repair_};
-  RequestQueue queue_{context_, progress_, gate_, runner_};
+  PartitionLocks locks_{context_.parts().store.db(DbIndex{0}).secret()};
+  RequestQueue queue_{context_, progress_, gate_, runner_, locks_};
+  Participant participant_{context_, index_, replica_, progress_, gate_, locks_, queue_};
   Transfer transfer_{context_, index_, entry_, progress_, gate_};
 
   // The latest differing scrub hashes of each replica.

@@ -16,17 +16,10 @@
 #include "base/field_codec.h"
 #include "base/ids.h"
 #include "cluster/data/replica_state.h"
+#include "cluster/data/transactions/steps.h"
 #include "cluster/member/contract/executor.h"
 
 namespace quoris::data {
-
-struct PartitionEpoch {
-  PartitionIndex partition{0};
-  Epoch epoch{0};
-
-  bool operator==(const PartitionEpoch&) const = default;
-  static constexpr FieldList<&PartitionEpoch::partition, &PartitionEpoch::epoch> kFields{};
-};
 
 // --- results of requests (result_table.h) -------------------------------------------------------
 // These messages are sent only to nodes that run a release newer than 0.1.0.
@@ -83,6 +76,7 @@ struct Change {
   uint64_t count = 0;
   std::string batch;
   std::optional<Results> results = {};
+  std::vector<Results> batch_results = {};  // of the transactions that this change commits
 
   static constexpr FieldList<&Change::where, &Change::count, &Change::batch> kFields{};
 };
@@ -90,6 +84,12 @@ struct Change {
 // A Change whose encoding includes `results`. Sent only to nodes newer than release 0.1.0.
 struct ChangeWithResults : Change {
   static constexpr FieldList<&Change::where, &Change::count, &Change::batch, &Change::results>
+      kFields{};
+};
+
+// A Change with a commit record, whose encoding includes `batch_results`.
+struct CommitChange : Change {
+  static constexpr FieldList<&Change::where, &Change::count, &Change::batch, &Change::batch_results>
       kFields{};
 };
 
@@ -253,10 +253,11 @@ struct RetryInfo {
   uint64_t connection = 0;
   uint64_t floor = 0;     // the sender's lowest open id in this partition
   uint64_t previous = 0;  // the previous open request of this connection and partition, or 0
+  uint64_t first = 0;     // the first open request of this connection and partition
   std::optional<Lookup> lookup;
 
   static constexpr FieldList<&RetryInfo::connection, &RetryInfo::floor, &RetryInfo::previous,
-                             &RetryInfo::lookup>
+                             &RetryInfo::first, &RetryInfo::lookup>
       kFields{};
 };
 
@@ -296,7 +297,7 @@ struct BatchedRead : Request {
 using member::Outcome;
 
 [[nodiscard]] constexpr bool is_valid(Outcome outcome) {
-  return outcome >= Outcome::done && outcome <= Outcome::unknown && outcome != Outcome::busy;
+  return outcome >= Outcome::done && outcome <= Outcome::redirected && outcome != Outcome::busy;
 }
 
 struct Answer {
@@ -669,7 +670,7 @@ using Item =
                  ChangeWithResults, ResyncResults, RetryableRequest, RequestFloor, DescentStart,
                  TreeQuery, TreeHashes, ReadCheck, ReadVote, RepairKeys, HashedReplicaReadReply,
                  ReadDifference, AttachmentDefinition, RequestWithAttachments, NumberedTombstones,
-                 Acknowledgements, BatchedRead>;
+                 Acknowledgements, BatchedRead, CommitChange, BatchStep, OutcomeQuery>;
 
 // Returns the number that identifies a message type on the wire: its index in the Item variant.
 template <class Message, size_t kFrom = 0>

@@ -162,8 +162,10 @@ void Partition::acknowledge() {
   }
 }
 
-void Partition::on_own_change(std::string_view batch) {
+void Partition::on_own_change(std::span<const store::Mutation> mutations, std::string_view batch) {
   QUORIS_ASSERT(is_led_here());
+  if (locks() != nullptr) [[unlikely]]
+    leadership_->participant().on_change(mutations);
   leadership_->runner().on_change(batch);
 }
 
@@ -182,6 +184,21 @@ void Partition::on(NodeNumber from, Change& message) {
 template <>
 void Partition::on(NodeNumber from, ChangeWithResults& message) {
   on<Change>(from, message);
+}
+
+template <>
+void Partition::on(NodeNumber from, CommitChange& message) {
+  on<Change>(from, message);
+}
+
+template <>
+void Partition::on(NodeNumber from, BatchStep& message) {
+  if (leadership_ != nullptr) leadership_->participant().on_step(from, std::move(message));
+}
+
+template <>
+void Partition::on(NodeNumber /*from*/, OutcomeQuery& message) {
+  if (index_ == kSequencerPartition) context_.mailbox().outcome_queries.push_back(message);
 }
 
 template <>
@@ -330,6 +347,11 @@ void Partition::on(NodeNumber from, ReplicaReadRequest& message) {
   const bool is_logged = safe.value_or(0) >= replica_.state().position.count ||
                          QUORIS_PLANTED("data: a copy answers what its log lacks");
   if (!is_replica() || !is_in_sync || !is_logged) return;
+  // A prepared batch may have been answered already, and this replica lacks its writes.
+  if (context_.records().summary(index_).is_prepared &&
+      !QUORIS_PLANTED("transactions: a replica with a prepare record answers reads")) {
+    return;
+  }
   // Skip the reply, which may be large, if the send queue is long. The coordinator asks again.
   if (from != context_.self() && !context_.peers().has_room(from)) return;
   const DbIndex database = context_.executor().database_of(message.content);

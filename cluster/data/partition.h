@@ -39,6 +39,12 @@ class Partition {
     return leadership_ != nullptr && leadership_->is_active();
   }
 
+  // Returns this primary's locks, or null if no transaction holds any.
+  [[nodiscard]] const PartitionLocks* locks() const {
+    return leadership_ != nullptr && leadership_->locks().is_held() ? &leadership_->locks()
+                                                                    : nullptr;
+  }
+
   // Returns true if this node is the primary, and doesn't serve yet or has a replica out of sync.
   [[nodiscard]] bool is_behind() const {
     return is_primary_ && (leadership_ == nullptr || !leadership_->is_complete());
@@ -86,7 +92,7 @@ class Partition {
   void end_turn(uint64_t now_us);
 
   // Replicates a batch that a command, expiry or eviction made here. REQUIRES: is_led_here().
-  void on_own_change(std::string_view batch);
+  void on_own_change(std::span<const store::Mutation> mutations, std::string_view batch);
   // Called by LogProgress when a write of the replica has become durable in this node's log.
   void on_logged(uint64_t generation, uint64_t count, bool is_state_record);
 

@@ -277,6 +277,9 @@ void Replica::take_next(Change&& change, NodeNumber primary) {
     return report_position(primary);
   }
   if (change.results) results_.add(std::move(*change.results), context_.result_limits());
+  for (Results& results : change.batch_results) {
+    results_.add(std::move(results), context_.result_limits());
+  }
 }
 
 void Replica::on_changes_dropped(NodeNumber primary) {

@@ -62,7 +62,8 @@ template <class Visit>
 void ReplicaStore::for_each_keyspace(PartitionIndex partition, const Visit& visit) const {
   visit(db_of(partition), store_.db(db_of(partition)));
   if (!store_.has_created_on_demand()) return;
-  for (uint16_t number = 1; number < layout_.databases(); ++number) {
+  // The transaction records follow the last database.
+  for (uint16_t number = 1; number <= layout_.databases(); ++number) {
     const DbIndex db = layout_.keyspace(partition, DbIndex{number});
     if (store::Keyspace* const keyspace = store_.find(db)) visit(db, *keyspace);
   }
@@ -140,7 +141,7 @@ void ReplicaStore::drop_note(PartitionIndex partition, uint64_t number) {
 }
 
 Entry* ReplicaStore::find(PartitionIndex partition, DbIndex number, std::string_view key) {
-  if (raw(number) >= layout_.databases()) return nullptr;
+  if (raw(number) > layout_.databases()) return nullptr;
   store::Keyspace* const keyspace = store_.find(layout_.keyspace(partition, number));
   return keyspace == nullptr ? nullptr : keyspace->find(keyspace->hashed(key));
 }

@@ -24,12 +24,6 @@ constexpr uint64_t kTicksOfSecond = 40;
 // While answers are handled, the request of the answer this far ahead is prefetched.
 constexpr size_t kAnswersAhead = 3;
 
-HintStore::PartitionOf by_slot(uint16_t partitions) {
-  return [partitions](std::string_view key) {
-    return topology::partition_of(topology::slot_of(key), partitions);
-  };
-}
-
 }  // namespace
 
 Replicator::Replicator(const Parts& parts, uint16_t partitions)
@@ -39,7 +33,7 @@ Replicator::Replicator(const Parts& parts, uint16_t partitions)
            .store = parts.store,
            .outbox = parts.outbox,
            .partitions = partitions,
-           .partition_of = parts.partition_of ? parts.partition_of : by_slot(partitions)}),
+           .partition_of = [this](std::string_view key) { return context_.partition_of(key); }}),
       access_sync_(context_, parts.store, partitions_, partitions),
       receiver_{
           .on_item = [this](NodeNumber from, std::string_view item) { return on_item(from, item); },
@@ -62,6 +56,7 @@ void Replicator::restore(const std::vector<ReplicaState>& replica_states, bool i
     } else {
       replica.restore(i < replica_states.size() ? replica_states[i] : ReplicaState(), is_truncated);
     }
+    context_.records().note_changed(PartitionIndex{i});
   }
 }
 
@@ -85,7 +80,7 @@ std::optional<LocalRun> Replicator::begin_run(PartitionIndex partition, uint64_t
   if (!admission_.can_run_in_place(partition, is_read ? Level::one : write)) return std::nullopt;
   const Coordinator::Order order =
       coordinator_.order_of(partition, connection, at(partition).entry().epoch);
-  if (order == Coordinator::Order::blocked) return std::nullopt;
+  if (order == Coordinator::Order::blocked || order_.delays(connection)) return std::nullopt;
   if (context_.is_blocked(partition, is_read ? read : write)) return std::nullopt;
   context_.scheduler().note_command();
   access_sync_.note_used(partition);
@@ -175,6 +170,7 @@ void Replicator::enter_epochs() {
     context_.touched().add(PartitionIndex{i});
   }
   admission_.refuse_outdated();
+  if (has_new_epoch) sequencer_.on_epochs();
   // An old primary may have changed keys without sending invalidations.
   if (!has_same_primaries) invalidations_.lose_track();
 }
@@ -259,16 +255,16 @@ bool Replicator::on(NodeNumber from, Message& message, Item& item) {
     return on_request(from, std::move(message));
   } else if constexpr (std::is_same_v<Message, Answer>) {
     if (!is_valid(message.outcome)) return false;
-    context_.mailbox().answers.push_back(std::move(message));
+    context_.mailbox().add(std::move(message));
   } else if constexpr (std::is_base_of_v<ReplicaReadReply, Message>) {
     context_.mailbox().replica_read_replies.emplace_back(from, std::move(message));
   } else if constexpr (std::is_same_v<Message, Acknowledgements>) {
     return on_acknowledgements(from, message);
   } else if constexpr (std::is_same_v<Message, Cancellation>) {
-    if (raw(message.partition) >= count() || !std::ranges::is_sorted(message.ids)) return false;
+    if (raw(message.partition) > count() || !std::ranges::is_sorted(message.ids)) return false;
     admission_.cancel(from, message);
   } else if constexpr (std::is_same_v<Message, RequestFloor>) {
-    if (raw(message.partition) >= count()) return false;
+    if (raw(message.partition) > count()) return false;
     admission_.on_floor(from, message);
   } else if constexpr (std::is_same_v<Message, MapCheckRequest>) {
     context_.peers().send(from,
@@ -330,7 +326,7 @@ bool Replicator::on_acknowledgements(NodeNumber from, const Acknowledgements& me
 bool Replicator::on_request(NodeNumber from, Request&& request) {
   const auto is_unknown = [this](PartitionIndex partition) { return raw(partition) >= count(); };
   if (std::ranges::any_of(request.batched, is_unknown)) return false;
-  if (raw(request.where.partition) >= count()) return false;
+  if (raw(context_.serving(request.where.partition)) >= count()) return false;
   if (!is_valid(request.read) || !is_valid(request.write)) return false;
   if (context_.peers().at(from).pipe.is_refusing() &&
       !QUORIS_PLANTED("data: a withdrawn request runs")) {
@@ -344,7 +340,7 @@ bool Replicator::on_request(NodeNumber from, Request&& request) {
 }
 
 void Replicator::admit(NodeNumber from, Request&& request) {
-  access_sync_.note_used(request.where.partition);
+  access_sync_.note_used(context_.serving(request.where.partition));
   for (const PartitionIndex partition : request.batched) access_sync_.note_used(partition);
   admission_.admit(from, std::move(request));
 }
@@ -357,8 +353,12 @@ void Replicator::on_batch(std::span<const store::Mutation> batch) {
   const PartitionIndex first = layout.partition_of(batch.front().db);
   bool is_one_partition = true;
   for (const store::Mutation& mutation : batch) {
-    if (raw(mutation.db) >= layout.fixed()) [[unlikely]]
+    if (raw(mutation.db) >= layout.fixed()) [[unlikely]] {
       context_.parts().store.need_format(store::DataFormat::databases);
+      if (layout.is_records(mutation.db)) {
+        context_.records().note_changed(layout.partition_of(mutation.db));
+      }
+    }
     is_one_partition = is_one_partition && layout.partition_of(mutation.db) == first;
   }
   if (context_.replica_store().is_writing()) return;
@@ -379,7 +379,7 @@ void Replicator::on_own_change(PartitionIndex partition, std::span<const store::
   persistence::MutationEncoder encoder;
   const char* const end = encoder.encode(batch, encoded_.data());
   const std::string_view bytes(encoded_.data(), static_cast<size_t>(end - encoded_.data()));
-  at(partition).on_own_change(bytes);
+  at(partition).on_own_change(batch, bytes);
   if (context_.is_debug_logged(LogTopic::replication)) {
     context_.debug_log(LogTopic::replication,
                        "partition {}: change {} was made, {} bytes in epoch {}: {}", raw(partition),
@@ -408,7 +408,9 @@ void Replicator::tick() {
   context_.peers().tick();
   hint_delivery_.tick();
   batched_reads_.tick();
+  sequencer_.tick();
   coordinator_.tick();
+  if (is_new_second) order_.prune();
   access_sync_.tick();
   run_next_anti_entropy();
   if (!is_anti_entropy_paused_) scrub_.go_on(anti_entropy_interval_us_);
@@ -433,13 +435,21 @@ void Replicator::run_next_anti_entropy() {
 
 bool Replicator::wants_turn() const {
   return context_.peers().has_work() || context_.scheduler().has_work() ||
-         !context_.mailbox().empty() || admission_.can_serve_deferred();
+         !context_.mailbox().empty() || admission_.can_serve_deferred() || sequencer_.has_work();
 }
 
 void Replicator::run() {
   context_.refresh_lease();
   context_.peers().begin_turn();
   receive_all();
+  handle_own_messages();
+  admission_.serve_deferred();
+  sequencer_.run();
+  handle_own_messages();
+  context_.scheduler().run(context_.touched());
+}
+
+void Replicator::handle_own_messages() {
   Mailbox& mailbox = context_.mailbox();
   while (!mailbox.requests.empty()) {
     auto own = std::move(mailbox.requests.front());
@@ -457,8 +467,6 @@ void Replicator::run() {
     };
     std::visit(handle, own);
   }
-  admission_.serve_deferred();
-  context_.scheduler().run(context_.touched());
 }
 
 void Replicator::on_turn_end() {
@@ -489,6 +497,7 @@ void Replicator::on_turn_end() {
     mailbox.replica_read_replies.pop_front();
     coordinator_.on_replica_read_reply(from, std::move(answer));
   }
+  order_.advance();
   invalidations_.end_turn();
   Peers& peers = context_.peers();
   if (const std::optional<MapCheckRequest> question = context_.rounds().close()) {

@@ -23,6 +23,7 @@
 #include "cluster/data/prefetcher.h"
 #include "cluster/data/remote_eviction.h"
 #include "cluster/data/scrub.h"
+#include "cluster/data/transactions/sequencer.h"
 #include "store/outbox.h"
 
 namespace quoris::data {
@@ -71,7 +72,7 @@ class Replicator final : public store::BatchListener {
 
   // --- clients: member::Requests describes these ------------------------------------------------
   void submit(Command&& command, Ended&& ended) {
-    coordinator_.submit(std::move(command), std::move(ended));
+    order_.submit(std::move(command), std::move(ended));
   }
 
   [[nodiscard]] std::optional<LocalRun> begin_run(PartitionIndex partition, uint64_t connection,
@@ -91,6 +92,10 @@ class Replicator final : public store::BatchListener {
   }
 
   [[nodiscard]] const Prefetcher& prefetcher() const { return prefetcher_; }
+
+  [[nodiscard]] ConnectionOrder& connection_order() { return order_; }
+
+  [[nodiscard]] Records& records() { return context_.records(); }
 
   [[nodiscard]] Coordinator& coordinator() { return coordinator_; }
 
@@ -133,6 +138,8 @@ class Replicator final : public store::BatchListener {
   // --- limits -----------------------------------------------------------------------------------
   void set_buffer_limit(size_t bytes) { context_.set_buffer_limit(bytes); }
 
+  void set_transaction_limit(size_t bytes) { context_.set_transaction_limit(bytes); }
+
   // Sets the size of the replication backlog.
   void set_backlog_max(size_t bytes) { context_.backlog().set_limit(bytes); }
 
@@ -160,6 +167,7 @@ class Replicator final : public store::BatchListener {
   [[nodiscard]] Behind behind() const;
   [[nodiscard]] std::vector<PeerProgress> peer_progress() const;
   [[nodiscard]] ResyncCounts resync_counts() const;
+  [[nodiscard]] member::TransactionStats transaction_stats() const;
 
   [[nodiscard]] const ReplicationStats& total() const { return context_.stats(); }
 
@@ -194,6 +202,7 @@ class Replicator final : public store::BatchListener {
   void admit(NodeNumber from, Request&& request);
   void on_own_change(PartitionIndex partition, std::span<const store::Mutation> batch);
   void run_next_anti_entropy();
+  void handle_own_messages();
 
   Partitions partitions_;
   Context context_;
@@ -201,9 +210,11 @@ class Replicator final : public store::BatchListener {
   RemoteEviction remote_eviction_{context_, partitions_};
   Invalidations invalidations_{context_};
   BatchedReads batched_reads_{context_, partitions_};
-  Admission admission_{context_, partitions_, batched_reads_};
-  Forwarder forwarder_{context_, admission_, invalidations_};
-  Coordinator coordinator_{forwarder_};
+  Sequencer sequencer_{context_, partitions_};
+  Admission admission_{context_, partitions_, batched_reads_, sequencer_};
+  ConnectionOrder order_{context_, &coordinator_};
+  Forwarder forwarder_{context_, admission_, invalidations_, order_};
+  Coordinator coordinator_{forwarder_, member::sequencer_of(context_.partitions())};
   Scrub scrub_{context_, partitions_};
   AccessSync access_sync_;
   Prefetcher prefetcher_{context_, partitions_};

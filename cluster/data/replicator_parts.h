@@ -63,8 +63,9 @@ struct ReplicatorParts {
   NodeNumber self{0};
   BootNumber boot{0};
   uint64_t lease_us = 0;  // the longest lease of any member, including the drift of two clocks
-  size_t backlog_bytes_max = size_t{64} << 20;   // repl-backlog-size
-  size_t waiting_bytes_max = Pipe::kWaitingMax;  // replication-buffer-limit
+  size_t backlog_bytes_max = size_t{64} << 20;       // repl-backlog-size
+  size_t waiting_bytes_max = Pipe::kWaitingMax;      // replication-buffer-limit
+  size_t transaction_bytes_max = size_t{256} << 20;  // transaction-size-limit
   ResyncSizes resyncs = {};
   uint64_t anti_entropy_interval_us = 30'000'000;  // the interval of anti-entropy; 0: never
   Log* topics = nullptr;                           // for Context::debug_log(); may be null

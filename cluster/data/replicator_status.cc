@@ -61,9 +61,21 @@ ResyncCounts Replicator::resync_counts() const {
   return resyncs;
 }
 
+member::TransactionStats Replicator::transaction_stats() const {
+  member::TransactionStats stats = context_.transaction_stats();
+  stats.queued = sequencer_.queued();
+  stats.commit_records = sequencer_.commit_records();
+  for (uint16_t i = 0; i < count(); ++i) {
+    if (context_.records().summary(PartitionIndex{i}).is_prepared) ++stats.prepare_records;
+    const PartitionLocks* const locks = partitions_[i]->locks();
+    if (locks != nullptr) stats.locked_keys += locks->keys().size() + (locks->is_whole() ? 1 : 0);
+  }
+  return stats;
+}
+
 size_t Replicator::memory() const {
   return backlog_bytes() + awaiting_ + tombstones_memory() + *context_.unanswered_bytes() +
-         *context_.result_bytes() + admission_.memory() + peers().memory();
+         *context_.result_bytes() + admission_.memory() + sequencer_.memory() + peers().memory();
 }
 
 size_t Replicator::buffered_bytes() const {

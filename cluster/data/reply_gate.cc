@@ -16,6 +16,13 @@ Outcome outcome_of_unconfirmed(const ReplyGate::Reply& reply) {
 
 }  // namespace
 
+ReplyGate::Condition confirmation_of(const Context& context, uint64_t count) {
+  Watcher* const watcher = Watcher::installed;
+  return {.count = count,
+          .is_read = true,
+          .watched = watcher == nullptr ? 0 : watcher->on_read(context.self())};
+}
+
 void ReplyGate::inherit(ReplyGate& last) {
   if (!last.empty()) QUORIS_REACHED("data: open replies go on in the next epoch");
   replies_ = std::exchange(last.replies_, {});

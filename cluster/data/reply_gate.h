@@ -114,4 +114,8 @@ class ReplyGate {
   Promised promised_;
 };
 
+// Returns the condition of a confirmed answer: change `count` is on a quorum, and a quorum has said
+// since now that it knows no newer epoch.
+[[nodiscard]] ReplyGate::Condition confirmation_of(const Context& context, uint64_t count);
+
 }  // namespace quoris::data

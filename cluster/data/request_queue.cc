@@ -6,6 +6,7 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/data/admission.h"
+#include "persistence/mutation_codec.h"
 
 namespace quoris::data {
 
@@ -27,6 +28,9 @@ void RequestQueue::set_open(bool is_open) {
 }
 
 void RequestQueue::admit(NodeNumber from, const Request& request, bool is_hint) {
+  if (is_open_ && locks_.is_held() && is_locked_out(from, request, is_hint)) [[unlikely]] {
+    return enqueue(from, request, is_hint);
+  }
   // Hints skip the queue. Their client already has its reply, so its next command would overtake a
   // delayed hint. This is safe, because the client had no pending request in this partition.
   const bool is_urgent = is_hint && !QUORIS_PLANTED("data: a hint waits like a request");
@@ -46,6 +50,10 @@ void RequestQueue::admit(NodeNumber from, const Request& request, bool is_hint) 
     }
     held_up_.insert(from);
   }
+  enqueue(from, request, is_hint);
+}
+
+void RequestQueue::enqueue(NodeNumber from, const Request& request, bool is_hint) {
   const size_t shares = is_hint ? 2 : 1;
   if (waiting_.size() >= shares * kQueuedMax || waiting_bytes_ >= shares * kQueuedBytesMax) {
     return context_.refuse(from, request);
@@ -54,7 +62,38 @@ void RequestQueue::admit(NodeNumber from, const Request& request, bool is_hint) 
   waiting_bytes_ += request.content.size();
 }
 
+bool RequestQueue::uses_locked_key(const Request& request, bool is_hint) const {
+  if (is_hint) {
+    if (QUORIS_PLANTED("transactions: a hint ignores locks")) return false;
+    store::Mutation write;
+    return persistence::decode_first(request.content, write) && locks_.covers(write.key);
+  }
+  if (request.is_read && QUORIS_PLANTED("transactions: a read ignores locks")) return false;
+  context_.transactions().find_footprint(request.content, context_.footprint());
+  return locks_.conflicts_with(context_.footprint());
+}
+
+bool RequestQueue::is_locked_out(NodeNumber from, const Request& request, bool is_hint) {
+  const uint64_t connection = request.retry ? request.retry->connection : kAnyConnection;
+  const auto first = locked_out_.lower_bound({from, kAnyConnection});
+  const bool follows_another =
+      first != locked_out_.end() && first->first == from &&
+      (first->second == kAnyConnection || connection == kAnyConnection ||
+       locked_out_.contains({from, connection})) &&
+      !QUORIS_PLANTED("transactions: a request overtakes one that waits for a lock");
+  if ((is_hint || !follows_another) && !uses_locked_key(request, is_hint)) return false;
+  QUORIS_REACHED("data: a request waits for a lock");
+  ++context_.transaction_stats().waits;
+  locked_out_.insert({from, connection});
+  return true;
+}
+
+void RequestQueue::on_locks_released() {
+  if (is_open_ && waits_for_locks()) serve_waiting();
+}
+
 void RequestQueue::serve_waiting() {
+  locked_out_.clear();
   const std::deque<Waiting> waiting = std::exchange(waiting_, {});
   waiting_bytes_ = 0;
   held_up_.clear();

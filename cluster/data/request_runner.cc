@@ -40,30 +40,27 @@ Verdict verdict_of(const ReplicaState& state, const InPlaceRun& run) {
 
 void RequestRunner::run(NodeNumber from, const Request& request) {
   QUORIS_INVARIANT(request.where.epoch == entry_.epoch);
+  if (!redirected_.empty() && follows_redirect(from, request)) [[unlikely]] {
+    return context_.refuse(from, request);
+  }
   Watcher* const watcher = Watcher::installed;
   if (watcher != nullptr) [[unlikely]] {
     watcher->on_request({.node = from, .boot = context_.boot_of(from)}, request);
   }
   Origin origin;
   if (request.retry) {
-    origin = {.node = from, .boot = context_.boot_of(from)};
-    if (request.retry->lookup) [[unlikely]] {
-      const ResultTable::Found found = look_up(origin, request, *request.retry->lookup);
-      if (found.verdict != Verdict::absent) return answer_retry(from, request, found);
-      QUORIS_REACHED("data: a retry runs");
-    }
+    origin = context_.origin_of(from, index_);
+    if (request.retry->lookup && answer_from_table(from, request)) [[unlikely]]
+      return;
   }
   if (!request.is_read) replica_.before_write(request.write);
   const LocalRun run{
       .before = count(), .read = request.read, .write = request.write, .is_read = request.is_read};
   Answer answer{.id = request.id, .attempt = request.attempt, .reply = {}};
-  context_.executor().note_origin(from);
   holds_changes_ = request.retry.has_value();
-  if (request.attachments.empty()) {
-    context_.executor().execute(index_, request.content, answer.reply);
-  } else {
-    context_.executor().execute_with(index_, request.content, request.attachments, answer.reply);
-  }
+  context_.execute(from, request, answer.reply);
+  if (answer.reply == member::kRedirectReply) [[unlikely]]
+    return redirect(from, request);
   if (std::exchange(holds_changes_, false)) record(origin, request, answer.reply);
   if (watcher != nullptr && request.retry) [[unlikely]] {
     watcher->on_run(origin, request, count() == run.before ? 0 : count());
@@ -130,7 +127,53 @@ ReplyGate::Condition RequestRunner::condition_of(const LocalRun& run) const {
   return condition;
 }
 
+// --- redirects ----------------------------------------------------------------------------------
+
+// The answer is confirmed, because a deposed primary can't know that no other attempt has run.
+void RequestRunner::redirect(NodeNumber from, const Request& request) {
+  QUORIS_REACHED("data: a script is redirected");
+  holds_changes_ = false;
+  send_held_changes(nullptr);
+  ++context_.transaction_stats().redirects;
+  if (request.retry && !QUORIS_PLANTED("transactions: requests overtake a redirected script")) {
+    redirected_[{from, request.retry->connection}] = request.id;
+  }
+  gate_.add({.to = from,
+             .answer = {.id = request.id,
+                        .attempt = request.attempt,
+                        .outcome = Outcome::redirected,
+                        .reply = {}},
+             .condition = confirmation_of(context_, count()),
+             .traced = context_.executor().take_traced()});
+}
+
+bool RequestRunner::follows_redirect(NodeNumber from, const Request& request) {
+  if (!request.retry) return false;
+  const RetryInfo& retry = *request.retry;
+  std::erase_if(redirected_, [&](const auto& one) {
+    return one.first.first == from && (one.second < retry.floor || one.second == request.id);
+  });
+  const auto found = redirected_.find({from, retry.connection});
+  return found != redirected_.end() && retry.first <= found->second && found->second < request.id;
+}
+
+void RequestRunner::on_restart(NodeNumber node) {
+  std::erase_if(redirected_, [node](const auto& one) { return one.first.first == node; });
+}
+
 // --- retries ------------------------------------------------------------------------------------
+
+bool RequestRunner::answer_from_table(NodeNumber from, const Request& request) {
+  if (!request.retry || !request.retry->lookup) return false;
+  const ResultTable::Found found =
+      look_up(context_.origin_of(from, request.where.partition), request, *request.retry->lookup);
+  if (found.verdict == Verdict::absent) {
+    QUORIS_REACHED("data: a retry runs");
+    return false;
+  }
+  answer_retry(from, request, found);
+  return true;
+}
 
 ResultTable::Found RequestRunner::look_up(const Origin& origin, const Request& request,
                                           const Lookup& lookup) {
@@ -163,10 +206,7 @@ void RequestRunner::answer_retry(NodeNumber from, const Request& request,
   // Confirm the epoch before sending the error: a deposed primary can't know what has survived.
   reply.answer.outcome =
       found.verdict == Verdict::overtaken ? Outcome::overtaken : Outcome::unknown;
-  reply.condition.is_read = true;
-  if (Watcher::installed != nullptr) {
-    reply.condition.watched = Watcher::installed->on_read(context_.self());
-  }
+  reply.condition = confirmation_of(context_, count());
   gate_.add(std::move(reply));
 }
 
@@ -175,6 +215,8 @@ void RequestRunner::answer_retry(NodeNumber from, const Request& request,
 void RequestRunner::on_change(std::string_view batch) {
   const uint64_t number = replica_.add_own(batch);
   last_change_bytes_ = std::min(batch.size(), kChangeWeightMax);
+  if (!attached_.empty()) [[unlikely]]
+    return send_commit(number, batch);
   if (!holds_changes_) return send_change(number, batch, nullptr);
   HeldChanges& held = context_.held_changes();
   held.batches += batch;
@@ -189,21 +231,55 @@ void RequestRunner::record(const Origin& origin, const Request& request, std::st
   if (held.ends.empty() && request.is_read && request.read == Level::all) return;
   if (held.ends.empty()) return table.keep_unreplicated(origin, request, reply, limits);
   Results results = table.results_of(origin, request, reply, limits);
+  send_held_changes(&results);
+  table.add(std::move(results), limits);
+}
+
+void RequestRunner::send_held_changes(const Results* results) {
+  HeldChanges& held = context_.held_changes();
   // A request makes several changes if it evicts keys first. Only the last one carries the reply: a
   // replica that has just some of them must neither rerun the request nor answer it.
+  std::optional<Results> partial;
+  if (results != nullptr && held.ends.size() > 1) {
+    partial = *results;
+    partial->results.back().reply.reset();
+  }
   const std::string_view batches = held.batches;
   size_t begin = 0;
-  for (size_t i = 0; i + 1 < held.ends.size(); begin = held.ends[i++]) {
-    Results partial = results;
-    partial.results.back().reply.reset();
+  for (size_t i = 0; i < held.ends.size(); begin = held.ends[i++]) {
+    const bool is_last = i + 1 == held.ends.size();
     send_change(count() + i + 1 - held.ends.size(), batches.substr(begin, held.ends[i] - begin),
-                &partial);
+                is_last || !partial ? results : &*partial);
   }
-  send_change(count(), batches.substr(begin), &results);
   held.ends.clear();
   held.batches.clear();
   if (held.batches.capacity() > kHeldBytesKept) held.batches.shrink_to_fit();
-  table.add(std::move(results), limits);
+}
+
+void RequestRunner::attach_result(NodeNumber from, const Request& request, std::string_view reply) {
+  attached_.push_back(replica_.results().results_of(
+      context_.origin_of(from, request.where.partition), request, reply, context_.result_limits()));
+}
+
+void RequestRunner::keep_reply(NodeNumber from, const Request& request, std::string_view reply) {
+  replica_.results().keep_unreplicated(context_.origin_of(from, request.where.partition), request,
+                                       reply, context_.result_limits());
+}
+
+void RequestRunner::send_commit(uint64_t count, std::string_view batch) {
+  if (QUORIS_PLANTED("transactions: a commit record carries no replies")) attached_.clear();
+  progress_.note_sent(count);
+  const EncodedItem item(ordinal_of<CommitChange>(),
+                         PartitionEpoch{.partition = index_, .epoch = entry_.epoch}, count, batch,
+                         attached_);
+  progress_.for_each_other_replica([&](NodeNumber node) {
+    // A node that has not been heard from is not in sync, and will resync.
+    if (context_.peers().is_after_first_release(node)) context_.peers().send_change(node, item);
+  });
+  for (Results& results : attached_) {
+    replica_.results().add(std::move(results), context_.result_limits());
+  }
+  attached_.clear();
 }
 
 // Sends a change to the replicas, encoded as a Change or ChangeWithResults without a batch copy.

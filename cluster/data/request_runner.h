@@ -7,7 +7,10 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "cluster/data/reply_gate.h"
 
@@ -37,6 +40,17 @@ class RequestRunner {
   // Sends the coordinator an empty answer to `id` once the run has met its consistency level.
   void await(const LocalRun& run, uint64_t id);
 
+  // Forgets the redirects of a node that has restarted.
+  void on_restart(NodeNumber node);
+
+  // --- for the sequencer, which runs its requests itself. All REQUIRE: request.retry --------------
+  // Returns true if the request is a retry that must not run. It is then answered.
+  [[nodiscard]] bool answer_from_table(NodeNumber from, const Request& request);
+  // Makes the partition's next change carry the reply.
+  void attach_result(NodeNumber from, const Request& request, std::string_view reply);
+  // Keeps the reply of a request that changed nothing, for its connection's next change to carry.
+  void keep_reply(NodeNumber from, const Request& request, std::string_view reply);
+
   // Replicates a change that a command, expiry or eviction has made on this node.
   void on_change(std::string_view batch);
 
@@ -49,6 +63,12 @@ class RequestRunner {
   [[nodiscard]] ResultTable::Found look_up(const Origin& origin, const Request& request,
                                            const Lookup& lookup);
   void answer_retry(NodeNumber from, const Request& request, const ResultTable::Found& found);
+  // Returns true if the request was sent behind a redirected script that is still open.
+  [[nodiscard]] bool follows_redirect(NodeNumber from, const Request& request);
+  void redirect(NodeNumber from, const Request& request);
+  // Sends the changes of the request that has just run. The last one carries `results`, if given.
+  void send_held_changes(const Results* results);
+  void send_commit(uint64_t count, std::string_view batch);
   void record(const Origin& origin, const Request& request, std::string_view reply);
   void send_change(uint64_t count, std::string_view batch, const Results* results);
 
@@ -61,6 +81,9 @@ class RequestRunner {
   ReadRepair& read_repair_;
   bool holds_changes_ = false;  // true while a retryable request runs
   size_t last_change_bytes_ = 0;
+  std::vector<Results> attached_;
+  // The id of the latest redirected request, by node and connection.
+  std::map<std::pair<NodeNumber, uint64_t>, uint64_t> redirected_;
 };
 
 }  // namespace quoris::data

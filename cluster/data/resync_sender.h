@@ -43,6 +43,8 @@ class ResyncSender {
   // Adds the newest change to the backlog.
   void remember(Epoch epoch, std::string_view batch);
 
+  [[nodiscard]] Backlog::Offset newest_change() const { return newest_; }
+
   // Clears the backlog. Used when a resync has replaced the local replica's history.
   void forget_changes();
 

@@ -192,6 +192,7 @@ void Replication::start(RecoveredReplicas found) {
   parts_.member.busy().set_grant([this](NodeNumber from, const Withdrawal& withdrawal) {
     return replicator_->grant_withdrawal(from, withdrawal);
   });
+  replicator_->set_transaction_limit(transaction_limit_);
   requests_.emplace(*replicator_);
   remote_eviction_.emplace(replicator_->remote_eviction());
   routes_ = std::make_unique<Routes>(
@@ -227,6 +228,11 @@ size_t Replication::memory() const { return replicator_ == nullptr ? 0 : replica
 void Replication::set_backlog_max(size_t bytes) {
   backlog_bytes_max_ = bytes;
   if (replicator_ != nullptr) replicator_->set_backlog_max(bytes);
+}
+
+void Replication::set_transaction_limit(size_t bytes) {
+  transaction_limit_ = bytes;
+  if (replicator_ != nullptr) replicator_->set_transaction_limit(bytes);
 }
 
 // A node that hears a Raft leader is not cut off, because it gets a lease within two heartbeats.

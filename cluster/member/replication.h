@@ -139,6 +139,9 @@ class Replication final : public DataPath, public store::BatchListener {
   // Sets `replication-buffer-limit`.
   void set_buffer_limit(size_t bytes);
 
+  // Sets `transaction-size-limit`.
+  void set_transaction_limit(size_t bytes);
+
   // Returns the interface for evicting keys on behalf of full nodes. REQUIRES: has_begun().
   [[nodiscard]] RemoteEviction& remote_eviction() { return *remote_eviction_; }
 
@@ -158,6 +161,7 @@ class Replication final : public DataPath, public store::BatchListener {
 
   [[nodiscard]] ReplicationStatus status() const;
   [[nodiscard]] std::vector<PeerProgress> peer_progress() const;
+  [[nodiscard]] TransactionStats transaction_stats() const;
   // Returns each member that is reached through a relay, paired with that relay.
   [[nodiscard]] std::vector<std::pair<NodeNumber, NodeNumber>> routes() const;
 
@@ -289,6 +293,7 @@ class Replication final : public DataPath, public store::BatchListener {
 
   size_t backlog_bytes_max_ = size_t{64} << 20;
   size_t buffer_limit_ = size_t{64} << 20;
+  size_t transaction_limit_ = size_t{256} << 20;
   uint64_t anti_entropy_interval_us_ = 0;
 
   std::map<NodeNumber, uint64_t> congested_since_us_;

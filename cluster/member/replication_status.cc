@@ -48,6 +48,8 @@ ReplicationStatus Replication::status() const {
           .is_anti_entropy_paused = replicator_->is_anti_entropy_paused()};
 }
 
+TransactionStats Replication::transaction_stats() const { return replicator_->transaction_stats(); }
+
 std::vector<PeerProgress> Replication::peer_progress() const {
   return replicator_->peer_progress();
 }

@@ -16,15 +16,18 @@ void Requests::abandon_reads(uint64_t connection) {
 }
 
 bool Requests::has_open_command(PartitionIndex partition, uint64_t connection) const {
-  return replicator_.coordinator().has_open_command(partition, connection);
+  return replicator_.coordinator().has_open_command(partition, connection) ||
+         replicator_.connection_order().has_transaction(connection);
 }
 
 bool Requests::has_open_write(PartitionIndex partition, uint64_t connection) const {
-  return replicator_.coordinator().has_open_write(partition, connection);
+  return replicator_.coordinator().has_open_write(partition, connection) ||
+         replicator_.connection_order().has_transaction(connection);
 }
 
 void Requests::note_hint(PartitionIndex partition, uint64_t connection) {
   replicator_.coordinator().give_up_reads(partition, connection);
+  replicator_.connection_order().note_unsettled(partition, connection);
 }
 
 bool Requests::is_silent(PartitionIndex partition) const {
@@ -55,6 +58,29 @@ bool Requests::is_settled(PartitionIndex partition, const LocalRun& run, uint64_
 
 void Requests::settle_later(Command&& command, const LocalRun& run, Ended&& ended) {
   replicator_.settle_later(std::move(command), run, std::move(ended));
+}
+
+// --- transactions across partitions --------------------------------------------------------------
+
+bool Requests::is_redirected(uint64_t script) const {
+  return replicator_.connection_order().is_redirected(script);
+}
+
+void Requests::note_redirected(uint64_t script) {
+  replicator_.connection_order().note_redirected(script);
+}
+
+BatchId Requests::newest_committed() const { return replicator_.records().newest_committed(); }
+
+void Requests::note_committed(BatchId batch) { replicator_.records().note_committed(batch); }
+
+BatchId Requests::newest_applied(PartitionIndex partition) const {
+  return replicator_.records().summary(partition).applied;
+}
+
+bool Requests::is_locked(PartitionIndex partition, std::string_view key) const {
+  const data::PartitionLocks* const locks = replicator_.partition(partition).locks();
+  return locks != nullptr && locks->covers(key);
 }
 
 // --- hinted handoff ------------------------------------------------------------------------------

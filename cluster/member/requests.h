@@ -16,6 +16,7 @@
 
 #include "base/ids.h"
 #include "cluster/member/contract/request.h"
+#include "cluster/member/contract/transactions.h"
 
 namespace quoris::data {
 class Replicator;
@@ -33,6 +34,7 @@ class Requests {
   void abandon_reads(uint64_t connection);
 
   // Returns true if the connection has pending requests in the partition, other than WAIT's probes.
+  // Here and below, a transaction across partitions counts as a write in all of them.
   [[nodiscard]] bool has_open_command(PartitionIndex partition, uint64_t connection) const;
   // Returns true if the connection has a pending request in the partition that may write.
   [[nodiscard]] bool has_open_write(PartitionIndex partition, uint64_t connection) const;
@@ -63,6 +65,20 @@ class Requests {
   // if the original reply is still valid, or the new reply if the command ran again after a
   // failover. A command without `content` is never run again.
   void settle_later(Command&& command, const LocalRun& run, Ended&& ended);
+
+  // --- transactions across partitions ------------------------------------------------------------
+  // These are about scripts that have needed another partition; see Command::script.
+  [[nodiscard]] bool is_redirected(uint64_t script) const;
+  void note_redirected(uint64_t script);
+
+  // Returns the newest batch that is known to be committed. No local replica has applied a newer one.
+  [[nodiscard]] BatchId newest_committed() const;
+  void note_committed(BatchId batch);
+  // Returns the newest batch that the local replica has applied.
+  [[nodiscard]] BatchId newest_applied(PartitionIndex partition) const;
+
+  // Returns true if a transaction has locked the key at this primary.
+  [[nodiscard]] bool is_locked(PartitionIndex partition, std::string_view key) const;
 
   // --- hinted handoff ----------------------------------------------------------------------------
   [[nodiscard]] bool may_store_hints() const;

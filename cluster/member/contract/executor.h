@@ -11,6 +11,7 @@
 #include "base/fields.h"
 #include "base/ids.h"
 #include "cluster/member/contract/request.h"
+#include "cluster/member/contract/transactions.h"
 
 namespace quoris::member {
 
@@ -104,6 +105,9 @@ class Executor {
   [[nodiscard]] virtual std::string_view client_of(std::string_view /*content*/) const {
     return {};
   }
+
+  // Returns null if this executor is never used for transactions across partitions.
+  [[nodiscard]] virtual TransactionRunner* transactions() { return nullptr; }
 
   // --- client-side caching
   // Records which node the next request comes from.

@@ -20,16 +20,20 @@ enum class Outcome : uint8_t {
   uncertain = 3,    // the request may have run, or may still take effect
   unavailable = 4,  // the request did not run, and retries would fail for a while
   busy = 5,         // did not run, because a script blocks a node; never sent between nodes
-  // The last two outcomes occur only for retries. The coordinator never returns them to callers.
-  overtaken = 6,  // the request did not run, but a later one of its connection did
-  unknown = 7,    // the primary can't tell whether an earlier attempt has run
+  // The coordinator never returns the following outcomes to callers.
+  overtaken = 6,   // the request did not run, but a later one of its connection did
+  unknown = 7,     // the primary can't tell whether an earlier attempt has run
+  redirected = 8,  // a script was undone, because it needs keys of another partition
 };
 
 // How long a request waits for a primary without progress. This is longer than a failover and
 // shorter than the timeouts of client libraries.
 inline constexpr uint64_t kRequestUs = 2'500'000;
 
-// A client command, addressed to the primary of its keys.
+// The same for a transaction across partitions, which may have to wait for any node's failover.
+inline constexpr uint64_t kTransactionUs = 4'500'000;
+
+// A client command, addressed to the primary of its keys or to the sequencer.
 struct Command {
   uint64_t connection = 0;
   PartitionIndex partition{0};
@@ -47,6 +51,8 @@ struct Command {
   // For a read that spans partitions (such as MGET): all of them, `partition` included. They must
   // have the same primary. Such a read is sent at once or not at all, and is never retried.
   std::vector<PartitionIndex> batched = {};
+  // Identifies the scripts of a command that its primary may redirect to the sequencer; else 0.
+  uint64_t script = 0;
 };
 
 // Receives a command's outcome. The event loop calls this callback later, never during submit().

@@ -1,0 +1,293 @@
+#include "cluster/data/transactions/batch.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/fault_point.h"
+#include "base/planted.h"
+
+namespace quoris::data {
+
+namespace {
+
+using member::TransactionFailure;
+
+// A batch is aborted when a step has no answer for this long. The time doubles with each timeout of
+// one of its requests, and grows with the size of the mutations.
+constexpr uint64_t kStepTimeoutUs = 200'000;
+constexpr unsigned kTimeoutDoublingsMax = 3;
+constexpr size_t kMutationBytesPerUs = 20;
+
+// A run starts no further request after this time or this much output. The rest waits for the next
+// batch, so that the node's other clients get their turn.
+constexpr uint64_t kRunUs = 10'000;
+constexpr size_t kRunBytes = size_t{4} << 20;
+
+// After this many runs a batch commits the requests that are ready instead of locking more. Its time
+// stops advancing, so that keys named after the time stay the same.
+constexpr unsigned kEagerRunsMax = 3;
+
+// A request fails if it still meets new keys after this time.
+constexpr uint64_t kUnstableUs = 3'000'000;
+
+// Returns true if this node's replica of the partition can be expected to have the primary's values.
+bool has_replica(const Context& context, PartitionIndex partition) {
+  const topology::Partition* const entry = context.entry(partition);
+  return entry != nullptr && topology::contains(entry->replicas, context.self()) &&
+         !QUORIS_FAULT_POINT("data: the sequencer borrows values that it has");
+}
+
+}  // namespace
+
+Batch::Batch(Context& context, StepSender& sender, ValueCache& cache, TransactionQueue& queue,
+             BatchId id, Transactions requests)
+    : context_(context),
+      sender_(sender),
+      cache_(cache),
+      queue_(queue),
+      id_(id),
+      requests_(std::move(requests)),
+      level_(requests_.front().level()),
+      locks_(context.partitions()),
+      began_us_(context.busy().working_us()) {
+  for (const Transaction& transaction : requests_) locks_.add(transaction.needs);
+}
+
+std::vector<PartitionIndex> Batch::partitions() {
+  std::vector<PartitionIndex> partitions;
+  partitions.reserve(locks_.shares().size());
+  for (const auto& [partition, share] : locks_.shares()) {
+    if (share.epoch != Epoch{0}) partitions.push_back(partition);
+  }
+  return partitions;
+}
+
+void Batch::advance() {
+  if (phase_ == Phase::voting) {
+    phase_ = Phase::voted;
+    return;
+  }
+  if (locks_.bytes() + borrowed_bytes_ > context_.parts().transaction_bytes_max) {
+    return exceed_limit(TransactionFailure::too_large);
+  }
+  if (request_locks()) return;
+  // Without a grant, the sequencer's own partition says whether memory is full.
+  if (locks_.shares().empty())
+    refusals_ = context_.transactions().on_locked(kSequencerPartition, {});
+  Run result;
+  {
+    Workspace workspace(context_, locks_, cache_);
+    if (!workspace.load()) return;
+    result = run(workspace);
+  }
+  if (result.kept > 0) return request_votes(result);
+  if (result.is_too_large) {
+    requests_.front().failure = TransactionFailure::too_large;
+    phase_ = Phase::failed;
+    return;
+  }
+  ++context_.transaction_stats().reruns;
+  if (runs_ > kEagerRunsMax && context_.busy().working_us() > began_us_ + kUnstableUs) {
+    return exceed_limit(TransactionFailure::unstable_keys);
+  }
+  set_aside_unavailable();
+  for (const Transaction& transaction : requests_) locks_.add(transaction.needs);
+}
+
+// --- locks --------------------------------------------------------------------------------------
+
+void Batch::await(PartitionIndex partition, LockSet::Share& share, const SentStep& sent) {
+  if (sent.id == 0) return fail(partition);
+  if (share.epoch == Epoch{0}) share.epoch = sent.epoch;
+  share.awaited = sent.id;
+  ++awaited_;
+}
+
+void Batch::start_timeout(size_t bytes) {
+  unsigned doublings = 0;
+  for (const Transaction& one : requests_) doublings = std::max(doublings, one.timeouts);
+  due_us_ = context_.busy().working_us() + bytes / kMutationBytesPerUs +
+            (kStepTimeoutUs << std::min(doublings, kTimeoutDoublingsMax));
+}
+
+bool Batch::request_locks() {
+  for (auto& [partition, share] : locks_.shares()) {
+    if (phase_ != Phase::locking) return true;
+    if (!locks_.needs_request(share)) continue;
+    share.needs_values = share.needs_values || !has_replica(context_, partition);
+    LockStep step = locks_.take_request(share);
+    step.level = level_;
+    step.bytes_max = context_.parts().transaction_bytes_max;
+    for (WantedKey& key : step.keys) {
+      if (step.needs_values) key.cached = raw(cache_.use(key.database, key.name, began_us_));
+    }
+    if (QUORIS_PLANTED("transactions: a later grant may come from a new lock"))
+      step.is_first = true;
+    await(partition, share, sender_.send(Purpose::lock, partition, id_, std::move(step)));
+  }
+  start_timeout(0);
+  return awaited_ > 0 || phase_ != Phase::locking;
+}
+
+// Puts back the first request that needs an unavailable partition, and all behind it.
+void Batch::set_aside_unavailable() {
+  const auto is_stuck = [this](const Transaction& one) {
+    return std::ranges::any_of(one.needs.keys, [this](const Needs::Key& key) {
+      return locks_.find(key.id) == nullptr && !sender_.is_available(key.partition);
+    });
+  };
+  const auto first = std::ranges::find_if(requests_, is_stuck);
+  if (first == requests_.end()) return;
+  if (first == requests_.begin()) {
+    phase_ = Phase::failed;
+    return;
+  }
+  Transactions rest;
+  rest.splice(rest.end(), requests_, first, requests_.end());
+  queue_.put_back(rest);
+}
+
+void Batch::on_answer(const Answer& answer, Grant* grant) {
+  const PartitionIndex partition = partition_of_step(answer.id);
+  const auto found = locks_.shares().find(partition);
+  if (phase_ > Phase::voting || found == locks_.shares().end()) return;
+  LockSet::Share& share = found->second;
+  if (share.awaited != answer.id) return;
+  share.awaited = 0;
+  --awaited_;
+  if (answer.outcome == Outcome::unavailable) {
+    phase_ = Phase::unavailable;
+    return;
+  }
+  if (answer.outcome != Outcome::done) return fail(partition);
+  if (phase_ == Phase::voting) return;
+  if (grant == nullptr || !locks_.on_grant(share, *grant)) return fail(partition);
+  if (grant->is_too_large) return exceed_limit(TransactionFailure::too_large);
+  borrowed_bytes_ += grant->values.size();
+  granted_ms_ = std::max(granted_ms_, grant->now_ms);
+  refusals_.add(grant->refusals);
+}
+
+// --- running ------------------------------------------------------------------------------------
+
+void Batch::run_request(Transaction& transaction, Workspace& workspace) {
+  member::TransactionRunner& runner = context_.transactions();
+  const Request& request = transaction.request;
+  runner.begin_request(request.id * (uint64_t{1} << kNodeNumberBits) + raw(transaction.from));
+  if (transaction.failure) {
+    transaction.reply = runner.failure_reply(request.content, *transaction.failure);
+    return;
+  }
+  const size_t before = context_.parts().outbox.open_batch().size();
+  workspace.begin_request(transaction.needs);
+  transaction.reply.clear();
+  context_.execute(transaction.from, request, transaction.reply);
+  workspace.end_request(context_.parts().outbox.open_batch().subspan(before));
+  // If this run does not commit, the killed script must not run again.
+  if (runner.was_killed()) transaction.failure = TransactionFailure::killed;
+}
+
+Batch::Run Batch::run(Workspace& workspace) {
+  store::Outbox& outbox = context_.parts().outbox;
+  member::TransactionRunner& runner = context_.transactions();
+  const uint64_t began_us = context_.now_us();
+  outbox.begin();
+  runner.begin_run({.refusals = refusals_,
+                    .earliest_ms = granted_ms_,
+                    .keeps_time = runs_ >= kEagerRunsMax,
+                    .is_speculative = [&workspace] { return workspace.is_speculative(); }});
+  ++runs_;
+  Run result;
+  size_t kept_mutations = 0;
+  size_t reply_bytes = 0;
+  bool is_spent = false;
+  for (Transaction& transaction : requests_) {
+    run_request(transaction, workspace);
+    reply_bytes += transaction.reply.size();
+    if (!workspace.is_speculative()) {
+      result.is_too_large = outbox.open_bytes() > context_.parts().transaction_bytes_max;
+      if (result.is_too_large) break;
+      ++result.kept;
+      kept_mutations = outbox.open_batch().size();
+    }
+    is_spent = runner.was_killed() || outbox.open_bytes() + reply_bytes > kRunBytes ||
+               context_.now_us() > began_us + kRunUs;
+    if (is_spent || QUORIS_FAULT_POINT("data: a batch is cut short")) break;
+  }
+  // Locking more for the speculative requests is cheaper than a batch of their own.
+  if (workspace.is_speculative() && !is_spent && runs_ < kEagerRunsMax) result.kept = 0;
+  if (result.kept > 0)
+    result.mutations = workspace.split(outbox.open_batch().first(kept_mutations));
+  runner.end_run(result.kept);
+  outbox.end();
+  return result;
+}
+
+// --- votes --------------------------------------------------------------------------------------
+
+void Batch::request_votes(Run& run) {
+  Transactions rest;
+  rest.splice(rest.end(), requests_, std::next(requests_.begin(), static_cast<ptrdiff_t>(run.kept)),
+              requests_.end());
+  queue_.put_back(rest);
+  phase_ = Phase::voting;
+  has_written_ = !run.mutations.empty();
+  size_t bytes = 0;
+  for (auto& [partition, share] : locks_.shares()) {
+    if (phase_ != Phase::voting) return;
+    // A partition that is only read also logs a prepare record, which saves a round trip.
+    StepAction action = ValidateStep{};
+    const auto mutations = run.mutations.find(partition);
+    if (mutations != run.mutations.end()) {
+      bytes += mutations->second.size();
+      action = PrepareStep{.level = level_, .mutations = std::move(mutations->second)};
+    } else if (has_written_ && !QUORIS_PLANTED("transactions: read locks end before the commit")) {
+      action = PrepareStep{.level = level_, .mutations = {}};
+    }
+    await(partition, share, sender_.send(Purpose::vote, partition, id_, std::move(action)));
+  }
+  start_timeout(bytes);
+}
+
+// --- failures -----------------------------------------------------------------------------------
+
+void Batch::fail(PartitionIndex partition) {
+  sender_.note_silent(partition);
+  phase_ = Phase::failed;
+}
+
+void Batch::exceed_limit(TransactionFailure failure) {
+  phase_ = Phase::failed;
+  if (requests_.size() == 1) requests_.front().failure = failure;
+  for (Transaction& transaction : requests_) transaction.runs_alone = true;
+}
+
+void Batch::check_epochs() {
+  if (phase_ > Phase::voting) return;
+  for (const auto& [partition, share] : locks_.shares()) {
+    // A yes vote outlives its epoch.
+    const bool is_needed = phase_ == Phase::locking ? share.epoch != Epoch{0} : share.awaited != 0;
+    if (is_needed && sender_.is_due(partition, {.id = 1, .epoch = share.epoch})) fail(partition);
+  }
+}
+
+void Batch::tick() {
+  if (phase_ > Phase::voting || awaited_ == 0) return;
+  uint64_t paused_us = 0;
+  for (const auto& [partition, share] : locks_.shares()) {
+    if (share.awaited == 0 || context_.is_blocked(partition, level_)) continue;
+    paused_us = std::max(paused_us, context_.paused_us(partition));
+  }
+  due_us_ += paused_us;
+  const bool is_overdue = context_.busy().working_us() > due_us_;
+  for (const auto& [partition, share] : locks_.shares()) {
+    const topology::Partition* const entry = context_.entry(partition);
+    const bool is_lost = entry == nullptr || !context_.is_current(entry->primary);
+    if (share.awaited != 0 && (is_overdue || is_lost)) fail(partition);
+  }
+  if (!is_overdue) return;
+  QUORIS_REACHED("data: a batch times out");
+  for (Transaction& transaction : requests_) ++transaction.timeouts;
+}
+
+}  // namespace quoris::data

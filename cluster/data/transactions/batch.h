@@ -1,0 +1,96 @@
+// Batch: transactions that share one round of locks and one two-phase commit.
+//
+// A batch locks what its requests are known to need, and runs them in a Workspace. If they meet
+// other keys, it locks those too and runs again. Then it prepares the locked partitions, or validates
+// the locks if nothing was written. The Sequencer decides what follows.
+// docs/protocol.md, "Transactions".
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "cluster/data/transactions/step_sender.h"
+#include "cluster/data/transactions/transaction_queue.h"
+#include "cluster/data/transactions/workspace.h"
+
+namespace quoris::data {
+
+class Batch {
+ public:
+  enum class Phase : uint8_t {
+    locking,
+    voting,
+    voted,        // all partitions have voted yes, so the batch may commit
+    failed,       // the batch must be aborted, and its requests run again
+    unavailable,  // like `failed`, but its level ALL can't be met
+  };
+
+  Batch(Context& context, StepSender& sender, ValueCache& cache, TransactionQueue& queue,
+        BatchId id, Transactions requests);
+
+  [[nodiscard]] BatchId id() const { return id_; }
+
+  [[nodiscard]] Phase phase() const { return phase_; }
+
+  [[nodiscard]] Level level() const { return level_; }
+
+  [[nodiscard]] bool has_written() const { return has_written_; }
+
+  // From the voting phase on, these are the requests that will commit. The others were put back.
+  [[nodiscard]] Transactions& requests() { return requests_; }
+
+  // Returns the partitions that may hold locks for this batch.
+  [[nodiscard]] std::vector<PartitionIndex> partitions();
+
+  // Returns true if no answer is awaited.
+  [[nodiscard]] bool can_advance() const { return awaited_ == 0 && phase_ < Phase::voted; }
+
+  // Sends the next steps. REQUIRES: can_advance(); no batch of the outbox is open.
+  void advance();
+  // `grant` is the decoded reply to a lock request, whose values are in the cache already.
+  void on_answer(const Answer& answer, Grant* grant);
+  // Fails the batch if an epoch that it relies on has ended.
+  void check_epochs();
+  // Fails the batch if a partition does not respond.
+  void tick();
+
+ private:
+  // The result of one run of the requests.
+  struct Run {
+    size_t kept = 0;  // the number of leading requests that count
+    bool is_too_large = false;
+    std::map<PartitionIndex, std::string> mutations = {};
+  };
+
+  // Sends the missing lock requests. Returns false if there are none.
+  bool request_locks();
+  void set_aside_unavailable();
+  [[nodiscard]] Run run(Workspace& workspace);
+  void run_request(Transaction& transaction, Workspace& workspace);
+  void request_votes(Run& run);
+  void await(PartitionIndex partition, LockSet::Share& share, const SentStep& sent);
+  void start_timeout(size_t bytes);
+  void fail(PartitionIndex partition);
+  // Fails the batch's only request, or makes each of several run alone.
+  void exceed_limit(member::TransactionFailure failure);
+
+  Context& context_;
+  StepSender& sender_;
+  ValueCache& cache_;
+  TransactionQueue& queue_;
+  BatchId id_;
+  Transactions requests_;
+  Level level_;
+  LockSet locks_;
+  Phase phase_ = Phase::locking;
+  size_t awaited_ = 0;
+  unsigned runs_ = 0;
+  bool has_written_ = false;
+  member::Refusals refusals_;
+  int64_t granted_ms_ = 0;  // the latest time of any grant
+  size_t borrowed_bytes_ = 0;
+  uint64_t began_us_;
+  uint64_t due_us_ = 0;
+};
+
+}  // namespace quoris::data

@@ -1,0 +1,71 @@
+#include "cluster/data/transactions/commit_log.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "base/fault_point.h"
+#include "base/planted.h"
+
+namespace quoris::data {
+
+void CommitLog::load() {
+  const std::vector<CommitRecord> records = context_.records().read_commits();
+  stored_ = records.size();
+  if (QUORIS_PLANTED("transactions: a new sequencer ignores commit records")) return;
+  for (const CommitRecord& record : records) {
+    QUORIS_REACHED("data: a sequencer inherits a commit record");
+    for (const PartitionIndex partition : record.partitions) {
+      if (raw(partition) < context_.partitions()) unapplied_[partition] = {.batch = record.batch};
+    }
+  }
+}
+
+void CommitLog::reset() {
+  unapplied_.clear();
+  stored_ = 0;
+}
+
+void CommitLog::write() {
+  std::vector<CommitRecord> records;
+  for (const auto& [partition, unapplied] : unapplied_) {
+    auto record = std::ranges::find(records, unapplied.batch, &CommitRecord::batch);
+    if (record == records.end()) {
+      record = records.insert(record, {.batch = unapplied.batch, .partitions = {}});
+    }
+    record->partitions.push_back(partition);
+  }
+  stored_ = records.size();
+  context_.records().write_commits(records, context_.now_ms());
+}
+
+void CommitLog::commit(BatchId batch, std::span<const PartitionIndex> partitions) {
+  if (QUORIS_PLANTED("transactions: a commit record is dropped before all have applied it")) {
+    unapplied_.clear();
+  }
+  for (const PartitionIndex partition : partitions) unapplied_[partition] = {.batch = batch};
+  write();
+}
+
+void CommitLog::deliver() {
+  for (auto& [partition, unapplied] : unapplied_) {
+    if (!sender_.is_due(partition, unapplied.step)) continue;
+    if (QUORIS_FAULT_POINT("data: an apply is sent late")) continue;
+    unapplied.step = sender_.send(Purpose::apply, partition, unapplied.batch, ApplyStep{});
+  }
+}
+
+void CommitLog::on_answer(const Answer& answer) {
+  const auto unapplied = unapplied_.find(partition_of_step(answer.id));
+  if (unapplied == unapplied_.end() || unapplied->second.step.id != answer.id) return;
+  if (answer.outcome == Outcome::done) {
+    unapplied_.erase(unapplied);
+  } else {
+    unapplied->second.step = {};
+  }
+}
+
+void CommitLog::clean_up() {
+  if (stored_ > 0 && unapplied_.empty()) write();
+}
+
+}  // namespace quoris::data

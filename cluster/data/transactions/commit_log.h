@@ -1,0 +1,53 @@
+// CommitLog: the committed batches that some partition may not have applied yet.
+//
+// The sequencer tells each partition to apply its batch until that partition acknowledges. Only the
+// newest batch per partition is kept: a partition prepares a batch after it has applied the last.
+// docs/protocol.md, "Transactions".
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <span>
+
+#include "cluster/data/transactions/step_sender.h"
+
+namespace quoris::data {
+
+class CommitLog {
+ public:
+  CommitLog(Context& context, StepSender& sender) : context_(context), sender_(sender) {}
+
+  // Reads the commit records that earlier sequencers have left.
+  void load();
+  void reset();
+
+  // Logs the commit record of a batch, as one change of the sequencer's partition.
+  void commit(BatchId batch, std::span<const PartitionIndex> partitions);
+  // Sends the ApplySteps that are due. REQUIRES: all commit records are on a quorum in this epoch.
+  void deliver();
+  void on_answer(const Answer& answer);
+  // Drops the stored records, once all partitions have acknowledged.
+  void clean_up();
+
+  [[nodiscard]] bool awaits(PartitionIndex partition, BatchId batch) const {
+    const auto found = unapplied_.find(partition);
+    return found != unapplied_.end() && found->second.batch == batch;
+  }
+
+  [[nodiscard]] size_t stored() const { return stored_; }
+
+ private:
+  struct Unapplied {
+    BatchId batch{0};
+    SentStep step = {};
+  };
+
+  void write();
+
+  Context& context_;
+  StepSender& sender_;
+  std::map<PartitionIndex, Unapplied> unapplied_;
+  size_t stored_ = 0;
+};
+
+}  // namespace quoris::data

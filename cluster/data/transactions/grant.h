@@ -1,0 +1,13 @@
+// Builds a primary's answer to a LockStep: the versions of the locked keys and, if the sequencer
+// asks for them, their values and the names of other keys.
+#pragma once
+
+#include "cluster/data/replica.h"
+
+namespace quoris::data {
+
+// REQUIRES: the step's database numbers are valid.
+[[nodiscard]] Grant make_grant(Context& context, PartitionIndex partition, const Replica& replica,
+                               const LockStep& step);
+
+}  // namespace quoris::data

@@ -1,0 +1,75 @@
+#include "cluster/data/transactions/lock_set.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace quoris::data {
+
+void LockSet::add(const Needs& needs) {
+  for (const Needs::Key& needed : needs.keys) {
+    const auto [slot, is_new] = by_id_.try_emplace(needed.id);
+    if (!is_new) continue;
+    slot->second = &keys_.emplace_back(Key{needed});
+    shares_[needed.partition].missing.push_back(slot->second);
+    bytes_ += sizeof(Key) + needed.name.size();
+  }
+  for (const Listing& listing : needs.listings) {
+    if (!has(listing)) listings_.push_back(listing);
+  }
+  if (!needs.is_whole || std::exchange(is_whole_, true)) return;
+  for (uint16_t i = 0; i < partitions_; ++i) shares_.try_emplace(PartitionIndex{i});
+}
+
+void LockSet::add_value(Key& key) {
+  Share& share = shares_.at(key.partition);
+  key.is_granted = false;
+  share.needs_values = true;
+  share.missing.push_back(&key);
+}
+
+LockStep LockSet::take_request(Share& share) const {
+  LockStep step{.is_first = share.epoch == Epoch{0},
+                .is_whole = is_whole_,
+                .needs_values = share.needs_values};
+  share.is_whole = is_whole_;
+  share.requested = std::exchange(share.missing, {});
+  step.keys.reserve(share.requested.size());
+  for (const Key* const key : share.requested) {
+    step.keys.push_back({.database = key->database, .name = key->name});
+  }
+  for (; share.listings < listings_.size(); ++share.listings) {
+    step.listings.push_back(listings_[share.listings]);
+  }
+  return step;
+}
+
+bool LockSet::on_grant(Share& share, Grant& grant) {
+  if (grant.versions.size() != share.requested.size()) return false;
+  for (size_t i = 0; i < share.requested.size(); ++i) {
+    share.requested[i]->version = store::Version{grant.versions[i]};
+    share.requested[i]->is_granted = true;
+  }
+  for (Listed& listed : grant.listed) {
+    const auto is_asked = [&](const Listing& one) { return one.database == listed.database; };
+    if (std::ranges::none_of(listings_, is_asked)) return false;
+    counts_[{listed.database, &share}] = listed.count;
+    for (const ListedKey& key : listed.keys) bytes_ += sizeof(key) + key.name.size();
+    if (!listed.keys.empty()) listed_.push_back(std::move(listed));
+  }
+  return true;
+}
+
+bool LockSet::has(const Listing& listing) const {
+  return std::ranges::any_of(listings_, [&](const Listing& one) {
+    return one.database == listing.database &&
+           (!listing.pattern || one.pattern == listing.pattern || one.pattern == "*");
+  });
+}
+
+size_t LockSet::count(DbIndex database) const {
+  size_t keys = 0;
+  for (const auto& [where, count] : counts_) keys += where.first == database ? count : 0;
+  return keys;
+}
+
+}  // namespace quoris::data

@@ -1,0 +1,105 @@
+// LockSet: the locks that the running batch needs, has requested, and was granted. Locks only grow
+// during a batch. Pure.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "cluster/data/transactions/steps.h"
+#include "store/version.h"
+
+namespace quoris::data {
+
+// What a transaction is known to use: the keys that it names, and those that its runs have met.
+struct Needs {
+  struct Key {
+    PartitionIndex partition{0};
+    DbIndex database{0};
+    std::string name;
+    uint64_t id = 0;  // from key_id()
+  };
+
+  std::vector<Key> keys;
+  std::vector<Listing> listings;
+  bool is_whole = false;  // all partitions must be locked; implied by a listing
+};
+
+// Identifies a key of a database by its hash. Ids collide once in 2^64, as tombstones do.
+[[nodiscard]] constexpr uint64_t key_id(DbIndex database, uint64_t hash) {
+  constexpr uint64_t kOdd = 0xD6E8FEB86659FD93ULL;
+  return hash + raw(database) * kOdd;
+}
+
+class LockSet {
+ public:
+  struct Key : Needs::Key {
+    bool is_granted = false;
+    store::Version version = store::kNoVersion;
+  };
+
+  // The batch's business with one partition.
+  struct Share {
+    Epoch epoch{0};        // the epoch of the first lock request; 0 before it
+    uint64_t awaited = 0;  // the id of the step that has no answer yet, or 0
+    bool needs_values = false;
+    bool is_whole = false;
+    size_t listings = 0;          // how many of the batch's listings were requested
+    std::vector<Key*> missing;    // keys that are still to be requested
+    std::vector<Key*> requested;  // the keys of the awaited lock request
+  };
+
+  explicit LockSet(uint16_t partitions) : partitions_(partitions) {}
+
+  void add(const Needs& needs);
+  // Requests a granted key again, this time with its value.
+  void add_value(Key& key);
+
+  [[nodiscard]] bool needs_request(const Share& share) const {
+    return !share.missing.empty() || share.is_whole != is_whole_ ||
+           share.listings < listings_.size();
+  }
+
+  // Returns the request for what the share lacks, and counts that as requested.
+  [[nodiscard]] LockStep take_request(Share& share) const;
+  // Returns false if the grant does not fit the request.
+  [[nodiscard]] bool on_grant(Share& share, Grant& grant);
+
+  [[nodiscard]] Key* find(uint64_t id) {
+    const auto found = by_id_.find(id);
+    return found == by_id_.end() ? nullptr : found->second;
+  }
+
+  [[nodiscard]] std::deque<Key>& keys() { return keys_; }
+
+  [[nodiscard]] std::map<PartitionIndex, Share>& shares() { return shares_; }
+
+  // The next four describe the grants. REQUIRES: no lock request is missing or awaited.
+  [[nodiscard]] bool is_whole() const { return is_whole_; }
+
+  [[nodiscard]] bool has(const Listing& listing) const;
+
+  [[nodiscard]] const std::vector<Listed>& listed() const { return listed_; }
+
+  // Returns the number of keys in a database. REQUIRES: it has a listing.
+  [[nodiscard]] size_t count(DbIndex database) const;
+
+  // Returns the memory of the keys' names, including listed ones.
+  [[nodiscard]] size_t bytes() const { return bytes_; }
+
+ private:
+  uint16_t partitions_;
+  std::deque<Key> keys_;
+  std::unordered_map<uint64_t, Key*> by_id_;
+  std::map<PartitionIndex, Share> shares_;
+  bool is_whole_ = false;
+  std::vector<Listing> listings_;
+  std::vector<Listed> listed_;
+  std::map<std::pair<DbIndex, const Share*>, size_t> counts_;
+  size_t bytes_ = 0;
+};
+
+}  // namespace quoris::data

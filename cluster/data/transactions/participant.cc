@@ -1,0 +1,242 @@
+#include "cluster/data/transactions/participant.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/fault_point.h"
+#include "base/invariant.h"
+#include "base/planted.h"
+#include "cluster/data/transactions/grant.h"
+#include "cluster/data/watcher.h"
+
+namespace quoris::data {
+
+namespace {
+
+// A primary asks the sequencer about a prepare record after this time, and again at this interval.
+constexpr uint64_t kOutcomePatienceUs = 200'000;
+
+// Locks without a prepare record are dropped after this time if requests wait for them. It is well
+// below the timeout of those requests.
+constexpr uint64_t kLockPatienceUs = 1'500'000;
+
+bool locks_nothing(const LockStep& step) { return step.keys.empty() && !step.is_whole; }
+
+}  // namespace
+
+void Participant::start() {
+  is_started_ = true;
+  if (!context_.records().summary(index_).is_prepared) return;
+  if (QUORIS_PLANTED("transactions: a new primary ignores a prepare record")) return;
+  const PartitionRecord record = context_.records().read(index_);
+  if (!record.prepared) return;
+  QUORIS_REACHED("data: a primary inherits a prepare record");
+  locks_.restore(*record.prepared);
+  is_prepared_ = true;
+  ask_sequencer();
+}
+
+void Participant::on_step(NodeNumber from, BatchStep&& step) {
+  const Call call{.from = from, .id = step.id, .batch = step.batch};
+  if (step.batch == locks_.batch()) heard_us_ = context_.busy().working_us();
+  std::visit([&](auto& action) { this->on(call, action); }, step.action);
+}
+
+// --- answers ------------------------------------------------------------------------------------
+
+void Participant::answer(const Call& call, Level level, std::string reply) {
+  gate_.add({.to = call.from,
+             .answer = {.id = call.id, .attempt = kStepAttempt, .reply = std::move(reply)},
+             .condition = {.level = level, .count = replica_.state().position.count}});
+}
+
+void Participant::confirm(const Call& call) {
+  gate_.add({.to = call.from,
+             .answer = {.id = call.id, .attempt = kStepAttempt, .reply = {}},
+             .condition = confirmation_of(context_, replica_.state().position.count)});
+}
+
+void Participant::refuse(const Call& call, Outcome outcome) {
+  context_.answer(call.from,
+                  {.id = call.id, .attempt = kStepAttempt, .outcome = outcome, .reply = {}});
+}
+
+// --- locks --------------------------------------------------------------------------------------
+
+bool Participant::is_valid(const LockStep& step) const {
+  const uint16_t databases = context_.replica_store().layout().databases();
+  const auto exists = [databases](const auto& one) { return raw(one.database) < databases; };
+  return data::is_valid(step.level) && std::ranges::all_of(step.keys, exists) &&
+         std::ranges::all_of(step.listings, exists);
+}
+
+bool Participant::has_intact_locks(BatchId batch) const {
+  if (QUORIS_PLANTED("transactions: a primary votes without the locks") && !is_prepared_) {
+    return is_started_ && (!locks_.is_held() || locks_.batch() == batch);
+  }
+  return locks_.is_held() && locks_.batch() == batch && !is_prepared_ && !is_broken_;
+}
+
+bool Participant::is_outdated(BatchId batch) const {
+  const topology::Partition* const sequencer = context_.entry(kSequencerPartition);
+  return sequencer == nullptr || epoch_of(batch) < sequencer->epoch;
+}
+
+void Participant::on(const Call& call, LockStep& step) {
+  if (!is_valid(step) || call.batch == BatchId{0} || is_outdated(call.batch)) return refuse(call);
+  if (!step.is_first) return has_intact_locks(call.batch) ? grant(call, step) : refuse(call);
+  // The sequencer runs one batch at a time, so the earlier ones have ended.
+  if (waiting_) refuse(std::exchange(waiting_, std::nullopt)->call);
+  if (locks_.is_held() && !is_prepared_) release();
+  // Don't let a batch wait for a takeover or a transfer while it holds locks elsewhere.
+  if (!queue_.is_open() && !locks_nothing(step)) return refuse(call);
+  waiting_ = Waiting{.call = call, .step = std::move(step)};
+  serve_waiting();
+}
+
+void Participant::serve_waiting() {
+  if (!waiting_ || locks_.is_held() || !queue_.is_open()) return;
+  const Waiting next = *std::exchange(waiting_, std::nullopt);
+  if (locks_nothing(next.step)) return answer(next.call, Level::quorum);
+  if (next.step.level == Level::all && !progress_.can_write_all()) {
+    return refuse(next.call, Outcome::unavailable);
+  }
+  grant(next.call, next.step);
+}
+
+void Participant::grant(const Call& call, const LockStep& step) {
+  locks_.add(call.batch, step);
+  heard_us_ = context_.busy().working_us();
+  member::Footprint& footprint = context_.footprint();
+  footprint.keys.clear();
+  for (const WantedKey& key : step.keys) footprint.keys.push_back({key.database, key.name});
+  member::Refusals refusals = context_.transactions().on_locked(index_, footprint);
+  Grant grant = make_grant(context_, index_, replica_, step);
+  grant.refusals = std::move(refusals);
+  const bool is_early = QUORIS_PLANTED("transactions: a grant does not wait for a quorum");
+  answer(call, is_early ? Level::one : Level::quorum, encode_fields(grant));
+}
+
+// The requests that have waited run first, so that a stream of batches can't starve them.
+void Participant::release() {
+  locks_.release();
+  is_prepared_ = is_broken_ = false;
+  queue_.on_locks_released();
+  serve_waiting();
+}
+
+// Commands, hints, expiry and eviction all respect locks. This catches DEBUG and FAULT commands.
+void Participant::on_change(std::span<const store::Mutation> batch) {
+  const store::PartitionLayout& layout = context_.replica_store().layout();
+  const auto is_locked = [&](const store::Mutation& mutation) {
+    return !layout.is_records(mutation.db) &&
+           (mutation.kind == store::MutationKind::flush || locks_.covers(mutation.key));
+  };
+  is_broken_ = is_broken_ || (!is_applying_ && std::ranges::any_of(batch, is_locked));
+  QUORIS_PEER_INVARIANT(!is_broken_);
+}
+
+// --- commit -------------------------------------------------------------------------------------
+
+void Participant::on(const Call& call, PrepareStep& step) {
+  const bool is_well_formed =
+      data::is_valid(step.level) && context_.replica_store().read(index_, step.mutations);
+  if (!has_intact_locks(call.batch) || !is_well_formed) return refuse(call);
+  PartitionRecord record{.applied = context_.records().summary(index_).applied,
+                         .prepared = PrepareRecord{.batch = call.batch,
+                                                   .is_whole = locks_.is_whole(),
+                                                   .keys = locks_.keys(),
+                                                   .mutations = std::move(step.mutations)}};
+  context_.records().write(index_, record, context_.now_ms());
+  locks_.restore(*record.prepared);
+  is_prepared_ = true;
+  const bool is_early = QUORIS_PLANTED("transactions: a vote does not wait for a quorum");
+  answer(call, is_early ? Level::one : step.level);
+}
+
+void Participant::on(const Call& call, ValidateStep& /*step*/) {
+  if (!has_intact_locks(call.batch)) return refuse(call);
+  if (QUORIS_PLANTED("transactions: a read-only vote is not confirmed")) {
+    answer(call, Level::one);
+  } else {
+    confirm(call);
+  }
+  release();
+}
+
+void Participant::on(const Call& call, ApplyStep& /*step*/) {
+  if (!is_started_) return refuse(call);
+  const PartitionRecord record = context_.records().read(index_);
+  if (!is_prepared_ || !record.prepared || record.prepared->batch != call.batch) {
+    if (record.applied < call.batch) {
+      ++context_.transaction_stats().losses;
+      context_.log(fmt::format(
+          "Partition {}: its part of a committed transaction is lost, because a majority of its "
+          "replicas has lost the prepare record",
+          raw(index_)));
+    }
+    return confirm(call);
+  }
+  store::Outbox& outbox = context_.parts().outbox;
+  is_applying_ = true;
+  outbox.begin();
+  if (const auto mutations = context_.replica_store().read(index_, record.prepared->mutations)) {
+    for (const store::Mutation& mutation : *mutations) {
+      if (store::apply(context_.parts().store, mutation, true)) outbox.emit(mutation);
+    }
+    context_.transactions().on_applied(*mutations);
+  }
+  context_.records().write(index_, {.applied = call.batch}, context_.now_ms());
+  outbox.end();
+  is_applying_ = false;
+  const bool is_early = QUORIS_PLANTED("transactions: an apply is acknowledged before a quorum");
+  answer(call, is_early ? Level::one : Level::quorum);
+  release();
+}
+
+void Participant::on(const Call& call, AbortStep& /*step*/) {
+  if (waiting_ && waiting_->call.batch == call.batch) waiting_.reset();
+  if (!locks_.is_held() || locks_.batch() != call.batch) return;
+  if (is_prepared_) {
+    QUORIS_REACHED("data: a prepare record is aborted");
+    context_.records().write(index_, {.applied = context_.records().summary(index_).applied},
+                             context_.now_ms());
+  }
+  release();
+}
+
+// --- doubt --------------------------------------------------------------------------------------
+
+void Participant::ask_sequencer() {
+  heard_us_ = context_.busy().working_us();
+  const topology::Partition* const entry = context_.entry(kSequencerPartition);
+  if (entry == nullptr || !context_.is_current(entry->primary)) return;
+  context_.send(entry->primary.node,
+                OutcomeQuery{.where = {.partition = kSequencerPartition, .epoch = entry->epoch},
+                             .partition = index_,
+                             .batch = locks_.batch()});
+}
+
+void Participant::tick() {
+  if (waiting_ && is_outdated(waiting_->call.batch)) waiting_.reset();
+  if (!locks_.is_held()) return serve_waiting();
+  const uint64_t now_us = context_.busy().working_us();
+  if (is_prepared_) {
+    if (now_us <= heard_us_ + kOutcomePatienceUs) return;
+    if (!QUORIS_PLANTED("transactions: a prepare record times out")) return ask_sequencer();
+    AbortStep abort;
+    return on({.batch = locks_.batch()}, abort);
+  }
+  const topology::Partition* const entry = context_.entry(kSequencerPartition);
+  // A long script keeps its locks, or it could never finish.
+  if (entry != nullptr && context_.busy().is_busy(entry->primary.node)) heard_us_ = now_us;
+  const bool is_abandoned = queue_.waits_for_locks() && now_us > heard_us_ + kLockPatienceUs;
+  if (is_outdated(locks_.batch()) || is_abandoned || is_broken_ ||
+      QUORIS_FAULT_POINT("data: a primary drops its locks")) {
+    release();
+  }
+}
+
+}  // namespace quoris::data

@@ -1,0 +1,90 @@
+// Participant: a primary's part in transactions. It grants locks, logs prepare records, and applies
+// or drops them when the sequencer tells it to.
+//
+// Locks without a prepare record live in memory and may be dropped at any time; the batch is then
+// aborted. A prepare record outlives its primary, and only the sequencer's decision removes it.
+// docs/protocol.md, "Transactions".
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+
+#include "cluster/data/request_queue.h"
+
+namespace quoris::data {
+
+class Participant {
+ public:
+  Participant(Context& context, PartitionIndex index, const Replica& replica,
+              const Progress& progress, ReplyGate& gate, PartitionLocks& locks, RequestQueue& queue)
+      : context_(context),
+        index_(index),
+        replica_(replica),
+        progress_(progress),
+        gate_(gate),
+        locks_(locks),
+        queue_(queue) {}
+
+  // Restores the locks of a prepare record. Called after the takeover, before requests are served.
+  void start();
+  void on_step(NodeNumber from, BatchStep&& step);
+  // Called for each change of the partition while locks are held.
+  void on_change(std::span<const store::Mutation> batch);
+  // Grants the waiting lock request, if the partition is free.
+  void serve_waiting();
+  // Drops locks that the sequencer has abandoned, and asks it about an old prepare record.
+  void tick();
+
+  [[nodiscard]] bool is_idle() const { return !locks_.is_held() && !waiting_; }
+
+  [[nodiscard]] bool is_prepared() const { return is_prepared_; }
+
+ private:
+  struct Call {
+    NodeNumber from{0};
+    uint64_t id = 0;
+    BatchId batch{0};
+  };
+
+  struct Waiting {
+    Call call;
+    LockStep step;
+  };
+
+  void on(const Call& call, LockStep& step);
+  void on(const Call& call, PrepareStep& step);
+  void on(const Call& call, ValidateStep& step);
+  void on(const Call& call, ApplyStep& step);
+  void on(const Call& call, AbortStep& step);
+
+  [[nodiscard]] bool is_valid(const LockStep& step) const;
+  // Returns true if the batch holds locks, and nothing has changed its keys since it took them.
+  [[nodiscard]] bool has_intact_locks(BatchId batch) const;
+  [[nodiscard]] bool is_outdated(BatchId batch) const;
+  void grant(const Call& call, const LockStep& step);
+  void release();
+  void ask_sequencer();
+  // Answers once the partition's newest change meets the level.
+  void answer(const Call& call, Level level, std::string reply = {});
+  // Answers once a quorum has also confirmed that this node is still the primary.
+  void confirm(const Call& call);
+  void refuse(const Call& call, Outcome outcome = Outcome::refused);
+
+  Context& context_;
+  PartitionIndex index_;
+  const Replica& replica_;
+  const Progress& progress_;
+  ReplyGate& gate_;
+  PartitionLocks& locks_;
+  RequestQueue& queue_;
+  bool is_started_ = false;
+  bool is_prepared_ = false;
+  bool is_broken_ = false;    // a locked key has changed, so the batch must not commit
+  bool is_applying_ = false;  // the changes of this moment are the batch's own
+  uint64_t heard_us_ = 0;     // the last step or query for the batch that holds the locks
+  std::optional<Waiting> waiting_;
+};
+
+}  // namespace quoris::data

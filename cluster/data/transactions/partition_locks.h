@@ -1,0 +1,64 @@
+// PartitionLocks: the keys that a batch of transactions has locked at a primary.
+//
+// One batch at a time holds locks in a partition. A lock is exclusive, and covers its key's name in
+// all databases. Keys are kept as hashes: a collision only makes a request wait.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "cluster/data/transactions/records.h"
+
+namespace quoris::data {
+
+class PartitionLocks {
+ public:
+  explicit PartitionLocks(HashSecret secret) : secret_(secret) {}
+
+  [[nodiscard]] bool is_held() const { return batch_ != BatchId{0}; }
+
+  // Returns the batch that holds the locks, or 0.
+  [[nodiscard]] BatchId batch() const { return batch_; }
+
+  [[nodiscard]] bool is_whole() const { return is_whole_; }
+
+  [[nodiscard]] const std::vector<uint64_t>& keys() const { return keys_; }
+
+  [[nodiscard]] bool covers(std::string_view key) const {
+    return is_whole_ || (is_held() && std::ranges::binary_search(keys_, hash_bytes(key, secret_)));
+  }
+
+  [[nodiscard]] bool conflicts_with(const member::Footprint& footprint) const {
+    if (!is_held()) return false;
+    return is_whole_ || footprint.is_open_ended ||
+           std::ranges::any_of(footprint.keys,
+                               [this](const auto& key) { return covers(key.name); });
+  }
+
+  // REQUIRES: no other batch holds locks.
+  void add(BatchId batch, const LockStep& step) {
+    batch_ = batch;
+    is_whole_ = is_whole_ || step.is_whole;
+    for (const WantedKey& key : step.keys) keys_.push_back(hash_bytes(key.name, secret_));
+    std::ranges::sort(keys_);
+  }
+
+  void restore(const PrepareRecord& record) {
+    batch_ = record.batch;
+    is_whole_ = record.is_whole;
+    keys_ = record.keys;
+  }
+
+  void release() { *this = PartitionLocks(secret_); }
+
+ private:
+  HashSecret secret_;
+  BatchId batch_{0};
+  bool is_whole_ = false;
+  std::vector<uint64_t> keys_;  // ascending
+};
+
+}  // namespace quoris::data

@@ -1,0 +1,86 @@
+// Records: the durable state of transactions.
+//
+// Records are strings in a hidden keyspace of their partition (store/partition_layout.h), so the log,
+// snapshots, resyncs and anti-entropy carry them like any other key. Their encodings are part of
+// file format 4.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cluster/data/transactions/steps.h"
+#include "store/outbox.h"
+#include "store/partition_layout.h"
+#include "store/store.h"
+
+namespace quoris::data {
+
+struct PrepareRecord {
+  BatchId batch{0};
+  bool is_whole = false;
+  std::vector<uint64_t> keys;  // the hashes of the locked keys, ascending
+  std::string mutations;
+
+  static constexpr FieldList<&PrepareRecord::batch, &PrepareRecord::is_whole, &PrepareRecord::keys,
+                             &PrepareRecord::mutations>
+      kFields{};
+};
+
+// One batch at a time locks a partition, so it has at most one prepare record.
+struct PartitionRecord {
+  BatchId applied{0};  // the newest batch that was applied to the partition
+  std::optional<PrepareRecord> prepared = {};
+
+  static constexpr FieldList<&PartitionRecord::applied, &PartitionRecord::prepared> kFields{};
+};
+
+struct CommitRecord {
+  BatchId batch{0};
+  std::vector<PartitionIndex> partitions;  // those that may not have applied the batch yet
+
+  static constexpr FieldList<&CommitRecord::batch, &CommitRecord::partitions> kFields{};
+};
+
+class Records {
+ public:
+  Records(store::Store& store, store::Outbox& outbox, uint16_t partitions)
+      : store_(store), outbox_(outbox), layout_(partitions) {}
+
+  // The fields of a PartitionRecord that can be read in constant time.
+  struct Summary {
+    BatchId applied{0};
+    bool is_prepared = false;
+  };
+
+  [[nodiscard]] Summary summary(PartitionIndex partition) const;
+  [[nodiscard]] PartitionRecord read(PartitionIndex partition) const;
+  [[nodiscard]] std::vector<CommitRecord> read_commits() const;
+
+  // These make a change of the partition, or join the open batch of the outbox.
+  // REQUIRES: this node is the partition's primary.
+  void write(PartitionIndex partition, const PartitionRecord& record, int64_t now_ms);
+  void write_commits(const std::vector<CommitRecord>& commits, int64_t now_ms);
+
+  // Returns the newest batch that this node knows to be committed on a quorum. No local replica has
+  // applied a newer one.
+  [[nodiscard]] BatchId newest_committed() const { return newest_committed_; }
+
+  void note_committed(BatchId batch) { newest_committed_ = std::max(newest_committed_, batch); }
+
+  // Called for each partition at startup, and whenever its records have changed.
+  void note_changed(PartitionIndex partition) { note_committed(summary(partition).applied); }
+
+ private:
+  [[nodiscard]] std::string_view find(PartitionIndex partition, std::string_view name) const;
+  void put(PartitionIndex partition, std::string_view name, std::string_view value, int64_t now_ms);
+
+  store::Store& store_;
+  store::Outbox& outbox_;
+  store::PartitionLayout layout_;
+  BatchId newest_committed_{0};
+};
+
+}  // namespace quoris::data

@@ -1,0 +1,267 @@
+#include "cluster/data/transactions/sequencer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/fault_point.h"
+#include "base/planted.h"
+#include "cluster/data/admission.h"
+
+namespace quoris::data {
+
+namespace {
+
+using Choice = TransactionQueue::Choice;
+
+// A request that has waited this long for a partition fails. That is shortly before its coordinator
+// would give up, and spares the client an -UNCERTAIN.
+constexpr uint64_t kSetAsideUs = member::kTransactionUs - 400'000;
+
+}  // namespace
+
+// --- requests -----------------------------------------------------------------------------------
+
+void Sequencer::admit(NodeNumber from, Request&& request) {
+  const bool is_current = own().primary_role() != nullptr && request.where.epoch == epoch_;
+  if (!is_current || !request.retry || !queue_.has_room()) return context_.refuse(from, request);
+  Transaction transaction{
+      .from = from, .request = std::move(request), .arrived_us = context_.busy().working_us()};
+  member::Footprint& footprint = context_.footprint();
+  context_.transactions().find_footprint(transaction.request.content, footprint);
+  transaction.needs.keys.reserve(footprint.keys.size());
+  for (const member::Footprint::Key& key : footprint.keys) {
+    if (raw(key.database) >= context_.replica_store().layout().databases()) continue;
+    transaction.needs.keys.push_back(needed_key(context_, key.database, key.name));
+  }
+  queue_.add(std::move(transaction));
+  is_stalled_ = false;
+}
+
+size_t Sequencer::cancel(NodeNumber from, std::span<const uint64_t> ids) {
+  const auto matches = [&](const Transaction& one) {
+    return one.from == from && std::ranges::binary_search(ids, one.request.id);
+  };
+  if (batch_) {
+    for (Transaction& one : batch_->requests()) one.is_cancelled = one.is_cancelled || matches(one);
+  }
+  is_stalled_ = false;
+  return queue_.drop_if(matches);
+}
+
+void Sequencer::drop_requests_of(NodeNumber node) {
+  const auto matches = [node](const Transaction& one) { return one.from == node; };
+  if (batch_ && std::ranges::any_of(batch_->requests(), matches)) abort();
+  queue_.drop_if(matches);
+}
+
+void Sequencer::refuse(const Transaction& transaction, Outcome outcome) {
+  context_.refuse(transaction.from, transaction.request, outcome);
+}
+
+// --- the turn -----------------------------------------------------------------------------------
+
+void Sequencer::on_epochs() {
+  if (own().entry().epoch == epoch_) {
+    if (batch_) batch_->check_epochs();
+    return;
+  }
+  if (batch_) abort();
+  queue_.drop_if([this](const Transaction& one) {
+    refuse(one, Outcome::refused);
+    return true;
+  });
+  sender_.reset();
+  commits_.reset();
+  epoch_ = own().entry().epoch;
+  last_number_ = 0;
+  is_started_ = has_messages_ = false;
+  awaited_change_.reset();
+}
+
+void Sequencer::tick() {
+  const uint64_t now_us = context_.busy().working_us();
+  if (!batch_) cache_.trim(context_.parts().transaction_bytes_max, now_us);
+  if (!is_started_) return;
+  is_stalled_ = false;
+  if (batch_) batch_->tick();
+  if (awaited_change_) return;
+  commits_.deliver();
+  sender_.ping(batch_id(epoch_, last_number_));
+  if (!batch_) commits_.clean_up();
+}
+
+bool Sequencer::is_durable() const {
+  return !awaited_change_ || own().leadership().progress().is_on_quorum(*awaited_change_) ||
+         QUORIS_PLANTED("transactions: a batch is applied before its commit is on a quorum");
+}
+
+bool Sequencer::has_work() const {
+  if (!own().is_led_here()) return false;
+  if (!is_started_) return true;
+  if (awaited_change_) return is_durable();
+  if (batch_) return batch_->can_advance() || batch_->phase() >= Batch::Phase::voted;
+  return queue_.size() > 0 && !is_stalled_ && own().leadership().queue().can_run(Level::quorum);
+}
+
+void Sequencer::run() {
+  Mailbox& mailbox = context_.mailbox();
+  for (; !mailbox.step_answers.empty(); mailbox.step_answers.pop_front()) {
+    on_answer(mailbox.step_answers.front());
+  }
+  if (own().is_led_here() && !std::exchange(is_started_, true)) {
+    commits_.load();
+    awaited_change_ = count();
+  }
+  for (const OutcomeQuery& query : std::exchange(mailbox.outcome_queries, {})) {
+    on_outcome_query(query);
+  }
+  // The limit lets other clients run between two runs of a batch.
+  constexpr int kStepsPerTurn = 3;
+  for (int left = kStepsPerTurn; left > 0 && has_work(); --left) {
+    if (awaited_change_) {
+      awaited_change_.reset();
+      commits_.deliver();
+      if (std::exchange(has_messages_, false)) context_.transactions().publish();
+    } else if (!batch_) {
+      begin_batch();
+    } else if (batch_->can_advance()) {
+      batch_->advance();
+    } else if (batch_->phase() == Batch::Phase::voted) {
+      decide();
+    } else {
+      abort();
+    }
+  }
+}
+
+void Sequencer::on_answer(Answer& answer) {
+  const Purpose purpose = purpose_of(answer.id);
+  const PartitionIndex partition = partition_of_step(answer.id);
+  if (purpose == Purpose::apply) return commits_.on_answer(answer);
+  if (purpose == Purpose::ping) {
+    is_stalled_ = false;
+    return sender_.on_ping_answer(answer);
+  }
+  if (purpose == Purpose::verdict) {
+    if (const auto batch = decode_fields<BatchId>(answer.reply)) sender_.abort(partition, *batch);
+    return;
+  }
+  std::optional<Grant> grant;
+  if (purpose == Purpose::lock) grant = decode_fields<Grant>(answer.reply);
+  // Keep the values of a late grant too, or a value that takes long to send would never arrive.
+  if (grant && !grant->values.empty()) {
+    context_.transaction_stats().borrowed_bytes += grant->values.size();
+    cache_.update(grant->values, context_.busy().working_us());
+  }
+  if (batch_) batch_->on_answer(answer, grant ? &*grant : nullptr);
+}
+
+// A batch that is neither running nor committed was aborted. Only a confirmed primary knows that.
+void Sequencer::on_outcome_query(const OutcomeQuery& query) {
+  if (!is_started_ || query.where.epoch != epoch_ || epoch_of(query.batch) > epoch_) return;
+  if (raw(query.partition) >= context_.partitions()) return;
+  const bool is_running = batch_ && batch_->id() == query.batch &&
+                          !QUORIS_PLANTED("transactions: a running batch counts as aborted");
+  if (is_running || commits_.awaits(query.partition, query.batch)) return;
+  QUORIS_REACHED("data: a prepare record has no commit record");
+  own().leadership().gate().add({.to = context_.self(),
+                                 .answer = {.id = sender_.new_id(Purpose::verdict, query.partition),
+                                            .attempt = kStepAttempt,
+                                            .reply = encode_fields(query.batch)},
+                                 .condition = confirmation_of(context_, count())});
+  context_.touched().add(kSequencerPartition);
+}
+
+// --- batches ------------------------------------------------------------------------------------
+
+bool Sequencer::is_available(const Needs& needs) const {
+  for (uint16_t i = 0; needs.is_whole && i < context_.partitions(); ++i) {
+    if (!sender_.is_available(PartitionIndex{i})) return false;
+  }
+  return std::ranges::all_of(
+      needs.keys, [this](const Needs::Key& key) { return sender_.is_available(key.partition); });
+}
+
+Choice Sequencer::choose(Transaction& transaction) {
+  Leadership& leadership = own().leadership();
+  if (!has_room_for_reply(context_, leadership.gate(), transaction.from)) return Choice::wait;
+  if (!std::exchange(transaction.is_looked_up, true) &&
+      leadership.runner().answer_from_table(transaction.from, transaction.request)) {
+    return Choice::drop;
+  }
+  if (transaction.failure) transaction.needs = {};
+  if (transaction.level() == Level::all && !leadership.progress().can_write_all()) {
+    refuse(transaction, Outcome::unavailable);
+    return Choice::drop;
+  }
+  if (is_available(transaction.needs)) return Choice::run;
+  QUORIS_REACHED("data: a transaction waits for a partition");
+  if (context_.busy().working_us() < transaction.arrived_us + kSetAsideUs) return Choice::wait;
+  refuse(transaction, Outcome::unknown);  // unlike `refused`, this outcome is not retried
+  return Choice::drop;
+}
+
+void Sequencer::begin_batch() {
+  Transactions requests = queue_.take_batch([this](Transaction& one) { return choose(one); });
+  context_.touched().add(kSequencerPartition);
+  is_stalled_ = requests.empty();
+  if (is_stalled_) return;
+  batch_.emplace(context_, sender_, cache_, queue_, batch_id(epoch_, ++last_number_),
+                 std::move(requests));
+}
+
+void Sequencer::decide() {
+  RequestRunner& runner = own().leadership().runner();
+  ReplyGate::Condition condition;
+  if (batch_->has_written()) {
+    for (const Transaction& one : batch_->requests()) {
+      runner.attach_result(one.from, one.request, one.reply);
+    }
+    commits_.commit(batch_->id(), batch_->partitions());
+    condition = {.level = batch_->level(), .count = count()};
+    if (QUORIS_PLANTED("transactions: a reply does not wait for the commit")) {
+      condition.level = Level::one;
+    }
+    awaited_change_ = count();
+    has_messages_ = true;
+  } else {
+    for (const Transaction& one : batch_->requests()) {
+      runner.keep_reply(one.from, one.request, one.reply);
+    }
+    condition = confirmation_of(context_, count());
+    context_.transactions().publish();
+  }
+  for (Transaction& one : batch_->requests()) {
+    own().leadership().gate().add({.to = one.from,
+                                   .answer = {.id = one.request.id,
+                                              .attempt = one.request.attempt,
+                                              .reply = std::move(one.reply)},
+                                   .condition = condition,
+                                   .is_retryable = true});
+  }
+  context_.touched().add(kSequencerPartition);
+  ++context_.transaction_stats().batches;
+  context_.transaction_stats().requests += batch_->requests().size();
+  end_batch();
+}
+
+void Sequencer::abort() {
+  QUORIS_REACHED("data: a batch is aborted");
+  ++context_.transaction_stats().aborts;
+  for (const PartitionIndex partition : batch_->partitions())
+    sender_.abort(partition, batch_->id());
+  if (batch_->phase() == Batch::Phase::unavailable) {
+    for (const Transaction& one : batch_->requests()) refuse(one, Outcome::unavailable);
+  } else {
+    queue_.put_back(batch_->requests());
+  }
+  end_batch();
+  if (own().entry().epoch == epoch_) sender_.ping(batch_id(epoch_, last_number_));
+}
+
+void Sequencer::end_batch() {
+  batch_.reset();
+  cache_.trim(context_.parts().transaction_bytes_max, context_.busy().working_us());
+}
+
+}  // namespace quoris::data

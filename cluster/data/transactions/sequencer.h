@@ -1,0 +1,89 @@
+// Sequencer: runs all transactions across partitions, one batch at a time. Every node has one, and
+// it works while that node is the primary of partition 0.
+//
+// A transaction is an ordinary request, addressed to member::sequencer_of(). Its reply travels with
+// its batch's commit record and leaves through partition 0's ReplyGate, so it runs exactly once like
+// any other request. Because only the sequencer takes locks, there are no deadlocks, and no conflicts
+// that a client could see.
+//
+// Invariant: a batch with a commit record is never aborted. A batch without one ends with its epoch.
+// docs/protocol.md, "Transactions".
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+
+#include "cluster/data/partition.h"
+#include "cluster/data/transactions/batch.h"
+#include "cluster/data/transactions/commit_log.h"
+
+namespace quoris::data {
+
+class Sequencer {
+ public:
+  Sequencer(Context& context, const Partitions& partitions)
+      : context_(context),
+        partitions_(partitions),
+        cache_(context.parts().store, context.replica_store().layout()) {}
+
+  // --- requests ---------------------------------------------------------------------------------
+  void admit(NodeNumber from, Request&& request);
+  // Drops these requests, at the latest when their batch has ended without committing them. Returns
+  // how many were dropped at once. `ids` must be ascending.
+  size_t cancel(NodeNumber from, std::span<const uint64_t> ids);
+  // Drops a restarted node's requests, because its new process would take the answers for its own.
+  void drop_requests_of(NodeNumber node);
+
+  // --- the turn ---------------------------------------------------------------------------------
+  // Called after partitions have entered new epochs.
+  void on_epochs();
+  void tick();
+  // Handles the answers to steps, and advances the batch. REQUIRES: no batch of the outbox is open.
+  void run();
+  [[nodiscard]] bool has_work() const;
+
+  // --- status -----------------------------------------------------------------------------------
+  [[nodiscard]] size_t queued() const { return queue_.size(); }
+
+  [[nodiscard]] size_t commit_records() const { return commits_.stored(); }
+
+  [[nodiscard]] size_t memory() const { return queue_.bytes() + cache_.memory(); }
+
+ private:
+  [[nodiscard]] Partition& own() const { return *partitions_[raw(kSequencerPartition)]; }
+
+  [[nodiscard]] uint64_t count() const { return own().replica().state().position.count; }
+
+  // Returns true if the commit records are on a quorum in this epoch.
+  [[nodiscard]] bool is_durable() const;
+  void on_answer(Answer& answer);
+  void on_outcome_query(const OutcomeQuery& query);
+
+  void begin_batch();
+  [[nodiscard]] TransactionQueue::Choice choose(Transaction& transaction);
+  [[nodiscard]] bool is_available(const Needs& needs) const;
+  void decide();
+  void abort();
+  void end_batch();
+  void refuse(const Transaction& transaction, Outcome outcome);
+
+  Context& context_;
+  const Partitions& partitions_;
+  StepSender sender_{context_};
+  CommitLog commits_{context_, sender_};
+  ValueCache cache_;
+  TransactionQueue queue_;
+  std::optional<Batch> batch_;
+
+  Epoch epoch_{0};  // the epoch of partition 0 to which the state belongs
+  uint64_t last_number_ = 0;
+  bool is_started_ = false;  // the commit records of earlier epochs were read
+  // The change that must be on a quorum before the commit records are delivered, and before the next
+  // batch begins.
+  std::optional<uint64_t> awaited_change_;
+  bool has_messages_ = false;  // the messages of the last batch wait for that change too
+  bool is_stalled_ = false;    // all queued requests wait for a partition or for buffer space
+};
+
+}  // namespace quoris::data

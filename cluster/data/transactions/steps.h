@@ -1,0 +1,143 @@
+// The messages between the sequencer and the primaries that take part in a batch. They are sent only
+// once all members run a release newer than 0.1.0. docs/protocol.md, "Transactions".
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/consistency.h"
+#include "cluster/data/partition_epoch.h"
+#include "cluster/member/contract/transactions.h"
+
+namespace quoris::data {
+
+using member::BatchId;
+
+// The sequencer is this partition's primary, and logs its records in this partition's stream.
+inline constexpr PartitionIndex kSequencerPartition{0};
+
+inline constexpr unsigned kBatchNumberBits = 40;
+
+[[nodiscard]] constexpr BatchId batch_id(Epoch epoch, uint64_t number) {
+  return BatchId{raw(epoch) << kBatchNumberBits | number};
+}
+
+[[nodiscard]] constexpr Epoch epoch_of(BatchId batch) {
+  return Epoch{raw(batch) >> kBatchNumberBits};
+}
+
+struct WantedKey {
+  DbIndex database{0};
+  std::string name;
+  uint64_t cached = 0;  // the version of the sequencer's cached value, or 0
+
+  static constexpr FieldList<&WantedKey::database, &WantedKey::name, &WantedKey::cached> kFields{};
+};
+
+// Asks for the number of keys in a database, and for the names that match `pattern`.
+struct Listing {
+  DbIndex database{0};
+  std::optional<std::string> pattern;
+
+  bool operator==(const Listing&) const = default;
+  static constexpr FieldList<&Listing::database, &Listing::pattern> kFields{};
+};
+
+// Locks keys or the whole partition. The answer is a Grant. A request that locks nothing only
+// waits until the partition can grant locks.
+struct LockStep {
+  bool is_first = true;  // false: the batch must still hold its earlier locks here
+  bool is_whole = false;
+  bool needs_values = false;  // the sequencer has no usable replica
+  Level level = Level::quorum;
+  std::vector<WantedKey> keys = {};
+  std::vector<Listing> listings = {};
+  uint64_t bytes_max = 0;  // the limit for values and names in the Grant
+
+  static constexpr FieldList<&LockStep::is_first, &LockStep::is_whole, &LockStep::needs_values,
+                             &LockStep::level, &LockStep::keys, &LockStep::listings,
+                             &LockStep::bytes_max>
+      kFields{};
+};
+
+// Logs a prepare record with the partition's share of the mutations, which may be empty.
+struct PrepareStep {
+  Level level = Level::quorum;
+  std::string mutations;
+
+  static constexpr FieldList<&PrepareStep::level, &PrepareStep::mutations> kFields{};
+};
+
+// Confirms that the locks of a batch without writes were never broken, and releases them.
+struct ValidateStep {
+  static constexpr FieldList<> kFields{};
+};
+
+struct ApplyStep {
+  static constexpr FieldList<> kFields{};
+};
+
+// The only step that gets no answer.
+struct AbortStep {
+  static constexpr FieldList<> kFields{};
+};
+
+using StepAction = std::variant<LockStep, PrepareStep, ValidateStep, ApplyStep, AbortStep>;
+
+// An Answer with this attempt number belongs to a BatchStep. Requests count theirs from 1.
+inline constexpr uint32_t kStepAttempt = 0;
+
+struct BatchStep {
+  PartitionEpoch where;
+  uint64_t id = 0;
+  BatchId batch{0};
+  StepAction action;
+
+  static constexpr FieldList<&BatchStep::where, &BatchStep::id, &BatchStep::batch,
+                             &BatchStep::action>
+      kFields{};
+};
+
+struct ListedKey {
+  std::string name;
+  store::Type type = store::Type::string;
+
+  static constexpr FieldList<&ListedKey::name, &ListedKey::type> kFields{};
+};
+
+struct Listed {
+  DbIndex database{0};
+  uint64_t count = 0;
+  std::vector<ListedKey> keys = {};
+
+  static constexpr FieldList<&Listed::database, &Listed::count, &Listed::keys> kFields{};
+};
+
+struct Grant {
+  int64_t now_ms = 0;
+  member::Refusals refusals = {};
+  std::vector<uint64_t> versions = {};  // one for each wanted key; 0 if it is absent
+  // Mutations that bring the sequencer's cache up to date: whole values, or the latest changes.
+  std::string values = {};
+  std::vector<Listed> listed = {};
+  bool is_too_large = false;  // values or names were left out because of LockStep::bytes_max
+
+  static constexpr FieldList<&Grant::now_ms, &Grant::refusals, &Grant::versions, &Grant::values,
+                             &Grant::listed, &Grant::is_too_large>
+      kFields{};
+};
+
+// Asks the sequencer to resolve a prepare record. It responds with an ApplyStep or an AbortStep.
+struct OutcomeQuery {
+  PartitionEpoch where;  // the sequencer's partition
+  PartitionIndex partition{0};
+  BatchId batch{0};
+
+  static constexpr FieldList<&OutcomeQuery::where, &OutcomeQuery::partition, &OutcomeQuery::batch>
+      kFields{};
+};
+
+}  // namespace quoris::data

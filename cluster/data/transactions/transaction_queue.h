@@ -1,0 +1,100 @@
+// TransactionQueue: the requests that wait at the sequencer, and the choice of the next batch.
+//
+// Invariant: the requests of one connection leave the queue in the order of their arrival.
+// Limit: a request beyond 10,000 or 64 MiB is refused, and its coordinator sends it again.
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "cluster/data/messages.h"
+#include "cluster/data/transactions/lock_set.h"
+
+namespace quoris::data {
+
+// A request at the sequencer: a command, a MULTI or a script.
+struct Transaction {
+  NodeNumber from{0};
+  Request request;  // always has `retry`
+  uint64_t arrived_us = 0;
+  Needs needs = {};
+  std::string reply = {};  // of the latest run
+  unsigned timeouts = 0;   // how many of its batches have timed out
+  bool is_looked_up = false;
+  bool runs_alone = false;  // a batch with this request has exceeded a limit
+  bool is_cancelled = false;
+  std::optional<member::TransactionFailure> failure = {};
+
+  [[nodiscard]] std::pair<NodeNumber, uint64_t> connection() const {
+    return {from, request.retry ? request.retry->connection : 0};
+  }
+
+  // A batch runs at QUORUM, or at ALL.
+  [[nodiscard]] Level level() const {
+    return !request.is_read && request.write == Level::all ? Level::all : Level::quorum;
+  }
+};
+
+using Transactions = std::list<Transaction>;
+
+class TransactionQueue {
+ public:
+  [[nodiscard]] bool has_room() const;
+  void add(Transaction&& transaction);
+  // Returns the requests of a batch to the front of the queue, except for the cancelled ones.
+  void put_back(Transactions& transactions);
+
+  enum class Choice : uint8_t { run, wait, drop };
+
+  // Removes and returns the next batch. A request that waits holds back its connection's later ones.
+  template <class Choose>
+  [[nodiscard]] Transactions take_batch(const Choose& choose) {
+    Transactions batch;
+    std::set<std::pair<NodeNumber, uint64_t>> held;
+    for (auto next = waiting_.begin(); next != waiting_.end() && has_room_in(batch);) {
+      const auto one = next++;
+      const bool may_join = !held.contains(one->connection()) && fits(*one, batch);
+      const Choice choice = may_join ? choose(*one) : Choice::wait;
+      if (choice == Choice::wait) {
+        if (keeps_order()) held.insert(one->connection());
+        continue;
+      }
+      bytes_ -= one->request.content.size();
+      if (choice == Choice::run) {
+        batch.splice(batch.end(), waiting_, one);
+      } else {
+        waiting_.erase(one);
+      }
+    }
+    return batch;
+  }
+
+  // Removes the requests that match, and returns their number.
+  template <class Predicate>
+  size_t drop_if(const Predicate& matches) {
+    return waiting_.remove_if([&](const Transaction& one) {
+      if (!matches(one)) return false;
+      bytes_ -= one.request.content.size();
+      return true;
+    });
+  }
+
+  [[nodiscard]] size_t size() const { return waiting_.size(); }
+
+  [[nodiscard]] size_t bytes() const { return bytes_; }
+
+ private:
+  [[nodiscard]] static bool has_room_in(const Transactions& batch);
+  [[nodiscard]] static bool fits(const Transaction& transaction, const Transactions& batch);
+  [[nodiscard]] static bool keeps_order();
+
+  Transactions waiting_;
+  size_t bytes_ = 0;
+};
+
+}  // namespace quoris::data

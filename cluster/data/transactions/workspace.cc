@@ -1,0 +1,185 @@
+#include "cluster/data/transactions/workspace.h"
+
+#include <algorithm>
+
+#include "base/assert.h"
+#include "base/fault_point.h"
+#include "base/planted.h"
+#include "cluster/data/whole_writes.h"
+
+namespace quoris::data {
+
+Needs::Key needed_key(const Context& context, DbIndex database, std::string_view name) {
+  const uint64_t hash = context.parts().store.db(DbIndex{0}).hashed(name).hash;
+  return {.partition = context.partition_of(name),
+          .database = database,
+          .name = std::string(name),
+          .id = key_id(database, hash)};
+}
+
+Workspace::Workspace(Context& context, LockSet& locks, ValueCache& cache)
+    : context_(context),
+      store_(context.parts().store),
+      layout_(context.replica_store().layout()),
+      locks_(locks),
+      cache_(cache) {
+  store_.set_observer(this);
+}
+
+Workspace::~Workspace() {
+  store_.set_observer(nullptr);
+  for (const Loaded& loaded : loaded_) {
+    store_.breath().work();
+    store::Keyspace& own = keyspace(loaded.database);
+    const store::HashedKey key = own.hashed(loaded.name);
+    store::Entry* const entry = own.find(key);
+    QUORIS_ASSERT(entry != nullptr);
+    own.detach(key, *entry);
+    loaded.home->attach(entry);
+  }
+  // Only placeholders are left.
+  for (const Listed& listed : locks_.listed()) {
+    store::Keyspace& own = keyspace(listed.database);
+    if (own.size() > 0) own.clear([this] { store_.breath().breathe(); });
+  }
+}
+
+// --- loading ------------------------------------------------------------------------------------
+
+bool Workspace::move_in(const Needs::Key& key, store::Version version) {
+  store::Keyspace& own = keyspace(key.database);
+  const store::HashedKey hashed = own.hashed(key.name);
+  const auto take_from = [&](store::Keyspace* home) {
+    store::Entry* const entry = home == nullptr ? nullptr : home->find(hashed);
+    if (entry == nullptr || store::is_part_version(entry->version())) return false;
+    const bool fits = version == store::kNoVersion || entry->version() == version ||
+                      QUORIS_PLANTED("transactions: the sequencer trusts its replica");
+    if (!fits) return false;
+    home->detach(hashed, *entry);
+    own.attach(entry);
+    loaded_.push_back({.home = home, .database = key.database, .name = key.name});
+    return true;
+  };
+  return take_from(store_.find(layout_.keyspace(key.partition, key.database))) ||
+         take_from(&cache_.database(key.database));
+}
+
+bool Workspace::load() {
+  bool has_all = true;
+  for (LockSet::Key& key : locks_.keys()) {
+    store_.breath().work();
+    QUORIS_ASSERT(key.is_granted);
+    if (key.version == store::kNoVersion || move_in(key, key.version)) continue;
+    QUORIS_REACHED("data: the sequencer's replica lacks a granted version");
+    locks_.add_value(key);
+    has_all = false;
+  }
+  if (!has_all || !locks_.is_whole()) return has_all;
+  add_placeholders();
+  for (uint16_t i = 0; i < layout_.databases(); ++i) {
+    initial_sizes_[i] = std::as_const(store_).db(layout_.workspace(DbIndex{i})).size();
+  }
+  return true;
+}
+
+// A placeholder has only a name and a type. on_key() removes it before a command can read it.
+void Workspace::add_placeholders() {
+  for (const Listed& listed : locks_.listed()) {
+    store::Keyspace& own = keyspace(listed.database);
+    for (const ListedKey& one : listed.keys) {
+      store_.breath().work();
+      const store::HashedKey key = own.hashed(one.name);
+      const bool is_known = locks_.find(key_id(listed.database, key.hash)) != nullptr;
+      if (is_known || one.type > store::Type::stream || own.find(key) != nullptr) continue;
+      if (one.type == store::Type::string) {
+        own.put_string(key, {.bytes = {}}, store::kNoVersion, store::kNoExpiry, 0, nullptr);
+      } else {
+        own.put_block(key, {.type = one.type, .block = {}}, store::kNoVersion, store::kNoExpiry, 0,
+                      nullptr);
+      }
+    }
+  }
+}
+
+// --- what commands use --------------------------------------------------------------------------
+
+void Workspace::on_key(DbIndex db, const store::HashedKey& key) {
+  if (!layout_.is_workspace(db)) return;
+  const DbIndex database = layout_.number_of(db);
+  const uint64_t id = key_id(database, key.hash);
+  if (locks_.find(id) != nullptr) return;
+  if (!QUORIS_PLANTED("transactions: a key is used without its lock")) is_speculative_ = true;
+  const auto [met_by, is_new] = met_by_.try_emplace(id, nullptr);
+  if (std::exchange(met_by->second, needs_) == needs_) return;
+  needs_->keys.push_back(needed_key(context_, database, key.bytes));
+  // The undo of a flush would free an entry that was moved in after it.
+  if (!is_new || has_flushed_) return;
+  const Needs::Key& met = met_.emplace_back(needs_->keys.back());
+  keyspace(database).remove({.bytes = met.name, .hash = key.hash});
+  move_in(met, store::kNoVersion);
+}
+
+void Workspace::require(const Listing& listing) {
+  if (locks_.has(listing)) return;
+  is_speculative_ = needs_->is_whole = true;
+  if (std::ranges::find(needs_->listings, listing) == needs_->listings.end()) {
+    needs_->listings.push_back(listing);
+  }
+}
+
+void Workspace::on_listing(DbIndex db, std::string_view pattern) {
+  require({.database = layout_.number_of(db), .pattern = std::string(pattern)});
+}
+
+size_t Workspace::on_count(DbIndex db) {
+  const DbIndex database = layout_.number_of(db);
+  require({.database = database, .pattern = std::nullopt});
+  const auto is_flush = [db](const store::Mutation& mutation) {
+    return mutation.kind == store::MutationKind::flush && mutation.db == db;
+  };
+  if (has_flushed_ && std::ranges::any_of(context_.parts().outbox.open_batch(), is_flush)) return 0;
+  const size_t all = locks_.count(database);
+  return all - std::min(all, initial_sizes_[raw(database)]);
+}
+
+void Workspace::on_flush(DbIndex /*db*/) {
+  has_flushed_ = true;
+  if (!locks_.is_whole()) is_speculative_ = needs_->is_whole = true;
+}
+
+void Workspace::end_request(std::span<const store::Mutation> mutations) {
+  for (const store::Mutation& mutation : mutations) {
+    QUORIS_ASSERT(layout_.is_workspace(mutation.db) && mutation.kind != store::MutationKind::swap);
+    if (mutation.kind == store::MutationKind::flush) {
+      on_flush(mutation.db);
+      continue;
+    }
+    const DbIndex database = layout_.number_of(mutation.db);
+    const uint64_t id = key_id(database, keyspace(database).hashed(mutation.key).hash);
+    if (locks_.find(id) != nullptr) continue;
+    // A delete of an absent key and an expiry make no lookup.
+    is_speculative_ = true;
+    if (!met_by_.contains(id)) needs_->keys.push_back(needed_key(context_, database, mutation.key));
+  }
+}
+
+std::map<PartitionIndex, std::string> Workspace::split(
+    std::span<const store::Mutation> mutations) const {
+  std::map<PartitionIndex, std::string> bytes;
+  std::map<PartitionIndex, EncodedWrites> encoders;
+  const auto add = [&](PartitionIndex partition, store::Mutation mutation) {
+    mutation.db = layout_.keyspace(partition, layout_.number_of(mutation.db));
+    encoders.try_emplace(partition, bytes[partition], &store_.breath())
+        .first->second.emit(mutation);
+  };
+  for (const store::Mutation& mutation : mutations) {
+    if (mutation.kind != store::MutationKind::flush) {
+      add(context_.partition_of(mutation.key), mutation);
+      continue;
+    }
+    for (uint16_t i = 0; i < layout_.partitions(); ++i) add(PartitionIndex{i}, mutation);
+  }
+  return bytes;
+}
+
+}  // namespace quoris::data

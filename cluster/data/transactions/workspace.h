@@ -1,0 +1,90 @@
+// Workspace: the keyspaces in which the sequencer runs a batch, one for each database.
+//
+// For one run, the entries of the locked keys are moved here from the local replicas and the cache,
+// so commands see a single Redis database. Listed keys get placeholders. After the run is undone,
+// the entries move back. Entries are never copied, so the cost does not depend on their size.
+//
+// A run that uses a key without its lock becomes *speculative*: it goes on with the local replica's
+// value, or without any, only to find out which locks it needs.
+//
+// Invariant: the workspace is empty between runs, and the data path handles nothing during a run.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <span>
+#include <unordered_set>
+#include <vector>
+
+#include "cluster/data/context.h"
+#include "cluster/data/transactions/lock_set.h"
+#include "cluster/data/transactions/value_cache.h"
+#include "store/key_observer.h"
+
+namespace quoris::data {
+
+// Returns the entry of Needs for a key.
+[[nodiscard]] Needs::Key needed_key(const Context& context, DbIndex database,
+                                    std::string_view name);
+
+class Workspace final : public store::KeyObserver {
+ public:
+  Workspace(Context& context, LockSet& locks, ValueCache& cache);
+  // REQUIRES: all changes were undone.
+  ~Workspace() override;
+  Workspace(const Workspace&) = delete;
+  Workspace& operator=(const Workspace&) = delete;
+
+  // Moves the locked keys in. Returns false if this node lacks a granted version; the LockSet then
+  // asks for that value. REQUIRES: all requested locks are granted.
+  [[nodiscard]] bool load();
+
+  // Records in `needs` what the following commands use without a lock.
+  void begin_request(Needs& needs) { needs_ = &needs; }
+
+  // Checks that the request's mutations are covered by locks.
+  void end_request(std::span<const store::Mutation> mutations);
+
+  [[nodiscard]] bool is_speculative() const { return is_speculative_; }
+
+  // Encodes mutations of the workspace as those of each partition.
+  [[nodiscard]] std::map<PartitionIndex, std::string> split(
+      std::span<const store::Mutation> mutations) const;
+
+  void on_key(DbIndex db, const store::HashedKey& key) override;
+  void on_listing(DbIndex db, std::string_view pattern) override;
+  [[nodiscard]] size_t on_count(DbIndex db) override;
+  void on_flush(DbIndex db) override;
+
+ private:
+  struct Loaded {
+    store::Keyspace* home = nullptr;
+    DbIndex database{0};
+    std::string_view name;
+  };
+
+  [[nodiscard]] store::Keyspace& keyspace(DbIndex database) {
+    return store_.db(layout_.workspace(database));
+  }
+
+  // Moves the key in from the local replica or the cache, if one of them has `version`. Any version
+  // will do if it is kNoVersion. `key` must outlive the workspace.
+  bool move_in(const Needs::Key& key, store::Version version);
+  void add_placeholders();
+  void require(const Listing& listing);
+
+  Context& context_;
+  store::Store& store_;
+  store::PartitionLayout layout_;
+  LockSet& locks_;
+  ValueCache& cache_;
+  std::vector<Loaded> loaded_;
+  std::array<size_t, store::PartitionLayout::kDatabasesMax> initial_sizes_{};
+  std::deque<Needs::Key> met_;
+  std::unordered_map<uint64_t, const Needs*> met_by_;  // the last request that met each key
+  Needs* needs_ = nullptr;
+  bool is_speculative_ = false;
+  bool has_flushed_ = false;
+};
+
+}  // namespace quoris::data

@@ -1,0 +1,116 @@
+// Transactions across partitions: what the server does for the sequencer and for the primaries that
+// take part. docs/protocol.md, "Transactions".
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/fields.h"
+#include "base/ids.h"
+#include "store/mutation.h"
+
+namespace quoris::member {
+
+// Identifies a batch of transactions: the sequencer's epoch, then a number. Later ones are higher.
+enum class BatchId : uint64_t {};
+
+// Returns the index under which requests are addressed to the sequencer. It follows the partitions.
+[[nodiscard]] constexpr PartitionIndex sequencer_of(size_t partitions) {
+  return static_cast<PartitionIndex>(partitions);
+}
+
+// The Executor's whole reply to a script that was undone because it needs another partition.
+inline constexpr std::string_view kRedirectReply = "^";
+
+// The keys that a request names.
+struct Footprint {
+  struct Key {
+    DbIndex database{0};
+    std::string_view name;
+  };
+
+  std::vector<Key> keys;
+  bool is_open_ended = false;  // the request may also use keys that it does not name
+};
+
+// The reasons for which the partitions of a batch refuse commands. Empty errors mean none.
+struct Refusals {
+  bool is_out_of_memory = false;
+  std::string of_writes;
+  std::string of_all;
+
+  void add(const Refusals& other) {
+    is_out_of_memory = is_out_of_memory || other.is_out_of_memory;
+    if (of_writes.empty()) of_writes = other.of_writes;
+    if (of_all.empty()) of_all = other.of_all;
+  }
+
+  static constexpr FieldList<&Refusals::is_out_of_memory, &Refusals::of_writes, &Refusals::of_all>
+      kFields{};
+};
+
+// Why the sequencer answers a transaction with an error instead of running it again.
+enum class TransactionFailure : uint8_t { too_large, unstable_keys, killed };
+
+struct TransactionStats {
+  // --- counted at the sequencer
+  uint64_t batches = 0;
+  uint64_t requests = 0;
+  uint64_t reruns = 0;  // runs of a batch that were repeated with more locks
+  uint64_t aborts = 0;
+  uint64_t borrowed_bytes = 0;  // values and changes received for keys without a local replica
+  // --- counted at primaries
+  uint64_t waits = 0;      // requests and hints that waited for a lock
+  uint64_t redirects = 0;  // scripts that were undone and sent to the sequencer
+  uint64_t losses = 0;     // committed batches whose prepare record was missing
+  // --- current values
+  uint64_t queued = 0;
+  uint64_t locked_keys = 0;  // a lock on a whole partition counts as one more
+  uint64_t prepare_records = 0;
+  uint64_t commit_records = 0;
+};
+
+class TransactionRunner {
+ public:
+  virtual ~TransactionRunner() = default;
+
+  // Replaces `footprint` with that of a request. The keys are views into `content`.
+  virtual void find_footprint(std::string_view content, Footprint& footprint) = 0;
+  // Returns a request that reads no key.
+  [[nodiscard]] virtual std::string empty_request() const = 0;
+
+  // --- at the primary of a locked partition -------------------------------------------------------
+  // Called after keys were locked. Updates their access clocks, and may evict other keys.
+  [[nodiscard]] virtual Refusals on_locked(PartitionIndex partition, const Footprint& keys) = 0;
+  // Wakes the clients that wait for the keys of a committed batch.
+  virtual void on_applied(std::span<const store::Mutation> mutations) = 0;
+
+  // --- at the sequencer ---------------------------------------------------------------------------
+  struct Run {
+    Refusals refusals;
+    int64_t earliest_ms = 0;  // the run's time is not before this
+    bool keeps_time = false;  // use the time of the previous run instead
+    // Returns true once the run has used a key without its lock. Nothing counts from then on.
+    std::function<bool()> is_speculative;
+  };
+
+  // Between begin_run() and end_run(), the Executor runs requests addressed to the sequencer, each
+  // after a call of begin_request(). REQUIRES: a batch of the outbox is open.
+  virtual void begin_run(Run run) = 0;
+  // The same `seed` makes a request draw the same random numbers in each run.
+  virtual void begin_request(uint64_t seed) = 0;
+  // Returns true if SCRIPT KILL has ended a script of this run.
+  [[nodiscard]] virtual bool was_killed() const = 0;
+  // Undoes the whole run, and saves the messages of its first `kept` requests for publish().
+  virtual void end_run(size_t kept) = 0;
+  virtual void publish() = 0;
+
+  [[nodiscard]] virtual std::string failure_reply(std::string_view content,
+                                                  TransactionFailure failure) const = 0;
+};
+
+}  // namespace quoris::member
