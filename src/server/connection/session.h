@@ -215,7 +215,8 @@ class Session final : public StreamHandler, public Caller {
 
   // In a cluster: its writes that are not yet answered at their level. Counted by the Driver.
   uint32_t open_writes = 0;
-  uint32_t open_batched_reads = 0;
+  uint32_t open_split_reads = 0;    // reads that may have to be repeated (split_read_order.h)
+  uint32_t open_batched_reads = 0;  // those of them that have one request per primary
   // Its next command waits for those writes, because it publishes a message, or for those reads.
   bool awaits_requests = false;
 

@@ -31,18 +31,18 @@ class CommandRouter {
                                      std::span<const std::string_view> arguments, PlannedKey key,
                                      resp::ReplyWriter& reply) = 0;
 
-  // Returns true if the command would be sent as a batched read, and so may follow others.
-  [[nodiscard]] virtual bool may_batch(const Session& session,
-                                       const command::Command& command) const = 0;
+  // Returns true if the command is a split read that may follow the session's open ones.
+  [[nodiscard]] virtual bool may_follow_split_reads(const Session& session,
+                                                    const command::Command& command) const = 0;
 
   // Returns true if this node is the primary for a planned key. The next finish_prefetching() then
   // prefetches the partition's state.
   [[nodiscard]] virtual bool prefetch_if_local(DbIndex db) = 0;
   virtual void finish_prefetching() = 0;
 
-  // The command has keys in several slots, and the cluster several partitions: no transaction can
-  // hold it.
-  [[nodiscard]] virtual bool lies_apart(const command::Command& command,
+  // Returns true if the command has keys in several slots, and the session can't use transactions
+  // across partitions.
+  [[nodiscard]] virtual bool lies_apart(const Session& session, const command::Command& command,
                                         std::span<const std::string_view> arguments) const = 0;
 };
 

@@ -180,6 +180,21 @@ void Dispatcher::run_batch(Caller& caller, const Work& work) {
   if (outbox.batches() != batches) caller.await_log(Durability::kThisTurn);
 }
 
+template <class Work>
+void Dispatcher::run_at_primary(Caller& caller, const Work& work) {
+  if (!caller.may_redirect) [[likely]]
+    return run_batch(caller, work);
+  run_batch(caller, [&] {
+    UndoScope& undo = exec_.undo();
+    const SettingValues& values = runtime_.values();
+    const UndoScope::Savepoint start =
+        undo.begin(std::max(values.script_undo_limit, values.transaction_size_limit));
+    work();
+    if (caller.is_redirected) undo.roll_back(start);
+    undo.commit();
+  });
+}
+
 void Dispatcher::plan(Planned& planned) {
   const std::span<const std::string_view> arguments = planned.arguments;
   const command::Command* found = runtime_.commands().find(arguments[0]);
@@ -230,7 +245,8 @@ bool Dispatcher::run(const Planned& planned) {
     // wait: it would fall behind its source.
     session.awaits_requests =
         (session.open_writes > 0 && !session.is_source && publishes_now(session, command)) ||
-        (session.open_batched_reads > 0 && !exec_.routing()->may_batch(session, command) &&
+        (session.open_split_reads > 0 &&
+         !exec_.routing()->may_follow_split_reads(session, command) &&
          !QUORIS_PLANTED("server: a write overtakes a batched read"));
     const FormationGate& gate = runtime_.formation_gate();
     const ClientPause& pause = connections_.client_pause();
@@ -334,7 +350,7 @@ void Dispatcher::run_for(Caller& caller, const command::Command& command,
   if (!error.empty()) return refuse(&command, reply, error);
   if (hides_partition_from(runtime_, storage_, caller)) [[unlikely]]
     return refuse(&command, reply, errors::kCopyingSource);
-  run_batch(caller, [&] { call(caller, command, arguments, key, reply); });
+  run_at_primary(caller, [&] { call(caller, command, arguments, key, reply); });
   if (exec_.waiting().has_ready()) exec_.waiting().serve();
 }
 
@@ -346,7 +362,7 @@ void Dispatcher::run_for(Caller& caller, const Transaction& transaction, const W
   if (!error.empty()) return refuse(&exec, reply, error);
   if (hides_partition_from(runtime_, storage_, caller)) [[unlikely]]
     return refuse(&exec, reply, errors::kCopyingSource);
-  run_batch(caller, [&] {
+  run_at_primary(caller, [&] {
     run_transaction(runtime_, storage_, exec_, caller, transaction, watched, reply, ends);
   });
   if (exec_.waiting().has_ready()) exec_.waiting().serve();
@@ -446,6 +462,10 @@ std::string Dispatcher::permission_error(Session& session, const command::Comman
 
 std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t flags, DbIndex db) {
   std::string error = data_error(spec, flags);
+  if (const SequencedRun* const run = exec_.sequenced()) [[unlikely]] {
+    if (!run->refusals.of_all.empty()) return run->refusals.of_all;
+    return error.empty() && (flags & command::write) != 0 ? run->refusals.of_writes : error;
+  }
   const bool may_grow =
       (flags & command::denyoom) == 0 || storage_.memory_limit().replicas_have_room(db);
   if (error.empty() && !may_grow) error = errors::kOutOfMemory;
@@ -464,7 +484,9 @@ std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t fl
       return std::string(runtime_.is_newcomer() ? errors::kNewcomer : errors::kLoading);
     }
   }
-  is_out_of_memory_ = !storage_.memory_limit().make_room();
+  const SequencedRun* const run = exec_.sequenced();
+  is_out_of_memory_ =
+      run != nullptr ? run->refusals.is_out_of_memory : !storage_.memory_limit().make_room();
   if (is_out_of_memory_ && (flags & command::denyoom) != 0) {
     return std::string(errors::kOutOfMemory);
   }
@@ -540,7 +562,7 @@ void Dispatcher::queue(Session& session, const command::Command& command,
     return reject(session, &command, reply, errors::kNoDebugInMulti);
   const CommandRouter* const routing = exec_.routing();
   if (routing != nullptr) arguments = in_own_name(command, arguments);
-  if (routing != nullptr && routing->lies_apart(command, arguments)) {
+  if (routing != nullptr && routing->lies_apart(session, command, arguments)) {
     return reject(session, &command, reply, errors::kCrossSlot);
   }
   // The primary runs the queue as one change, which is answered as a whole.
@@ -652,7 +674,7 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
   ScriptStarter scripts(exec_.scripts(), caller);
   command::DataContext context({.writer = writer,
                                 .reply = reply,
-                                .rng = runtime_.env().rng,
+                                .rng = storage_.rng(),
                                 .settings = storage_.data_settings(),
                                 .breather = &runtime_.breather(),
                                 .blocker = blocker,

@@ -173,6 +173,9 @@ class Dispatcher {
   // Runs `work` as one batch of effects, for which the caller's reply waits.
   template <class Work>
   void run_batch(Caller& caller, const Work& work);
+  // Like run_batch(), but undoes the work if one of its scripts is redirected to the sequencer.
+  template <class Work>
+  void run_at_primary(Caller& caller, const Work& work);
 
   Runtime& runtime_;
   Storage& storage_;

@@ -8,7 +8,9 @@
 #include "server/exec/rights/rights.h"
 #include "server/exec/scripts/functions.h"
 #include "server/exec/scripts/scripts.h"
+#include "server/exec/sequenced_run.h"
 #include "server/exec/tracking/tracking.h"
+#include "server/exec/undo_scope.h"
 #include "server/exec/waiting.h"
 #include "server/storage/storage.h"
 
@@ -27,6 +29,7 @@ class Exec {
         dispatcher_(runtime, storage, connections, *this),
         pubsub_(runtime, connections),
         notifications_(pubsub_),
+        undo_(runtime, storage, *this),
         waiting_(runtime, storage, connections, *this),
         tracking_(runtime, storage, connections, *this),
         rights_(runtime, connections, *this),
@@ -56,6 +59,13 @@ class Exec {
   [[nodiscard]] Functions& functions() { return functions_; }
 
   [[nodiscard]] Notifications& notifications() { return notifications_; }
+
+  [[nodiscard]] UndoScope& undo() { return undo_; }
+
+  // Null unless the sequencer is running a batch of transactions.
+  [[nodiscard]] SequencedRun* sequenced() { return sequenced_; }
+
+  void set_sequenced(SequencedRun* run) { sequenced_ = run; }
 
   // Null until the node serves replicated data.
   [[nodiscard]] CommandRouter* routing() { return routing_; }
@@ -88,9 +98,11 @@ class Exec {
   Modules& modules_;
   CommandRouter* routing_ = nullptr;
   store::KeyWaiters* remote_waiters_ = nullptr;
+  SequencedRun* sequenced_ = nullptr;
   Dispatcher dispatcher_;
   PubSub pubsub_;
   Notifications notifications_;
+  UndoScope undo_;
   Waiting waiting_;
   Tracking tracking_;
   Rights rights_;

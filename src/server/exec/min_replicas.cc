@@ -24,6 +24,8 @@ size_t good_replicas(Runtime& runtime, DbIndex db) {
 
 bool lacks_good_replicas(Runtime& runtime, DbIndex db) {
   if (!requires_replicas(runtime.values()) || runtime.upstream().is_active()) return false;
+  // The primaries of a transaction across partitions check their replicas when they grant locks.
+  if (runtime.replication() != nullptr && runtime.layout().is_workspace(db)) return false;
   return good_replicas(runtime, db) < static_cast<size_t>(runtime.values().min_replicas_to_write);
 }
 

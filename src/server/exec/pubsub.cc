@@ -1,5 +1,6 @@
 #include "server/exec/pubsub.h"
 
+#include <span>
 #include <vector>
 
 #include "base/assert.h"
@@ -115,6 +116,25 @@ size_t PubSub::enqueue(Kind kind, std::string_view channel, std::string_view mes
   return receivers;
 }
 
+void PubSub::publish(Kind kind, std::string_view channel, std::string_view message) {
+  if (kind == Kind::channel) {
+    publish(channel, message);
+  } else {
+    publish_to_shard(channel, message);
+  }
+}
+
+std::vector<PubSub::Message> PubSub::copy_held(size_t count) const {
+  std::vector<Message> messages;
+  for (const Held& held : std::span(held_).first(count)) {
+    messages.push_back(
+        {.kind = held.kind,
+         .channel = held_bytes_.substr(held.offset, held.channel_size),
+         .text = held_bytes_.substr(held.offset + held.channel_size, held.message_size)});
+  }
+  return messages;
+}
+
 void PubSub::release() {
   is_holding_ = false;
   if (held_.empty()) return;
@@ -123,12 +143,7 @@ void PubSub::release() {
   const std::string_view bytes = held_bytes_;
   for (const Held& held : held_) {
     const std::string_view channel = bytes.substr(held.offset, held.channel_size);
-    const std::string_view message = bytes.substr(held.offset + channel.size(), held.message_size);
-    if (held.kind == Kind::channel) {
-      publish(channel, message);
-    } else {
-      publish_to_shard(channel, message);
-    }
+    publish(held.kind, channel, bytes.substr(held.offset + channel.size(), held.message_size));
     if (++released % kReleasedPerBreath == 0) runtime_.breather().breathe();
   }
   drop_held(0);

@@ -56,6 +56,17 @@ class PubSub {
     return held_.size() * sizeof(Held) + held_bytes_.size();
   }
 
+  struct Message {
+    Kind kind = Kind::channel;
+    std::string channel;
+    std::string text;
+  };
+
+  // Returns the first `count` queued messages.
+  [[nodiscard]] std::vector<Message> copy_held(size_t count) const;
+
+  void publish(const Message& message) { publish(message.kind, message.channel, message.text); }
+
   // Drops all but the first `count` queued messages.
   void drop_held(size_t count);
 
@@ -85,6 +96,7 @@ class PubSub {
     size_t message_size = 0;
   };
 
+  void publish(Kind kind, std::string_view channel, std::string_view message);
   // Returns the number of receivers.
   size_t enqueue(Kind kind, std::string_view channel, std::string_view message);
   size_t send(const Subscribers& subscribers, std::initializer_list<std::string_view> parts);

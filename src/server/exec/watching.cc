@@ -46,6 +46,7 @@ void run_transaction(Runtime& runtime, Storage& storage, Exec& exec, Caller& cal
   caller.set_in_exec(true);
   auto keyspace = transaction.keyspaces.begin();
   transaction.for_each([&](const command::Command& command, auto arguments) {
+    if (caller.is_redirected) return;
     if (keyspace != transaction.keyspaces.end()) caller.db = *keyspace++;
     // Whether its user may do this was looked at where the client is.
     exec.dispatcher().call(caller, command, arguments, {}, reply);

@@ -8,6 +8,7 @@
 #include "cluster/member/member.h"
 #include "command/errors.h"
 #include "server/connection/connections.h"
+#include "server/routing/remote_request.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/runtime/runtime.h"
@@ -182,15 +183,16 @@ PlanContext Driver::context_of(const Run& run, const Session& session) const {
           .levels = run.levels,
           .map = cluster.map(),
           .rng = runtime_.env().rng,
-          .only_primary = routes_itself(session) ? std::optional(cluster.number()) : std::nullopt};
+          .only_primary = routes_itself(session) ? std::optional(cluster.number()) : std::nullopt,
+          .newest_committed = shared_.replication().requests().newest_committed()};
 }
 
 void Driver::take_step(const RunPtr& run, Session& session, Step next) {
   if (auto* const sent = std::get_if<step::Send>(&next)) {
     send_all(session, std::move(sent->requests),
              [this, run](Responses responses) { resume(run, responses); });
-  } else if (auto* const batched = std::get_if<step::SendBatched>(&next)) {
-    send_batched(run, session, std::move(batched->requests));
+  } else if (auto* const read = std::get_if<step::SendSplitRead>(&next)) {
+    send_split_read(run, session, std::move(*read));
   } else if (const auto* const fsync = std::get_if<step::AskFsync>(&next)) {
     ask_fsync(run, fsync->timeout_us);
   } else if (const auto* const pause = std::get_if<step::Pause>(&next)) {
@@ -202,20 +204,31 @@ void Driver::take_step(const RunPtr& run, Session& session, Step next) {
   }
 }
 
-// Sends a batched read. Only a success enters the statistics, as a failed read is sent again.
-void Driver::send_batched(const RunPtr& run, Session& session, std::vector<Request> requests) {
-  ++session.open_batched_reads;
+void Driver::send_split_read(const RunPtr& run, Session& session, step::SendSplitRead read) {
+  const bool is_batched = read.is_batched;
+  ++session.open_split_reads;
+  if (is_batched) ++session.open_batched_reads;
   const SessionId id = session.id();
-  const auto ended = [this, run, id,
+  const auto ended = [this, run, id, is_batched,
                       began_ns = runtime_.env().clock.monotonic_ns()](Responses responses) {
-    if (!responses.empty()) {
-      count(asked_at(run->levels, false), Outcome::done,
-            runtime_.env().clock.monotonic_ns() - began_ns);
+    for (const Response& response : responses) {
+      if (const std::optional<member::BatchId> batch = newer_batch_in(response.reply)) {
+        shared_.replication().requests().note_committed(*batch);
+      }
     }
     resume(run, responses);
-    connections_.clients().note_request_ended(id, &Session::open_batched_reads);
+    Clients& clients = connections_.clients();
+    if (is_batched) {
+      // Only a success enters the statistics, because a failed read is sent again.
+      if (run->plan == nullptr && !responses.empty()) {
+        count(asked_at(run->levels, false), Outcome::done,
+              runtime_.env().clock.monotonic_ns() - began_ns);
+      }
+      if (Session* const owner = clients.find(id)) --owner->open_batched_reads;
+    }
+    clients.note_request_ended(id, &Session::open_split_reads);
   };
-  send_all(session, std::move(requests), batched_reads_.add(id, ended));
+  send_all(session, std::move(read.requests), split_reads_.add(id, ended));
 }
 
 void Driver::ask_fsync(const RunPtr& run, uint64_t timeout_us) {

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "base/byte_chain.h"
-#include "server/routing/batched_read_order.h"
 #include "server/routing/plan.h"
+#include "server/routing/split_read_order.h"
 
 namespace quoris::server {
 
@@ -71,7 +71,7 @@ class Driver {
 
   [[nodiscard]] PlanContext context_of(const Run& run, const Session& session) const;
   void take_step(const RunPtr& run, Session& session, Step next);
-  void send_batched(const RunPtr& run, Session& session, std::vector<Request> requests);
+  void send_split_read(const RunPtr& run, Session& session, step::SendSplitRead read);
   void ask_fsync(const RunPtr& run, uint64_t timeout_us);
   void resume(const RunPtr& run, Responses responses);
   void finish(Run& run, std::string_view reply);
@@ -88,7 +88,7 @@ class Driver {
   Connections& connections_;
   SharedData& shared_;
   std::vector<RunPtr> next_turn_;
-  BatchedReadOrder batched_reads_;
+  SplitReadOrder split_reads_;
   size_t open_writes_ = 0;
 };
 

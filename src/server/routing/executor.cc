@@ -1,5 +1,7 @@
 #include "server/routing/executor.h"
 
+#include <algorithm>
+
 #include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/field_codec.h"
@@ -90,8 +92,10 @@ class RemoteClientRuns {
 void Executor::begin(RemoteRequestReader& request, PartitionIndex partition,
                      ForwardedCaller& caller) {
   QUORIS_ASSERT(runtime_.knows_time());  // a node gets no lease before it knows the time
-  caller.db = DbIndex{raw(partition)};
+  const bool is_sequenced = exec_.sequenced() != nullptr;
+  caller.db = is_sequenced ? runtime_.layout().workspace(DbIndex{0}) : DbIndex{raw(partition)};
   caller.is_in_partition = true;
+  caller.may_redirect = request.may_redirect() && !is_sequenced;
   if (request.database() != DbIndex{0}) [[unlikely]]
     select(request, request.database(), caller);
   caller.protocol = request.protocol();
@@ -99,6 +103,23 @@ void Executor::begin(RemoteRequestReader& request, PartitionIndex partition,
   if (request.user()) [[unlikely]]
     caller.bound_by = exec_.rights().rules_of(*request.user());
   exec_.dispatcher().begin_batch();
+}
+
+bool Executor::reports_newer_batch(const RemoteRequestReader& request,
+                                   std::span<const PartitionIndex> partitions,
+                                   std::string& reply) const {
+  const std::optional<member::BatchId> known = request.known_batch();
+  if (!known) return false;
+  const member::Requests& requests = runtime_.replication()->requests();
+  if (requests.newest_committed() <= *known) return false;
+  member::BatchId newest{0};
+  for (const PartitionIndex one : partitions)
+    newest = std::max(newest, requests.newest_applied(one));
+  if (newest <= *known || QUORIS_PLANTED("transactions: a split read ignores newer batches")) {
+    return false;
+  }
+  reply = newer_batch_reply(newest);
+  return true;
 }
 
 void Executor::select(RemoteRequestReader& request, DbIndex number, Caller& caller) {
@@ -117,7 +138,8 @@ void Executor::execute(PartitionIndex partition, std::string_view content, std::
   breathe();
   RemoteRequestReader request(content);
   const RemoteClientRuns client(exec_.tracking(), {.node = origin_, .client = request.client()});
-  if (request.trace() != 0) [[unlikely]]
+  if (reports_newer_batch(request, {&partition, 1}, reply)) return;
+  if (request.trace() != 0 && exec_.sequenced() == nullptr) [[unlikely]]
     return run_traced(request, partition, reply);
   run(request, partition, reply);
 }
@@ -126,6 +148,7 @@ void Executor::execute_batched(std::span<const PartitionIndex> partitions, std::
                                std::string& reply) {
   breathe();
   RemoteRequestReader request(content);
+  if (reports_newer_batch(request, partitions, reply)) return;
   ForwardedCaller caller(std::string(request.address()), std::string(request.name()));
   begin(request, partitions.front(), caller);
   databases_.clear();
@@ -213,6 +236,7 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
   ForwardedCaller caller(std::string(request.address()), std::string(request.name()));
   caller.is_source = is_from_link;
   begin(request, partition, caller);
+  if (request.kind() == RemoteRequestKind::empty) return;
   if (request.kind() == RemoteRequestKind::versions)
     return tell_versions(request, caller.db, reply);
   if (request.kind() == RemoteRequestKind::writes) return take_writes(request, partition, reply);
@@ -230,11 +254,16 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
   } else {
     run_command(request, caller, writer);
   }
+  if (caller.is_redirected) [[unlikely]] {
+    reply = member::kRedirectReply;
+    return;
+  }
   bytes.copy_to(reply);
 }
 
 bool Executor::read(PartitionIndex partition, std::string_view content, std::string& reply) {
   RemoteRequestReader request(content);
+  if (reports_newer_batch(request, {&partition, 1}, reply)) return true;
   ForwardedCaller caller(std::string(request.address()), std::string(request.name()));
   begin(request, partition, caller);
   caller.keeps_expired = true;
@@ -352,6 +381,10 @@ void Executor::run_transaction(RemoteRequestReader& request, ForwardedCaller& ca
     exec_.dispatcher().run_for(caller, transaction, watched, writer, &ends);
   } else {
     writer.error(command::errors::kNotKnownThere);
+  }
+  if (caller.is_redirected) {
+    reply = member::kRedirectReply;
+    return;
   }
   std::string text;
   bytes.copy_to(text);

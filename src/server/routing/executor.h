@@ -12,6 +12,7 @@
 #include "command/table.h"
 #include "resp/reply_writer.h"
 #include "server/routing/remote_request.h"
+#include "server/routing/transaction_runner.h"
 
 namespace quoris::server {
 
@@ -24,7 +25,11 @@ class WatchedKeys;
 class Executor final : public member::Executor {
  public:
   Executor(Runtime& runtime, Storage& storage, Exec& exec, SharedData& shared)
-      : runtime_(runtime), storage_(storage), exec_(exec), shared_(shared) {}
+      : runtime_(runtime),
+        storage_(storage),
+        exec_(exec),
+        shared_(shared),
+        transactions_(runtime, storage, exec) {}
 
   void execute(PartitionIndex partition, std::string_view content, std::string& reply) override;
   [[nodiscard]] bool read(PartitionIndex partition, std::string_view content,
@@ -51,6 +56,8 @@ class Executor final : public member::Executor {
     return RemoteRequestReader(content).address();
   }
 
+  [[nodiscard]] member::TransactionRunner* transactions() override { return &transactions_; }
+
   void note_origin(NodeNumber node) override { origin_ = node; }
 
   [[nodiscard]] member::Requester requester() const override;
@@ -61,6 +68,11 @@ class Executor final : public member::Executor {
  private:
   void breathe();
   void begin(RemoteRequestReader& request, PartitionIndex partition, ForwardedCaller& caller);
+  // Returns true, and writes the reply, if the request is part of a split read and one of the
+  // partitions has applied a transaction that the coordinator did not know of.
+  [[nodiscard]] bool reports_newer_batch(const RemoteRequestReader& request,
+                                         std::span<const PartitionIndex> partitions,
+                                         std::string& reply) const;
   void select(RemoteRequestReader& request, DbIndex number, Caller& caller);
   // Returns the data command in arguments_, or null if it is unknown or its arity is wrong.
   [[nodiscard]] const command::Command* find_command() const;
@@ -83,6 +95,7 @@ class Executor final : public member::Executor {
   Storage& storage_;
   Exec& exec_;
   SharedData& shared_;
+  TransactionRunner transactions_;
   NodeNumber origin_{0};  // the sender of the running request
   uint64_t breathed_ns_ = 0;
   std::vector<std::string_view> arguments_;

@@ -2,6 +2,9 @@
 
 #include <utility>
 
+#include "base/hash.h"
+#include "server/routing/remote_request.h"
+
 namespace quoris::server {
 
 Request Request::of(const Consistency& levels, PartitionIndex partition, bool is_read,
@@ -19,6 +22,16 @@ Request Request::probe(Level level, PartitionIndex partition, std::string conten
   request.command.is_probe = true;
   request.counted.reset();
   return request;
+}
+
+void Request::allow_redirect(uint64_t script) {
+  command.script = script;
+  if (script != 0) server::allow_redirect(command.content);
+}
+
+uint64_t script_id(const command::Command& command, std::span<const std::string_view> arguments) {
+  if (command.spec->group != command::CommandGroup::scripting) return 0;
+  return hash_bytes(arguments[1], HashSecret{}) | 1;
 }
 
 void Request::allow_replicas(std::string_view first_key, size_t key_count) {

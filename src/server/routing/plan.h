@@ -14,7 +14,9 @@
 
 #include "base/env.h"
 #include "cluster/member/contract/request.h"
+#include "cluster/member/contract/transactions.h"
 #include "cluster/topology/cluster_map.h"
+#include "command/table.h"
 #include "server/runtime/caller.h"
 #include "server/stats/level_counts.h"
 
@@ -34,9 +36,16 @@ struct Request {
   // Returns an internal read that is answered once the replicas that `level` needs have caught up.
   [[nodiscard]] static Request probe(Level level, PartitionIndex partition, std::string content);
 
+  // Lets the primary send the request on to the sequencer. `script` is from script_id(), or 0.
+  void allow_redirect(uint64_t script);
+
   // Lets replicas answer this read if the primary does not respond.
   void allow_replicas(std::string_view first_key, size_t key_count);
 };
+
+// Returns a hash that identifies the command's script or function, or 0 if it runs none.
+[[nodiscard]] uint64_t script_id(const command::Command& command,
+                                 std::span<const std::string_view> arguments);
 
 // Returns the level for a write sent to a primary. ANY becomes QUORUM, so the write isn't lost.
 [[nodiscard]] inline Level write_level(const Consistency& levels) {
@@ -64,9 +73,11 @@ struct Send {
   std::vector<Request> requests;  // if empty, the plan waits for its timeout
 };
 
-// Sends one read per primary. If that fails, the plan gets no responses and asks each partition.
-struct SendBatched {
+// Like Send, for a read that may have to be sent again (split_read_order.h). The plan gets no
+// responses if it must send the read again because an earlier read of its connection has done so.
+struct SendSplitRead {
   std::vector<Request> requests;
+  bool is_batched = false;  // there is one request per primary
 };
 
 // Asks all nodes for an fsync. The plan gets the reports that arrive in time (fsync_reports.h).
@@ -87,7 +98,7 @@ struct Reply {
 
 }  // namespace step
 
-using Step = std::variant<step::Send, step::SendBatched, step::AskFsync, step::Pause,
+using Step = std::variant<step::Send, step::SendSplitRead, step::AskFsync, step::Pause,
                           step::NextTurn, step::Reply>;
 
 // Returns the step that sends one request.
@@ -101,6 +112,7 @@ struct PlanContext {
   Rng& rng;
   // Set to this node if the client queries each node separately (cluster-client-mode slots).
   std::optional<NodeNumber> only_primary = {};
+  member::BatchId newest_committed{0};  // the newest batch of transactions that this node knows of
 
   [[nodiscard]] uint32_t partition_count() const {
     return static_cast<uint32_t>(map.partitions.size());

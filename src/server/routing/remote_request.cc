@@ -17,9 +17,25 @@ constexpr uint8_t kNumbered = 4;
 constexpr uint8_t kBound = 8;
 constexpr uint8_t kTraced = 16;
 constexpr uint8_t kInDatabase = 32;
+constexpr uint8_t kMayRedirect = 64;
+constexpr uint8_t kKnownBatch = 128;
+
+// No RESP reply begins with this byte.
+constexpr char kNewerBatchMark = '@';
 
 // The initial capacity of a request. A small command fits without a second allocation.
 constexpr size_t kUsualBytes = 95;
+
+void set_flag(std::string& request, uint8_t flag) {
+  request[1] = static_cast<char>(static_cast<uint8_t>(request[1]) | flag);
+}
+
+void add_trailer(std::string& request, uint8_t flag, uint64_t value) {
+  char bytes[sizeof(value)];
+  std::memcpy(bytes, &value, sizeof(value));
+  set_flag(request, flag);
+  request.append(bytes, sizeof(bytes));
+}
 
 }  // namespace
 
@@ -72,7 +88,9 @@ RemoteRequestReader::RemoteRequestReader(std::string_view bytes)
   const auto flags = static_cast<uint8_t>(*at_++);
   if ((flags & kResp3) != 0) protocol_ = resp::Protocol::resp3;
   no_touch_ = (flags & kNoTouch) != 0;
-  if ((flags & kTraced) != 0) read_trace();
+  may_redirect_ = (flags & kMayRedirect) != 0;
+  if ((flags & kTraced) != 0) trace_ = read_trailer();
+  if ((flags & kKnownBatch) != 0) known_batch_ = member::BatchId{read_trailer()};
   address_ = word();
   name_ = word();
   if ((flags & kNumbered) != 0) client_ = number();
@@ -80,21 +98,30 @@ RemoteRequestReader::RemoteRequestReader(std::string_view bytes)
   if ((flags & kInDatabase) != 0) database_ = database_number();
 }
 
-// Reads the trace number from the last eight bytes of the request.
-void RemoteRequestReader::read_trace() {
-  if (static_cast<size_t>(end_ - at_) < sizeof(trace_)) {
-    is_good_ = false;
-    return;
-  }
-  end_ -= sizeof(trace_);
-  std::memcpy(&trace_, end_, sizeof(trace_));
+uint64_t RemoteRequestReader::read_trailer() {
+  uint64_t value = 0;
+  is_good_ = is_good_ && static_cast<size_t>(end_ - at_) >= sizeof(value);
+  if (!is_good_) return 0;
+  end_ -= sizeof(value);
+  std::memcpy(&value, end_, sizeof(value));
+  return value;
 }
 
-void add_trace(std::string& request, uint64_t trace) {
-  char bytes[sizeof(trace)];
-  std::memcpy(bytes, &trace, sizeof(trace));
-  request[1] = static_cast<char>(request[1] | kTraced);
-  request.append(bytes, sizeof(bytes));
+void add_trace(std::string& request, uint64_t trace) { add_trailer(request, kTraced, trace); }
+
+void allow_redirect(std::string& request) { set_flag(request, kMayRedirect); }
+
+void add_known_batch(std::string& request, member::BatchId known) {
+  add_trailer(request, kKnownBatch, raw(known));
+}
+
+std::string newer_batch_reply(member::BatchId applied) {
+  return kNewerBatchMark + encode_fields(applied);
+}
+
+std::optional<member::BatchId> newer_batch_in(std::string_view reply) {
+  if (!reply.starts_with(kNewerBatchMark)) return std::nullopt;
+  return decode_fields<member::BatchId>(reply.substr(1));
 }
 
 void RemoteRequestReader::skip_watched() {

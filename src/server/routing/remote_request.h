@@ -3,8 +3,8 @@
 //
 // The writer and reader use string views, so a request is copied once. Layout: kind, flags, the
 // client's address and name; its id, user and database if the flags say so; then numbers (varints)
-// and words (a varint length and the bytes). A traced request ends with an eight-byte trace
-// number. The reader checks every length against the size of the input.
+// and words (a varint length and the bytes). A batch id and a trace number of eight bytes each may
+// end the request. The reader checks every length against the size of the input.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/fields.h"
+#include "cluster/member/contract/transactions.h"
 #include "server/runtime/caller.h"
 
 namespace quoris::server {
@@ -39,6 +40,7 @@ enum class RemoteRequestKind : uint8_t {
   // Two words: a LinkStamp, and a request of the REPLICAOF link. The reply is a LinkAnswer
   // (server/exec/link_protocol.h).
   from_link = 9,
+  empty = 10,  // no content and no reply; it only takes its place in a connection's order
 };
 
 inline constexpr std::string_view kInSyncReply = "1";
@@ -126,6 +128,11 @@ class RemoteRequestReader {
   // The number from add_trace(), or 0 if the request is not traced.
   [[nodiscard]] uint64_t trace() const { return trace_; }
 
+  [[nodiscard]] bool may_redirect() const { return may_redirect_; }
+
+  // The batch from add_known_batch(), if there is one.
+  [[nodiscard]] std::optional<member::BatchId> known_batch() const { return known_batch_; }
+
   // The next byte to be read.
   [[nodiscard]] const char* position() const { return at_; }
 
@@ -141,7 +148,8 @@ class RemoteRequestReader {
   void words(std::vector<std::string_view>& all);
 
  private:
-  void read_trace();
+  // Reads the last eight bytes that are left.
+  [[nodiscard]] uint64_t read_trailer();
 
   const char* at_;
   const char* end_;
@@ -155,7 +163,20 @@ class RemoteRequestReader {
   std::optional<std::string_view> user_;
   DbIndex database_{0};
   uint64_t trace_ = 0;
+  bool may_redirect_ = false;
+  std::optional<member::BatchId> known_batch_;
 };
+
+// Lets the primary undo the request and answer member::kRedirectReply if one of its scripts needs
+// another partition.
+void allow_redirect(std::string& request);
+
+// Marks a complete request as one part of a split read. If its partition has applied a batch of
+// transactions that is newer than `known`, the reply is newer_batch_reply().
+void add_known_batch(std::string& request, member::BatchId known);
+[[nodiscard]] std::string newer_batch_reply(member::BatchId applied);
+// Returns the batch in such a reply, or nothing for a RESP reply.
+[[nodiscard]] std::optional<member::BatchId> newer_batch_in(std::string_view reply);
 
 // Asks the node that runs the request to report on it (tracing/). REQUIRES: the request is complete
 // and not traced yet; trace > 0; its reader supports tracing.

@@ -104,6 +104,7 @@ void RemoteWaits::block(Session& session, Wait wait, const BlockingAnswer& answe
     wait.for_each_key([&](std::string_view key) { is_awaited = is_awaited || key == word; });
     return !is_awaited;
   });
+  if (spans_partitions(wait)) wait.for_each_key([&](std::string_view key) { wait.note_poll(key); });
   std::deque<std::string> for_queue;
   if (!wait.is_reader()) for_queue.swap(wait.filled);
   waits_.block(*this, connections_.clients(), session, std::move(wait), answer.timeout_ms);
@@ -112,6 +113,14 @@ void RemoteWaits::block(Session& session, Wait wait, const BlockingAnswer& answe
   if (!queue.claim.empty()) schedule_claims();
   retry(id);
   for (const std::string& key : for_queue) wake_queue(key, queue);
+}
+
+bool RemoteWaits::spans_partitions(const Wait& wait) const {
+  return wait.partition == member::sequencer_of(runtime_.partitions());
+}
+
+bool RemoteWaits::retries_with_all_keys(const Wait& wait) const {
+  return spans_partitions(wait) && wait.type != store::Type::stream;
 }
 
 void RemoteWaits::fail_all() {
@@ -240,9 +249,17 @@ void RemoteWaits::retry(SessionId id) {
   content.number(raw(runtime_.cluster()->number()));
   content.number(raw(wait.type) + uint64_t{1});
   content.word(wait.asked);
-  content.words(wait.is_poll ? std::vector<std::string_view>() : wait.arguments_for(wait.asked));
+  PartitionIndex partition{raw(runtime_.database_of(wait.asked))};
+  if (wait.is_poll) {
+    content.words({});
+  } else if (retries_with_all_keys(wait)) {
+    content.words(wait.arguments());
+    partition = wait.partition;
+  } else {
+    content.words(wait.arguments_for(wait.asked));
+  }
   constexpr Consistency kPollLevels{.read = Level::one, .write = Level::one};
-  Request request = Request::of(wait.is_poll ? kPollLevels : session.consistency, wait.partition,
+  Request request = Request::of(wait.is_poll ? kPollLevels : session.consistency, partition,
                                 wait.is_poll || wait.is_read(), content.take());
   request.is_ordered = !wait.is_poll;
   if (wait.is_poll) request.counted.reset();
@@ -263,6 +280,8 @@ void RemoteWaits::on_response(SessionId id, uint64_t ticket, member::Outcome out
   if (!answer.waits) {
     if (!wait.is_poll) return serve(id, std::move(answer.reply));
     wait.note_filled(wait.asked);
+  } else if (outcome == member::Outcome::done && !wait.is_poll && retries_with_all_keys(wait)) {
+    wait.note_poll(wait.asked);
   }
   if (outcome == member::Outcome::unavailable && !wait.is_reader()) {
     // This client's consistency level can't be met, but the clients behind it may use a lower one.
@@ -306,6 +325,7 @@ void RemoteWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reas
 
 void RemoteWaits::note_interest(NodeNumber node, DbIndex db,
                                 std::span<const std::string_view> keys) {
+  if (exec_.sequenced() != nullptr) return;
   for (const std::string_view key : keys) {
     if (interests_.size() >= kInterestsMax) return;
     interests_[{db, std::string(key)}].insert(node);

@@ -11,6 +11,10 @@
 // takes nothing, so it cannot end as uncertain. Consumers of a stream poll by running their
 // command, and with CLAIM they do so more often: no primary reports that an entry has become idle.
 //
+// A command with keys in several slots runs at the sequencer, with all its keys each time. It then
+// polls each key, which makes that key's primary remember this node. XREAD and XREADGROUP retry with
+// one key, at that key's primary.
+//
 // Limits: one command per session. A primary remembers kInterestsMax keys; polling covers the rest.
 #pragma once
 
@@ -114,6 +118,9 @@ class RemoteWaits final : public store::KeyWaiters {
   // Sends the session's next retry or poll, unless one is in flight.
   void retry(SessionId id);
   void on_response(SessionId id, uint64_t ticket, member::Outcome outcome, std::string&& reply);
+  [[nodiscard]] bool spans_partitions(const Wait& wait) const;
+  // Returns true if the wait's retries run at the sequencer.
+  [[nodiscard]] bool retries_with_all_keys(const Wait& wait) const;
   void serve(SessionId id, std::string&& reply);
   void forget(SessionId id);
   void end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason);

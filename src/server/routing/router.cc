@@ -63,6 +63,8 @@ Routed Router::route(Session& session, const command::Command& command, Argument
     return Routed::away;
   }
   if (!driver_.routes_itself(session) && !Scripts::is_debugged(session, command) &&
+      !(is_kept_whole(session, command) &&
+        arguments.size() > 1 + static_cast<size_t>(command.key_step)) &&
       hinted_handoff_.run(session, command, arguments, reply)) {
     driver_.count(asked_at(session.consistency, command.may_change_data()), member::Outcome::done,
                   runtime_.env().clock.monotonic_ns() - exec_.dispatcher().clock_ns());
@@ -86,8 +88,11 @@ Routed Router::route_exec(Session& session, resp::ReplyWriter& reply) {
   if (!has_data_command(transaction) && !session.is_watching()) return Routed::here;
   if (!refuse_database(highest_database(runtime_, session), reply) &&
       !refuse_if_cut_off(session, has_data_command(transaction, true), reply)) {
-    if (const auto partition = transaction_partition(session, partitions())) {
-      driver_.run(session, plan_exec(runtime_, storage_, exec_, session, *partition));
+    const bool may_span = has_transactions(session);
+    const std::optional<PartitionIndex> partition = transaction_partition(session, partitions());
+    if (partition || may_span) {
+      driver_.run(session, plan_exec(runtime_, storage_, exec_, session,
+                                     partition.value_or(sequencer()), may_span && partition));
       return Routed::away;
     }
     reply.error(errors::kCrossSlot);
@@ -102,17 +107,9 @@ bool Router::route_data(Session& session, const command::Command& command, Argum
   if (refuse_if_cut_off(session, command.may_change_data(), reply)) return false;
   const command::Split split = command.spec->split;
   const bool routes_itself = driver_.routes_itself(session);
-  if (split != command::Split::none && partitions() > 1 &&
+  if (split != command::Split::none && partitions() > 1 && !is_kept_whole(session, command) &&
       !(routes_itself && split == command::Split::by_key)) {
-    ReplicaFilter filter;
-    if (allows_replicas(session, command)) {
-      filter = [this, db = session.db](std::string_view name) {
-        return !replication_.requests().has_hint(db, name);
-      };
-    }
-    auto plan =
-        plan_scatter(command, arguments, std::move(filter), batching_of(session, command), reply);
-    if (plan != nullptr) driver_.run(session, std::move(plan));
+    scatter(session, command, arguments, reply);
     return true;
   }
   // The dispatcher has usually found the partition already, to prefetch the key.
@@ -125,7 +122,9 @@ bool Router::route_data(Session& session, const command::Command& command, Argum
     driver_.run(session, waits_.plan(session, *partition, command, arguments));
     return true;
   }
-  if (run_in_place(session, *partition, command, arguments, key, reply)) return false;
+  if (*partition != sequencer() &&
+      run_in_place(session, *partition, command, arguments, key, reply))
+    return false;
   if (Scripts::is_debugged(session, command)) {
     const auto address = remote_primary(session, *partition);
     Debugging::refuse(
@@ -147,9 +146,39 @@ bool Router::may_batch(const Session& session, const command::Command& command) 
          replication_.requests().may_batch_reads();
 }
 
-Batching Router::batching_of(const Session& session, const command::Command& command) const {
-  if (!may_batch(session, command)) return Batching::never;
-  return session.open_batched_reads > 0 ? Batching::always : Batching::if_cheaper;
+bool Router::is_isolated_read(const Session& session, const command::Command& command) const {
+  return command.spec->split == command::Split::by_key && command.has(command::readonly) &&
+         session.consistency.read >= Level::quorum && has_transactions(session);
+}
+
+bool Router::may_follow_split_reads(const Session& session, const command::Command& command) const {
+  if (is_kept_whole(session, command)) return false;
+  return may_batch(session, command) ||
+         (session.open_batched_reads == 0 && is_isolated_read(session, command));
+}
+
+bool Router::is_kept_whole(const Session& session, const command::Command& command) const {
+  if (!runtime_.values().atomic_multi_key_commands) [[likely]]
+    return false;
+  const command::Split split = command.spec->split;
+  return (split == command::Split::by_key || split == command::Split::all_partitions) &&
+         command.spec->name != "SWAPDB" && has_transactions(session);
+}
+
+void Router::scatter(Session& session, const command::Command& command, Arguments arguments,
+                     resp::ReplyWriter& reply) {
+  ScatterOptions options{.is_isolated = is_isolated_read(session, command),
+                         .follows_reads = session.open_split_reads > 0};
+  if (allows_replicas(session, command)) {
+    options.filter = [this, db = session.db](std::string_view name) {
+      return !replication_.requests().has_hint(db, name);
+    };
+  }
+  if (may_batch(session, command)) {
+    options.batching = session.open_batched_reads > 0 ? Batching::always : Batching::if_cheaper;
+  }
+  auto plan = plan_scatter(command, arguments, std::move(options), reply);
+  if (plan != nullptr) driver_.run(session, std::move(plan));
 }
 
 bool Router::prefetch_if_local(DbIndex db) {
@@ -170,6 +199,21 @@ uint32_t Router::partitions() const {
   return static_cast<uint32_t>(runtime_.cluster()->map().partitions.size());
 }
 
+bool Router::has_transactions(const Session& session) const {
+  // The REPLICAOF link splits its transactions, so that each costs no more than its writes.
+  return partitions() > 1 && !session.is_source &&
+         runtime_.values().cluster_client_mode != ClusterClientMode::slots &&
+         runtime_.cluster_databases().is_available();
+}
+
+uint64_t Router::redirectable_script(const Session& session, const command::Command& command,
+                                     Arguments arguments) const {
+  const uint64_t script = script_id(command, arguments);
+  return script != 0 && has_transactions(session) && !Scripts::is_debugged(session, command)
+             ? script
+             : 0;
+}
+
 std::optional<PartitionIndex> Router::partition_of(const Session& session,
                                                    const command::Command& command,
                                                    Arguments arguments,
@@ -180,10 +224,15 @@ std::optional<PartitionIndex> Router::partition_of(const Session& session,
   } else if (partitions() > 1) {
     const auto keys = command::find_keys(command, arguments);
     // If no key is found (a bad key count, say), any partition will do: the handler reports errors.
-    if (!keys || keys->empty()) return PartitionIndex{0};
+    if (!keys) return PartitionIndex{0};
+    const auto may_span = [&] {
+      return has_transactions(session) && !Scripts::is_debugged(session, command);
+    };
+    if (keys->empty()) return may_span() ? sequencer() : PartitionIndex{0};
     slot = topology::slot_of(arguments[keys->front().position]);
     const bool is_one_slot = are_in_one_slot(*keys, arguments);
     if (!is_one_slot || !patterns_stay_in(slot, command, arguments)) {
+      if (may_span()) return sequencer();
       reply.error(is_one_slot ? errors::kPatternElsewhere : errors::kCrossSlot);
       return std::nullopt;
     }
@@ -206,8 +255,10 @@ std::optional<std::string> Router::remote_primary(const Session& session,
                         topology::client_port(map, *member, session.stream().is_encrypted()));
 }
 
-bool Router::lies_apart(const command::Command& command, Arguments arguments) const {
+bool Router::lies_apart(const Session& session, const command::Command& command,
+                        Arguments arguments) const {
   if (command.spec->handler == nullptr || has_one_key(command) || partitions() == 1) return false;
+  if (has_transactions(session)) return false;
   const auto keys = command::find_keys(command, arguments);
   return keys && !are_in_one_slot(*keys, arguments);
 }
@@ -223,18 +274,25 @@ bool Router::run_in_place(Session& session, PartitionIndex partition,
   const Consistency levels = session.consistency;
   const bool is_write = command.may_change_data();
   member::Requests& requests = replication_.requests();
+  const uint64_t script = redirectable_script(session, command, arguments);
+  if (script != 0 && requests.is_redirected(script)) return false;
   const auto run =
       requests.begin_run(partition, raw(session.id()), levels.read, write_level(levels), !is_write);
   if (!run) return false;
   LocalCaller caller(session, replication_.keyspace(partition, session.db));
+  caller.may_redirect = script != 0;
   // A reply that will most likely leave at once is written straight to the output.
   ByteChain apart;
-  const bool is_apart =
-      !command.has(command::readonly) || levels.read == Level::quorum || levels.read == Level::all;
+  const bool is_apart = script != 0 || !command.has(command::readonly) ||
+                        levels.read == Level::quorum || levels.read == Level::all;
   const size_t begin = reply.out().size();
   const uint64_t began_ns = exec_.dispatcher().clock_ns();
   resp::ReplyWriter writer(is_apart ? apart : reply.out(), session.protocol);
   exec_.dispatcher().run_for(caller, command, arguments, writer, key);
+  if (caller.is_redirected) [[unlikely]] {
+    requests.note_redirected(script);
+    return false;
+  }
   const uint64_t ended_ns = exec_.dispatcher().clock_ns();
   if (requests.is_settled(partition, *run, ended_ns / kNsPerUs)) {
     driver_.count(asked_at(levels, is_write), member::Outcome::done, ended_ns - began_ns);
@@ -262,7 +320,7 @@ void Router::forward(Session& session, PartitionIndex partition, const command::
     if (keys.empty() || std::ranges::any_of(keys, has_hint)) return;
     request.allow_replicas(arguments[keys.front().position], keys.size());
   };
-  if (allows_replicas(session, command)) {
+  if (partition != sequencer() && allows_replicas(session, command)) {
     if (has_one_key(command)) {
       const command::FoundKey key{.position = static_cast<uint32_t>(command.first_key)};
       offer({&key, 1});
@@ -293,6 +351,8 @@ Request Router::request_of(const Session& session, PartitionIndex partition,
       session.consistency, partition, !command.may_change_data(),
       encode_command(session, arguments, needs_rules(command) ? session.bound_by : nullptr));
   exec_.scripts().attach(command, arguments, request.command.attachments);
+  if (partition != sequencer())
+    request.allow_redirect(redirectable_script(session, command, arguments));
   return request;
 }
 

@@ -2,8 +2,8 @@
 //
 // A command becomes a hint, runs in place if this node is its primary, is forwarded as one request,
 // or gets a Plan. Later commands of the connection go on meanwhile; those for one partition run in
-// the order in which they were sent. Keys in several slots are refused, unless the command can be
-// split or the cluster has only one partition.
+// the order in which they were sent. A command with keys in several slots is split if it can be, and
+// otherwise goes to the sequencer, which runs transactions across partitions.
 #pragma once
 
 #include <cstdint>
@@ -40,11 +40,11 @@ class Router final : public CommandRouter {
 
   [[nodiscard]] Routed route(Session& session, const command::Command& command, Arguments arguments,
                              PlannedKey key, resp::ReplyWriter& reply) override;
-  [[nodiscard]] bool lies_apart(const command::Command& command,
+  [[nodiscard]] bool lies_apart(const Session& session, const command::Command& command,
                                 Arguments arguments) const override;
 
-  [[nodiscard]] bool may_batch(const Session& session,
-                               const command::Command& command) const override;
+  [[nodiscard]] bool may_follow_split_reads(const Session& session,
+                                            const command::Command& command) const override;
   [[nodiscard]] bool prefetch_if_local(DbIndex db) override;
   void finish_prefetching() override;
 
@@ -67,7 +67,23 @@ class Router final : public CommandRouter {
   // Routes a data command. Returns true if it was sent, false if it ran here or was refused.
   [[nodiscard]] bool route_data(Session& session, const command::Command& command,
                                 Arguments arguments, PlannedKey key, resp::ReplyWriter& reply);
-  [[nodiscard]] Batching batching_of(const Session& session, const command::Command& command) const;
+  void scatter(Session& session, const command::Command& command, Arguments arguments,
+               resp::ReplyWriter& reply);
+  [[nodiscard]] bool may_batch(const Session& session, const command::Command& command) const;
+  // Returns true for a split read that must not show half of a transaction.
+  [[nodiscard]] bool is_isolated_read(const Session& session,
+                                      const command::Command& command) const;
+  // Returns true if `atomic-multi-key-commands` keeps the command from being split.
+  [[nodiscard]] bool is_kept_whole(const Session& session, const command::Command& command) const;
+  // Returns true if the session's commands may use the sequencer. Otherwise they get -CROSSSLOT.
+  [[nodiscard]] bool has_transactions(const Session& session) const;
+
+  [[nodiscard]] PartitionIndex sequencer() const { return member::sequencer_of(partitions()); }
+
+  // Returns script_id() if the command's primary may redirect it, and otherwise 0.
+  [[nodiscard]] uint64_t redirectable_script(const Session& session,
+                                             const command::Command& command,
+                                             Arguments arguments) const;
   // Writes an error and returns true if this node has heard no majority for so long that the
   // request could only time out, or be rolled back later.
   [[nodiscard]] bool refuse_if_cut_off(const Session& session, bool is_write,
@@ -77,7 +93,7 @@ class Router final : public CommandRouter {
   // Writes an error and returns true for a SWAPDB that would reach only some of the partitions.
   [[nodiscard]] bool refuse_swap(const Session& session, const command::CommandSpec& spec,
                                  resp::ReplyWriter& reply) const;
-  // Returns the partition of the command's keys, or writes an error (CROSSSLOT, MOVED).
+  // Returns the partition of the command's keys or the sequencer, or writes an error (CROSSSLOT, MOVED).
   [[nodiscard]] std::optional<PartitionIndex> partition_of(const Session& session,
                                                            const command::Command& command,
                                                            Arguments arguments,

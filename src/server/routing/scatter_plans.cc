@@ -7,6 +7,7 @@
 #include <bit>
 #include <utility>
 
+#include "base/fault_point.h"
 #include "cluster/topology/slot.h"
 #include "command/errors.h"
 #include "command/scan_options.h"
@@ -66,37 +67,69 @@ bool saves_requests(const Batch& batch) {
 // Splits a command by key or over all partitions, and merges the replies (CommandSpec::merge).
 class SplitPlan final : public Plan {
  public:
-  SplitPlan(const command::Command& command, Words arguments, ReplicaFilter filter,
-            Batching batching)
-      : command_(command), arguments_(arguments), filter_(std::move(filter)), batching_(batching) {}
+  SplitPlan(const command::Command& command, Words arguments, ScatterOptions options)
+      : command_(command), arguments_(arguments), options_(std::move(options)) {}
 
   Step start(const PlanContext& context) override {
-    if (batching_ == Batching::never) return ask_partitions(context);
-    std::vector<Batch> batches = batches_of(context, arguments_.subspan(1));
-    if (batching_ == Batching::always || std::ranges::any_of(batches, saves_requests)) {
-      return ask_primaries(context, std::move(batches));
+    if (options_.batching != Batching::never) {
+      std::vector<Batch> batches = batches_of(context, arguments_.subspan(1));
+      if (options_.batching == Batching::always || std::ranges::any_of(batches, saves_requests)) {
+        return send_read(context, Stage::batched, ask_primaries(context, std::move(batches)));
+      }
     }
-    return ask_partitions(context);
+    if (command_.spec->split != command::Split::by_key && context.scope().empty()) return merge({});
+    step::Send send = ask_partitions(context);
+    const bool may_repeat =
+        options_.follows_reads || (options_.is_isolated && send.requests.size() > 1);
+    if (!may_repeat) return send;
+    return send_read(context, Stage::partitions, std::move(send));
   }
 
   Step next(const PlanContext& context, Responses responses) override {
-    if (!responses.empty()) return merge(responses);
+    const auto has_failed = [](const Response& part) {
+      return part.outcome != member::Outcome::done;
+    };
+    const auto is_newer = [](const Response& part) {
+      return newer_batch_in(part.reply).has_value();
+    };
+    if (stage_ == Stage::sequencer && !responses.empty()) return step::Reply{responses[0].reply};
+    if (stage_ == Stage::sequencer || std::ranges::any_of(responses, is_newer)) {
+      QUORIS_REACHED("server: a split read is repeated at the sequencer");
+      stage_ = Stage::sequencer;
+      const PartitionIndex sequencer = member::sequencer_of(context.partition_count());
+      return step::SendSplitRead{{Request::of(context.levels, sequencer, true, whole_)}};
+    }
+    const bool is_repeated = responses.empty() || (stage_ == Stage::batched &&
+                                                   std::ranges::any_of(responses, has_failed));
+    if (!is_repeated) return merge(responses);
+    QUORIS_REACHED("server: a batched read is repeated for each partition");
     std::vector<std::string_view> words;
     RemoteRequestReader(whole_).words(words);
     arguments_ = words;
-    return ask_partitions(context);
+    return send_read(context, Stage::partitions, ask_partitions(context));
   }
 
   [[nodiscard]] bool holds_connection() const override { return false; }
 
  private:
+  enum class Stage : uint8_t { batched, partitions, sequencer };
+
+  // Sends the parts of a read that may have to be sent again.
+  step::SendSplitRead send_read(const PlanContext& context, Stage stage, step::Send parts) {
+    if (whole_.empty()) whole_ = encode_command(context.client, arguments_);
+    stage_ = stage;
+    for (Request& part : parts.requests) {
+      if (options_.is_isolated) add_known_batch(part.command.content, context.newest_committed);
+    }
+    return {.requests = std::move(parts.requests), .is_batched = stage == Stage::batched};
+  }
+
   [[nodiscard]] step::Reply merge(Responses responses) const {
     return {merge_replies(command_.spec->merge, responses, command_.may_change_data(), positions_)};
   }
 
-  step::SendBatched ask_primaries(const PlanContext& context, std::vector<Batch> batches) {
-    whole_ = encode_command(context.client, arguments_);
-    step::SendBatched send;
+  step::Send ask_primaries(const PlanContext& context, std::vector<Batch> batches) {
+    step::Send send;
     send.requests.reserve(batches.size());
     positions_.reserve(arguments_.size() - 1);
     std::vector<std::string_view> words;
@@ -114,11 +147,9 @@ class SplitPlan final : public Plan {
     return send;
   }
 
-  Step ask_partitions(const PlanContext& context) {
+  step::Send ask_partitions(const PlanContext& context) {
     if (command_.spec->split == command::Split::by_key) return split_keys(context);
-    const std::vector<PartitionIndex> scope = context.scope();
-    if (scope.empty()) return merge({});
-    return send_to_each(context, scope, !command_.may_change_data(), arguments_);
+    return send_to_each(context, context.scope(), !command_.may_change_data(), arguments_);
   }
 
   step::Send split_keys(const PlanContext& context) {
@@ -130,11 +161,11 @@ class SplitPlan final : public Plan {
     auto key = split.keys.begin();
     for (const KeyGroups::Group& group : split.groups) {
       words.assign(1, arguments_.front());
-      bool allows_replicas = filter_ != nullptr;
+      bool allows_replicas = options_.filter != nullptr;
       for (const auto end = key + group.size; key != end; ++key) {
         const Words own = arguments_.subspan(1 + *key * stride, stride);
         words.insert(words.end(), own.begin(), own.end());
-        allows_replicas = allows_replicas && filter_(own.front());
+        allows_replicas = allows_replicas && options_.filter(own.front());
       }
       send.requests.push_back(Request::of(context.levels, group.partition,
                                           !command_.may_change_data(),
@@ -147,9 +178,9 @@ class SplitPlan final : public Plan {
 
   const command::Command& command_;
   Words arguments_;  // valid during one call only
-  ReplicaFilter filter_;
-  Batching batching_;
-  std::string whole_;  // the whole command, encoded, to repeat a failed batched read
+  ScatterOptions options_;
+  Stage stage_ = Stage::partitions;
+  std::string whole_;  // the whole command, encoded, to send it again
   std::vector<uint32_t> positions_;
 };
 
@@ -295,8 +326,7 @@ bool is_batchable(const command::Command& command) {
 }
 
 std::unique_ptr<Plan> plan_scatter(const command::Command& command, Words arguments,
-                                   ReplicaFilter filter, Batching batching,
-                                   resp::ReplyWriter& reply) {
+                                   ScatterOptions options, resp::ReplyWriter& reply) {
   const auto refuse = [&reply](std::string_view error) {
     reply.error(error);
     return nullptr;
@@ -306,15 +336,15 @@ std::unique_ptr<Plan> plan_scatter(const command::Command& command, Words argume
   if (split == command::Split::scan) {
     const auto cursor = command::parse_cursor(arguments[1]);
     if (!cursor) return refuse(cursor.error());
-    const auto options = command::parse_scan_options(arguments.subspan(2), command::ScanKind::keys);
-    if (!options) return refuse(options.error());
-    return std::make_unique<ScanPlan>(arguments, *cursor, options->count);
+    const auto scan = command::parse_scan_options(arguments.subspan(2), command::ScanKind::keys);
+    if (!scan) return refuse(scan.error());
+    return std::make_unique<ScanPlan>(arguments, *cursor, scan->count);
   }
   if (split == command::Split::by_key &&
       (arguments.size() - 1) % static_cast<size_t>(command.key_step) != 0) {
     return refuse(command::errors::wrong_arity(command.full_name));
   }
-  return std::make_unique<SplitPlan>(command, arguments, std::move(filter), batching);
+  return std::make_unique<SplitPlan>(command, arguments, std::move(options));
 }
 
 }  // namespace quoris::server

@@ -41,11 +41,17 @@ using ReplicaFilter = std::function<bool(std::string_view key)>;
 // Whether a read such as MGET is sent as one request per primary instead of one per partition.
 enum class Batching : uint8_t { never, if_cheaper, always };
 
+struct ScatterOptions {
+  ReplicaFilter filter = {};  // without a filter, only primaries answer
+  Batching batching = Batching::never;
+  bool is_isolated = false;    // the read must not show half of a transaction
+  bool follows_reads = false;  // the connection has open split reads
+};
+
 // Plans a command that spans partitions; returns null and writes an error for invalid arguments.
-// With no `filter`, only primaries answer. REQUIRES: the command has a Split; partitions > 1.
+// REQUIRES: the command has a Split; partitions > 1.
 [[nodiscard]] std::unique_ptr<Plan> plan_scatter(const command::Command& command,
                                                  std::span<const std::string_view> arguments,
-                                                 ReplicaFilter filter, Batching batching,
-                                                 resp::ReplyWriter& reply);
+                                                 ScatterOptions options, resp::ReplyWriter& reply);
 
 }  // namespace quoris::server

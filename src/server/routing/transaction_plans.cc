@@ -79,12 +79,13 @@ class WatchPlan final : public Plan {
 class ExecPlan final : public Plan {
  public:
   ExecPlan(Runtime& runtime, Storage& storage, Exec& exec, Session& session,
-           PartitionIndex partition)
+           PartitionIndex partition, bool may_redirect)
       : runtime_(runtime),
         storage_(storage),
         exec_(exec),
         session_(session),
-        partition_(partition) {}
+        partition_(partition),
+        may_redirect_(may_redirect) {}
 
   Step start(const PlanContext& context) override {
     transaction_ = std::move(*session_.transaction());
@@ -99,6 +100,7 @@ class ExecPlan final : public Plan {
     session_.unwatch();
     Request request = Request::of(context.levels, partition_, is_read, content.take());
     request.command.attachments = std::move(scripts);
+    if (may_redirect_) request.allow_redirect(script_);
     // A transaction that both reads and writes must satisfy the stricter of the two levels.
     if (!is_read && (transaction_.flags_of_all & command::readonly) != 0) {
       request.command.write = stricter(request.command.read, request.command.write);
@@ -169,6 +171,7 @@ class ExecPlan final : public Plan {
       if (db != encoded_db_) select(content, db);
       content.words(arguments);
       exec_.scripts().attach(command, arguments, scripts);
+      script_ = std::max(script_, script_id(command, arguments));
       may_write = may_write || command.may_change_data();
     });
     return may_write;
@@ -205,6 +208,8 @@ class ExecPlan final : public Plan {
   Exec& exec_;
   Session& session_;
   PartitionIndex partition_;
+  bool may_redirect_;
+  uint64_t script_ = 0;  // identifies one of the transaction's scripts, if it has any
   Transaction transaction_;
   DbIndex encoded_db_{0};                  // the database selected after the commands so far
   std::map<size_t, std::string> refused_;  // ACL errors, by position in the queue
@@ -266,8 +271,8 @@ std::unique_ptr<Plan> plan_watch(Storage& storage, Session& session,
 }
 
 std::unique_ptr<Plan> plan_exec(Runtime& runtime, Storage& storage, Exec& exec, Session& session,
-                                PartitionIndex partition) {
-  return std::make_unique<ExecPlan>(runtime, storage, exec, session, partition);
+                                PartitionIndex partition, bool may_redirect) {
+  return std::make_unique<ExecPlan>(runtime, storage, exec, session, partition, may_redirect);
 }
 
 }  // namespace quoris::server

@@ -37,6 +37,7 @@ struct Transaction;
 
 // Returns the plan of EXEC, which takes over the session's queue and watched keys when it starts.
 [[nodiscard]] std::unique_ptr<Plan> plan_exec(Runtime& runtime, Storage& storage, Exec& exec,
-                                              Session& session, PartitionIndex partition);
+                                              Session& session, PartitionIndex partition,
+                                              bool may_redirect);
 
 }  // namespace quoris::server

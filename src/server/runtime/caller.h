@@ -48,6 +48,9 @@ class Caller {
   // What has expired is hidden from the caller and not removed: the data is not this node's to
   // change.
   bool keeps_expired = false;
+  // A script that needs another partition is undone, and sets `is_redirected`. Otherwise it fails.
+  bool may_redirect = false;
+  bool is_redirected = false;
   // Takes the wait of a command whose caller has no session. Null: such a command may not wait.
   command::Blocker* blocker = nullptr;
   Consistency consistency;

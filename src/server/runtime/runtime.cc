@@ -85,7 +85,7 @@ int64_t Runtime::read_time_us() {
 }
 
 void Runtime::refresh_time() {
-  const std::optional<int64_t> time_us = known_time_us();
+  const std::optional<int64_t> time_us = pinned_us_ ? pinned_us_ : known_time_us();
   if (time_us && !knows_time_ && started_at_s_ != 0) [[unlikely]] {
     // The start was noted by the wall clock.
     started_at_s_ += (*time_us - env_.clock.wall_us()) / 1'000'000;

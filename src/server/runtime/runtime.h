@@ -99,6 +99,12 @@ class Runtime {
 
   void refresh_time();
 
+  // Fixes the cached time until this is called without one.
+  void pin_time(std::optional<int64_t> time_us) {
+    pinned_us_ = time_us;
+    refresh_time();
+  }
+
   void begin_turn() {
     refresh_time();
     turn_began_us_ = now_us_;
@@ -234,6 +240,7 @@ class Runtime {
   bool knows_time_ = false;
   int64_t now_us_ = 0;
   int64_t data_time_ms_ = 0;
+  std::optional<int64_t> pinned_us_;
   int64_t turn_began_us_ = 0;
   int64_t started_at_s_ = 0;
   FormationGate formation_gate_{*this, cluster_ != nullptr};

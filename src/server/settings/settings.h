@@ -157,6 +157,8 @@ struct SettingValues {
   int64_t busy_reply_threshold_ms = 5000;   // 0 and less: never
   int64_t busy_failover_delay_ms = 10'000;  // 0: never
   uint64_t script_memory_limit = 1024 * kMiB;
+  uint64_t transaction_size_limit = 256 * kMiB;
+  bool atomic_multi_key_commands = false;
   uint64_t script_undo_limit = 64 * kMiB;  // 0: scripts are never undone
   bool lazyfree_lazy_user_del = false;
   bool lazyfree_lazy_user_flush = false;

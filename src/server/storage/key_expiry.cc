@@ -50,10 +50,17 @@ bool KeyExpiry::expire(int64_t now_ms, const store::Writer::Listeners& listeners
 // False: the slice's time is up.
 bool KeyExpiry::expire_in(DbIndex db, int64_t now_ms, const store::Writer::Listeners& listeners) {
   store::Writer writer(parts_.store, db, parts_.stats.keyspace, parts_.env.rng, now_ms, listeners);
-  const auto expire_entry = [&writer](store::Entry& entry) { writer.expire(entry); };
+  store::Keyspace& keyspace = parts_.store.db(db);
+  bool has_locked_key = false;
+  const auto expire_entry = [&](store::Entry& entry) {
+    if (!parts_.is_locked || !parts_.is_locked(db, entry.key())) return writer.expire(entry);
+    keyspace.mark_due(keyspace.hashed(entry.key()), entry);
+    has_locked_key = true;
+  };
   bool through = false;
   while (!through && !is_out_of_time()) {
-    through = parts_.store.db(db).expire_some(now_ms, kExpireStep, expire_entry).finished;
+    // A locked key stays due, so the next pass continues with this database.
+    through = keyspace.expire_some(now_ms, kExpireStep, expire_entry).finished || has_locked_key;
   }
   return through;
 }

@@ -25,6 +25,7 @@ class KeyExpiry {
     NodeStats& stats;
     store::Outbox& outbox;
     std::function<bool(DbIndex)> owns;  // only keys of such databases are removed
+    std::function<bool(DbIndex, std::string_view)> is_locked = {};  // such keys stay for now
   };
 
   // All of `parts` outlive this.

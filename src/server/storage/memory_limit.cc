@@ -112,13 +112,23 @@ MemoryLimit::Outcome MemoryLimit::free_some() {
   if (!rule) return Outcome::stuck;
   if (others != nullptr && others->own_share() == 0) return Outcome::shared;
   rule->may_evict = [this](DbIndex db) { return storage_.owns(db); };
-  const auto victim = evictor_.pick(storage_.store(), *rule, runtime_.env().rng, runtime_.now_ms());
+  const auto victim = pick(evictor_, *rule);
   if (!victim) {
-    const bool helps = others != nullptr && others->awaits_others();
+    const bool helps = has_met_locked_key_ || (others != nullptr && others->awaits_others());
     return helps ? Outcome::shared : Outcome::stuck;
   }
   evict(*victim);
   return Outcome::running;
+}
+
+std::optional<store::Victim> MemoryLimit::pick(store::Evictor& evictor, store::EvictionRule& rule) {
+  has_met_locked_key_ = false;
+  rule.is_locked = [this](DbIndex db, std::string_view key) {
+    const bool is_locked = storage_.is_locked(db, key);
+    has_met_locked_key_ = has_met_locked_key_ || is_locked;
+    return is_locked;
+  };
+  return evictor.pick(storage_.store(), rule, runtime_.env().rng, runtime_.now_ms());
 }
 
 void MemoryLimit::evict(const store::Victim& victim) {
@@ -149,7 +159,11 @@ void MemoryLimit::evict_for_copies() {
     const uint64_t started = runtime_.env().clock.monotonic_ns();
     storage_.outbox().begin();
     for (unsigned keys = 1; const auto node = others.next_full(); ++keys) {
-      if (!evict_for(*node)) others.note_stuck(*node);
+      if (!evict_for(*node)) {
+        // A locked key can be evicted in a later turn.
+        if (has_met_locked_key_) break;
+        others.note_stuck(*node);
+      }
       if (keys % kKeysPerLook != 0) continue;
       if ((runtime_.env().clock.monotonic_ns() - started) / 1000 < limit_us) continue;
       go_on_later();
@@ -161,14 +175,14 @@ void MemoryLimit::evict_for_copies() {
 }
 
 bool MemoryLimit::evict_for(NodeNumber node) {
+  has_met_locked_key_ = false;
   auto rule = rule_of(runtime_);
   if (!rule) return false;
   rule->may_evict = [this, node](DbIndex db) {
     return storage_.owns(db) &&
            remote_eviction()->is_replicated_at(node, runtime_.replication()->partition_of(db));
   };
-  const auto victim =
-      copies_evictor_.pick(storage_.store(), *rule, runtime_.env().rng, runtime_.now_ms());
+  const auto victim = pick(copies_evictor_, *rule);
   if (victim) evict(*victim);
   return victim.has_value();
 }

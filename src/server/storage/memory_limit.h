@@ -54,6 +54,9 @@ class MemoryLimit {
   [[nodiscard]] Outcome free_some();
   // Evicts one key of which that node has a copy. False: none may go.
   [[nodiscard]] bool evict_for(NodeNumber node);
+  // Picks a key that no transaction has locked.
+  [[nodiscard]] std::optional<store::Victim> pick(store::Evictor& evictor,
+                                                  store::EvictionRule& rule);
   void evict(const store::Victim& victim);
   void evict_for_copies();
   [[nodiscard]] bool may_evict_now() const;
@@ -63,6 +66,7 @@ class MemoryLimit {
   Storage& storage_;
   store::Evictor evictor_;
   store::Evictor copies_evictor_;
+  bool has_met_locked_key_ = false;  // in the last pick()
   bool timer_runs_ = false;
 };
 

@@ -68,11 +68,13 @@ Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirecto
     : runtime_(runtime),
       owner_(owner),
       store_(first_store(runtime, directory)),
-      key_expiry_({.env = runtime.env(),
-                   .store = store_,
-                   .stats = runtime.stats(),
-                   .outbox = outbox_,
-                   .owns = [this](DbIndex db) { return owns(db); }}),
+      key_expiry_(
+          {.env = runtime.env(),
+           .store = store_,
+           .stats = runtime.stats(),
+           .outbox = outbox_,
+           .owns = [this](DbIndex db) { return owns(db); },
+           .is_locked = [this](DbIndex db, std::string_view key) { return is_locked(db, key); }}),
       memory_limit_(runtime, *this),
       defragmentation_(runtime, *this),
       durability_(runtime, *this, directory) {
@@ -107,7 +109,7 @@ void Storage::settings_changed() {
 }
 
 bool Storage::holds_client_keys(DbIndex db) const {
-  if (runtime_.replication() != nullptr) return runtime_.layout().is_replicated(db);
+  if (runtime_.replication() != nullptr) return runtime_.layout().holds_keys(db);
   return runtime_.cluster() == nullptr || db == DbIndex{0};
 }
 
@@ -117,7 +119,16 @@ DbIndex Storage::number_of(DbIndex db) const {
 
 bool Storage::owns(DbIndex db) const {
   const member::Replication* const replication = runtime_.replication();
-  return replication == nullptr || replication->is_led_here(replication->partition_of(db));
+  if (replication == nullptr) return true;
+  return replication->is_led_here(replication->partition_of(db)) &&
+         !runtime_.layout().is_records(db);
+}
+
+bool Storage::is_locked(DbIndex db, std::string_view key) const {
+  const member::Replication* const replication = runtime_.replication();
+  return replication != nullptr &&
+         replication->requests().is_locked(replication->partition_of(db), key) &&
+         !QUORIS_PLANTED("transactions: expiry and eviction ignore locks");
 }
 
 uint64_t Storage::used_memory() const {

@@ -87,17 +87,23 @@ class Storage {
   // node leads.
   [[nodiscard]] bool owns(DbIndex db) const;
 
+  // Returns true if a transaction across partitions has locked the key. REQUIRES: owns(db).
+  [[nodiscard]] bool is_locked(DbIndex db, std::string_view key) const;
+
+  // The random numbers of commands.
+  [[nodiscard]] Rng& rng() { return rng_ != nullptr ? *rng_ : runtime_.env().rng; }
+
+  // Replaces those random numbers, until this is called with null.
+  void use_rng(Rng* rng) { rng_ = rng; }
+
   // Makes a writer for what is done now to one database: by a command, by a slice of a timer.
   [[nodiscard]] store::Writer writer(DbIndex db, const store::Writer::Listeners& listeners,
                                      store::ExpiredKeys expired_keys = store::ExpiredKeys::remove) {
-    if (runtime_.replication() != nullptr && !owns(db)) expired_keys = store::ExpiredKeys::hide;
-    return {store_,
-            db,
-            runtime_.stats().keyspace,
-            runtime_.env().rng,
-            runtime_.data_time_ms(),
-            listeners,
-            expired_keys};
+    if (runtime_.replication() != nullptr && !owns(db) && !runtime_.layout().is_workspace(db)) {
+      expired_keys = store::ExpiredKeys::hide;
+    }
+    return {store_,    db,          runtime_.stats().keyspace, rng(), runtime_.data_time_ms(),
+            listeners, expired_keys};
   }
 
   // --- memory -----------------------------------------------------------------------------------
@@ -135,6 +141,7 @@ class Storage {
   Runtime& runtime_;
   StorageOwner& owner_;
   store::Store store_;
+  Rng* rng_ = nullptr;
   store::Outbox outbox_;
   KeyExpiry key_expiry_;
   MemoryLimit memory_limit_;

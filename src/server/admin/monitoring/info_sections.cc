@@ -9,6 +9,7 @@
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/keyspace_figures.h"
 #include "server/admin/monitoring/memory_figures.h"
+#include "server/admin/monitoring/transaction_info.h"
 #include "server/exec/min_replicas.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/routing/shared_data.h"
@@ -412,6 +413,10 @@ constexpr auto kSections = std::to_array<InfoSection>({
      .title = "Consistency",
      .needs_cluster = true,
      .write = &write_consistency_section},
+    {.name = "transactions",
+     .title = "Transactions",
+     .needs_cluster = true,
+     .write = &write_transactions_section},
     {.name = "keyspace", .title = "Keyspace", .write = &write_keyspace},
 });
 

@@ -6,6 +6,7 @@
 #include "base/units.h"
 #include "cluster/member/busy_nodes.h"
 #include "cluster/member/member.h"
+#include "command/args.h"
 #include "command/errors.h"
 #include "server/connection/session.h"
 #include "server/exec/exec.h"
@@ -24,11 +25,14 @@ namespace {
 constexpr uint64_t kBreathNs = kNsPerMs;
 // How often clients are looked at while a script is busy.
 constexpr uint64_t kLookNs = 10 * kNsPerMs;
+// A speculative script sees keys as absent or outdated, so it may loop for ever. It is ended after
+// this time, or after as long again as it has run before.
+constexpr uint64_t kSpeculationNs = 20 * kNsPerMs;
 
 }  // namespace
 
 ScriptRun::ScriptRun(Runtime& runtime, Storage& storage, Exec& exec, UndoScope& undo,
-                     Session& session, const Caller& caller, Rules rules)
+                     Session& session, Caller& caller, Rules rules)
     : runtime_(runtime),
       storage_(storage),
       exec_(exec),
@@ -39,7 +43,16 @@ ScriptRun::ScriptRun(Runtime& runtime, Storage& storage, Exec& exec, UndoScope& 
       began_ns_(exec.dispatcher().clock_ns()),
       breathed_ns_(began_ns_) {
   const uint64_t undo_limit = runtime.values().script_undo_limit;
-  if (!rules.is_readonly && undo_limit > 0) start_ = undo.begin(undo_limit);
+  if (undo.is_active()) {
+    start_ = undo.savepoint();
+  } else if (!rules.is_readonly && undo_limit > 0) {
+    start_ = undo.begin(undo_limit);
+  }
+}
+
+void ScriptRun::kill() {
+  is_killed_ = true;
+  if (exec_.sequenced() != nullptr) exec_.sequenced()->was_killed = true;
 }
 
 ScriptRun::~ScriptRun() {
@@ -47,6 +60,7 @@ ScriptRun::~ScriptRun() {
 }
 
 std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
+  if (caller_.is_redirected) return std::string(errors::kKeyElsewhereInScript);
   const command::Command* const command = runtime_.commands().find_request(arguments);
   if (command == nullptr) return refuse(nullptr, std::string(errors::kUnknownInScript));
   if (!command->arity_fits(arguments.size())) {
@@ -68,12 +82,22 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
   }
   std::string state = state_against(*command);
   if (!state.empty()) return refuse(command, std::move(state));
-  if (has_keys_elsewhere(*command, arguments)) {
+  if (caller_.may_redirect && undo_.is_active() && spans_partitions(*command, arguments)) {
+    caller_.is_redirected = is_killed_ = true;
+    return std::string(errors::kKeyElsewhereInScript);
+  }
+  if (exec_.sequenced() == nullptr && has_keys_elsewhere(*command, arguments)) {
     return refuse(command, std::string(errors::kKeyElsewhereInScript));
   }
   has_written_ = has_written_ || command->has(command::write);
   // DEBUG and other administrative commands may change the store without a Writer.
-  if (command->spec->handler == nullptr && command->has(command::admin)) undo_.commit();
+  if (command->spec->handler == nullptr && command->has(command::admin)) {
+    if (exec_.sequenced() == nullptr) {
+      undo_.commit();
+    } else if (is_allowed_debug && !command::is(arguments[1], "SLEEP")) {
+      return refuse(command, std::string(errors::kDebugInTransaction));
+    }
+  }
   session_.protocol = reply.protocol();
   exec_.dispatcher().read_clock();  // the script's own time is not the command's
   exec_.dispatcher().call(session_, *command, arguments, {}, reply);
@@ -100,6 +124,8 @@ std::string ScriptRun::state_against(const command::Command& command) const {
   if (rules_.is_read_only_replica) return std::string(errors::kReadOnlyReplica);
   if (storage_.durability().refuses()) return storage_.durability().refusal();
   if (lacks_good_replicas(runtime_, session_.db)) return std::string(errors::kTooFewReplicas);
+  const SequencedRun* const run = exec_.sequenced();
+  if (run != nullptr && !run->refusals.of_writes.empty()) return run->refusals.of_writes;
   const bool may_grow = !command.has(command::denyoom) || rules_.may_pass_memory_limit;
   if (!may_grow && exec_.dispatcher().is_out_of_memory()) {
     return std::string(errors::kOutOfMemory);
@@ -117,6 +143,23 @@ bool ScriptRun::has_keys_elsewhere(const command::Command& command, Arguments ar
   return keys && std::ranges::any_of(*keys, [&](const command::FoundKey& key) {
            return raw(runtime_.database_of(arguments[key.position])) != raw(own);
          });
+}
+
+bool ScriptRun::spans_partitions(const command::Command& command, Arguments arguments) const {
+  const command::Split split = command.spec->split;
+  if (split != command::Split::none && split != command::Split::by_key) return true;
+  const auto is_pattern = [](std::string_view word) { return word.find('*') != word.npos; };
+  if (reads_unnamed_keys(command) && std::ranges::any_of(arguments, is_pattern)) return true;
+  return has_keys_elsewhere(command, arguments);
+}
+
+bool ScriptRun::has_speculated_enough(uint64_t now_ns) {
+  const SequencedRun* const run = exec_.sequenced();
+  if (run == nullptr || !run->is_speculative()) return false;
+  if (speculates_until_ns_ == 0) {
+    speculates_until_ns_ = now_ns + std::max(kSpeculationNs, now_ns - began_ns_);
+  }
+  return now_ns > speculates_until_ns_;
 }
 
 std::string ScriptRun::refuse(const command::Command* command, std::string error) {
@@ -144,6 +187,8 @@ double ScriptRun::cpu_seconds() {
 // the fewer pass until the next call.
 int ScriptRun::interrupt() {
   const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
+  is_killed_ = is_killed_ || has_speculated_enough(now_ns);
+  if (is_killed_) return 0;
   const uint64_t passed_ns = now_ns - breathed_ns_;
   if (passed_ns < kBreathNs) {
     steps_ = std::min(2 * steps_, kStepsMax);

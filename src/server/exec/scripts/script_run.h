@@ -30,15 +30,15 @@ class ScriptRun final : public script::Host {
   };
 
   // `session`: for whom its commands run. `caller`: who runs the script, and whose rights hold.
-  // Begins `undo` if the script may write. The caller commits it after the script.
+  // Begins `undo` if the script may write, unless it is active. The caller commits it afterwards.
   ScriptRun(Runtime& runtime, Storage& storage, Exec& exec, UndoScope& undo, Session& session,
-            const Caller& caller, Rules rules);
+            Caller& caller, Rules rules);
   ~ScriptRun() override;
   ScriptRun(const ScriptRun&) = delete;
   ScriptRun& operator=(const ScriptRun&) = delete;
 
   // Ends the script and undoes its writes. REQUIRES: it has not written, or can be undone.
-  void kill() { is_killed_ = true; }
+  void kill();
 
   [[nodiscard]] member::LongScript status() const;
 
@@ -61,6 +61,10 @@ class ScriptRun final : public script::Host {
   // Why the command may not run as the node is; empty: it may.
   [[nodiscard]] std::string state_against(const command::Command& command) const;
   [[nodiscard]] bool has_keys_elsewhere(const command::Command& command, Arguments arguments) const;
+  // Returns true if the command needs the sequencer, which includes commands on all keys.
+  [[nodiscard]] bool spans_partitions(const command::Command& command, Arguments arguments) const;
+  // Returns true if the script is speculative, and has had its time to find keys.
+  [[nodiscard]] bool has_speculated_enough(uint64_t now_ns);
   [[nodiscard]] std::string refuse(const command::Command* command, std::string error);
 
   Runtime& runtime_;
@@ -69,12 +73,13 @@ class ScriptRun final : public script::Host {
   UndoScope& undo_;
   UndoScope::Savepoint start_;
   Session& session_;
-  const Caller& caller_;
+  Caller& caller_;
   Rules rules_;
   uint64_t began_ns_;
   uint64_t breathed_ns_;
   int steps_ = kStepsFirst;    // until the next interrupt()
   uint64_t next_look_ns_ = 0;  // at clients, once the script counts as busy
+  uint64_t speculates_until_ns_ = 0;
   bool is_killed_ = false;
   bool has_told_cluster_ = false;
   bool has_written_ = false;  // what was begun is not stopped by memory or disk

@@ -145,7 +145,6 @@ void Scripts::run_with(Caller& caller, command::DataContext& context, uint32_t f
         std::make_unique<Session>(connections_, SessionId{0}, std::make_unique<NobodysStream>());
     session_->trust();
     session_->set_in_exec(true);  // time stands still, and nothing waits
-    undo_ = std::make_unique<UndoScope>(runtime_, storage_, exec_);
   }
   session_->db = caller.db;
   session_->is_in_partition = caller.is_in_partition;
@@ -153,7 +152,10 @@ void Scripts::run_with(Caller& caller, command::DataContext& context, uint32_t f
   session_->keeps_expired = caller.keeps_expired;
   session_->bound_by = caller.bound_by;
   session_->is_limited = caller.bound_by != nullptr;
-  ScriptRun host(runtime_, storage_, exec_, *undo_, *session_, caller,
+  // An outer scope is that of a request that may be redirected, or of the sequencer's run.
+  const bool has_outer_scope = exec_.undo().is_active();
+  caller.may_redirect = caller.may_redirect && has_outer_scope;
+  ScriptRun host(runtime_, storage_, exec_, exec_.undo(), *session_, caller,
                  {.is_readonly = is_readonly || (flags & script::no_writes) != 0,
                   .may_pass_memory_limit = (flags & script::allow_oom) != 0,
                   .is_read_only_replica = runtime_.refuses_writes_of(caller),
@@ -167,7 +169,7 @@ void Scripts::run_with(Caller& caller, command::DataContext& context, uint32_t f
        .debugger = debugging_.debugger()},
       host);
   running_ = nullptr;
-  undo_->commit();
+  if (!has_outer_scope) exec_.undo().commit();
   // The reply is no safer than what the script has seen and done.
   if (session_->take_reply_awaits()) caller.await_log(session_->take_awaited());
 }
@@ -235,6 +237,21 @@ void Scripts::run_function(Caller& caller, command::DataContext& context,
              libraries->run(*function, given, host, context.reply());
            });
   running_function_.reset();
+}
+
+Scripts::RandomState Scripts::random_state() {
+  RandomState state;
+  if (engine_) state.of_scripts = engine_->random_state();
+  if (script::Libraries* const libraries = exec_.functions().libraries_if_any()) {
+    state.of_functions = libraries->random_state();
+  }
+  return state;
+}
+
+void Scripts::set_random_state(const RandomState& state) {
+  if (state.of_scripts) engine().random_state() = *state.of_scripts;
+  script::Libraries* const libraries = exec_.functions().libraries_if_any();
+  if (state.of_functions && libraries != nullptr) libraries->random_state() = *state.of_functions;
 }
 
 std::string_view Scripts::busy_error() const {

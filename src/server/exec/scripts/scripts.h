@@ -29,7 +29,6 @@ class Runtime;
 class ScriptRun;
 class Session;
 class Storage;
-class UndoScope;
 
 struct KillRequest {
   bool is_function = false;
@@ -88,6 +87,15 @@ class Scripts {
     return running_function_ ? &*running_function_ : nullptr;
   }
 
+  // The state of math.random in the two interpreters, if they exist.
+  struct RandomState {
+    std::optional<uint64_t> of_scripts;
+    std::optional<uint64_t> of_functions;
+  };
+
+  [[nodiscard]] RandomState random_state();
+  void set_random_state(const RandomState& state);
+
   // Scripts may call DEBUG, as tests of clients and Redis's own do.
   bool may_debug = false;
 
@@ -130,7 +138,6 @@ class Scripts {
   Exec& exec_;
   std::unique_ptr<script::Engine> engine_;
   std::unique_ptr<Session> session_;  // for whom the scripts' commands run
-  std::unique_ptr<UndoScope> undo_;   // made together with session_
   ScriptRun* running_ = nullptr;
   std::span<const std::string_view> running_keys_;
   std::span<const AttachmentPtr> attached_;

@@ -54,8 +54,12 @@ void Tracer::end(SlotId slot) {
 member::Ended Tracer::sent(member::Command& request, member::Ended ended) {
   Trace& trace = traces_.at(current_);
   const size_t part = trace.parts.size();
-  trace.parts.push_back({.partition = request.partition,
-                         .to = runtime_.cluster()->map().find(request.partition)->primary.node,
+  const topology::ClusterMap& map = runtime_.cluster()->map();
+  // The sequencer is the primary of partition 0.
+  const topology::Partition* const entry = map.find(request.partition);
+  const topology::Primary primary = (entry != nullptr ? *entry : map.partitions.front()).primary;
+  trace.parts.push_back({.partition = entry != nullptr ? request.partition : PartitionIndex{0},
+                         .to = primary.node,
                          .sent_us = since(trace),
                          .steps = {}});
   ++trace.open;

@@ -9,7 +9,7 @@
 namespace quoris::sim {
 
 // False: the search does not draw these scenarios, and they run with one partition by default.
-constexpr bool kHasTransactionsAcrossPartitions = false;
+constexpr bool kHasTransactionsAcrossPartitions = true;
 
 [[nodiscard]] constexpr uint16_t transaction_permille(uint16_t permille) {
   return kHasTransactionsAcrossPartitions ? permille : 0;

@@ -1,10 +1,10 @@
-// BatchedReadOrder: keeps a connection's order while it has batched reads open.
+// SplitReadOrder: keeps a connection's order while it has split reads open (MGET, EXISTS).
 //
-// A batched read belongs to no lane, and may have to be repeated with one request per partition. So
-// it starts only when the connection has no other kind of request open, and other commands wait for
-// it. Batched reads may follow each other; they end in their order, and if one fails, the later
-// ones are repeated too, or they could show older data than it does.
-// docs/protocol.md, "Batched reads".
+// A split read may have to be sent again: with one request per partition if it was batched and
+// failed, or to the sequencer if it may have seen half of a transaction. So the connection's other
+// commands wait for it. Split reads may follow each other. They end in their order, and if one is
+// sent again, so are the later ones, or they could show older data than it does.
+// docs/protocol.md, "Batched reads" and "Transactions".
 #pragma once
 
 #include <functional>
@@ -18,9 +18,10 @@
 
 namespace quoris::server {
 
-class BatchedReadOrder {
+class SplitReadOrder {
  public:
-  // Receives a batched read's responses, or an empty list if the read has to be repeated.
+  // Receives a read's responses, or an empty list if it has to be sent again. To send it again, it
+  // calls add() before it returns.
   using Resume = std::function<void(Responses)>;
 
   // Adds the connection's next read, and returns the callback for its responses.

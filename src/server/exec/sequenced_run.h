@@ -1,0 +1,20 @@
+// SequencedRun: the state of a batch of transactions while the sequencer runs it on this node.
+//
+// Its commands run in the workspace (store/partition_layout.h) within one UndoScope, and are all
+// undone afterwards. They obey the refusals of the locked partitions, and never evict.
+#pragma once
+
+#include <functional>
+
+#include "cluster/member/contract/transactions.h"
+
+namespace quoris::server {
+
+struct SequencedRun {
+  member::Refusals refusals;
+  // Returns true once the run serves only to find out which keys it needs.
+  std::function<bool()> is_speculative;
+  bool was_killed = false;  // SCRIPT KILL has ended one of its scripts
+};
+
+}  // namespace quoris::server

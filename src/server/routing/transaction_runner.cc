@@ -1,0 +1,190 @@
+#include "server/routing/transaction_runner.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "base/field_codec.h"
+#include "base/hash.h"
+#include "base/planted.h"
+#include "command/errors.h"
+#include "server/exec/exec.h"
+#include "server/exec/link_gate.h"
+#include "server/exec/min_replicas.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+
+namespace errors = command::errors;
+using member::Footprint;
+
+namespace {
+
+void add_watched_keys(RemoteRequestReader& request, DbIndex database, Footprint& footprint) {
+  for (uint64_t left = request.number(); left > 0 && request.is_good(); --left) {
+    footprint.keys.push_back({.database = database, .name = request.word()});
+    static_cast<void>(request.number());
+  }
+}
+
+std::string_view error_of(member::TransactionFailure failure) {
+  if (failure == member::TransactionFailure::too_large) return errors::kSequencedTooLarge;
+  return failure == member::TransactionFailure::killed ? errors::kSequencedKilled
+                                                       : errors::kSequencedUnstable;
+}
+
+}  // namespace
+
+// --- requests -----------------------------------------------------------------------------------
+
+void TransactionRunner::add_command(DbIndex database, Footprint& footprint) const {
+  const command::Command* const command = runtime_.commands().find_original_request(words_);
+  if (command == nullptr || !command->arity_fits(words_.size())) return;
+  const auto keys = command::find_keys(*command, words_);
+  if (!keys || keys->empty() || needs_rules(*command)) footprint.is_open_ended = true;
+  if (!keys) return;
+  for (const command::FoundKey& key : *keys) {
+    footprint.keys.push_back({.database = database, .name = words_[key.position]});
+  }
+}
+
+void TransactionRunner::find_footprint(std::string_view content, Footprint& footprint) {
+  using Kind = RemoteRequestKind;
+  footprint.keys.clear();
+  footprint.is_open_ended = false;
+  RemoteRequestReader request(content);
+  DbIndex database = request.database();
+  if (request.kind() == Kind::versions) {
+    request.words(words_);
+    for (const std::string_view key : words_) footprint.keys.push_back({database, key});
+    return;
+  }
+  if (request.kind() == Kind::transaction) {
+    add_watched_keys(request, database, footprint);
+  } else if (request.kind() == Kind::blocking) {
+    static_cast<void>(request.number());
+    if (request.number() != 0) footprint.keys.push_back({database, request.word()});
+  } else if (request.kind() != Kind::command) {
+    footprint.is_open_ended = request.kind() != Kind::empty;
+    return;
+  }
+  while (request.is_good() && !request.at_end()) {
+    request.words(words_);
+    if (!words_.empty()) {
+      add_command(database, footprint);
+    } else if (request.kind() == Kind::transaction) {
+      database = request.database_number();
+      add_watched_keys(request, database, footprint);
+    }
+  }
+}
+
+std::string TransactionRunner::empty_request() const {
+  return RemoteRequestWriter(RemoteRequestKind::empty, ForwardedCaller("", "")).take();
+}
+
+std::string TransactionRunner::failure_reply(std::string_view content,
+                                             member::TransactionFailure failure) const {
+  std::string reply = fmt::format("-{}\r\n", error_of(failure));
+  const RemoteRequestKind kind = RemoteRequestReader(content).kind();
+  if (kind == RemoteRequestKind::transaction) {
+    return encode_fields(TransactionAnswer{.replies = {std::move(reply)}});
+  }
+  if (kind != RemoteRequestKind::blocking) return reply;
+  return encode_fields(BlockingAnswer{.keys = {}, .reply = std::move(reply)});
+}
+
+// --- at a primary -------------------------------------------------------------------------------
+
+member::Refusals TransactionRunner::on_locked(PartitionIndex partition, const Footprint& keys) {
+  const store::PartitionLayout layout = runtime_.layout();
+  // Commands run on the sequencer's copy, so LRU and LFU would take busy keys for unused.
+  for (const Footprint::Key& key : keys.keys) {
+    const DbIndex db = layout.keyspace(partition, key.database);
+    if (storage_.store().find(db) == nullptr) continue;
+    store::Writer writer = storage_.writer(db, {}, store::ExpiredKeys::hide);
+    static_cast<void>(
+        writer.find_for_read(writer.keyspace().hashed(key.name), store::LookupFlags::no_stats));
+  }
+  ForwardedCaller caller("", "");
+  caller.db = layout.keyspace(partition, DbIndex{0});
+  caller.is_in_partition = true;
+  member::Refusals refusals;
+  refusals.is_out_of_memory = !storage_.memory_limit().make_room() ||
+                              !storage_.memory_limit().replicas_have_room(caller.db);
+  if (storage_.durability().refuses()) {
+    refusals.of_writes = storage_.durability().refusal();
+  } else if (lacks_good_replicas(runtime_, caller.db)) {
+    refusals.of_writes = errors::kTooFewReplicas;
+  }
+  if (hides_partition_from(runtime_, storage_, caller)) refusals.of_all = errors::kCopyingSource;
+  return refusals;
+}
+
+void TransactionRunner::on_applied(std::span<const store::Mutation> mutations) {
+  for (const store::Mutation& mutation : mutations) {
+    store::KeyWaiters* const waiters = exec_.listeners().waiters;
+    if (waiters == nullptr) return;
+    if (mutation.kind != store::MutationKind::flush) waiters->key_filled(mutation.db, mutation.key);
+  }
+}
+
+// --- at the sequencer ---------------------------------------------------------------------------
+
+uint64_t TransactionRunner::RepeatableRng::next() {
+  constexpr uint64_t kGoldenRatio = 0x9E3779B97F4A7C15ULL;
+  state_ += kGoldenRatio;
+  return mix_bits(state_);
+}
+
+void TransactionRunner::begin_run(Run run) {
+  if (!rng_) {
+    rng_.emplace(runtime_.env().rng);
+    salt_ = runtime_.env().rng.next();
+  }
+  if (!run.keeps_time) {
+    runtime_.refresh_time();
+    time_us_ = std::max(runtime_.now_us(), run.earliest_ms * 1000);
+  }
+  runtime_.pin_time(time_us_);
+  storage_.use_rng(&*rng_);
+  run_ = {.refusals = std::move(run.refusals), .is_speculative = std::move(run.is_speculative)};
+  exec_.set_sequenced(&run_);
+  start_ = exec_.undo().begin(std::numeric_limits<size_t>::max());
+  marks_.clear();
+}
+
+TransactionRunner::Mark TransactionRunner::mark() {
+  return {.messages = exec_.pubsub().held(),
+          .random = exec_.scripts().random_state(),
+          .stats = runtime_.stats().keyspace};
+}
+
+void TransactionRunner::begin_request(uint64_t seed) {
+  rng_->seed(mix_bits(seed ^ salt_));
+  marks_.push_back(mark());
+}
+
+void TransactionRunner::end_run(size_t kept) {
+  marks_.push_back(mark());
+  const Mark& end = marks_[kept];
+  messages_ = exec_.pubsub().copy_held(end.messages);
+  exec_.undo().roll_back(start_);
+  exec_.undo().commit();
+  exec_.scripts().set_random_state(end.random);
+  runtime_.stats().keyspace = end.stats;
+  exec_.set_sequenced(nullptr);
+  storage_.use_rng(nullptr);
+  runtime_.pin_time(std::nullopt);
+}
+
+void TransactionRunner::publish() {
+  for (const PubSub::Message& message : std::exchange(messages_, {})) {
+    exec_.pubsub().publish(message);
+  }
+}
+
+}  // namespace quoris::server
