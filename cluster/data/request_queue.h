@@ -1,8 +1,8 @@
 // RequestQueue: decides whether a request runs at its primary now, waits, or is refused.
 //
 // Requests wait during a takeover and before a handover. A request at ALL waits briefly for a
-// replica that is missing, and so do all later requests from the same coordinator. A request or hint
-// for a key that a transaction has locked waits, and so do its connection's later requests.
+// replica that is missing, and so do all later requests from the same coordinator. A request or
+// hint for a key that a transaction has locked waits, and so do its connection's later requests.
 //
 // Invariant: a connection's requests run in the order of their arrival; only a hint may overtake.
 // docs/protocol.md, "Order".

@@ -43,7 +43,7 @@ class RequestRunner {
   // Forgets the redirects of a node that has restarted.
   void on_restart(NodeNumber node);
 
-  // --- for the sequencer, which runs its requests itself. All REQUIRE: request.retry --------------
+  // --- for the sequencer, which runs its requests itself. All REQUIRE: request.retry -------------
   // Returns true if the request is a retry that must not run. It is then answered.
   [[nodiscard]] bool answer_from_table(NodeNumber from, const Request& request);
   // Makes the partition's next change carry the reply.

@@ -71,7 +71,8 @@ class Requests {
   [[nodiscard]] bool is_redirected(uint64_t script) const;
   void note_redirected(uint64_t script);
 
-  // Returns the newest batch that is known to be committed. No local replica has applied a newer one.
+  // Returns the newest batch that is known to be committed. No local replica has applied a newer
+  // one.
   [[nodiscard]] BatchId newest_committed() const;
   void note_committed(BatchId batch);
   // Returns the newest batch that the local replica has applied.

@@ -5,8 +5,8 @@
 //   P, P+1, P+2     replica states, hints for database 0, standalone keys
 //   from P+3 on     one row of P+1 keyspaces for each further database: its partitions, then its
 //                   hints. The store creates these keyspaces on first use.
-// One more row, behind the last database, has each partition's transaction records. Behind it is the
-// sequencer's workspace, one keyspace per database, which is empty except while a batch runs.
+// One more row, behind the last database, has each partition's transaction records. Behind it is
+// the sequencer's workspace, one keyspace per database, which is empty except while a batch runs.
 //
 // These indexes are in logs, snapshots and replicated changes, so they must never change.
 #pragma once

@@ -23,14 +23,15 @@ constexpr size_t kMutationBytesPerUs = 20;
 constexpr uint64_t kRunUs = 10'000;
 constexpr size_t kRunBytes = size_t{4} << 20;
 
-// After this many runs a batch commits the requests that are ready instead of locking more. Its time
-// stops advancing, so that keys named after the time stay the same.
+// After this many runs a batch commits the requests that are ready instead of locking more. Its
+// time stops advancing, so that keys named after the time stay the same.
 constexpr unsigned kEagerRunsMax = 3;
 
 // A request fails if it still meets new keys after this time.
 constexpr uint64_t kUnstableUs = 3'000'000;
 
-// Returns true if this node's replica of the partition can be expected to have the primary's values.
+// Returns true if this node's replica of the partition can be expected to have the primary's
+// values.
 bool has_replica(const Context& context, PartitionIndex partition) {
   const topology::Partition* const entry = context.entry(partition);
   return entry != nullptr && topology::contains(entry->replicas, context.self()) &&

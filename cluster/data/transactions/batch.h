@@ -1,8 +1,8 @@
 // Batch: transactions that share one round of locks and one two-phase commit.
 //
 // A batch locks what its requests are known to need, and runs them in a Workspace. If they meet
-// other keys, it locks those too and runs again. Then it prepares the locked partitions, or validates
-// the locks if nothing was written. The Sequencer decides what follows.
+// other keys, it locks those too and runs again. Then it prepares the locked partitions, or
+// validates the locks if nothing was written. The Sequencer decides what follows.
 // docs/protocol.md, "Transactions".
 #pragma once
 

@@ -4,8 +4,8 @@
 // submitted when the connection's earlier requests have ended, and later ones wait for it.
 // Transactions follow each other without waiting.
 //
-// A write that ended as uncertain, or was stored as a hint, may still be on its way. Its partition is
-// *unsettled* for that connection, and must answer a probe before the next barrier is crossed.
+// A write that ended as uncertain, or was stored as a hint, may still be on its way. Its partition
+// is *unsettled* for that connection, and must answer a probe before the next barrier is crossed.
 //
 // A script that needs another partition is redirected by its primary. It stays parked in its lane
 // while a copy runs at the sequencer. This node then sends that script to the sequencer at once.

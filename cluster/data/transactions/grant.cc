@@ -15,8 +15,8 @@ namespace {
 // The backlog is searched for a key's changes until this many times the value's size was read.
 constexpr size_t kBacklogBytesPerValueByte = 4;
 
-// Returns the deltas that lead from the cached version to `entry`, the newest first. Returns none if
-// the backlog lacks some, or the value was replaced meanwhile.
+// Returns the deltas that lead from the cached version to `entry`, the newest first. Returns none
+// if the backlog lacks some, or the value was replaced meanwhile.
 std::vector<store::Mutation> changes_since(Context& context, const Replica& replica, DbIndex db,
                                            const store::Entry& entry, store::Version cached) {
   std::vector<store::Mutation> changes;

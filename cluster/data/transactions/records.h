@@ -1,8 +1,8 @@
 // Records: the durable state of transactions.
 //
-// Records are strings in a hidden keyspace of their partition (store/partition_layout.h), so the log,
-// snapshots, resyncs and anti-entropy carry them like any other key. Their encodings are part of
-// file format 4.
+// Records are strings in a hidden keyspace of their partition (store/partition_layout.h), so the
+// log, snapshots, resyncs and anti-entropy carry them like any other key. Their encodings are part
+// of file format 4.
 #pragma once
 
 #include <cstdint>

@@ -2,11 +2,12 @@
 // it works while that node is the primary of partition 0.
 //
 // A transaction is an ordinary request, addressed to member::sequencer_of(). Its reply travels with
-// its batch's commit record and leaves through partition 0's ReplyGate, so it runs exactly once like
-// any other request. Because only the sequencer takes locks, there are no deadlocks, and no conflicts
-// that a client could see.
+// its batch's commit record and leaves through partition 0's ReplyGate, so it runs exactly once
+// like any other request. Because only the sequencer takes locks, there are no deadlocks, and no
+// conflicts that a client could see.
 //
-// Invariant: a batch with a commit record is never aborted. A batch without one ends with its epoch.
+// Invariant: a batch with a commit record is never aborted. A batch without one ends with its
+// epoch.
 // docs/protocol.md, "Transactions".
 #pragma once
 
@@ -79,8 +80,8 @@ class Sequencer {
   Epoch epoch_{0};  // the epoch of partition 0 to which the state belongs
   uint64_t last_number_ = 0;
   bool is_started_ = false;  // the commit records of earlier epochs were read
-  // The change that must be on a quorum before the commit records are delivered, and before the next
-  // batch begins.
+  // The change that must be on a quorum before the commit records are delivered, and before the
+  // next batch begins.
   std::optional<uint64_t> awaited_change_;
   bool has_messages_ = false;  // the messages of the last batch wait for that change too
   bool is_stalled_ = false;    // all queued requests wait for a partition or for buffer space

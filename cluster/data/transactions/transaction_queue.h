@@ -51,7 +51,8 @@ class TransactionQueue {
 
   enum class Choice : uint8_t { run, wait, drop };
 
-  // Removes and returns the next batch. A request that waits holds back its connection's later ones.
+  // Removes and returns the next batch. A request that waits holds back its connection's later
+  // ones.
   template <class Choose>
   [[nodiscard]] Transactions take_batch(const Choose& choose) {
     Transactions batch;

@@ -1,7 +1,8 @@
 // ValueCache: the sequencer's copies of values from partitions of which it has no replica.
 //
-// A cached value is used only if it has the version that its primary has granted, so the cache needs
-// no invalidation. Large values stay between batches, and are then updated by their latest changes.
+// A cached value is used only if it has the version that its primary has granted, so the cache
+// needs no invalidation. Large values stay between batches, and are then updated by their latest
+// changes.
 //
 // Limits: trim() keeps the cache within a given size, and values unused for a minute are dropped.
 #pragma once

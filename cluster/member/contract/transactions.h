@@ -83,13 +83,13 @@ class TransactionRunner {
   // Returns a request that reads no key.
   [[nodiscard]] virtual std::string empty_request() const = 0;
 
-  // --- at the primary of a locked partition -------------------------------------------------------
+  // --- at the primary of a locked partition ------------------------------------------------------
   // Called after keys were locked. Updates their access clocks, and may evict other keys.
   [[nodiscard]] virtual Refusals on_locked(PartitionIndex partition, const Footprint& keys) = 0;
   // Wakes the clients that wait for the keys of a committed batch.
   virtual void on_applied(std::span<const store::Mutation> mutations) = 0;
 
-  // --- at the sequencer ---------------------------------------------------------------------------
+  // --- at the sequencer --------------------------------------------------------------------------
   struct Run {
     Refusals refusals;
     int64_t earliest_ms = 0;  // the run's time is not before this

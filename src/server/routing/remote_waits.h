@@ -12,8 +12,8 @@
 // command, and with CLAIM they do so more often: no primary reports that an entry has become idle.
 //
 // A command with keys in several slots runs at the sequencer, with all its keys each time. It then
-// polls each key, which makes that key's primary remember this node. XREAD and XREADGROUP retry with
-// one key, at that key's primary.
+// polls each key, which makes that key's primary remember this node. XREAD and XREADGROUP retry
+// with one key, at that key's primary.
 //
 // Limits: one command per session. A primary remembers kInterestsMax keys; polling covers the rest.
 #pragma once

@@ -2,8 +2,8 @@
 //
 // A command becomes a hint, runs in place if this node is its primary, is forwarded as one request,
 // or gets a Plan. Later commands of the connection go on meanwhile; those for one partition run in
-// the order in which they were sent. A command with keys in several slots is split if it can be, and
-// otherwise goes to the sequencer, which runs transactions across partitions.
+// the order in which they were sent. A command with keys in several slots is split if it can be,
+// and otherwise goes to the sequencer, which runs transactions across partitions.
 #pragma once
 
 #include <cstdint>
@@ -93,7 +93,8 @@ class Router final : public CommandRouter {
   // Writes an error and returns true for a SWAPDB that would reach only some of the partitions.
   [[nodiscard]] bool refuse_swap(const Session& session, const command::CommandSpec& spec,
                                  resp::ReplyWriter& reply) const;
-  // Returns the partition of the command's keys or the sequencer, or writes an error (CROSSSLOT, MOVED).
+  // Returns the partition of the command's keys or the sequencer, or writes an error (CROSSSLOT,
+  // MOVED).
   [[nodiscard]] std::optional<PartitionIndex> partition_of(const Session& session,
                                                            const command::Command& command,
                                                            Arguments arguments,

@@ -627,20 +627,6 @@ constexpr SettingRow kRows[] = {
              "sent to the owner of a key (`-MOVED`), commands without keys are about this node's "
              "part, and commands on several keys need them in one slot. `single`: like `any`, but "
              "the node describes itself as a standalone Redis."},
-    {.name = "atomic-multi-key-commands",
-     .group = SettingGroup::cluster,
-     .flags = not_in_redis,
-     .kind = YesNo{&V::atomic_multi_key_commands},
-     .help = "`yes`: MGET, MSET, DEL, EXISTS, KEYS, DBSIZE, FLUSHDB and their like run as "
-             "transactions across partitions. They are then atomic, but no longer scale with the "
-             "number of nodes. Set it on all nodes, with `CLUSTER CONFIG SET`."},
-    {.name = "transaction-size-limit",
-     .group = SettingGroup::cluster,
-     .flags = not_in_redis,
-     .kind = MemorySize{.field = &V::transaction_size_limit, .low = kMiB, .high = 400 * kMiB},
-     .help = "The most that a transaction across partitions may write, and the most that it may "
-             "fetch from other nodes. A larger one fails, and nothing of it is done. Also the size "
-             "of the sequencer's cache for values of which it has no replica."},
     {.name = "close-on-uncertain",
      .group = SettingGroup::cluster,
      .flags = not_in_redis,
@@ -797,6 +783,8 @@ std::span<const SettingRow> setting_rows() {
     all.insert(place, set_encoding_rows().begin(), set_encoding_rows().end());
     place = std::ranges::find(all, SettingGroup::monitoring, &SettingRow::group);
     all.insert(place, command_log_rows().begin(), command_log_rows().end());
+    place = std::ranges::find(all, "close-on-uncertain", &SettingRow::name);
+    all.insert(place, transaction_rows().begin(), transaction_rows().end());
     return all;
   }();
   return rows;

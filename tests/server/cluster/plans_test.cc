@@ -44,8 +44,8 @@ struct Planning {
                Batching batching = Batching::never) {
     ByteChain bytes;
     resp::ReplyWriter writer(bytes, client.protocol);
-    auto made =
-        plan_scatter(*table().find_request(words), words, std::move(filter), batching, writer);
+    auto made = plan_scatter(*table().find_request(words), words,
+                             {.filter = std::move(filter), .batching = batching}, writer);
     if (made != nullptr) return start(std::move(made));
     step::Reply error;
     bytes.copy_to(error.bytes);
@@ -59,7 +59,8 @@ struct Planning {
   }
 
   [[nodiscard]] const std::vector<Request>& requests() const {
-    if (const auto* const batched = std::get_if<step::SendBatched>(&last)) return batched->requests;
+    if (const auto* const batched = std::get_if<step::SendSplitRead>(&last))
+      return batched->requests;
     return std::get<step::Send>(last).requests;
   }
 

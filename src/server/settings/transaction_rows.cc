@@ -1,0 +1,30 @@
+// Settings of transactions across partitions.
+#include "server/settings/setting_row.h"
+
+namespace quoris::server {
+namespace {
+
+using V = SettingValues;
+
+constexpr SettingRow kTransactionSettingRows[] = {
+    {.name = "atomic-multi-key-commands",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis,
+     .kind = YesNo{&V::atomic_multi_key_commands},
+     .help = "`yes`: MGET, MSET, DEL, EXISTS, KEYS, DBSIZE, FLUSHDB and their like run as "
+             "transactions across partitions. They are then atomic, but no longer scale with the "
+             "number of nodes. Set it on all nodes, with `CLUSTER CONFIG SET`."},
+    {.name = "transaction-size-limit",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis,
+     .kind = MemorySize{.field = &V::transaction_size_limit, .low = kMiB, .high = 400 * kMiB},
+     .help = "The most that a transaction across partitions may write, and the most that it may "
+             "fetch from other nodes. A larger one fails, and nothing of it is done. Also the size "
+             "of the sequencer's cache for values of which it has no replica."},
+};
+
+}  // namespace
+
+std::span<const SettingRow> transaction_rows() { return kTransactionSettingRows; }
+
+}  // namespace quoris::server
