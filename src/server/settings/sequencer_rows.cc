@@ -25,6 +25,6 @@ constexpr SettingRow kTransactionSettingRows[] = {
 
 }  // namespace
 
-std::span<const SettingRow> transaction_rows() { return kTransactionSettingRows; }
+std::span<const SettingRow> sequencer_rows() { return kTransactionSettingRows; }
 
 }  // namespace quoris::server

@@ -784,7 +784,7 @@ std::span<const SettingRow> setting_rows() {
     place = std::ranges::find(all, SettingGroup::monitoring, &SettingRow::group);
     all.insert(place, command_log_rows().begin(), command_log_rows().end());
     place = std::ranges::find(all, "close-on-uncertain", &SettingRow::name);
-    all.insert(place, transaction_rows().begin(), transaction_rows().end());
+    all.insert(place, sequencer_rows().begin(), sequencer_rows().end());
     return all;
   }();
   return rows;

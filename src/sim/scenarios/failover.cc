@@ -21,7 +21,6 @@
 #include "base/fault_point.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/client_scenario.h"
-#include "sim/scenarios/transactions/across_partitions.h"
 #include "sim/scenarios/transactions/pipeline.h"
 
 namespace quoris::sim {
@@ -111,8 +110,7 @@ class FailoverScenario final : public ClientScenario {
     SimRng& rng = owner.client.rng();
     std::vector<Prediction> steps;
     for (uint64_t left = rng.between(1, rng.chance(400) ? kDepthMax : 2); left > 0; --left) {
-      const bool may_span = kHasTransactionsAcrossPartitions || context().options.partitions == 1;
-      if (may_span && rng.chance(200)) {
+      if (rng.chance(200)) {
         add_transaction(rng, *owner.model, steps);
       } else {
         add_command(rng, *owner.model, steps);

@@ -261,7 +261,7 @@ extern constexpr ScenarioRow kQueuesScenario = {
 extern constexpr ScenarioRow kTransactionQueuesScenario = {
     .name = "transaction-queues",
     .help = "the scenario queues, with the keys of each BLPOP and BLMOVE in several partitions",
-    .permille = transaction_permille(20),
+    .permille = 20,
     .configure = &configure_transactions,
     .make = [](const Scenario::Context& context) -> std::unique_ptr<Scenario> {
       return std::make_unique<QueuesScenario>(context, true);

@@ -259,7 +259,7 @@ extern constexpr ScenarioRow kRenewedTtlsScenario = {
 extern constexpr ScenarioRow kTransactionTtlsScenario = {
     .name = "transaction-ttls",
     .help = "the scenario renewed-ttls, with transactions across partitions",
-    .permille = transaction_permille(20),
+    .permille = 20,
     .configure =
         [](SimRng& rng, SimOptions& options) {
           configure_transactions(rng, options);

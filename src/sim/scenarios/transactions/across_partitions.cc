@@ -43,7 +43,6 @@ class LeftoverCheck final : public Scenario {
         {"transaction_locked_keys", "transaction_prepare_records", "transaction_commit_records"});
     for (const std::string_view field : kFields) {
       const size_t at = info.find(fmt::format("{}:", field));
-      if (at == std::string::npos && !kHasTransactionsAcrossPartitions) continue;
       if (at == std::string::npos) return fmt::format("no field {}", field);
       std::string line = info.substr(at, info.find('\r', at) - at);
       if (!line.ends_with(":0")) return line;
@@ -79,7 +78,6 @@ class LeftoverCheck final : public Scenario {
 void configure_transactions(SimRng& rng, SimOptions& options) {
   if (options.is_given("partitions")) return;
   if (options.partitions == 1 && rng.chance(800)) options.partitions = 4;
-  if (!kHasTransactionsAcrossPartitions) options.partitions = 1;
 }
 
 std::unique_ptr<Scenario> make_leftover_check(const Scenario::Context& context) {

@@ -1,19 +1,11 @@
 // What the scenarios with transactions across partitions share in their rows.
 #pragma once
 
-#include <cstdint>
 #include <memory>
 
 #include "sim/scenarios/scenario.h"
 
 namespace quoris::sim {
-
-// False: the search does not draw these scenarios, and they run with one partition by default.
-constexpr bool kHasTransactionsAcrossPartitions = true;
-
-[[nodiscard]] constexpr uint16_t transaction_permille(uint16_t permille) {
-  return kHasTransactionsAcrossPartitions ? permille : 0;
-}
 
 // Makes runs with a single partition rare.
 void configure_transactions(SimRng& rng, SimOptions& options);

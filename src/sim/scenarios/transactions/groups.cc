@@ -216,7 +216,7 @@ class TransactionGroups final : public TransactionScenario {
 extern constexpr ScenarioRow kTransactionGroupsScenario = {
     .name = "transaction-groups",
     .help = "MGET, EXISTS, KEYS and DBSIZE never show half a transaction; hints wait for it",
-    .permille = transaction_permille(35),
+    .permille = 35,
     .configure = &configure_transactions,
     .make = &make_scenario<TransactionGroups>};
 

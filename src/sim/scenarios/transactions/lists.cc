@@ -416,14 +416,14 @@ void configure_transaction_memory(SimRng& rng, SimOptions& options) {
 extern constexpr ScenarioRow kTransactionListsScenario = {
     .name = "transaction-lists",
     .help = "MULTI, WATCH and scripts on lists in any partitions are strictly serializable",
-    .permille = transaction_permille(100),
+    .permille = 100,
     .configure = &configure_transactions,
     .make = &make_transaction_lists<false>};
 
 extern constexpr ScenarioRow kTransactionMemoryScenario = {
     .name = "transaction-memory",
     .help = "the same at maxmemory, with -OOM or with eviction of other keys",
-    .permille = transaction_permille(15),
+    .permille = 15,
     .is_exclusive = true,
     .configure = &configure_transaction_memory,
     .make = &make_transaction_lists<true>};

@@ -190,7 +190,7 @@ class TransactionOrder final : public TransactionScenario {
 extern constexpr ScenarioRow kTransactionOrderScenario = {
     .name = "transaction-order",
     .help = "transactions pipelined with split reads, hints and BRPOP: every reply is predicted",
-    .permille = transaction_permille(30),
+    .permille = 30,
     .configure = &configure_transactions,
     .make = &make_scenario<TransactionOrder>};
 

@@ -187,7 +187,7 @@ class TransactionTransfers final : public TransactionScenario {
 extern constexpr ScenarioRow kTransactionTransfersScenario = {
     .name = "transaction-transfers",
     .help = "money and list elements move between partitions: none is lost or created",
-    .permille = transaction_permille(25),
+    .permille = 25,
     .configure = &configure_transactions,
     .make = &make_scenario<TransactionTransfers>};
 
