@@ -67,13 +67,33 @@ bool DutyRunner::may_lead(const raft::Raft& raft) const {
          QUORIS_PLANTED("control: a new leader acts at once");
 }
 
+// A leader applies an entry only when its own disk has it, and accepts no proposal until then. So a
+// slow disk there would delay every change of the map, although the other voters make a majority.
+bool DutyRunner::hand_over_if_slow(raft::Raft& raft, const membership::Gossip& gossip,
+                                   uint64_t now) {
+  // A lower value costs elections when an fsync is merely late. A higher one delays failovers.
+  constexpr uint64_t kDiskLagMaxUs = 1'000'000;
+  if (!raft.is_leader() || raft.durable_index() >= committed_) {
+    committed_ = raft.commit_index();
+    committed_us_ = now;
+  }
+  if (now - committed_us_ < kDiskLagMaxUs) return false;
+  const NodeNumber successor = best_successor(raft, gossip);
+  if (successor == raft::kNobody || !raft.hand_over(now, successor)) return false;
+  context_.log.write(LogLevel::warning,
+                     "cluster: this node hands leadership over: its disk is slow");
+  return true;
+}
+
 bool DutyRunner::run(raft::Raft* raft, const membership::Gossip* gossip) {
   const Options& options = context_.options;
   const uint64_t now = context_.now_us();
   const bool is_due = due_us_ <= now;
   if (is_due) due_us_ = now - now % options.duty_us + options.duty_us;
   if (!is_due && context_.map.version == decided_) return false;
-  if (raft == nullptr || !may_lead(*raft) || has_unapplied_proposals()) return false;
+  if (raft == nullptr) return false;
+  if (is_due && hand_over_if_slow(*raft, *gossip, now)) return true;
+  if (!may_lead(*raft) || has_unapplied_proposals()) return false;
   decided_ = context_.map.version;
   const bool has_led_long = now > leads_since_us_ + options.lead_min_us;
   Orders orders = duties_.decide(context_.map, raft->configuration(), View(*this, *raft, *gossip),

@@ -36,6 +36,9 @@ class DutyRunner {
  private:
   class View;
 
+  [[nodiscard]] bool hand_over_if_slow(raft::Raft& raft, const membership::Gossip& gossip,
+                                       uint64_t now);
+
   const Context& context_;
   const Timekeeper& time_;
   const LocalStatus& status_;
@@ -46,6 +49,8 @@ class DutyRunner {
   uint64_t leads_since_us_ = 0;  // when the leader or the term last changed
   LogIndex proposed_{0};         // the next decision waits until this entry is applied
   LogIndex decided_{0};          // the map version of the last decision
+  LogIndex committed_{0};        // a commit index that this node's disk has yet to reach
+  uint64_t committed_us_ = 0;    // when that was the newest
 };
 
 }  // namespace quoris::control

@@ -126,6 +126,20 @@ TEST_CASE("cluster: when its leader dies another one leads within two seconds", 
   CHECK(bench.complaints() == 0);
 }
 
+TEST_CASE("cluster: a leader whose disk is slow hands over, so that the map can change", "[sim]") {
+  Bench bench(3);
+  REQUIRE(bench.comes_to_rest());
+  Machine& old = bench.leader();
+  ClusterOperator asker(bench.world);
+  asker.start();
+  const bool is_slow = GENERATE(false, true);
+  old.slow_disk_down(is_slow ? 20 * kUsPerSecond : 200 * kUsPerMs);
+  bench.run(2'500 * kUsPerMs);
+  CHECK((&bench.leader() != &old) == is_slow);
+  const LogIndex version = newest_map(bench.world)->version;
+  CHECK(bench.until(2 * kUsPerSecond, [&] { return newest_map(bench.world)->version > version; }));
+}
+
 TEST_CASE("cluster: a machine joins, another one leaves and goes", "[sim]") {
   using enum FaultKind;
   Bench bench(3, 7,
