@@ -102,14 +102,15 @@ void Losses::on_fault(const FaultEvent& fault) {
 
 void Losses::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view line) {
   const std::optional<PartitionIndex> partition = partition_taken_in_doubt(line);
-  if (!world().shares_data() || !partition) return;
-  const std::vector<NodeNumber>& replicas =
-      machine.control()->map().partitions[raw(*partition)].replicas;
+  // A second founder speaks of its own cluster, which has acknowledged nothing.
+  if (!world().shares_data() || !partition || machine.is_second_founder()) return;
+  const topology::Partition& entry = machine.control()->map().partitions[raw(*partition)];
+  const std::vector<NodeNumber>& replicas = entry.replicas;
   const auto discarded = static_cast<size_t>(std::ranges::count_if(
       replicas, [this](NodeNumber node) { return discarded_.contains(node); }));
-  if (discarded > replicas.size() / 2) return allow(*partition, 0);
+  if (discarded > replicas.size() / 2) return allow(*partition, entry.epoch, 0);
   if (!power_cuts_.empty()) {
-    return allow(*partition,
+    return allow(*partition, entry.epoch,
                  std::ranges::min(power_cuts_, {}, &PowerCut::lost_since_us).lost_since_us);
   }
   if (options_.disks_fail || has_broken_start_) return;
@@ -118,10 +119,20 @@ void Losses::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view 
                        machine.name(), line));
 }
 
-void Losses::allow(PartitionIndex partition, uint64_t since_us) {
+void Losses::allow(PartitionIndex partition, Epoch epoch, uint64_t since_us) {
   if (is_at_rest_) return;
   ++allowed_;
-  losses_[partition].push_back({.since_us = since_us, .at_us = world().now_us()});
+  const uint64_t now_us = world().now_us();
+  losses_[partition].push_back(
+      {.since_us = since_us, .at_us = now_us, .until_us = now_us, .epoch = epoch});
+}
+
+void Losses::note_reply(PartitionIndex partition, const topology::Partition& entry) {
+  const auto found = losses_.find(partition);
+  if (found == losses_.end() || !discarded_.contains(entry.primary.node)) return;
+  for (Loss& loss : found->second) {
+    if (entry.epoch < loss.epoch) loss.until_us = world().now_us();
+  }
 }
 
 }  // namespace quoris::sim

@@ -4,6 +4,7 @@
 // explains it:
 //  - Power cuts under `appendfsync everysec` (the last two seconds) or `no` (everything).
 //  - The operator has discarded the data of replicas, by emptying a disk or by a forced REMOVE.
+//    A primary that was removed while cut off answers until it notices. Those writes are lost too.
 // An announcement that nothing explains is a complaint. Failing disks, a crash during a start and
 // torn logs can leave a primary in doubt: they explain the announcement, but excuse no loss.
 #pragma once
@@ -16,6 +17,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cluster/topology/cluster_map.h"
 #include "persistence/append_log.h"
 #include "server/settings/settings.h"
 #include "sim/observer.h"
@@ -33,6 +35,8 @@ class Losses final : public Checker {
   struct Loss {
     uint64_t since_us = 0;
     uint64_t at_us = 0;
+    uint64_t until_us = 0;  // the last later reply of a discarded primary, or else `at_us`
+    Epoch epoch{0};         // the one that began with the loss
   };
 
   // What a power cut may cost under everysec (docs/durability.md), and a little for timers.
@@ -54,6 +58,9 @@ class Losses final : public Checker {
   // The allowed losses of a partition so far, oldest first.
   [[nodiscard]] std::span<const Loss> of(PartitionIndex partition) const;
 
+  // Called when the primary of `entry` sends a reply.
+  void note_reply(PartitionIndex partition, const topology::Partition& entry);
+
   // Counts an excuse that a checker has made by itself.
   void count_excuse() { ++excuses_; }
 
@@ -74,7 +81,7 @@ class Losses final : public Checker {
   void on_discarded(NodeNumber node) override { discarded_.insert(node); }
 
   void watch_start(Machine& machine);
-  void allow(PartitionIndex partition, uint64_t since_us);
+  void allow(PartitionIndex partition, Epoch epoch, uint64_t since_us);
 
   struct PowerCut {
     uint64_t at_us = 0;

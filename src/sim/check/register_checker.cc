@@ -93,7 +93,7 @@ void RegisterChecker::check_shared(const Name& name, History& history) {
       losses_.count_excuse();
       // Nobody can say on which side of the loss they were.
       std::erase_if(part.entries, [&](Entry& entry) {
-        if (entry.invoked_us > loss.at_us || entry.returned_us < loss.at_us) return false;
+        if (entry.invoked_us > loss.until_us || entry.returned_us < loss.at_us) return false;
         entry.has_result = false;
         return entry.action.kind == ActionKind::read;
       });
@@ -101,7 +101,7 @@ void RegisterChecker::check_shared(const Name& name, History& history) {
                  {.at_us = loss.at_us,
                   .may_have_lost = true,
                   .lost_since_us = loss.since_us,
-                  .cut_us = loss.at_us},
+                  .cut_us = loss.until_us},
                  nullptr, part);
     }
   }

@@ -60,6 +60,7 @@ uint64_t ReplicationChecker::on_read(NodeNumber primary) {
 void ReplicationChecker::on_reply(PartitionIndex index, const topology::Partition& entry,
                                   const Reply& reply) {
   if (raw(index) >= states_.size() || has_second_founder()) return;
+  losses_.note_reply(index, entry);
   State& state = states_[raw(index)];
   state.answered = std::max(state.answered, {.synced = entry.epoch, .count = reply.count});
   if (reply.read == 0 || reply.level < Level::quorum) return;
