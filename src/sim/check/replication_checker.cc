@@ -23,6 +23,12 @@ bool includes(const data::ReplicaState& replica_state, const data::Position& pos
          position.synced < replica_state.past.front().epoch;
 }
 
+// A node may drop its data once it has left the replica set, even if it has joined again since.
+bool has_left_after(const topology::Partition& entry, NodeNumber node, Epoch epoch) {
+  const auto since = std::ranges::find(entry.since, node, &topology::Since::node);
+  return since == entry.since.end() || since->epoch > epoch;
+}
+
 }  // namespace
 
 ReplicationChecker::ReplicationChecker(World& world, Losses& losses)
@@ -53,14 +59,17 @@ void ReplicationChecker::on_turn(Machine& machine) {
 void ReplicationChecker::on_process(Machine& machine, ProcessEvent event) {
   if (event == ProcessEvent::started) processes_[machine.index()].lease_until_us = 0;
   if (event == ProcessEvent::started || replicator_of(machine) == nullptr) return;
+  const NodeNumber number = machine.control()->number();
   for (size_t i = 0; i < states_.size(); ++i) {
-    const data::ReplicaState& replica_state =
-        replicator_of(machine)
-            ->partition(PartitionIndex{static_cast<uint16_t>(i)})
-            .replica()
-            .state();
-    data::Position& reached = states_[i].replicas[machine.control()->number()].reached;
-    reached = std::max(reached, replica_state.position);
+    const data::Partition& partition =
+        replicator_of(machine)->partition(PartitionIndex{static_cast<uint16_t>(i)});
+    Replica& replica = states_[i].replicas[number];
+    replica.reached = std::max(replica.reached, partition.replica().state().position);
+    // After a restart no running node may have the map that allowed it to drop the replica.
+    const Epoch synced = replica.acknowledged.synced;
+    if (partition.entry().epoch > synced && has_left_after(partition.entry(), number, synced)) {
+      replica.acknowledged = {};
+    }
   }
 }
 
@@ -138,10 +147,8 @@ void ReplicationChecker::look_at_replica(Machine& machine, PartitionIndex index)
                                    : std::max(replica_state.position, replica_state.claim);
   if (known >= replica.acknowledged || copy.is_installing()) return;
   const data::Position forgotten = std::exchange(replica.acknowledged, {});
-  // It may drop its data once it has left the replica set, even if it has joined again since.
   const topology::Partition& newest = newest_map(world())->partitions[raw(index)];
-  const auto since = std::ranges::find(newest.since, number, &topology::Since::node);
-  if (since == newest.since.end() || since->epoch > forgotten.synced) return;
+  if (has_left_after(newest, number, forgotten.synced)) return;
   complain_of(index, fmt::format("{} has acknowledged {}, but now only knows of {}", machine.name(),
                                  position_text(forgotten), position_text(known)));
 }
