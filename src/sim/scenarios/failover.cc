@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "base/fault_point.h"
+#include "cluster/bus/links.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/client_scenario.h"
 #include "sim/scenarios/transactions/pipeline.h"
@@ -268,13 +269,28 @@ class FailoverScenario final : public ClientScenario {
     return world().machine(rng_.chance(800) ? primary_of(key).value_or(any) : any);
   }
 
+  // A link that timed out returns only with its next connection attempt, in each direction.
+  [[nodiscard]] bool is_connected() {
+    for (size_t i = 0; i < world().nodes(); ++i) {
+      member::Member* const member = world().machine(i).member();
+      if (member == nullptr) return false;
+      const auto is_linked = [member](const topology::Member& other) {
+        return other.number == member->number() ||
+               (member->links().is_up(other.number, bus::LinkKind::control) &&
+                member->links().is_up(other.number, bus::LinkKind::data));
+      };
+      if (!std::ranges::all_of(member->map().members, is_linked)) return false;
+    }
+    return !had_stalled_link(world(), world().now_us());
+  }
+
   // The node is back and connected, or other nodes have all its roles.
   [[nodiscard]] bool has_failed_over(const Outage& outage) {
     const uint64_t now_us = world().now_us();
     const Machine* const leader = leader_of(world());
     const topology::ClusterMap* const map = newest_map(world());
     if (leader == nullptr || map == nullptr) return false;
-    if (now_us > outage.to_us && !had_stalled_link(world(), now_us)) return true;
+    if (now_us > outage.to_us && is_connected()) return true;
     return leader->index() != outage.node &&
            std::ranges::none_of(map->partitions, [&](const topology::Partition& partition) {
              return partition.primary.node == outage.number;
@@ -291,8 +307,8 @@ class FailoverScenario final : public ClientScenario {
       if (member == nullptr || member->state != topology::MemberState::up) return false;
       if (!world().machine(i).is_serving()) return false;
     }
-    return all_voters_are_sound(world()) && !had_stalled_link(world(), now_us) &&
-           copies_in_disorder(world()).empty() && plan_left(world()).empty();
+    return all_voters_are_sound(world()) && is_connected() && copies_in_disorder(world()).empty() &&
+           plan_left(world()).empty();
   }
 
   // Somebody who watches the run may add faults by hand.
