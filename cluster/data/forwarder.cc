@@ -1,10 +1,12 @@
 #include "cluster/data/forwarder.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/fault_point.h"
 #include "base/invariant.h"
 #include "cluster/data/hint_delivery.h"
+#include "cluster/data/replica_state.h"
 #include "cluster/data/request_faults.h"
 #include "cluster/data/slow_moves.h"
 
@@ -44,15 +46,24 @@ std::optional<bool> Forwarder::keeps_results(NodeNumber node) const {
 }
 
 bool Forwarder::has_sent_hints(PartitionIndex partition) {
-  return context_.is_sequencer(partition) || context_.hint_delivery().send_hints_for(partition);
+  if (context_.is_sequencer(partition)) return true;
+  if (!context_.hint_delivery().send_hints_for(partition)) return false;
+  // The queue of unsent hints must already reflect the newest map.
+  QUORIS_PEER_INVARIANT(context_.hint_delivery().hints().are_all_sent(
+      partition, context_.map().partitions[raw(partition)].epoch));
+  return true;
 }
 
 uint64_t Forwarder::send(NodeNumber to, const Request& request) {
   const PartitionEpoch where = request.where;
+  const HintStore& hints = context_.hint_delivery().hints();
   // All hints of the partition must have been sent, so that the request can't overtake one.
-  QUORIS_PEER_INVARIANT(
-      context_.is_sequencer(where.partition) ||
-      context_.hint_delivery().hints().are_all_sent(where.partition, where.epoch));
+  QUORIS_PEER_INVARIANT(context_.is_sequencer(where.partition) ||
+                        hints.are_all_sent(where.partition, where.epoch));
+  // A batched read may run in any epoch of its other partitions, even one without their hints.
+  QUORIS_PEER_INVARIANT(std::ranges::all_of(request.batched, [&](PartitionIndex other) {
+    return other == where.partition || hints.are_all_sent(other, kMaxPosition.synced);
+  }));
   context_.debug_log(LogTopic::replication, "partition {}: request {} goes to node {}, epoch {}",
                      raw(where.partition), request.id, raw(to), raw(where.epoch));
   if (to == context_.self()) {

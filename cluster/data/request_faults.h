@@ -15,7 +15,8 @@ inline constexpr std::string_view kNoResultsPoint = "data: other nodes keep no r
 // Fault point: some writes time out at their coordinator while they still wait at the primary.
 inline constexpr std::string_view kLateWritePoint = "data: a write outlasts its timeout";
 
-// Fault point: drops the answers to writes that overtook a refused one, as if the primary died.
+// Fault point: drops the answers to some writes, as if the primary died. These are writes that
+// overtook a refused one, and second runs of writes that had no effect when they ran in place.
 inline constexpr std::string_view kLostAnswerPoint = "data: the answer behind a refusal is lost";
 
 // Returns true if the fault point delays this write. Coordinator and primary decide alike.
@@ -32,9 +33,12 @@ inline constexpr std::string_view kLostAnswerPoint = "data: the answer behind a 
 }
 
 [[nodiscard]] inline bool is_answer_lost(const OpenRequest& request) {
-  return FaultPoints::installed != nullptr && !request.command.is_read && request.is_recorded &&
-         request.previous != nullptr && !request.previous->is_sent &&
-         FaultPoints::installed->fires(kLostAnswerPoint);
+  if (FaultPoints::installed == nullptr || request.command.is_read || !request.is_recorded) {
+    return false;
+  }
+  const bool has_overtaken = request.previous != nullptr && !request.previous->is_sent;
+  const bool is_second_run = request.was_lost && !request.is_in_doubt && request.next == nullptr;
+  return (has_overtaken || is_second_run) && FaultPoints::installed->fires(kLostAnswerPoint);
 }
 
 }  // namespace quoris::data

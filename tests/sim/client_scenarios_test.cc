@@ -71,6 +71,7 @@ TEST_CASE("client scenarios: each reports a planted bug", "[sim]") {
       {"own-keys", "kill", "8", "server: a write overtakes a batched read"},
       {"pipelines", "crash_at_write", "1", "data: a write is sent twice"},
       {"queues", "kill", "2", "server: a blocked client relies on notifications"},
+      {"quick-restarts", "clock_drift", "2", "data: a restart discards writes at ONE"},
       {"replicaof", "kill", "4", "store: a transaction is many batches"},
       {"split-commands", "long_cut", "4", "server: a split write reports its first error"},
       {"streams", "crash_at_write", "1", "data: a write is sent twice"},

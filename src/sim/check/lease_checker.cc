@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "base/units.h"
 #include "sim/cluster_looks.h"
@@ -13,6 +14,9 @@ namespace {
 
 // What rounding to microseconds makes of two clocks.
 constexpr uint64_t kRoundingUs = 5;
+
+// A lease of 0.5 s, and a few of the periods of 50 ms in which the leader looks at its members.
+constexpr uint64_t kWithheldUs = 750'000;
 
 // When so much of the machine's clock will have passed, in true time.
 uint64_t end_of(Machine& machine, uint64_t left_us) {
@@ -84,7 +88,8 @@ void LeaseChecker::look_at_leader(Machine& machine) {
   const raft::Raft* raft = machine.control()->raft();
   if (raft == nullptr || !raft->is_leader() || raft->term() < acting_) return;
   if (local_us(machine) < raft->may_act_from_us()) return check_early(machine, *raft);
-  acting_ = raft->term();
+  if (std::exchange(acting_, raft->term()) != raft->term()) failing_.clear();
+  check_withheld(machine, *raft);
   actor_ = machine.index();
   actor_life_ = machine.lives();
   for (size_t i = 0; i < world().nodes(); ++i) {
@@ -105,6 +110,33 @@ void LeaseChecker::check_early(Machine& machine, const raft::Raft& raft) {
                 fmt::format("{} us: {} has proposed something in term {}, though leases of the "
                             "leader before it may live",
                             machine.clock().now_us(), machine.name(), raw(raft.term())));
+  }
+}
+
+// Otherwise the member could never be taken out of service, because that waits for its lease.
+void LeaseChecker::check_withheld(Machine& leader, const raft::Raft& raft) {
+  const control::Control& control = *leader.control();
+  const bool is_idle = control.map().version == raft.last_index() && raft.is_settled_leader() &&
+                       !leader.runs_long_script();
+  const uint64_t now_us = leader.clock().now_us();
+  for (const topology::Member& member : control.map().members) {
+    const membership::Member* const seen = control.gossip()->find(member.number);
+    if (seen == nullptr || !seen->was_heard() || seen->standing.boot != member.boot ||
+        (seen->notes.flags & membership::Notes::kDiskFailing) == 0) {
+      failing_.erase(member.number);
+      continue;
+    }
+    Failing& failing = failing_[member.number];
+    if (is_idle && failing.seen_us != 0) failing.idle_us += now_us - failing.seen_us;
+    failing.seen_us = is_idle ? now_us : 0;
+    if (failing.idle_us < kWithheldUs) continue;
+    const uint64_t left_us = leader.observe(
+        [&member](control::Control& it) { return it.granted_left_us(member.number).value_or(0); });
+    if (left_us == 0) continue;
+    once(fmt::format("withheld {} {}", raw(member.number), raw(acting_)),
+         fmt::format(
+             "{} us: {} still grants leases to {}, whose disk it has known to fail for {} us",
+             now_us, leader.name(), member.name, failing.idle_us));
   }
 }
 

@@ -15,6 +15,8 @@
 //    the answering epoch, also if the answer is the result of an earlier attempt.
 //  - -UNCERTAIN is final. Such a write does not run in an epoch in which a later request of its
 //    coordinator has run. An agreement read follows it only when its fate is settled.
+//  - The result table of a primary never denies a request that has just changed its partition.
+//  - Once a request has run again without a lookup, no retry asks for its earlier run in place.
 //  - When a move ends, a majority of the new replicas has logged all that was answered.
 //  - A replica that is in sync and has handled all frames of its primary has all its changes.
 //  - Replaying the batches that a node has written gives the marks that it has in memory.
@@ -71,6 +73,7 @@ class ReplicationChecker final : public Checker, private data::Watcher {
     std::map<uint64_t, std::pair<uint32_t, Level>> unanswered;  // the attempt, and its level
     std::map<uint64_t, data::Position> changes;
     std::map<uint64_t, Failure> uncertain;
+    std::map<uint64_t, uint32_t> reruns;  // the attempt that ran again without a lookup
     uint64_t last_handled = 0;            // the highest id that a primary has begun to handle
     std::pair<Epoch, uint64_t> newest{};  // the epoch and id of the last one that took effect
   };
@@ -144,6 +147,8 @@ class ReplicationChecker final : public Checker, private data::Watcher {
                  const data::Answer& answer, uint64_t count) override;
   void on_uncertain(const data::Coordinator& coordinator, const data::OpenRequest& write,
                     uint64_t last_id) override;
+  void check_result(const data::Origin& origin, const data::Request& request);
+  void check_lookup(const data::Origin& origin, const data::Request& request, Requests& requests);
   void check_finality(const data::Coordinator& coordinator, const data::OpenRequest& read,
                       const topology::Partition& entry);
   void note_writes(Machine& machine, std::span<const store::Mutation> batch);

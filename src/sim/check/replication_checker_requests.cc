@@ -58,6 +58,7 @@ void ReplicationChecker::on_request(const data::Origin& origin, const data::Requ
   if (Requests* const requests = requests_of(origin, request.where.partition)) {
     remember(requests->unanswered, request.id, {request.attempt, level});
     requests->last_handled = std::max(requests->last_handled, request.id);
+    check_lookup(origin, request, *requests);
   }
 }
 
@@ -78,6 +79,42 @@ void ReplicationChecker::on_answer(PartitionIndex index, const topology::Partiti
                           answer.id, raw(origin.node), position_text(position)));
 }
 
+// --- exactly once -------------------------------------------------------------------------------
+
+// A retry would run a second time if the table had neither the result nor a record of dropping it.
+void ReplicationChecker::check_result(const data::Origin& origin, const data::Request& request) {
+  const PartitionIndex index = request.where.partition;
+  for (size_t i = 0; i < world().nodes(); ++i) {
+    const data::Replicator* const replicator = replicator_of(world().machine(i));
+    if (replicator == nullptr) continue;
+    const data::Partition& partition = replicator->partition(index);
+    if (!partition.is_led_here() || partition.entry().epoch != request.where.epoch) continue;
+    const std::optional<data::ResultSnapshot> table = partition.replica().results().snapshot();
+    const auto knows_it = [&](const data::Results& kept) {
+      if (kept.origin.node != origin.node) return false;
+      return kept.origin.boot > origin.boot || request.id < kept.floor ||
+             std::ranges::count(kept.results, request.id, &data::RequestResult::id) > 0;
+    };
+    if (!table || std::ranges::any_of(table->origins, knows_it)) return;
+    complain_of(index, fmt::format("request {} of node {} has run, but the result table denies it",
+                                   request.id, raw(origin.node)));
+  }
+}
+
+// The reply of the run in place would hide what the second run has done.
+void ReplicationChecker::check_lookup(const data::Origin& origin, const data::Request& request,
+                                      Requests& requests) {
+  if (!request.retry || request.attempt == 1) return;
+  const std::optional<data::Lookup>& lookup = request.retry->lookup;
+  if (!lookup) return remember(requests.reruns, request.id, request.attempt);
+  const auto rerun = requests.reruns.find(request.id);
+  if (!lookup->in_place || rerun == requests.reruns.end() || rerun->second > request.attempt)
+    return;
+  complain_of(request.where.partition,
+              fmt::format("request {} of node {} has run again, but asks for its run in place",
+                          request.id, raw(origin.node)));
+}
+
 // --- finality -----------------------------------------------------------------------------------
 
 void ReplicationChecker::on_uncertain(const data::Coordinator& coordinator,
@@ -95,6 +132,7 @@ void ReplicationChecker::on_run(const data::Origin& origin, const data::Request&
   const auto [newest_epoch, newest_id] = requests->newest;
   requests->newest = std::max(requests->newest, {epoch, request.id});
   if (change == 0) return;
+  check_result(origin, request);
   remember(requests->changes, request.id, {.synced = epoch, .count = change});
   const auto failed = requests->uncertain.find(request.id);
   if (failed == requests->uncertain.end()) return;

@@ -22,7 +22,7 @@ class Scenario : public Checker {
     World& world;
     const SimOptions& options;  // as drawn for this run
     const Disturbances& disturbances;
-    FaultDriver& faults;  // for an exclusive scenario that plays its own
+    FaultDriver& faults;  // for a scenario that plays its own
     Losses& losses;
     const TimeChecker& time;
   };

@@ -21,6 +21,7 @@ extern const ScenarioRow kOutOfMemoryScenario;
 extern const ScenarioRow kOwnKeysScenario;
 extern const ScenarioRow kPipelinesScenario;
 extern const ScenarioRow kQueuesScenario;
+extern const ScenarioRow kQuickRestartsScenario;
 extern const ScenarioRow kReadyNodesScenario;
 extern const ScenarioRow kRenewedTtlsScenario;
 extern const ScenarioRow kReplicaofScenario;
@@ -57,6 +58,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kOwnKeysScenario,               //
       &kPipelinesScenario,             //
       &kQueuesScenario,                //
+      &kQuickRestartsScenario,         //
       &kReadyNodesScenario,            //
       &kRenewedTtlsScenario,           //
       &kReplicaofScenario,             //
