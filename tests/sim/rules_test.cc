@@ -77,23 +77,28 @@ TEST_CASE("rules: one for numbered databases that is taken out of whole nodes sh
 }
 
 TEST_CASE("rules: one for replies that is taken out of whole nodes shows", "[sim]") {
-  check_shows(GENERATE(
-      Rule{"data: a write is sent twice",
-           "registers",
-           "crash_at_write",
-           1,
-           {"--workload", "counters"}},
-      Rule{"data: a reply does not wait for a quorum",
-           "registers",
-           "lead_alone",
-           1,
-           {"--clients", "3"}},
-      Rule{"data: a read asks nobody for a newer epoch",
-           "registers",
-           "lead_alone,long_cut",
-           5,
-           {"--clients", "4", "--partitions", "128", "--workload", "registers"}},
-      Rule{"data: one copy answers a read", "registers", "lead_alone", 4, {"--clients", "3"}}));
+  check_shows(GENERATE(Rule{"data: a write is sent twice",
+                            "registers",
+                            "crash_at_write",
+                            1,
+                            {"--workload", "counters"}},
+                       Rule{"data: a reply does not wait for a quorum",
+                            "registers",
+                            "lead_alone",
+                            1,
+                            {"--clients", "3"}},
+                       Rule{"data: a read asks nobody for a newer epoch",
+                            "registers",
+                            "lead_alone,long_cut",
+                            5,
+                            {"--clients", "4", "--partitions", "128", "--workload", "registers"}},
+                       Rule{"data: one copy answers a read",
+                            "replication",
+                            "lead_alone",
+                            3,
+                            {"--nodes", "5", "--replication-factor", "5", "--partitions", "2",
+                             "--scenario", "renewed-ttls"},
+                            "10s"}));
 }
 
 TEST_CASE("rules: one for owed writes that is taken out of whole nodes shows", "[sim]") {
