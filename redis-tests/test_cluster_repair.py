@@ -39,7 +39,7 @@ class Repair(ClusterTest):
         for write in writes:
             self.assertNotEqual(primary.reply("CONSISTENCY", "ALL", *write)[0], "-", write)
             self.assertEqual(replica.ask("FAULT", "CORRUPT", write[1]), "OK")
-        self.assertIn("no replica of that key", replica.reply("FAULT", "CORRUPT", "{a}absent"))
+        self.assertIn("does not exist on this node", replica.reply("FAULT", "CORRUPT", "{a}absent"))
         self.assertIn("wrong number of arguments", replica.reply("FAULT", "CORRUPT"))
         self.assertEqual(stat(replica, "repairs"), 0)
 

@@ -551,7 +551,7 @@ inline constexpr std::string_view kFaultNotAllowed =
 inline constexpr std::string_view kNoLinks =
     "ERR this node runs alone: there are no links to disturb";
 inline constexpr std::string_view kNothingToCorrupt =
-    "ERR this node has no replica of that key. RING KEY shows the nodes that do";
+    "ERR the key does not exist on this node. RING KEY shows the nodes that hold its partition";
 
 inline constexpr std::string_view kNoSuchMaster = "ERR No such master with that name";
 
