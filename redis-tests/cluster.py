@@ -394,10 +394,19 @@ class Cluster:
         name = self.up[0].ask("RING", "KEY", key)["primary"].split()[0]
         return next(node for node in self.nodes if node.name == name)
 
+    def sequencer(self):
+        """The node that runs transactions across partitions. The empty key is in partition 0."""
+        return self.primary_of("")
+
     def wait_takes_streams(self):
         """Each node knows that the programs of all others have them."""
         self.wait(lambda: all(node.reply("XADD", "first", "*", "a", "b").startswith("$")
                               for node in self.up), "streams are taken", KNOWN_S)
+
+    def wait_takes_transactions(self):
+        """Each node knows that all members support transactions across partitions."""
+        self.wait(lambda: all(node.ask("SINTERCARD", 2, "absent:1", "absent:2") == 0
+                              for node in self.up), "transactions are accepted", KNOWN_S)
 
     def cut_off(self, node):
         """Nothing gets through between the node and the others, and it knows: it takes writes at

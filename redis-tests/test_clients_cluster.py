@@ -119,17 +119,32 @@ class SideBySide(unittest.TestCase):
         self.assertEqual(self.plain[2].lrange("{q}to", 0, -1), ["item"])
         self.assertFalse(self.plain[2].exists("{q}from"))
 
-    def test_keys_that_lie_apart_are_refused(self):
+    def test_keys_of_several_slots_work_together(self):
+        self.nodes.wait_takes_transactions()
+        client = self.plain[0]
+        client.rpush("a", 3, 1, 2)
+        client.mset({"w_1": "z", "w_2": "y", "w_3": "x"})
+        self.assertEqual(client.sort("a", by="w_*", alpha=True), ["3", "2", "1"])
+        self.assertEqual(client.lmove("a", "b"), "3")
+        self.assertEqual(client.blpop(["c", "b", "a"], 1), ("b", "3"))
+        self.assertTrue(client.rename("a", "b"))
+        self.assertFalse(client.msetnx({"a": 1, "b": 2}))
+        self.assertEqual(self.plain[1].lrange("b", 0, -1), ["1", "2"])
+        self.assertFalse(self.plain[2].exists("a"))
+
+    def test_in_slots_mode_keys_of_several_slots_are_refused(self):
         client = self.plain[0]
         client.rpush("a", 3, 1)
         client.zadd("z", {"x": 1})
+        self.addCleanup(client.config_set, "cluster-client-mode", "any")
+        client.config_set("cluster-client-mode", "slots")
         for request in ("RENAME a b", "COPY a b", "LMOVE a b LEFT LEFT", "SORT a STORE b",
                         "SORT a BY w_*", "SORT_RO a GET w_*", "LMPOP 2 a b LEFT",
                         "ZUNIONSTORE b 1 z", "ZINTERSTORE b 2 z z", "SUNIONSTORE b s",
                         "MSETNX a 1 b 2", "BLMOVE a b LEFT LEFT 1", "BLPOP a b 1"):
             with self.subTest(request), self.assertRaisesRegex(redis.ResponseError, "CROSSSLOT"):
                 client.execute_command(*request.split())
-        self.assertEqual(sorted(client.keys()), ["a", "z"])
+        self.assertEqual(sorted(self.plain[1].keys()), ["a", "z"])
 
     def test_a_transaction_has_the_levels_of_its_connection(self):
         for client in self.plain:

@@ -32,6 +32,7 @@ class ByEachWay(EachWay, unittest.TestCase):
         cls.cluster = Cluster()
         cls.addClassCleanup(cls.cluster.remove)
         cls.cluster.start(3)
+        cls.cluster.wait_takes_transactions()
         cls.node = elsewhere(cls.cluster, "1", "mine")
 
     def address(self):

@@ -205,6 +205,28 @@ class TwoReleases(Ends):
         self.assertNotEqual(status, 0)
         self.assertIn("format 4", output)
 
+    def test_transactions_across_partitions_wait_for_the_last_upgrade(self):
+        cluster = self.older_cluster(2)
+        first, last = cluster.nodes
+        first.call("SET", "a", "1")
+        if "CROSSSLOT" not in last.reply("COPY", "a", "b"):
+            self.skipTest("the older release has transactions across partitions")
+        self.restart_as(cluster, first, QUORIS)
+        for node in cluster.nodes:
+            for words in (("RENAME", "a", "b"), ("BLPOP", "b", "c", 1),
+                          ("EVAL", "return 1", 2, "a", "b")):
+                self.assertRegex(node.reply(*words), "^-CROSSSLOT")
+            self.assertIn("non local key", node.reply("EVAL", "redis.call('SET', 'b', 1)", 1, "a"))
+            with node.client() as client:
+                for words in (("MULTI",), ("INCR", "a"), ("INCR", "b")):
+                    client.call(*words)
+                self.assertRegex(client.ask("EXEC").raw, b"^-CROSSSLOT")
+
+        self.restart_as(cluster, last, QUORIS)
+        cluster.wait_takes_transactions()
+        self.assertEqual(first.ask("RENAME", "a", "b"), "OK")
+        self.assertEqual(last.ask("MGET", "a", "b"), [None, "1"])
+
     def test_one_of_this_release_joins_and_leaves(self):
         cluster = self.older_cluster(3)
         joined = cluster.add()

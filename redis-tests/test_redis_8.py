@@ -189,7 +189,11 @@ class InCluster(Redis8Test, ClusterTest):
         first = cluster.nodes[0]
         cluster.wait(lambda: first.ask("XGROUP", "CREATE", "x", "g", 0, "MKSTREAM") == "OK",
                      "streams are accepted", KNOWN_S)
-        self.assertIn("CROSSSLOT", first.reply("MSETEX", 2, "a", 1, "b", 2))
+        cluster.wait_takes_transactions()
+        self.assertEqual(first.ask("MSETEX", 2, "one", 1, "two", 2, "NX", "EX", 1000), 1)
+        self.assertEqual(first.ask("MSETEX", 2, "three", 3, "two", 3, "NX"), 0)
+        self.assertEqual(first.ask("MGET", "one", "two", "three"), ["1", "2", None])
+        first.call("DEL", "one", "two")
         write(first)
         wanted = state_of(first)
         self.check_blocking_claims(first)

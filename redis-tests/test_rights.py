@@ -139,10 +139,8 @@ class EachWay:
             self.admin.call("ACL", "SETUSER", "bob", b"-" + name)
             reply = bob.ask("EXEC").raw
             bob.close()
-            # A cluster takes no transaction about no key, or all keys.
-            if not reply.startswith(b"-CROSSSLOT"):
-                self.assertIn(b"ACLs rules changed between", reply, words)
-                seen += 1
+            self.assertIn(b"ACLs rules changed between", reply, words)
+            seen += 1
         self.assertGreater(seen, 150)
         self.assertEqual(self.admin.call("GET", "1"), b"kept")
 

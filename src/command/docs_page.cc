@@ -86,9 +86,9 @@ std::string commands_markdown(const CommandTable& table) {
       "*Since* is the release of Redis that brought the command, or of Quoris (0.x) for its own\n"
       "commands. *In a cluster* says where a command runs: on *this node*, the one that was "
       "asked;\n"
-      "on the primary of *one slot*, in which all its keys have to be; or on the primaries of\n"
-      "*all slots* that it concerns. What stands in square brackets may be left out, angle\n"
-      "brackets stand around choices.\n";
+      "on the primary of *one slot*, or as a transaction if it has\n"
+      "[keys in several](cluster.md#several-keys); or split among the primaries of *all slots*\n"
+      "that it concerns. Square brackets mark optional arguments, and angle brackets choices.\n";
   for (const GroupTitle& entry : kGroupTitles) {
     std::string rows;
     for (const Command* command : table.commands()) {
