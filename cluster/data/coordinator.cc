@@ -168,6 +168,8 @@ bool Coordinator::try_send(OpenRequest& request, const topology::Partition& entr
   const std::optional<bool> keeps_results = delegate_.keeps_results(entry.primary.node);
   // Until the primary's release is known, the request could be neither retried nor cancelled.
   if (!keeps_results) return false;
+  // Release 0.1.0 has no sequencer.
+  if (!*keeps_results && request.command.partition == sequencer_) return false;
   if (is_batched(request) && !*keeps_results) return true;
   send(request, entry, *keeps_results && !is_batched(request), now_us);
   return true;

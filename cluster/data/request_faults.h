@@ -11,6 +11,8 @@ namespace quoris::data {
 
 // Other nodes are treated like those of release 0.1.0, which neither record nor look up requests.
 inline constexpr std::string_view kNoResultsPoint = "data: other nodes keep no results";
+// Reaching this ends kNoResultsPoint, because a cluster with such nodes has no transactions.
+inline constexpr std::string_view kSequencerUsed = "data: a request may use the sequencer";
 
 // Fault point: some writes time out at their coordinator while they still wait at the primary.
 inline constexpr std::string_view kLateWritePoint = "data: a write outlasts its timeout";

@@ -569,6 +569,8 @@ inline constexpr std::string_view kSequencedTooLarge =
     "ERR nothing was done: this transaction across partitions exceeds transaction-size-limit";
 inline constexpr std::string_view kSequencedUnstable =
     "ERR nothing was done: this script across partitions uses other keys each time it runs";
+inline constexpr std::string_view kSequencerUnconfirmed =
+    "TRYAGAIN not all nodes have confirmed support for transactions across partitions";
 inline constexpr std::string_view kSequencedKilled =
     "ERR nothing was done: the script was killed by a user with SCRIPT KILL or FUNCTION KILL";
 inline constexpr std::string_view kCrossSlot =

@@ -7,6 +7,7 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/data/hint_delivery.h"
+#include "cluster/data/request_faults.h"
 
 namespace quoris::data {
 
@@ -42,6 +43,7 @@ void ConnectionOrder::submit(Command&& command, Ended&& ended) {
   const uint64_t connection = command.connection;
   if (command.script != 0 && is_redirected(command.script)) command.partition = sequencer();
   if (command.partition == sequencer()) command.timeout_us = member::kTransactionUs;
+  if (command.script != 0 || command.partition == sequencer()) QUORIS_REACHED(kSequencerUsed);
   const bool waits = command.partition != sequencer()
                          ? delays(connection)
                          : connections_.contains(connection) || unsettled_.contains(connection) ||

@@ -197,7 +197,9 @@ void Participant::on(const Call& call, ApplyStep& /*step*/) {
 }
 
 void Participant::on(const Call& call, AbortStep& /*step*/) {
-  if (waiting_ && waiting_->call.batch == call.batch) waiting_.reset();
+  if (waiting_ && waiting_->call.batch == call.batch) {
+    refuse(std::exchange(waiting_, std::nullopt)->call);
+  }
   if (!locks_.is_held() || locks_.batch() != call.batch) return;
   if (is_prepared_) {
     QUORIS_REACHED("data: a prepare record is aborted");

@@ -17,6 +17,9 @@ using Choice = TransactionQueue::Choice;
 // would give up, and spares the client an -UNCERTAIN.
 constexpr uint64_t kSetAsideUs = member::kTransactionUs - 400'000;
 
+// A request waits this long for members that have not told their release yet, as after a start.
+constexpr uint64_t kUnconfirmedUs = 1'000'000;
+
 }  // namespace
 
 // --- requests -----------------------------------------------------------------------------------
@@ -189,6 +192,11 @@ Choice Sequencer::choose(Transaction& transaction) {
       leadership.runner().answer_from_table(transaction.from, transaction.request)) {
     return Choice::drop;
   }
+  const uint64_t waited_us = context_.busy().working_us() - transaction.arrived_us;
+  if (!transaction.failure && !context_.transactions().is_supported()) {
+    if (waited_us < kUnconfirmedUs) return Choice::wait;
+    transaction.failure = member::TransactionFailure::unsupported;
+  }
   if (transaction.failure) transaction.needs = {};
   if (transaction.level() == Level::all && !leadership.progress().can_write_all()) {
     refuse(transaction, Outcome::unavailable);
@@ -196,7 +204,7 @@ Choice Sequencer::choose(Transaction& transaction) {
   }
   if (is_available(transaction.needs)) return Choice::run;
   QUORIS_REACHED("data: a transaction waits for a partition");
-  if (context_.busy().working_us() < transaction.arrived_us + kSetAsideUs) return Choice::wait;
+  if (waited_us < kSetAsideUs) return Choice::wait;
   refuse(transaction, Outcome::unknown);  // unlike `refused`, this outcome is not retried
   return Choice::drop;
 }

@@ -203,7 +203,7 @@ bool Router::has_transactions(const Session& session) const {
   // The REPLICAOF link splits its transactions, so that each costs no more than its writes.
   return partitions() > 1 && !session.is_source &&
          runtime_.values().cluster_client_mode != ClusterClientMode::slots &&
-         runtime_.cluster_databases().is_available();
+         runtime_.cluster_databases().support != command::ClusterDatabases::Support::none;
 }
 
 uint64_t Router::redirectable_script(const Session& session, const command::Command& command,
@@ -228,7 +228,11 @@ std::optional<PartitionIndex> Router::partition_of(const Session& session,
     const auto may_span = [&] {
       return has_transactions(session) && !Scripts::is_debugged(session, command);
     };
-    if (keys->empty()) return may_span() ? sequencer() : PartitionIndex{0};
+    // While a member's release is unknown, a script without keys runs as it does in release 0.1.0.
+    if (keys->empty()) {
+      const bool is_confirmed = runtime_.cluster_databases().is_available();
+      return is_confirmed && may_span() ? sequencer() : PartitionIndex{0};
+    }
     slot = topology::slot_of(arguments[keys->front().position]);
     const bool is_one_slot = are_in_one_slot(*keys, arguments);
     if (!is_one_slot || !patterns_stay_in(slot, command, arguments)) {

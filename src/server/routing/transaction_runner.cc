@@ -9,6 +9,7 @@
 #include "base/field_codec.h"
 #include "base/hash.h"
 #include "base/planted.h"
+#include "cluster/member/member.h"
 #include "command/errors.h"
 #include "server/exec/exec.h"
 #include "server/exec/link_gate.h"
@@ -32,6 +33,7 @@ void add_watched_keys(RemoteRequestReader& request, DbIndex database, Footprint&
 
 std::string_view error_of(member::TransactionFailure failure) {
   if (failure == member::TransactionFailure::too_large) return errors::kSequencedTooLarge;
+  if (failure == member::TransactionFailure::unsupported) return errors::kSequencerUnconfirmed;
   return failure == member::TransactionFailure::killed ? errors::kSequencedKilled
                                                        : errors::kSequencedUnstable;
 }
@@ -138,6 +140,12 @@ uint64_t TransactionRunner::RepeatableRng::next() {
   constexpr uint64_t kGoldenRatio = 0x9E3779B97F4A7C15ULL;
   state_ += kGoldenRatio;
   return mix_bits(state_);
+}
+
+bool TransactionRunner::is_supported() const {
+  const member::Member& cluster = *runtime_.cluster();
+  return cluster.uses_databases() ||
+         (!cluster.has_seen_first_release() && cluster.are_all_upgraded());
 }
 
 void TransactionRunner::begin_run(Run run) {

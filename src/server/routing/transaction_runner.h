@@ -33,6 +33,7 @@ class TransactionRunner final : public member::TransactionRunner {
                                            const member::Footprint& keys) override;
   void on_applied(std::span<const store::Mutation> mutations) override;
 
+  [[nodiscard]] bool is_supported() const override;
   void begin_run(Run run) override;
   void begin_request(uint64_t seed) override;
 

@@ -31,7 +31,7 @@ ConvergenceChecker::Contents shared_contents(World& world) {
     if (replicator == nullptr) continue;
     const store::PartitionLayout layout = layout_of(machine);
     for (const DbIndex db : machine.node()->storage().store().created()) {
-      if (!layout.is_replicated(db)) continue;
+      if (!layout.holds_keys(db)) continue;
       if (!replicator->partition(layout.partition_of(db)).is_led_here()) continue;
       add_contents(machine, db, contents);
     }

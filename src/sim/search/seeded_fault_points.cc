@@ -50,6 +50,7 @@ void SeededFaultPoints::note_broken(std::string_view condition, std::string_view
 }
 
 bool SeededFaultPoints::fires(std::string_view name) {
+  if (name == data::kNoResultsPoint && reached_.contains(data::kSequencerUsed)) return false;
   if (!may_fire_ || is_quiet_) return false;
   Point& asked = point(name);
   if (asked.permille == 0 || !asked.rng.chance(asked.permille)) return false;
