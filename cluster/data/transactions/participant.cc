@@ -24,6 +24,15 @@ constexpr uint64_t kLockPatienceUs = 1'500'000;
 
 bool locks_nothing(const LockStep& step) { return step.keys.empty() && !step.is_whole; }
 
+// An encoded delete has no base version. Without one it would count as the delete of an absent key,
+// which invalidates no client-side cache. REQUIRES: the mutation has not been applied.
+void restore_base_version(store::Store& store, store::Mutation& mutation) {
+  if (mutation.kind != store::MutationKind::remove) return;
+  store::Keyspace& keyspace = store.db(mutation.db);
+  const store::Entry* const entry = keyspace.find(keyspace.hashed(mutation.key));
+  if (entry != nullptr) mutation.base_version = entry->version();
+}
+
 }  // namespace
 
 void Participant::start() {
@@ -183,7 +192,8 @@ void Participant::on(const Call& call, ApplyStep& /*step*/) {
   is_applying_ = true;
   outbox.begin();
   if (const auto mutations = context_.replica_store().read(index_, record.prepared->mutations)) {
-    for (const store::Mutation& mutation : *mutations) {
+    for (store::Mutation mutation : *mutations) {
+      restore_base_version(context_.parts().store, mutation);
       if (store::apply(context_.parts().store, mutation, true)) outbox.emit(mutation);
     }
     context_.transactions().on_applied(*mutations);
