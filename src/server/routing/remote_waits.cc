@@ -119,7 +119,7 @@ bool RemoteWaits::spans_partitions(const Wait& wait) const {
   return wait.partition == member::sequencer_of(runtime_.partitions());
 }
 
-bool RemoteWaits::retries_with_all_keys(const Wait& wait) const {
+bool RemoteWaits::retries_at_sequencer(const Wait& wait) const {
   return spans_partitions(wait) && wait.type != store::Type::stream;
 }
 
@@ -252,8 +252,8 @@ void RemoteWaits::retry(SessionId id) {
   PartitionIndex partition{raw(runtime_.database_of(wait.asked))};
   if (wait.is_poll) {
     content.words({});
-  } else if (retries_with_all_keys(wait)) {
-    content.words(wait.arguments());
+  } else if (retries_at_sequencer(wait)) {
+    content.words(wait.has_met_other_type ? wait.arguments_for(wait.asked) : wait.arguments());
     partition = wait.partition;
   } else {
     content.words(wait.arguments_for(wait.asked));
@@ -278,9 +278,13 @@ void RemoteWaits::on_response(SessionId id, uint64_t ticket, member::Outcome out
   FieldReader reader(reply);
   if (outcome == member::Outcome::done && !reader.get(answer)) return;
   if (!answer.waits) {
-    if (!wait.is_poll) return serve(id, std::move(answer.reply));
+    // As on a single node, a key that has got another type during the wait does not end it.
+    const bool needs_one_key = !wait.is_poll && retries_at_sequencer(wait) &&
+                               answer.reply.starts_with("-WRONGTYPE") &&
+                               !std::exchange(wait.has_met_other_type, true);
+    if (!wait.is_poll && !needs_one_key) return serve(id, std::move(answer.reply));
     wait.note_filled(wait.asked);
-  } else if (outcome == member::Outcome::done && !wait.is_poll && retries_with_all_keys(wait)) {
+  } else if (outcome == member::Outcome::done && !wait.is_poll && retries_at_sequencer(wait)) {
     wait.note_poll(wait.asked);
   }
   if (outcome == member::Outcome::unavailable && !wait.is_reader()) {

@@ -96,6 +96,8 @@ class RemoteWaits final : public store::KeyWaiters {
     std::deque<std::string> to_poll{};  // keys to poll once `filled` is empty
     bool is_in_flight = false;
     bool is_poll = false;  // the latest request only polls
+    // A retry with all keys has met a key of another type, so further retries name only one key.
+    bool has_met_other_type = false;
     std::string asked{};   // the key of the latest request
     std::string reply{};
 
@@ -120,7 +122,7 @@ class RemoteWaits final : public store::KeyWaiters {
   void on_response(SessionId id, uint64_t ticket, member::Outcome outcome, std::string&& reply);
   [[nodiscard]] bool spans_partitions(const Wait& wait) const;
   // Returns true if the wait's retries run at the sequencer.
-  [[nodiscard]] bool retries_with_all_keys(const Wait& wait) const;
+  [[nodiscard]] bool retries_at_sequencer(const Wait& wait) const;
   void serve(SessionId id, std::string&& reply);
   void forget(SessionId id);
   void end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason);
