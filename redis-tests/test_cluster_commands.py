@@ -96,7 +96,10 @@ class BesideRedis(Founder):
                           ("SELECT", "0"), ("SELECT", "x")):
             self.same(*arguments)
 
-    def test_a_transaction_has_its_keys_in_one_slot(self):
+    def test_in_slots_mode_a_transaction_has_its_keys_in_one_slot(self):
+        if not quoris_is_oracle():
+            self.addCleanup(self.client.call, "CONFIG", "SET", "cluster-client-mode", "any")
+            self.client.call("CONFIG", "SET", "cluster-client-mode", "slots")
         for arguments in (("MULTI",), ("SET", "a", "1"), ("MSET", "a", "1", "b", "2"), ("EXEC",),
                           ("MULTI",), ("SET", "a", "1"), ("SET", "b", "2"), ("EXEC",),
                           ("MULTI",), ("MSET", "{a}b", "1", "a", "2"), ("EXEC",), ("GET", "a")):

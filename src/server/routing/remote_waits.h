@@ -98,7 +98,7 @@ class RemoteWaits final : public store::KeyWaiters {
     bool is_poll = false;  // the latest request only polls
     // A retry with all keys has met a key of another type, so further retries name only one key.
     bool has_met_other_type = false;
-    std::string asked{};   // the key of the latest request
+    std::string asked{};  // the key of the latest request
     std::string reply{};
 
     [[nodiscard]] bool is_read() const { return !request.command->may_change_data(); }

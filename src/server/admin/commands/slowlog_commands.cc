@@ -80,14 +80,15 @@ void handle_slowlog_reset(NodeContext& context) {
 
 void handle_slowlog_help(NodeContext& context) {
   static constexpr auto kLines = std::to_array<std::string_view>({
-      "GET [<count>] [CLUSTER]",
+      "GET [<count>]",
       "    The newest entries of the slow log (10 of them, -1: all). Each has its number, the time",
       "    in seconds since 1970, its duration in microseconds, the arguments, and the client's",
-      "    address and name. With CLUSTER: the entries of all nodes, each with its node's name.",
-      "LEN [CLUSTER]",
-      "    How many entries there are.",
-      "RESET [CLUSTER]",
-      "    Drop all entries.",
+      "    address and name. With CLUSTER at the end: the entries of all nodes, each with its",
+      "    node's name.",
+      "LEN",
+      "    How many entries there are. With CLUSTER: on all nodes together.",
+      "RESET",
+      "    Drop all entries. With CLUSTER: on all nodes.",
   });
   command::reply_help(context.reply(), "SLOWLOG", kLines);
 }
