@@ -35,6 +35,9 @@ VOTERS_MAX = 7
 HARD_LIMIT_S = 60.0  # whatever the machine has taken
 LOG_LINES = 25  # of each node, when something fails
 
+TRANSACTION_GAUGES = ("transaction_queued", "transaction_locked_keys",
+                      "transaction_prepare_records", "transaction_commit_records")
+
 
 def voters_for(members):
     """How many vote in a cluster of so many that are well: an odd number, two of two."""
@@ -397,6 +400,17 @@ class Cluster:
     def sequencer(self):
         """The node that runs transactions across partitions. The empty key is in partition 0."""
         return self.primary_of("")
+
+    def wait_takes_transactions(self):
+        """Each node knows that all others support transactions across partitions."""
+        self.wait(lambda: all(node.ask("SUNION", "one", "other") == [] for node in self.up),
+                  "commands on several slots are taken", KNOWN_S)
+
+    def transaction_leftovers(self):
+        """The requests, locks and records that nodes hold; empty when all work is done."""
+        sections = {node.name: node.info("transactions") for node in self.up}
+        return {(name, field): section.get(field) for name, section in sections.items()
+                for field in TRANSACTION_GAUGES if section.get(field) != "0"}
 
     def wait_takes_streams(self):
         """Each node knows that the programs of all others have them."""

@@ -260,6 +260,18 @@ def node_counts(text):
     return [positive(int)(count) for count in text.split(",")]
 
 
+def add_beside_option(parser):
+    """Sets `options.binaries`: paths by name."""
+    def with_this_one(path):
+        if not (os.path.isfile(path) and os.access(path, os.X_OK)):
+            raise argparse.ArgumentTypeError(f"{path} is not an executable file")
+        return {"this": QUORIS, "beside": os.path.abspath(path)}
+
+    parser.add_argument("--beside", metavar="PROGRAM", dest="binaries", type=with_this_one,
+                        default={"this": QUORIS},
+                        help="another Quoris binary that takes turns with this one")
+
+
 def parse_options():
     parser = argparse.ArgumentParser(prog="scripts/bench cost", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -274,21 +286,15 @@ def parse_options():
                         help="of one measurement (2); valkey rounds up to whole seconds")
     parser.add_argument("--quick", action="store_true",
                         help="3 rounds of 0.4 s: a part takes about a minute or less")
-    parser.add_argument("--beside", metavar="PROGRAM",
-                        help="another Quoris binary that takes turns with this one")
+    add_beside_option(parser)
     options = parser.parse_args()
     options.rounds = options.rounds or (3 if options.quick else 5)
     options.seconds = options.seconds or (0.4 if options.quick else 2)
-    options.binaries = {"this": QUORIS}
-    if options.beside:
-        if not (os.path.isfile(options.beside) and os.access(options.beside, os.X_OK)):
-            parser.error(f"--beside: {options.beside} is not an executable file")
-        options.binaries["beside"] = os.path.abspath(options.beside)
     return options
 
 
-def main():
-    options = parse_options()
+def main(options):
+    """Runs `options.parts`, and returns the exit status."""
     need_quoris()
     for name, binary in options.binaries.items():
         print(f"{name}: {binary}")
@@ -305,4 +311,4 @@ def main():
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(parse_options()))

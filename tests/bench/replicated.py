@@ -25,13 +25,13 @@ def started(cluster, count):
 
 
 class Rounds:
-    """quoris_rounds: CONNECTIONS to these ports that send the texts, each until its replies are
+    """quoris_rounds: connections to these ports that send the texts, each until its replies are
     there. `rate`: rounds a second; 0: as many as there can be."""
 
-    def __init__(self, ports, seconds, replies, *texts, rate=0):
+    def __init__(self, ports, seconds, replies, *texts, rate=0, connections=CONNECTIONS):
         self.process = subprocess.Popen(
             [os.path.join(ROOT, "build/release/quoris_rounds"), "-r", str(rate),
-             ",".join(map(str, ports)), str(CONNECTIONS), str(seconds), str(replies), *texts],
+             ",".join(map(str, ports)), str(connections), str(seconds), str(replies), *texts],
             stdout=subprocess.PIPE, text=True)
 
     def result(self):
