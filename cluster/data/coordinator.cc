@@ -160,7 +160,7 @@ bool Coordinator::needs_lookup(const OpenRequest& request) const {
 
 bool Coordinator::try_send(OpenRequest& request, const topology::Partition& entry,
                            uint64_t now_us) {
-  if (request.lane->parked == request.id) return false;
+  if (request.is_parked) return false;
   if (request.is_given_up || (is_batched(request) && request.attempt > 0)) return true;
   if (now_us < request.not_before_us) return false;
   // tick() will fail a blocked or unsendable request. Later requests must wait for that outcome.
@@ -329,7 +329,7 @@ void Coordinator::park(OpenRequest& request) {
   request.is_in_doubt = false;
   if (request.command.script == 0 || request.is_given_up) return end(request, Outcome::refused);
   set_sent(request, false);
-  request.lane->parked = request.id;
+  request.is_parked = true;
   delegate_.on_parked(request);
 }
 
@@ -344,7 +344,6 @@ void Coordinator::redirect(uint64_t id) {
 
 void Coordinator::end_parked(uint64_t id, Outcome outcome, std::string&& reply) {
   OpenRequest& request = *lanes_.find(id);
-  request.lane->parked = 0;
   for (OpenRequest* later = request.next; later != nullptr; later = later->next) {
     later->not_before_us = 0;
     // The script may still run, and these requests must not overtake it.
@@ -353,7 +352,7 @@ void Coordinator::end_parked(uint64_t id, Outcome outcome, std::string&& reply) 
   // The next call of the same script needs no attempt at the primary.
   OpenRequest* const next = request.next;
   if (next != nullptr && next->command.script == request.command.script && !next->is_sent &&
-      !next->was_lost && !next->is_given_up) {
+      !next->is_parked && !next->was_lost && !next->is_given_up) {
     park(*next);
   }
   end(request, outcome, std::move(reply));
@@ -499,14 +498,14 @@ void Coordinator::tick() {
   std::vector<uint64_t> over;
   std::vector<uint64_t> lost;
   std::set<const Lane*> unsettled;  // lanes that still await an answer from an old epoch
+  std::set<const Lane*> parked;     // lanes with a parked request ahead of the one that is visited
   // Requests may be waiting for the locks of a sequencer that has failed.
   const topology::Primary last_taker = std::exchange(lock_taker_, delegate_.lock_taker());
   has_new_lock_taker_ = last_taker != lock_taker_ && last_taker.node != NodeNumber{0};
   lanes_.for_each([&](OpenRequest& request) {
-    const uint64_t parked = request.lane->parked;
-    if (request.waits_in_place() || request.id == parked) return;
-    if (parked != 0 && request.id > parked)
-      request.due_us = working_us + request.command.timeout_us;
+    if (request.is_parked) parked.insert(request.lane);
+    if (request.waits_in_place() || request.is_parked) return;
+    if (parked.contains(request.lane)) request.due_us = working_us + request.command.timeout_us;
     if (request.previous == nullptr) ask_replicas(*request.lane);
     const topology::Partition* entry = delegate_.entry(request.command.partition);
     if (entry != nullptr) extend(request, *entry, working_us);

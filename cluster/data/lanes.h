@@ -32,6 +32,7 @@ struct OpenRequest {
   bool is_recorded = true;             // all attempts went to nodes that have result tables
   bool is_in_doubt = false;            // an attempt may have changed something
   bool is_given_up = false;
+  bool is_parked = false;     // a redirected script, which holds back the rest of its lane
   bool was_lost = false;      // some attempt got no answer and may have run
   bool may_run = true;        // false if a retry may only fetch an earlier attempt's result
   bool is_abandoned = false;  // its connection has closed
@@ -85,7 +86,6 @@ struct Lane {
   uint64_t executed = 0;
   uint64_t written = 0;
   uint64_t confirmed = 0;  // the highest id that has ended as done, at QUORUM or above
-  uint64_t parked = 0;     // the id of a redirected script, which holds back the later requests
 
   // --- set by Lanes
   PartitionIndex partition{0};
