@@ -175,10 +175,14 @@ Status Recovery::begin_log() {
   return ok();
 }
 
+void Recovery::end_snapshot() {
+  if (std::exchange(in_snapshot_, false) && options_.on_snapshot_end) options_.on_snapshot_end();
+}
+
 Status Recovery::replay_chunk(const LogChunk& chunk) {
   if (in_snapshot_ && chunk.begin >= report_.snapshot_end) {
-    in_snapshot_ = false;
     replay_->end_of_snapshot();
+    end_snapshot();
   }
   size_t i = 0;
   for (const size_t size : chunk.batches) {
@@ -190,7 +194,7 @@ Status Recovery::replay_chunk(const LogChunk& chunk) {
         replay_->prefetch(chunk.mutations.subspan(i, std::min(kGroup, chunk.mutations.size() - i)));
       }
       ++i;
-      if (is_left_out(mutation)) continue;
+      if (is_left_out(mutation) || (options_.is_ignored && options_.is_ignored(mutation))) continue;
       const Outcome outcome = imposed ? replay_->impose(mutation) : replay_->replay(mutation);
       if (Status noted = note_outcome(outcome, chunk, mutation); !noted) return noted;
     }
@@ -242,6 +246,7 @@ Status Recovery::note_outcome(Outcome outcome, const LogChunk& chunk,
 Status Recovery::end_log() {
   report_.log = scan_->end();
   if (report_.log.damage) return damage_error(report_.files, report_.log);
+  end_snapshot();
   report_.log_bytes = distance(from(), std::max(from(), report_.log.end));
   for (const DbIndex index : store_.created()) {
     if (index == options_.imposing) continue;

@@ -51,6 +51,11 @@ class Recovery {
     // Of the keys only those for which this holds are loaded, as if there were no others. Empty:
     // all. What it says depends on database and key alone.
     std::function<bool(const store::Mutation&)> is_wanted = {};
+    // Mutations of the log for which this holds are not replayed, flushes included. It is asked
+    // after on_batch has seen their batch.
+    std::function<bool(const store::Mutation&)> is_ignored = {};
+    // Called when the store is as it was at the end of the snapshot's walk, if there is a snapshot.
+    std::function<void()> on_snapshot_end = {};
     // For a directory that no node goes on with: nothing in it is changed.
     bool is_read_only = false;
   };
@@ -104,6 +109,7 @@ class Recovery {
   [[nodiscard]] Result<bool> drop_snapshot(const Error& why);
   [[nodiscard]] Status begin_log();
   [[nodiscard]] Status replay_chunk(const LogChunk& chunk);
+  void end_snapshot();
   [[nodiscard]] bool is_left_out(const store::Mutation& mutation);
   [[nodiscard]] Status tidy_log();
   [[nodiscard]] bool is_imposed(std::span<const store::Mutation> batch) const;

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "persistence/dump.h"
@@ -37,8 +38,8 @@ class LineReader {
       arguments_.shows_help = true;
     } else if (word == "--replace") {
       arguments_.filler.replaces = true;
-    } else if (!form_.flag.empty() && word == form_.flag) {
-      arguments_.has_flag = true;
+    } else if (!word.empty() && std::ranges::count(form_.flags, word) > 0) {
+      arguments_.flags.insert(word);
     } else if (word == "--to" || word == "--user" || word == "--password") {
       if (at_ == words_.size()) return wrong(word + " wants a value");
       return take_value(word, words_[at_++]);

@@ -1,8 +1,10 @@
 // The command lines of `quoris restore` and `quoris import`: what both take, read in one place.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -19,14 +21,14 @@ struct LineForm {
   std::string_view usage;     // a line that an error ends with
   std::string_view no_paths;  // the error if no path is named
   size_t paths_max = SIZE_MAX;
-  std::string_view flag = {};  // one more flag, without a value
+  std::array<std::string_view, 2> flags = {};  // further flags, without values
 };
 
 struct Arguments {
   std::vector<std::string> paths;
   Filler::Options filler;
-  bool has_flag = false;    // LineForm::flag was there
-  bool shows_help = false;  // the rest was not looked at
+  std::set<std::string> flags;  // those of LineForm::flags that were given
+  bool shows_help = false;      // the rest was not looked at
 };
 
 // `words`: behind the name of the command.

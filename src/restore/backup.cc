@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <limits>
 #include <span>
 #include <utility>
@@ -10,11 +11,11 @@
 #include "base/hash.h"
 #include "cluster/control/kept_map.h"
 #include "cluster/control/node_file.h"
-#include "cluster/data/replica_state_scanner.h"
 #include "cluster/data/replica_store.h"
 #include "cluster/raft/raft_files.h"
 #include "cluster/topology/function_texts.h"
 #include "cluster/topology/slot.h"
+#include "persistence/mutation_codec.h"
 #include "persistence/paths.h"
 #include "rdb/payload.h"
 
@@ -134,17 +135,21 @@ Recovery::Options Backup::recovery_options() const {
 
 // All but the keys of clients.
 Status Backup::find_copies() {
-  beside_ = make_store();
-  data::ReplicaStateScanner state_scanner(partitions_);
+  std::unique_ptr<store::Store> beside = make_store();
+  HistoryScanner scanner(*beside, partitions_);
   Recovery::Options options = recovery_options();
-  options.on_batch = [&](std::span<const store::Mutation> batch) { state_scanner.on_batch(batch); };
+  options.on_batch = [&](std::span<const store::Mutation> batch) { scanner.on_batch(batch); };
+  options.on_snapshot_end = [&] { scanner.on_snapshot_end(); };
   options.is_wanted = [this](const store::Mutation& mutation) {
-    return partitions_ > 0 && !store::PartitionLayout(partitions_).is_replicated(mutation.db);
+    return partitions_ > 0 && !store::PartitionLayout(partitions_).holds_keys(mutation.db);
   };
-  const Result<Recovery::Report> report = read_all(disk_, *beside_, std::move(options));
+  const Result<Recovery::Report> report = read_all(disk_, *beside, std::move(options));
   if (!report) return report.error();
   bytes_ = report->snapshot_bytes + report->log_bytes;
-  replicas_ = state_scanner.replica_states();
+  replicas_ = scanner.replica_states();
+  history_ = scanner.finish();
+  hints_.reset();
+  beside_ = std::move(beside);
   if (partitions_ > 0) {
     hints_ = std::make_unique<data::HintStore>(
         *beside_, store::PartitionLayout(partitions_), [this](std::string_view key) {
@@ -160,25 +165,75 @@ Status Backup::find_copies() {
   return ok();
 }
 
-Result<Backup::Loaded> Backup::load(const Share& share) const {
+bool Backup::use_older_snapshot() {
+  if (manifest_.snapshots.empty()) return false;
+  persistence::Manifest newer = manifest_;
+  manifest_.snapshots.erase(manifest_.snapshots.begin());
+  if (find_copies()) return true;
+  manifest_ = std::move(newer);
+  return false;
+}
+
+Result<Backup::Loaded> Backup::load(const Share& share, const Cut& cut) const {
+  const store::PartitionLayout layout(partitions_);
   Loaded loaded{.store = make_store(), .tombstones = std::nullopt};
   Recovery::Options options = recovery_options();
-  options.is_wanted = [this, &share, secret = identity_.secret](const store::Mutation& mutation) {
-    const size_t db = raw(store::PartitionLayout(partitions_).partition_of(mutation.db));
+  options.is_wanted = [&, secret = identity_.secret](const store::Mutation& mutation) {
+    const size_t db = raw(layout.partition_of(mutation.db));
     if (!share.partitions.empty() && (db >= share.partitions.size() || !share.partitions[db])) {
       return false;
     }
+    if (partitions_ > 0 && layout.is_records(mutation.db)) return true;
     return share.parts == 1 || share.has(hash_bytes(mutation.key, secret));
   };
+  std::vector<bool> is_past_cut(partitions_);
+  const auto is_rolled_back = [&](const store::Mutation& mutation) {
+    return layout.is_replicated(mutation.db) && is_past_cut[raw(layout.partition_of(mutation.db))];
+  };
+  std::vector<store::Mutation> kept;
   if (partitions_ > 0) {
     loaded.tombstones.emplace(partitions_, identity_.secret);
+    options.is_ignored = is_rolled_back;
     options.on_batch = [&](std::span<const store::Mutation> batch) {
-      loaded.tombstones->on_batch(batch);
+      for (const store::Mutation& mutation : batch) {
+        const auto record = partition_record_in(mutation, layout);
+        if (!record || record->applied <= cut.last) continue;
+        is_past_cut[raw(layout.partition_of(mutation.db))] = true;
+      }
+      kept.clear();
+      std::ranges::remove_copy_if(batch, std::back_inserter(kept), is_rolled_back);
+      loaded.tombstones->on_batch(kept);
     };
   }
   const Result<Recovery::Report> report = read_all(disk_, *loaded.store, std::move(options));
   if (!report) return report.error();
+  for (uint16_t i = 0; i < partitions_; ++i) {
+    if (!share.partitions[i] || !cut.applies_prepared[i]) continue;
+    if (Status done = apply_prepared(PartitionIndex{i}, share, loaded); !done) return done.error();
+  }
   return loaded;
+}
+
+Status Backup::apply_prepared(PartitionIndex partition, const Share& share, Loaded& loaded) const {
+  const store::PartitionLayout layout(partitions_);
+  store::Outbox unused;
+  const data::PartitionRecord record =
+      data::Records(*loaded.store, unused, partitions_).read(partition);
+  if (!record.prepared || record.prepared->mutations.empty()) return ok();
+  std::vector<store::Mutation> mutations;
+  const auto apply = [&](const store::Mutation& mutation) {
+    if (layout.partition_of(mutation.db) != partition) return false;
+    const bool is_shared = mutation.kind == store::MutationKind::flush ||
+                           share.has(hash_bytes(mutation.key, identity_.secret));
+    return !is_shared || store::apply(*loaded.store, mutation);
+  };
+  if (!persistence::decode_batches(record.prepared->mutations, mutations) ||
+      !std::ranges::all_of(mutations, apply)) {
+    return Error{Errc::corrupt, fmt::format("{}: the prepare record of partition {} is damaged",
+                                            directory_, raw(partition))};
+  }
+  if (loaded.tombstones) loaded.tombstones->on_batch(mutations);
+  return ok();
 }
 
 }  // namespace quoris::restore

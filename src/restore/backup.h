@@ -21,6 +21,7 @@
 #include "persistence/identity.h"
 #include "persistence/manifest.h"
 #include "persistence/recovery.h"
+#include "restore/cut.h"
 #include "store/store.h"
 
 namespace quoris::restore {
@@ -55,6 +56,12 @@ class Backup {
   // Of each partition.
   [[nodiscard]] const std::vector<data::ReplicaState>& replicas() const { return replicas_; }
 
+  [[nodiscard]] const TransactionHistory& history() const { return history_; }
+
+  // Starts from the previous snapshot, or from the log alone, which makes history() longer. Returns
+  // false, and changes nothing, if the directory has no readable older start.
+  [[nodiscard]] bool use_older_snapshot();
+
   // Of snapshot and log, as far as they are read.
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
 
@@ -72,7 +79,7 @@ class Backup {
     std::optional<data::Tombstones> tombstones;  // of a cluster
   };
 
-  [[nodiscard]] Result<Loaded> load(const Share& share) const;
+  [[nodiscard]] Result<Loaded> load(const Share& share, const Cut& cut) const;
 
  private:
   Backup(Disk& disk, std::string directory, int64_t now_ms)
@@ -83,6 +90,8 @@ class Backup {
   [[nodiscard]] Status find_cluster();
   [[nodiscard]] Status read_own_libraries();
   [[nodiscard]] Status find_copies();
+  [[nodiscard]] Status apply_prepared(PartitionIndex partition, const Share& share,
+                                      Loaded& loaded) const;
   [[nodiscard]] persistence::Recovery::Options recovery_options() const;
   [[nodiscard]] std::unique_ptr<store::Store> make_store() const;
 
@@ -98,6 +107,7 @@ class Backup {
   std::vector<std::string> libraries_;
   uint16_t partitions_ = 0;
   std::vector<data::ReplicaState> replicas_;
+  TransactionHistory history_{0};
   uint64_t bytes_ = 0;
   std::unique_ptr<store::Store> beside_;    // the databases behind those of the partitions
   std::unique_ptr<data::HintStore> hints_;  // in one of them

@@ -11,10 +11,10 @@ namespace {
 constexpr LineForm kForm = {
     .command = "restore",
     .usage =
-        "usage: quoris restore DIR... --to HOST:PORT [--replace] [--partial] [--user NAME] "
-        "[--password WORD]",
+        "usage: quoris restore DIR... --to HOST:PORT [--replace] [--partial] [--newest] "
+        "[--user NAME] [--password WORD]",
     .no_paths = "say which directories",
-    .flag = "--partial"};
+    .flags = {"--partial", "--newest"}};
 
 constexpr std::string_view kAbout =
     "Writes the keys and functions of a backup into a running server or cluster, by way of the\n"
@@ -26,7 +26,8 @@ constexpr std::string_view kAbout =
 
 std::string help_text() {
   return help_for(kForm, kAbout) +
-         "  --partial        restores what there is, if the directories don't hold all keys\n";
+         "  --partial        restores what there is, if the directories don't hold all keys\n"
+         "  --newest         rolls no partition back, even if transactions are then not whole\n";
 }
 
 Result<Options> parse_options(std::span<const std::string> arguments) {
@@ -34,7 +35,8 @@ Result<Options> parse_options(std::span<const std::string> arguments) {
   if (!parsed) return parsed.error();
   return Options{.directories = std::move(parsed->paths),
                  .filler = std::move(parsed->filler),
-                 .is_partial = parsed->has_flag,
+                 .is_partial = parsed->flags.contains("--partial"),
+                 .takes_newest = parsed->flags.contains("--newest"),
                  .shows_help = parsed->shows_help};
 }
 

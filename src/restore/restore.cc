@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "base/assert.h"
@@ -78,17 +79,62 @@ class Restorer {
       add_jobs(*backups_[0], {}, backups_[0]->bytes());
       return ok();
     }
-    std::vector<std::vector<data::ReplicaState>> replicas;
-    for (const auto& backup : backups_) replicas.push_back(backup->replicas());
-    const Choice choice = choose_replicas(replicas);
-    if (Status whole = check_whole(choice); !whole) return whole;
+    if (Status whole = check_whole(choose_replicas(replica_states())); !whole) return whole;
+    if (Status found = choose_cut(); !found) return found;
     for (size_t i = 0; i < backups_.size(); ++i) {
       std::vector<bool> partitions;
-      for (const auto& source : choice.sources) partitions.push_back(source == i);
+      for (const auto& source : cut_.sources) partitions.push_back(source == i);
       const auto chosen = static_cast<uint64_t>(std::ranges::count(partitions, true));
       if (chosen == 0) continue;
       const uint64_t bytes = backups_[i]->bytes() / partitions.size() * chosen;
       add_jobs(*backups_[i], partitions, bytes);
+    }
+    return ok();
+  }
+
+  [[nodiscard]] std::vector<std::vector<data::ReplicaState>> replica_states() const {
+    std::vector<std::vector<data::ReplicaState>> states;
+    for (const auto& backup : backups_) states.push_back(backup->replicas());
+    return states;
+  }
+
+  [[nodiscard]] std::optional<Cut> find_cut() const {
+    const std::vector<std::vector<data::ReplicaState>> states = replica_states();
+    std::vector<const TransactionHistory*> histories;
+    for (const auto& backup : backups_) histories.push_back(&backup->history());
+    const Directories directories{.states = states, .histories = histories};
+    const Choice choice = choose_replicas(states);
+    const bool is_complete = choice.missing == 0 && choice.unfinished == 0;
+    if (options_.takes_newest || !is_complete) return newest_cut(directories, choice);
+    return consistent_cut(directories, choice);
+  }
+
+  [[nodiscard]] bool use_older_snapshots() {
+    bool has_older = false;
+    for (const auto& backup : backups_) has_older = backup->use_older_snapshot() || has_older;
+    return has_older;
+  }
+
+  Status choose_cut() {
+    std::optional<Cut> cut = find_cut();
+    while ((!cut || cut->unverified > 0) && use_older_snapshots()) cut = find_cut();
+    if (!cut) {
+      return Error{Errc::not_found,
+                   "these directories were copied too far apart to restore whole transactions: "
+                   "their logs don't reach back to a common point. --newest restores the newest "
+                   "replica of each partition, which may hold only a part of a transaction"};
+    }
+    cut_ = std::move(*cut);
+    if (cut_.rolled_back > 0) {
+      print_(fmt::format("rolling back {} to the last transaction that the backup holds whole",
+                         counted(cut_.rolled_back, "partition")));
+    }
+    if (cut_.unverified > 0) {
+      print_(fmt::format(
+          "WARNING: the logs are too short to verify that transactions are whole in {}. They are "
+          "whole unless a node wrote two snapshots, or was resynced, between the first copy and "
+          "its own",
+          counted(cut_.unverified, "partition")));
     }
     return ok();
   }
@@ -120,7 +166,7 @@ class Restorer {
   // --- what is written --------------------------------------------------------------------------
 
   Status restore(const Job& job) {
-    Result<Backup::Loaded> loaded = job.from->load(job.share);
+    Result<Backup::Loaded> loaded = job.from->load(job.share, cut_);
     if (!loaded) return loaded.error();
     store::Store& store = *loaded->store;
     const uint16_t partitions = job.from->partitions();
@@ -230,6 +276,7 @@ class Restorer {
   const LineSink& print_;
   Filler filler_;
   std::vector<std::unique_ptr<Backup>> backups_;
+  Cut cut_;
   std::vector<Job> jobs_;
   size_t jobs_done_ = 0;
   uint64_t keys_of_job_ = 0;

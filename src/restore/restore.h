@@ -1,11 +1,12 @@
 // `quoris restore`: writes what data directories hold into a running server or cluster.
 //
-//   quoris restore DIR... --to HOST:PORT [--to ...] [--replace] [--partial] [--user NAME]
-//                  [--password WORD]
+//   quoris restore DIR... --to HOST:PORT [--to ...] [--replace] [--partial] [--newest]
+//                  [--user NAME] [--password WORD]
 //
 // The directories are those of a node that ran alone, or of one or more members of one cluster. Of
 // each partition the newest copy is taken, with what nodes owed its primary; so the cluster that
 // takes the keys may be of any size and factor. They come as commands (key_commands.h).
+// Transactions across partitions are restored whole or not at all (cut.h).
 //
 // Memory: a directory is read in parts of about kPartBytes.
 #pragma once
@@ -27,7 +28,8 @@ inline constexpr uint64_t kPartBytes = uint64_t{1} << 30;
 struct Options {
   std::vector<std::string> directories;
   Filler::Options filler;
-  bool is_partial = false;  // what no directory holds is done without
+  bool is_partial = false;    // what no directory holds is done without
+  bool takes_newest = false;  // no partition is rolled back, even if that tears a transaction
   bool shows_help = false;
 };
 

@@ -9,8 +9,10 @@ namespace {
 
 constexpr LineForm kOneFile = {
     .command = "copy", .usage = "usage: copy FILE", .no_paths = "say what", .paths_max = 1};
-constexpr LineForm kMany = {
-    .command = "copy", .usage = "usage: copy DIR...", .no_paths = "say what", .flag = "--partial"};
+constexpr LineForm kMany = {.command = "copy",
+                            .usage = "usage: copy DIR...",
+                            .no_paths = "say what",
+                            .flags = {"--partial"}};
 
 Result<Arguments> parse(const std::vector<std::string>& words, const LineForm& form) {
   return parse_arguments(words, form);
@@ -29,7 +31,7 @@ TEST_CASE("arguments: paths and flags in any order", "[restore]") {
                             kMany);
   REQUIRE(parsed);
   CHECK(parsed->paths == std::vector<std::string>{"a", "b"});
-  CHECK(parsed->has_flag);
+  CHECK(parsed->flags.contains("--partial"));
   CHECK(parsed->filler.replaces);
   CHECK(parsed->filler.target.user == "alice");
   CHECK(parsed->filler.target.password == "-x");

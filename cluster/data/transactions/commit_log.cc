@@ -10,9 +10,12 @@ namespace quoris::data {
 
 void CommitLog::load() {
   const std::vector<CommitRecord> records = context_.records().read_commits();
-  stored_ = records.size();
+  stored_ = 0;
   if (QUORIS_PLANTED("transactions: a new sequencer ignores commit records")) return;
   for (const CommitRecord& record : records) {
+    newest_ = std::max(newest_, record.batch);
+    if (record.partitions.empty()) continue;
+    ++stored_;
     QUORIS_REACHED("data: a sequencer inherits a commit record");
     for (const PartitionIndex partition : record.partitions) {
       if (raw(partition) < context_.partitions()) unapplied_[partition] = {.batch = record.batch};
@@ -23,6 +26,7 @@ void CommitLog::load() {
 void CommitLog::reset() {
   unapplied_.clear();
   stored_ = 0;
+  newest_ = BatchId{0};
 }
 
 void CommitLog::write() {
@@ -35,6 +39,7 @@ void CommitLog::write() {
     record->partitions.push_back(partition);
   }
   stored_ = records.size();
+  if (records.empty()) records.push_back({.batch = newest_, .partitions = {}});
   context_.records().write_commits(records, context_.now_ms());
 }
 
@@ -43,6 +48,7 @@ void CommitLog::commit(BatchId batch, std::span<const PartitionIndex> partitions
     unapplied_.clear();
   }
   for (const PartitionIndex partition : partitions) unapplied_[partition] = {.batch = batch};
+  newest_ = batch;
   write();
 }
 

@@ -47,7 +47,8 @@ class CommitLog {
   Context& context_;
   StepSender& sender_;
   std::map<PartitionIndex, Unapplied> unapplied_;
-  size_t stored_ = 0;
+  size_t stored_ = 0;  // records that name a partition
+  BatchId newest_{0};
 };
 
 }  // namespace quoris::data

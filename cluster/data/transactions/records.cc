@@ -5,13 +5,6 @@
 
 namespace quoris::data {
 
-namespace {
-
-constexpr std::string_view kPartitionRecordKey = "batch";
-constexpr std::string_view kCommitRecordsKey = "commits";
-
-}  // namespace
-
 std::string_view Records::find(PartitionIndex partition, std::string_view name) const {
   store::Keyspace* const keyspace = store_.find(layout_.records(partition));
   const store::Entry* const entry =

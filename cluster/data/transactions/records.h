@@ -18,6 +18,9 @@
 
 namespace quoris::data {
 
+inline constexpr std::string_view kPartitionRecordKey = "batch";
+inline constexpr std::string_view kCommitRecordsKey = "commits";
+
 struct PrepareRecord {
   BatchId batch{0};
   bool is_whole = false;
@@ -37,6 +40,7 @@ struct PartitionRecord {
   static constexpr FieldList<&PartitionRecord::applied, &PartitionRecord::prepared> kFields{};
 };
 
+// The newest one stays, without partitions, so that a restore knows how far a replica's commits go.
 struct CommitRecord {
   BatchId batch{0};
   std::vector<PartitionIndex> partitions;  // those that may not have applied the batch yet
