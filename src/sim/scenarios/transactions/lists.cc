@@ -123,6 +123,11 @@ class TransactionLists final : public TransactionScenario {
 
     [[nodiscard]] std::vector<Words> commands_of(const std::vector<ListStep>& steps) const {
       std::vector<Words> commands;
+      // A node may refuse other databases after its start. A script must fail before it writes.
+      const auto selects = [this](const ListStep& one) { return is_in_second_database(one.list); };
+      if (std::ranges::any_of(steps, selects)) {
+        commands = {{"SELECT", kSecondDatabase}, {"SELECT", "0"}};
+      }
       for (const ListStep& step : steps) {
         if (is_in_second_database(step.list)) commands.push_back({"SELECT", kSecondDatabase});
         commands.push_back(command_of(step));
