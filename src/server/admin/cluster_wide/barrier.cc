@@ -51,7 +51,15 @@ struct BarrierWait {
   uint64_t deadline_ns = 0;
   std::vector<NodeNumber> passed{};
   std::vector<std::string> problems{};
+  bool is_second_round = false;
 };
+
+bool has_unfinished_writes(SharedData& shared) {
+  const member::TransactionStats transactions = shared.replication().transaction_stats();
+  return shared.router().driver().has_open_writes() ||
+         shared.replication().status().pending_hints > 0 || transactions.prepare_records > 0 ||
+         transactions.commit_records > 0;
+}
 
 void poll_barrier(const std::shared_ptr<BarrierWait>& wait);
 
@@ -79,6 +87,10 @@ void on_barrier_answers(const std::shared_ptr<BarrierWait>& wait,
       return schedule_barrier_poll(wait, kBarrierPollUs);
     }
     wait->problems.push_back(member_names(node, missing) + " did not confirm it");
+  } else if (wait->barrier.drains_writes && !std::exchange(wait->is_second_round, true)) {
+    // A transaction is applied after its reply, perhaps on a member that had passed already.
+    wait->passed.clear();
+    return poll_barrier(wait);
   }
   wait->barrier.done(fmt::format("{}", fmt::join(wait->problems, ", and ")));
 }
@@ -115,9 +127,7 @@ void answer_barrier(Modules& node, const member::Notification& question) {
   BarrierAnswer answer{.node = node.runtime.cluster()->number(),
                        .has_passed = config.seen() >= query->version,
                        .failure = {}};
-  if (query->drains_writes &&
-      (!node.runtime.is_paused() || shared.router().driver().has_open_writes() ||
-       shared.replication().status().pending_hints > 0)) {
+  if (query->drains_writes && (!node.runtime.is_paused() || has_unfinished_writes(shared))) {
     answer.has_passed = false;
   }
   for (const std::string& name : query->settings) {

@@ -15,7 +15,8 @@ namespace quoris::server {
 struct Modules;
 
 struct Barrier {
-  // Also waits until each member is paused, and has no write in flight and no hint to deliver.
+  // Also waits until each member is paused, and has no write in flight, no hint to deliver and no
+  // transaction to apply.
   bool drains_writes = false;
   // The settings of CLUSTER CONFIG about which members report failures.
   std::vector<std::string> settings{};
