@@ -249,7 +249,7 @@ Status Recovery::end_log() {
   end_snapshot();
   report_.log_bytes = distance(from(), std::max(from(), report_.log.end));
   for (const DbIndex index : store_.created()) {
-    if (index == options_.imposing) continue;
+    if (index == options_.imposing || (options_.is_hidden && options_.is_hidden(index))) continue;
     const store::Keyspace& db = store_.db(index);
     report_.keys += db.size();
     report_.expired += db.expired_backlog(options_.now_ms);

@@ -58,6 +58,8 @@ class Recovery {
     std::function<void()> on_snapshot_end = {};
     // For a directory that no node goes on with: nothing in it is changed.
     bool is_read_only = false;
+    // Returns true for a database whose entries Report::keys must not count. May be empty.
+    std::function<bool(DbIndex)> is_hidden = {};
   };
 
   Recovery(Disk& disk, store::Store& store, Options options);

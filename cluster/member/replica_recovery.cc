@@ -10,6 +10,9 @@ using persistence::Awaited;
 
 void ReplicaRecovery::watch(persistence::Recovery::Options& recovery) {
   recovery.imposing = data::state_db_of(partitions_);
+  recovery.is_hidden = [layout = store::PartitionLayout(partitions_)](DbIndex db) {
+    return layout.is_records(db);
+  };
   recovery.on_batch = [this](std::span<const store::Mutation> batch) {
     state_scanner_.on_batch(batch);
     tombstones_.on_batch(batch);

@@ -347,7 +347,8 @@ Saving::Figures Saving::figures() const {
   Figures figures = figures_;
   if (writer_) {
     const SnapshotWriter::Figures now = writer_->figures();
-    figures.entries_done = now.entries;
+    // The writer also counts hints, replica states and transaction records.
+    figures.entries_done = std::min(now.entries, figures.entries_total);
     figures.memory = now.memory;
   }
   return figures;
