@@ -168,6 +168,8 @@ class Replicator final : public store::BatchListener {
   [[nodiscard]] std::vector<PeerProgress> peer_progress() const;
   [[nodiscard]] ResyncCounts resync_counts() const;
   [[nodiscard]] member::TransactionStats transaction_stats() const;
+  // Called when a script that ran in place was undone.
+  void note_redirected(uint64_t script);
 
   [[nodiscard]] const ReplicationStats& total() const { return context_.stats(); }
 

@@ -68,9 +68,17 @@ member::TransactionStats Replicator::transaction_stats() const {
   for (uint16_t i = 0; i < count(); ++i) {
     if (context_.records().summary(PartitionIndex{i}).is_prepared) ++stats.prepare_records;
     const PartitionLocks* const locks = partitions_[i]->locks();
-    if (locks != nullptr) stats.locked_keys += locks->keys().size() + (locks->is_whole() ? 1 : 0);
+    if (locks == nullptr) continue;
+    stats.locked_keys += locks->keys().size() + (locks->is_whole() ? 1 : 0);
+    const uint64_t age_seconds = locks->prepared_for_us(context_.now_us()) / 1'000'000;
+    stats.prepare_age_seconds = std::max(stats.prepare_age_seconds, age_seconds);
   }
   return stats;
+}
+
+void Replicator::note_redirected(uint64_t script) {
+  ++context_.transaction_stats().redirects;
+  connection_order().note_redirected(script);
 }
 
 size_t Replicator::memory() const {

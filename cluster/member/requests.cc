@@ -66,9 +66,7 @@ bool Requests::is_redirected(uint64_t script) const {
   return replicator_.connection_order().is_redirected(script);
 }
 
-void Requests::note_redirected(uint64_t script) {
-  replicator_.connection_order().note_redirected(script);
-}
+void Requests::note_redirected(uint64_t script) { replicator_.note_redirected(script); }
 
 BatchId Requests::newest_committed() const { return replicator_.records().newest_committed(); }
 

@@ -10,6 +10,7 @@ namespace quoris::data {
 
 namespace {
 
+using member::TransactionEvent;
 using member::TransactionFailure;
 
 // A batch is aborted when a step has no answer for this long. The time doubles with each timeout of
@@ -52,6 +53,14 @@ Batch::Batch(Context& context, StepSender& sender, ValueCache& cache, Transactio
       locks_(context.partitions()),
       began_us_(context.busy().working_us()) {
   for (const Transaction& transaction : requests_) locks_.add(transaction.needs);
+  is_traced_ = std::ranges::any_of(requests_, [](const auto& one) { return one.trace != 0; });
+  trace(TransactionEvent::batched, static_cast<uint32_t>(requests_.size()));
+}
+
+void Batch::trace(TransactionEvent event, uint32_t detail) const {
+  if (!is_traced_) [[likely]]
+    return;
+  for (const Transaction& one : requests_) one.note(context_.transactions(), event, detail);
 }
 
 std::vector<PartitionIndex> Batch::partitions() {
@@ -88,6 +97,7 @@ void Batch::advance() {
     return;
   }
   ++context_.transaction_stats().reruns;
+  trace(TransactionEvent::run_undone);
   if (runs_ > kEagerRunsMax && context_.busy().working_us() > began_us_ + kUnstableUs) {
     return exceed_limit(TransactionFailure::unstable_keys);
   }
@@ -102,6 +112,9 @@ void Batch::await(PartitionIndex partition, LockSet::Share& share, const SentSte
   if (share.epoch == Epoch{0}) share.epoch = sent.epoch;
   share.awaited = sent.id;
   ++awaited_;
+  const TransactionEvent vote =
+      has_written_ ? TransactionEvent::prepare_requested : TransactionEvent::validation_requested;
+  trace(phase_ == Phase::voting ? vote : TransactionEvent::lock_requested, raw(partition));
 }
 
 void Batch::start_timeout(size_t bytes) {
@@ -161,6 +174,8 @@ void Batch::on_answer(const Answer& answer, Grant* grant) {
     return;
   }
   if (answer.outcome != Outcome::done) return fail(partition);
+  trace(phase_ == Phase::voting ? TransactionEvent::voted : TransactionEvent::lock_granted,
+        raw(partition));
   if (phase_ == Phase::voting) return;
   if (grant == nullptr || !locks_.on_grant(share, *grant)) return fail(partition);
   if (grant->is_too_large) return exceed_limit(TransactionFailure::too_large);
@@ -182,7 +197,9 @@ void Batch::run_request(Transaction& transaction, Workspace& workspace) {
   const size_t before = context_.parts().outbox.open_batch().size();
   workspace.begin_request(transaction.needs);
   transaction.reply.clear();
+  transaction.note(runner, TransactionEvent::run_started);
   context_.execute(transaction.from, request, transaction.reply);
+  transaction.note(runner, TransactionEvent::run_finished);
   workspace.end_request(context_.parts().outbox.open_batch().subspan(before));
   // If this run does not commit, the killed script must not run again.
   if (runner.was_killed()) transaction.failure = TransactionFailure::killed;
@@ -254,6 +271,7 @@ void Batch::request_votes(Run& run) {
 
 void Batch::fail(PartitionIndex partition) {
   sender_.note_silent(partition);
+  trace(TransactionEvent::failed, raw(partition));
   phase_ = Phase::failed;
 }
 

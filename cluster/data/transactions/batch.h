@@ -53,6 +53,8 @@ class Batch {
   void check_epochs();
   // Fails the batch if a partition does not respond.
   void tick();
+  // Adds an event to the traces of the requests, if any is traced.
+  void trace(member::TransactionEvent event, uint32_t detail = 0) const;
 
  private:
   // The result of one run of the requests.
@@ -86,6 +88,7 @@ class Batch {
   size_t awaited_ = 0;
   unsigned runs_ = 0;
   bool has_written_ = false;
+  bool is_traced_ = false;
   member::Refusals refusals_;
   int64_t granted_ms_ = 0;  // the latest time of any grant
   size_t borrowed_bytes_ = 0;

@@ -42,7 +42,7 @@ void Participant::start() {
   const PartitionRecord record = context_.records().read(index_);
   if (!record.prepared) return;
   QUORIS_REACHED("data: a primary inherits a prepare record");
-  locks_.restore(*record.prepared);
+  locks_.restore(*record.prepared, context_.now_us());
   is_prepared_ = true;
   ask_sequencer();
 }
@@ -159,7 +159,7 @@ void Participant::on(const Call& call, PrepareStep& step) {
                                                    .keys = locks_.keys(),
                                                    .mutations = std::move(step.mutations)}};
   context_.records().write(index_, record, context_.now_ms());
-  locks_.restore(*record.prepared);
+  locks_.restore(*record.prepared, context_.now_us());
   is_prepared_ = true;
   const bool is_early = QUORIS_PLANTED("transactions: a vote does not wait for a quorum");
   answer(call, is_early ? Level::one : step.level);

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -27,6 +28,11 @@ class PartitionLocks {
 
   [[nodiscard]] const std::vector<uint64_t>& keys() const { return keys_; }
 
+  // Returns for how long this primary has held the prepare record, or 0 if there is none.
+  [[nodiscard]] uint64_t prepared_for_us(uint64_t now_us) const {
+    return now_us - prepared_us_.value_or(now_us);
+  }
+
   [[nodiscard]] bool covers(std::string_view key) const {
     return is_whole_ || (is_held() && std::ranges::binary_search(keys_, hash_bytes(key, secret_)));
   }
@@ -46,7 +52,8 @@ class PartitionLocks {
     std::ranges::sort(keys_);
   }
 
-  void restore(const PrepareRecord& record) {
+  void restore(const PrepareRecord& record, uint64_t now_us) {
+    prepared_us_ = now_us;
     batch_ = record.batch;
     is_whole_ = record.is_whole;
     keys_ = record.keys;
@@ -58,6 +65,7 @@ class PartitionLocks {
   HashSecret secret_;
   BatchId batch_{0};
   bool is_whole_ = false;
+  std::optional<uint64_t> prepared_us_;
   std::vector<uint64_t> keys_;  // ascending
 };
 

@@ -12,6 +12,7 @@ namespace quoris::data {
 namespace {
 
 using Choice = TransactionQueue::Choice;
+using member::TransactionEvent;
 
 // A request that has waited this long for a partition fails. That is shortly before its coordinator
 // would give up, and spares the client an -UNCERTAIN.
@@ -36,6 +37,7 @@ void Sequencer::admit(NodeNumber from, Request&& request) {
     if (raw(key.database) >= context_.replica_store().layout().databases()) continue;
     transaction.needs.keys.push_back(needed_key(context_, key.database, key.name));
   }
+  transaction.trace = context_.transactions().begin_trace(from, transaction.request.content);
   queue_.add(std::move(transaction));
   is_stalled_ = false;
 }
@@ -58,6 +60,9 @@ void Sequencer::drop_requests_of(NodeNumber node) {
 }
 
 void Sequencer::refuse(const Transaction& transaction, Outcome outcome) {
+  // After `refused` the coordinator sends the request again, and the next attempt is traced.
+  if (outcome != Outcome::refused)
+    transaction.note(context_.transactions(), TransactionEvent::refused);
   context_.refuse(transaction.from, transaction.request, outcome);
 }
 
@@ -204,6 +209,7 @@ Choice Sequencer::choose(Transaction& transaction) {
   }
   if (is_available(transaction.needs)) return Choice::run;
   QUORIS_REACHED("data: a transaction waits for a partition");
+  transaction.note(context_.transactions(), TransactionEvent::set_aside);
   if (waited_us < kSetAsideUs) return Choice::wait;
   refuse(transaction, Outcome::unknown);  // unlike `refused`, this outcome is not retried
   return Choice::drop;
@@ -221,6 +227,7 @@ void Sequencer::begin_batch() {
 void Sequencer::decide() {
   RequestRunner& runner = own().leadership().runner();
   ReplyGate::Condition condition;
+  context_.transactions().on_decided();
   if (batch_->has_written()) {
     for (const Transaction& one : batch_->requests()) {
       runner.attach_result(one.from, one.request, one.reply);
@@ -239,13 +246,15 @@ void Sequencer::decide() {
     condition = confirmation_of(context_, count());
     context_.transactions().publish();
   }
+  batch_->trace(batch_->has_written() ? TransactionEvent::committed : TransactionEvent::validated);
   for (Transaction& one : batch_->requests()) {
     own().leadership().gate().add({.to = one.from,
                                    .answer = {.id = one.request.id,
                                               .attempt = one.request.attempt,
                                               .reply = std::move(one.reply)},
                                    .condition = condition,
-                                   .is_retryable = true});
+                                   .is_retryable = true,
+                                   .traced = one.trace});
   }
   context_.touched().add(kSequencerPartition);
   ++context_.transaction_stats().batches;
@@ -256,6 +265,7 @@ void Sequencer::decide() {
 void Sequencer::abort() {
   QUORIS_REACHED("data: a batch is aborted");
   ++context_.transaction_stats().aborts;
+  batch_->trace(TransactionEvent::aborted);
   for (const PartitionIndex partition : batch_->partitions())
     sender_.abort(partition, batch_->id());
   if (batch_->phase() == Batch::Phase::unavailable) {

@@ -25,6 +25,7 @@ struct Transaction {
   Needs needs = {};
   std::string reply = {};  // of the latest run
   unsigned timeouts = 0;   // how many of its batches have timed out
+  uint64_t trace = 0;      // from TransactionRunner::begin_trace()
   bool is_looked_up = false;
   bool runs_alone = false;  // a batch with this request has exceeded a limit
   bool is_cancelled = false;
@@ -32,6 +33,12 @@ struct Transaction {
 
   [[nodiscard]] std::pair<NodeNumber, uint64_t> connection() const {
     return {from, request.retry ? request.retry->connection : 0};
+  }
+
+  void note(member::TransactionRunner& runner, member::TransactionEvent event,
+            uint32_t detail = 0) const {
+    if (trace != 0) [[unlikely]]
+      runner.trace(trace, event, detail);
   }
 
   // A batch runs at QUORUM, or at ALL.

@@ -11,6 +11,7 @@
 
 #include "base/fields.h"
 #include "base/ids.h"
+#include "cluster/member/contract/transaction_event.h"
 #include "store/mutation.h"
 
 namespace quoris::member {
@@ -71,6 +72,7 @@ struct TransactionStats {
   uint64_t queued = 0;
   uint64_t locked_keys = 0;  // a lock on a whole partition counts as one more
   uint64_t prepare_records = 0;
+  uint64_t prepare_age_seconds = 0;  // of the oldest prepare record at a primary
   uint64_t commit_records = 0;
 };
 
@@ -110,10 +112,18 @@ class TransactionRunner {
   [[nodiscard]] virtual bool was_killed() const = 0;
   // Undoes the whole run, and saves the messages of its first `kept` requests for publish().
   virtual void end_run(size_t kept) = 0;
+  // Called when the last run is certain to count. Its kept requests enter the statistics.
+  virtual void on_decided() = 0;
   virtual void publish() = 0;
 
   [[nodiscard]] virtual std::string failure_reply(std::string_view content,
                                                   TransactionFailure failure) const = 0;
+
+  // --- tracing at the sequencer ------------------------------------------------------------------
+  // Returns the id for trace() and Executor::on_answered(), or 0 if the request is not traced.
+  [[nodiscard]] virtual uint64_t begin_trace(NodeNumber from, std::string_view content) = 0;
+  // `detail` is the partition of the event, or the size of the batch. REQUIRES: `id` is not 0.
+  virtual void trace(uint64_t id, TransactionEvent event, uint32_t detail) = 0;
 };
 
 }  // namespace quoris::member

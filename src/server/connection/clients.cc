@@ -244,13 +244,7 @@ void Clients::remove_monitor(Session& session) {
   std::erase(monitors_, &session);
 }
 
-void Clients::feed_monitors(const Caller& from, std::span<const std::string_view> arguments) {
-  const std::string address = from.address();
-  const MonitorLine line{
-      .time_us = runtime_.now_us(),
-      .db = from.is_in_partition ? runtime_.layout().number_of(from.db) : from.db,
-      .address = address,
-      .arguments = arguments};
+void Clients::feed_monitors(const MonitorLine& line) {
   if (remote_monitors_) remote_monitors_(line);
   if (monitors_.empty()) return;
   const std::string encoded = line.encoded();

@@ -98,7 +98,7 @@ class Clients final : public StreamAcceptor {
 
   [[nodiscard]] bool has_monitors() const { return !monitors_.empty() || remote_monitors_; }
 
-  void feed_monitors(const Caller& from, std::span<const std::string_view> arguments);
+  void feed_monitors(const MonitorLine& line);
 
   // Receives each command for the monitors of other nodes. Empty if there are none.
   using RemoteMonitors = std::function<void(const MonitorLine&)>;

@@ -189,8 +189,15 @@ void Dispatcher::run_at_primary(Caller& caller, const Work& work) {
     const SettingValues& values = runtime_.values();
     const UndoScope::Savepoint start =
         undo.begin(std::max(values.script_undo_limit, values.transaction_size_limit));
+    reporter_.hold_in(&redirectable_);
     work();
-    if (caller.is_redirected) undo.roll_back(start);
+    reporter_.hold_in(nullptr);
+    if (caller.is_redirected) {
+      undo.roll_back(start);
+      runtime_.stats().keyspace = start.stats;
+      redirectable_.drop_all();
+    }
+    redirectable_.release();
     undo.commit();
   });
 }
@@ -310,6 +317,7 @@ Routed Dispatcher::route(Session& session, const command::Command& command,
 void Dispatcher::execute_while_busy(const Planned& planned) {
   Session& session = *planned.session;
   read_clock();  // the script's time is not this command's
+  HeldStats* const held = reporter_.hold_in(nullptr);
   ByteChain dropped;
   resp::ReplyWriter reply(session.muted() ? dropped : session.out(), session.protocol);
   const command::Command* const command = planned.command;
@@ -330,6 +338,7 @@ void Dispatcher::execute_while_busy(const Planned& planned) {
     call(session, *command, planned.arguments, planned.key, reply);
   }
   redacted_.clear();  // the script's command goes on
+  reporter_.hold_in(held);
 }
 
 void Dispatcher::execute_within(const Planned& planned, resp::ReplyWriter& reply) {
@@ -534,7 +543,7 @@ void Dispatcher::reject(Session& session, const command::Command* command, resp:
 
 void Dispatcher::refuse(const command::Command* command, resp::ReplyWriter& reply,
                         std::string_view error) {
-  if (command != nullptr) ++runtime_.stats().commands[command->index].rejected;
+  if (command != nullptr) reporter_.report_rejected(command->index);
   if (command != nullptr && is_exec(*command)) {
     constexpr std::string_view kCode = "ERR ";
     if (error.starts_with(kCode)) error.remove_prefix(kCode.size());
@@ -542,7 +551,7 @@ void Dispatcher::refuse(const command::Command* command, resp::ReplyWriter& repl
   } else {
     reply.error(error);
   }
-  runtime_.count_error(reply.last_error_code());
+  reporter_.report_error(reply.last_error_code());
   read_clock();  // it took time of the session's share
 }
 
@@ -626,14 +635,9 @@ void Dispatcher::call(Caller& caller, const command::Command& command,
   const uint64_t took = read_clock() - started;
   const size_t reply_bytes = bytes_written(reply, size_before);
 
-  CommandStats& stats = runtime_.stats().commands[command.index];
-  ++stats.calls;
-  stats.nanoseconds += took;
-  ++runtime_.stats().commands_processed;
-  if (reply.errors() != errors_before) {
-    ++stats.failed;
-    runtime_.count_error(reply.last_error_code());
-  }
+  const bool has_failed = reply.errors() != errors_before;
+  reporter_.report_call({.command = command.index, .has_failed = has_failed, .nanoseconds = took});
+  if (has_failed) reporter_.report_error(reply.last_error_code());
   if (session != nullptr) {
     ++session->commands_executed;
     if (reply.out().size() >= Replies::kCheckBytes) connections_.replies().check_limit(*session);
@@ -646,7 +650,7 @@ void Dispatcher::call(Caller& caller, const command::Command& command,
   }
   constexpr uint32_t kNotShown = command::skip_monitor | command::admin;
   if (was_monitored && connections_.clients().has_monitors() && !spec.has(kNotShown)) {
-    connections_.clients().feed_monitors(caller, redacted(arguments));
+    reporter_.report_to_monitors(caller, redacted(arguments));
   }
   if (took > kStaleAfterNs && !caller.in_exec()) runtime_.refresh_time();
 }
@@ -757,35 +761,28 @@ void Dispatcher::note_duration(const Caller& caller, const command::Command& com
                                std::span<const std::string_view> arguments, uint64_t nanoseconds,
                                size_t reply_bytes) {
   const SettingValues& values = runtime_.values();
-  CommandStats& stats = runtime_.stats().commands[command.index];
-  if (values.latency_tracking) {
-    if (!stats.latency) [[unlikely]]
-      stats.latency = std::make_unique<Histogram>();
-    stats.latency->record(nanoseconds);
-  }
+  reporter_.report_latency(command.index, nanoseconds);
   const FinishedCommand finished = {
       .arguments = arguments, .microseconds = nanoseconds / kNsPerUs, .reply_bytes = reply_bytes};
   if (!CommandLogs::may_reach_threshold(values, finished)) [[likely]]
     return;
   if (command.spec->has(command::skip_slowlog)) return;
-  runtime_.command_logs().note(values, finished,
-                               {.caller = caller,
-                                .shown_arguments = redacted(arguments),
-                                .time_us = runtime_.now_us(),
-                                .is_from_script = exec_.scripts().is_running()});
+  reporter_.report_to_logs(finished, {.caller = caller,
+                                      .shown_arguments = redacted(arguments),
+                                      .time_us = runtime_.now_us(),
+                                      .is_from_script = exec_.scripts().is_running()});
 }
 
 void Dispatcher::note_use(const command::Command& command,
                           std::span<const std::string_view> arguments) {
-  HotKeys& hot_keys = runtime_.hot_keys();
-  hot_keys.draw();
+  runtime_.hot_keys().draw();
   // What a script does with its keys counts, not that they were given to it.
   if (command.spec->group == command::CommandGroup::scripting) return;
   const auto keys = command::find_keys(command, arguments);
   if (!keys) return;
   for (const command::FoundKey& key :
        std::span(*keys).first(std::min(keys->size(), HotKeys::kKeysOfRequest))) {
-    hot_keys.note(arguments[key.position], command.may_change_data(), clock_ns_ / kNsPerMs);
+    reporter_.report_key(arguments[key.position], command.may_change_data(), clock_ns_ / kNsPerMs);
   }
 }
 

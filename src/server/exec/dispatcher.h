@@ -15,6 +15,7 @@
 #include "command/data_context.h"
 #include "command/table.h"
 #include "server/connection/session.h"
+#include "server/exec/command_reporter.h"
 #include "server/exec/command_router.h"
 #include "server/exec/planned_key.h"
 
@@ -60,6 +61,8 @@ class Dispatcher {
 
   // When the last command had ended, or the batch began.
   [[nodiscard]] uint64_t clock_ns() const { return clock_ns_; }
+
+  [[nodiscard]] CommandReporter& reporter() { return reporter_; }
 
   // Looks up, resolves subcommands, hashes and prefetches.
   void plan(Planned& planned);
@@ -181,7 +184,9 @@ class Dispatcher {
   Storage& storage_;
   Connections& connections_;
   Exec& exec_;
-  uint64_t clock_ns_ = 0;  // as last read
+  CommandReporter reporter_{runtime_, connections_};
+  HeldStats redirectable_{runtime_};  // of the request that run_at_primary() may undo
+  uint64_t clock_ns_ = 0;             // as last read
   bool is_out_of_memory_ = false;
   bool has_only_read_ = false;
   ByteChain discarded_;           // replies that CLIENT REPLY OFF or SKIP swallows

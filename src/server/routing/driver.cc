@@ -159,12 +159,15 @@ struct Driver::Run {
   SlotId slot;
   Consistency levels;
   TimerId timeout{0};
+  uint64_t trace = 0;  // from Tracer::hold()
 };
 
 void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms) {
   const auto run = std::make_shared<Run>(Run{.plan = std::move(plan),
                                              .slot = connections_.replies().open_slot(session),
                                              .levels = session.consistency});
+  if (shared_.tracer().is_between()) [[unlikely]]
+    run->trace = shared_.tracer().hold();
   if (run->plan->holds_connection()) connections_.replies().hold(session);
   if (timeout_ms > 0) {
     run->timeout =
@@ -188,6 +191,7 @@ PlanContext Driver::context_of(const Run& run, const Session& session) const {
 }
 
 void Driver::take_step(const RunPtr& run, Session& session, Step next) {
+  const uint64_t outer_trace = shared_.tracer().switch_to(run->trace);
   if (auto* const sent = std::get_if<step::Send>(&next)) {
     send_all(session, std::move(sent->requests),
              [this, run](Responses responses) { resume(run, responses); });
@@ -202,6 +206,7 @@ void Driver::take_step(const RunPtr& run, Session& session, Step next) {
   } else {
     next_turn_.push_back(run);
   }
+  shared_.tracer().switch_to(outer_trace);
 }
 
 void Driver::send_split_read(const RunPtr& run, Session& session, step::SendSplitRead read) {
@@ -258,6 +263,8 @@ void Driver::finish(Run& run, std::string_view reply) {
   if (std::exchange(run.plan, nullptr) == nullptr) return;
   if (run.timeout != TimerId{0}) runtime_.env().timers.cancel(run.timeout);
   connections_.replies().fill(run.slot, reply);
+  if (run.trace != 0) [[unlikely]]
+    shared_.tracer().release(run.trace);
 }
 
 }  // namespace quoris::server

@@ -138,10 +138,10 @@ void Executor::execute(PartitionIndex partition, std::string_view content, std::
   breathe();
   RemoteRequestReader request(content);
   const RemoteClientRuns client(exec_.tracking(), {.node = origin_, .client = request.client()});
-  if (reports_newer_batch(request, {&partition, 1}, reply)) return;
-  if (request.trace() != 0 && exec_.sequenced() == nullptr) [[unlikely]]
+  // A transaction's trace covers all of its runs: TransactionRunner::begin_trace().
+  if (request.trace() != 0 && partition != member::sequencer_of(runtime_.partitions())) [[unlikely]]
     return run_traced(request, partition, reply);
-  run(request, partition, reply);
+  if (!reports_newer_batch(request, {&partition, 1}, reply)) run(request, partition, reply);
 }
 
 void Executor::execute_batched(std::span<const PartitionIndex> partitions, std::string_view content,
@@ -186,8 +186,12 @@ void Executor::run_traced(RemoteRequestReader& request, PartitionIndex partition
   const uint64_t before = replication.replica(partition).position.count;
   TracedRuns& runs = shared_.tracer().runs();
   const uint64_t number = runs.begin(origin_, request.trace(), partition);
+  if (reports_newer_batch(request, {&partition, 1}, reply)) {
+    return runs.end(number, false, TraceEvent::outdated);
+  }
   run(request, partition, reply);
-  runs.end(number, replication.replica(partition).position.count != before);
+  runs.end(number, replication.replica(partition).position.count != before,
+           reply == member::kRedirectReply ? TraceEvent::redirected : TraceEvent::ended);
 }
 
 void Executor::execute_with(PartitionIndex partition, std::string_view content,

@@ -29,7 +29,7 @@ class Executor final : public member::Executor {
         storage_(storage),
         exec_(exec),
         shared_(shared),
-        transactions_(runtime, storage, exec) {}
+        transactions_(runtime, storage, exec, shared) {}
 
   void execute(PartitionIndex partition, std::string_view content, std::string& reply) override;
   [[nodiscard]] bool read(PartitionIndex partition, std::string_view content,

@@ -109,6 +109,10 @@ uint64_t RemoteRequestReader::read_trailer() {
 
 void add_trace(std::string& request, uint64_t trace) { add_trailer(request, kTraced, trace); }
 
+bool is_traced(std::string_view request) {
+  return request.size() > 1 && (static_cast<uint8_t>(request[1]) & kTraced) != 0;
+}
+
 void allow_redirect(std::string& request) { set_flag(request, kMayRedirect); }
 
 void add_known_batch(std::string& request, member::BatchId known) {

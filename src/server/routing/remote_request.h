@@ -181,5 +181,6 @@ void add_known_batch(std::string& request, member::BatchId known);
 // Asks the node that runs the request to report on it (tracing/). REQUIRES: the request is complete
 // and not traced yet; trace > 0; its reader supports tracing.
 void add_trace(std::string& request, uint64_t trace);
+[[nodiscard]] bool is_traced(std::string_view request);
 
 }  // namespace quoris::server

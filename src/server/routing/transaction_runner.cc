@@ -14,6 +14,8 @@
 #include "server/exec/exec.h"
 #include "server/exec/link_gate.h"
 #include "server/exec/min_replicas.h"
+#include "server/routing/shared_data.h"
+#include "server/routing/tracing/tracer.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 
@@ -36,6 +38,16 @@ std::string_view error_of(member::TransactionFailure failure) {
   if (failure == member::TransactionFailure::unsupported) return errors::kSequencerUnconfirmed;
   return failure == member::TransactionFailure::killed ? errors::kSequencedKilled
                                                        : errors::kSequencedUnstable;
+}
+
+// Adds what the counters have gained between `from` and `to`. A sequenced run never evicts.
+void add_growth(store::KeyspaceStats& sum, const store::KeyspaceStats& from,
+                const store::KeyspaceStats& to) {
+  using Stats = store::KeyspaceStats;
+  for (const auto counter :
+       {&Stats::hits, &Stats::misses, &Stats::expired, &Stats::expired_fields, &Stats::changes}) {
+    sum.*counter += to.*counter - from.*counter;
+  }
 }
 
 }  // namespace
@@ -90,7 +102,9 @@ std::string TransactionRunner::empty_request() const {
 
 std::string TransactionRunner::failure_reply(std::string_view content,
                                              member::TransactionFailure failure) const {
-  std::string reply = fmt::format("-{}\r\n", error_of(failure));
+  const std::string_view error = error_of(failure);
+  exec_.dispatcher().reporter().report_error(error.substr(0, error.find(' ')));
+  std::string reply = fmt::format("-{}\r\n", error);
   const RemoteRequestKind kind = RemoteRequestReader(content).kind();
   if (kind == RemoteRequestKind::transaction) {
     return encode_fields(TransactionAnswer{.replies = {std::move(reply)}});
@@ -163,12 +177,15 @@ void TransactionRunner::begin_run(Run run) {
   exec_.set_sequenced(&run_);
   start_ = exec_.undo().begin(std::numeric_limits<size_t>::max());
   marks_.clear();
+  reports_.drop_all();
+  exec_.dispatcher().reporter().hold_in(&reports_);
 }
 
 TransactionRunner::Mark TransactionRunner::mark() {
   return {.messages = exec_.pubsub().held(),
           .random = exec_.scripts().random_state(),
-          .stats = runtime_.stats().keyspace};
+          .stats = runtime_.stats().keyspace,
+          .reports = reports_.mark()};
 }
 
 void TransactionRunner::begin_request(uint64_t seed) {
@@ -183,16 +200,34 @@ void TransactionRunner::end_run(size_t kept) {
   exec_.undo().roll_back(start_);
   exec_.undo().commit();
   exec_.scripts().set_random_state(end.random);
-  runtime_.stats().keyspace = end.stats;
+  exec_.dispatcher().reporter().hold_in(nullptr);
+  reports_.drop_after(end.reports);
+  store::KeyspaceStats& stats = runtime_.stats().keyspace;
+  stats = start_.stats;
+  reports_.add([&stats, from = stats, to = end.stats] { add_growth(stats, from, to); }, 0);
   exec_.set_sequenced(nullptr);
   storage_.use_rng(nullptr);
   runtime_.pin_time(std::nullopt);
 }
 
+void TransactionRunner::on_decided() { reports_.release(); }
+
 void TransactionRunner::publish() {
   for (const PubSub::Message& message : std::exchange(messages_, {})) {
     exec_.pubsub().publish(message);
   }
+}
+
+// --- tracing ------------------------------------------------------------------------------------
+
+uint64_t TransactionRunner::begin_trace(NodeNumber from, std::string_view content) {
+  if (!is_traced(content)) [[likely]]
+    return 0;
+  return shared_.tracer().runs().begin_sequenced(from, RemoteRequestReader(content).trace());
+}
+
+void TransactionRunner::trace(uint64_t id, member::TransactionEvent event, uint32_t detail) {
+  shared_.tracer().runs().note_sequenced(id, event, detail);
 }
 
 }  // namespace quoris::server

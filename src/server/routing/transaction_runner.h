@@ -1,7 +1,7 @@
 // TransactionRunner: the server's part in transactions across partitions.
 //
 // At the sequencer it makes a run repeatable and revocable: time and random numbers are fixed, and
-// all changes and messages are held back and undone. The Executor runs the requests themselves.
+// all changes, messages and statistics are held back. The Executor runs the requests themselves.
 // docs/protocol.md, "Transactions".
 #pragma once
 
@@ -13,6 +13,7 @@
 
 #include "base/env.h"
 #include "cluster/member/contract/transactions.h"
+#include "server/exec/held_stats.h"
 #include "server/exec/pubsub.h"
 #include "server/exec/scripts/scripts.h"
 #include "server/exec/sequenced_run.h"
@@ -21,10 +22,12 @@
 
 namespace quoris::server {
 
+class SharedData;
+
 class TransactionRunner final : public member::TransactionRunner {
  public:
-  TransactionRunner(Runtime& runtime, Storage& storage, Exec& exec)
-      : runtime_(runtime), storage_(storage), exec_(exec) {}
+  TransactionRunner(Runtime& runtime, Storage& storage, Exec& exec, SharedData& shared)
+      : runtime_(runtime), storage_(storage), exec_(exec), shared_(shared) {}
 
   void find_footprint(std::string_view content, member::Footprint& footprint) override;
   [[nodiscard]] std::string empty_request() const override;
@@ -40,9 +43,13 @@ class TransactionRunner final : public member::TransactionRunner {
   [[nodiscard]] bool was_killed() const override { return run_.was_killed; }
 
   void end_run(size_t kept) override;
+  void on_decided() override;
   void publish() override;
   [[nodiscard]] std::string failure_reply(std::string_view content,
                                           member::TransactionFailure failure) const override;
+
+  [[nodiscard]] uint64_t begin_trace(NodeNumber from, std::string_view content) override;
+  void trace(uint64_t id, member::TransactionEvent event, uint32_t detail) override;
 
  private:
   // The random numbers of one request. Secrets come from the node's own generator.
@@ -66,6 +73,7 @@ class TransactionRunner final : public member::TransactionRunner {
     size_t messages = 0;
     Scripts::RandomState random;
     store::KeyspaceStats stats;
+    HeldStats::Mark reports;
   };
 
   [[nodiscard]] Mark mark();
@@ -75,6 +83,7 @@ class TransactionRunner final : public member::TransactionRunner {
   Runtime& runtime_;
   Storage& storage_;
   Exec& exec_;
+  SharedData& shared_;
   std::vector<std::string_view> words_;
   SequencedRun run_;
   std::optional<RepeatableRng> rng_;
@@ -83,6 +92,7 @@ class TransactionRunner final : public member::TransactionRunner {
   UndoScope::Savepoint start_;
   std::vector<Mark> marks_;
   std::vector<PubSub::Message> messages_;
+  HeldStats reports_{runtime_};
 };
 
 }  // namespace quoris::server

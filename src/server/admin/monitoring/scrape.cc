@@ -20,6 +20,7 @@ void look_at_cluster(Modules& node, Scrape& scrape) {
   const member::Replication& replication = node.shared_data->replication();
   scrape.replicas = local_replica_counts(node);
   scrape.data = replication.status();
+  scrape.transactions = replication.transaction_stats();
   scrape.peer_progress = replication.peer_progress();
 }
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/host.h"
+#include "cluster/member/contract/transactions.h"
 #include "cluster/member/status.h"
 #include "persistence/append_log.h"
 #include "server/admin/cluster/cluster_replies.h"
@@ -38,6 +39,7 @@ struct Scrape {
   // The same, where the data is shared and loaded.
   LocalReplicaCounts replicas{};
   member::ReplicationStatus data{};
+  member::TransactionStats transactions{};
   std::vector<member::PeerProgress> peer_progress{};
 
   // Empty: the map has it no more.

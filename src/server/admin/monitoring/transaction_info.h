@@ -1,6 +1,9 @@
-// The Transactions section of INFO: transactions across partitions on this node.
+// The Transactions section of INFO and its metrics, both from one table.
 #pragma once
 
+#include <span>
+
+#include "server/admin/monitoring/metrics.h"
 #include "server/stats/info_writer.h"
 
 namespace quoris::server {
@@ -8,5 +11,7 @@ namespace quoris::server {
 struct Modules;
 
 void write_transactions_section(Modules& node, InfoWriter& out);
+
+[[nodiscard]] std::span<const Metric> transaction_metrics();
 
 }  // namespace quoris::server

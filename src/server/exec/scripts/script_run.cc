@@ -163,8 +163,9 @@ bool ScriptRun::has_speculated_enough(uint64_t now_ns) {
 }
 
 std::string ScriptRun::refuse(const command::Command* command, std::string error) {
-  if (command != nullptr) ++runtime_.stats().commands[command->index].rejected;
-  runtime_.count_error(std::string_view(error).substr(0, error.find(' ')));
+  CommandReporter& reporter = exec_.dispatcher().reporter();
+  if (command != nullptr) reporter.report_rejected(command->index);
+  reporter.report_error(std::string_view(error).substr(0, error.find(' ')));
   return error;
 }
 

@@ -8,12 +8,14 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/fields.h"
 #include "base/ids.h"
+#include "server/routing/tracing/sequencer_steps.h"
 
 namespace quoris::server {
 
@@ -27,6 +29,9 @@ enum class TraceEvent : uint8_t {
   copied = 6,    // the replica on `node` has the change
   answered = 7,  // the reply is sent
   awaited = 8,   // the replica on `node` still lacked the change when the trace ended
+  // These two replace `ended` if the request goes on to the sequencer.
+  redirected = 9,  // a script needs another partition
+  outdated = 10,   // a split read could see half of a transaction
 };
 
 struct TraceStep {
@@ -42,21 +47,30 @@ struct TraceReport {
   uint64_t trace = 0;  // the trace number on the requesting node
   PartitionIndex partition{0};
   std::vector<TraceStep> steps;
+  // Only in a report of the sequencer. Encoded after the fields, which release 0.1.0 has too.
+  std::vector<SequencerStep> sequenced = {};
 
   static constexpr FieldList<&TraceReport::trace, &TraceReport::partition, &TraceReport::steps>
       kFields{};
 };
 
-// The part of a traced request that went to one partition, as seen by the client's node.
+[[nodiscard]] std::string encode_report(const TraceReport& report);
+[[nodiscard]] std::optional<TraceReport> decode_report(std::string_view bytes);
+
+// The part of a traced request that went to one partition or to the sequencer, as seen by the
+// client's node.
 struct TracePart {
   PartitionIndex partition{0};
   NodeNumber to{0};
   uint64_t sent_us = 0;
   uint64_t back_us = 0;
   std::vector<TraceStep> steps;  // from the primary's report; empty if none arrived
-};
+  bool is_sequenced = false;
+  bool follows_redirect = false;  // its times are part of those of the previous part
+  std::vector<SequencerStep> sequenced = {};
 
-using NameOfNode = std::function<std::string(NodeNumber)>;
+  [[nodiscard]] bool is_redirected() const;
+};
 
 // Formats the trace of a request that ran on a standalone node.
 [[nodiscard]] std::vector<std::string> lines_of(const std::vector<TraceStep>& steps);

@@ -53,21 +53,58 @@ void TracedRuns::wait_for(uint64_t number) {
   }));
 }
 
+uint64_t TracedRuns::since(const Run& run) const {
+  return (runtime_.env().clock.monotonic_ns() - run.came_ns) / kNsPerUs;
+}
+
 void TracedRuns::add(Run& run, TraceEvent event, NodeNumber node) {
-  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
-  run.report.steps.push_back(
-      {.event = event, .node = node, .at_us = (now_ns - run.came_ns) / kNsPerUs});
+  run.report.steps.push_back({.event = event, .node = node, .at_us = since(run)});
 }
 
 void TracedRuns::add(Run& run, TraceEvent event) { add(run, event, self()); }
 
-void TracedRuns::end(uint64_t number, bool has_changed) {
+void TracedRuns::end(uint64_t number, bool has_changed, TraceEvent event) {
+  const auto found = runs_.find(number);
+  if (found == runs_.end()) return;
+  add(found->second, event);
+  ended_last_ = number;
+  follow(found->second, has_changed);
+}
+
+uint64_t TracedRuns::begin_sequenced(NodeNumber requester, uint64_t trace) {
+  // The commit record is a change of partition 0.
+  const uint64_t number = begin(requester, trace, PartitionIndex{0});
+  if (number == 0) return 0;
+  TraceReport& report = runs_.at(number).report;
+  report.partition = member::sequencer_of(runtime_.partitions());
+  report.steps.pop_back();  // execution has not started
+  note_sequenced(number, member::TransactionEvent::queued, 0);
+  return number;
+}
+
+void TracedRuns::note_sequenced(uint64_t number, member::TransactionEvent event, uint32_t detail) {
+  using Event = member::TransactionEvent;
   const auto found = runs_.find(number);
   if (found == runs_.end()) return;
   Run& run = found->second;
-  add(run, TraceEvent::ended);
+  SequencerStep step{.event = event, .at_us = since(run), .count = detail};
+  if (event == Event::lock_requested || event == Event::lock_granted ||
+      event == Event::prepare_requested || event == Event::validation_requested ||
+      event == Event::voted || event == Event::failed) {
+    const auto partition = static_cast<PartitionIndex>(detail);
+    const topology::Partition* const entry = runtime_.cluster()->map().find(partition);
+    if (entry != nullptr) step.node = entry->primary.node;
+    step.count = 1;
+    step.partitions = {partition};
+  }
+  run.sequenced.add(std::move(step));
+  if (event == Event::committed || event == Event::validated || event == Event::refused)
+    follow(run, event == Event::committed);
+  if (event == Event::refused) note_answered(number);
+}
+
+void TracedRuns::follow(Run& run, bool has_changed) {
   run.has_ended = true;
-  ended_last_ = number;
   run.has_changed = has_changed;
   if (!has_changed || !run.partition) return;
   const member::LocalReplica replica = runtime_.replication()->replica(*run.partition);
@@ -142,6 +179,7 @@ bool TracedRuns::is_complete(const Run& run) const {
 void TracedRuns::finish(Runs::iterator run) {
   for (const NodeNumber replica : run->second.replicas)
     add(run->second, TraceEvent::awaited, replica);
+  run->second.report.sequenced = run->second.sequenced.all();
   auto node = runs_.extract(run);
   ended_(node.mapped().requester, std::move(node.mapped().report));
 }

@@ -37,7 +37,13 @@ class TracedRuns {
   [[nodiscard]] uint64_t begin(NodeNumber requester, uint64_t trace,
                                std::optional<PartitionIndex> partition);
   // Called when the traced request `run` has executed. `has_changed` is true if it changed data.
-  void end(uint64_t run, bool has_changed);
+  void end(uint64_t run, bool has_changed, TraceEvent event = TraceEvent::ended);
+
+  // Like begin(), for a transaction that enters the sequencer's queue. Instead of end(), its last
+  // event ends it.
+  [[nodiscard]] uint64_t begin_sequenced(NodeNumber requester, uint64_t trace);
+  // `detail` is as in member::TransactionRunner::trace().
+  void note_sequenced(uint64_t run, member::TransactionEvent event, uint32_t detail);
 
   // Returns and clears the id of the traced request that last finished executing; 0 if none has.
   [[nodiscard]] uint64_t take_last() { return std::exchange(ended_last_, 0); }
@@ -69,6 +75,7 @@ class TracedRuns {
     std::optional<Position> log_end;
     std::vector<NodeNumber> replicas;  // replicas that still lack the change
     TraceReport report;
+    SequencerSteps sequenced;
   };
 
   using Runs = std::map<uint64_t, Run>;
@@ -76,6 +83,9 @@ class TracedRuns {
   // Returns this node's number, or 0 on a standalone node.
   [[nodiscard]] NodeNumber self() const;
   void wait_for(uint64_t number);
+  [[nodiscard]] uint64_t since(const Run& run) const;
+  // Starts to follow the log and the replicas.
+  void follow(Run& run, bool has_changed);
   void add(Run& run, TraceEvent event, NodeNumber node);
   void add(Run& run, TraceEvent event);
   void poll_log(Run& run);

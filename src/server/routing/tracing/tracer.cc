@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/field_codec.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
@@ -55,13 +54,17 @@ member::Ended Tracer::sent(member::Command& request, member::Ended ended) {
   Trace& trace = traces_.at(current_);
   const size_t part = trace.parts.size();
   const topology::ClusterMap& map = runtime_.cluster()->map();
+  const PartitionIndex sequencer = member::sequencer_of(map.partitions.size());
+  const bool is_sequenced =
+      request.partition == sequencer ||
+      (request.script != 0 && runtime_.replication()->requests().is_redirected(request.script));
   // The sequencer is the primary of partition 0.
-  const topology::Partition* const entry = map.find(request.partition);
-  const topology::Primary primary = (entry != nullptr ? *entry : map.partitions.front()).primary;
-  trace.parts.push_back({.partition = entry != nullptr ? request.partition : PartitionIndex{0},
-                         .to = primary.node,
+  const topology::Partition& entry = map.partitions[is_sequenced ? 0 : raw(request.partition)];
+  trace.parts.push_back({.partition = is_sequenced ? sequencer : request.partition,
+                         .to = entry.primary.node,
                          .sent_us = since(trace),
-                         .steps = {}});
+                         .steps = {},
+                         .is_sequenced = is_sequenced});
   ++trace.open;
   add_trace(request.content, current_);
   return [this, number = current_, part, ended = std::move(ended)](member::Outcome outcome,
@@ -74,9 +77,17 @@ member::Ended Tracer::sent(member::Command& request, member::Ended ended) {
 void Tracer::note_back(uint64_t number, size_t part) {
   const auto found = traces_.find(number);
   if (found == traces_.end()) return;
-  Trace& trace = found->second;
-  trace.parts[part].back_us = since(trace);
-  if (--trace.open > 0) return;
+  found->second.parts[part].back_us = since(found->second);
+  release(number);
+}
+
+uint64_t Tracer::hold() {
+  if (current_ != 0) ++traces_.at(current_).open;
+  return current_;
+}
+
+void Tracer::release(uint64_t number) {
+  if (--traces_.at(number).open > 0) return;
   static_cast<void>(runtime_.env().timers.schedule(kReportTimeUs, [this, number] {
     const auto late = traces_.find(number);
     if (late == traces_.end()) return;
@@ -91,13 +102,13 @@ void Tracer::send_report(NodeNumber requester, TraceReport&& report) {
   member::Replication& replication = *runtime_.replication();
   replication.notify(
       requester,
-      {.kind = member::Notification::Kind::traced, .subject = {}, .text = encode_fields(report)});
+      {.kind = member::Notification::Kind::traced, .subject = {}, .text = encode_report(report)});
   // The turn's messages may have been flushed already, so flush again.
   replication.on_turn_end();
 }
 
 void Tracer::on_report(std::string_view text) {
-  auto report = decode_fields<TraceReport>(text);
+  auto report = decode_report(text);
   if (report) take(std::move(*report));
 }
 
@@ -110,9 +121,21 @@ void Tracer::take(TraceReport&& report) {
     traces_.erase(found);
     return;
   }
-  const auto part = std::ranges::find(trace.parts, report.partition, &TracePart::partition);
-  if (part == trace.parts.end()) return;
+  auto part = std::ranges::find_if(trace.parts, [&](const TracePart& one) {
+    return one.partition == report.partition && one.steps.empty();
+  });
+  if (part == trace.parts.end()) {
+    // The data path sends a redirected script to the sequencer without telling the Tracer.
+    const bool may_follow = trace.parts.size() == 1 && !trace.parts.front().is_sequenced;
+    if (!may_follow || report.sequenced.empty() || report.steps.empty()) return;
+    part = trace.parts.insert(part, {.partition = report.partition,
+                                     .to = report.steps.front().node,
+                                     .steps = {},
+                                     .is_sequenced = true,
+                                     .follows_redirect = true});
+  }
   part->steps = std::move(report.steps);
+  part->sequenced = std::move(report.sequenced);
   answer_if_complete(found->first);
 }
 
@@ -120,7 +143,9 @@ void Tracer::answer_if_complete(uint64_t number) {
   const Trace& trace = traces_.at(number);
   if (!trace.has_slot || trace.open > 0) return;
   const auto has_report = [](const TracePart& part) { return !part.steps.empty(); };
-  if (!trace.is_late && !std::ranges::all_of(trace.parts, has_report)) return;
+  const bool has_all = std::ranges::all_of(trace.parts, has_report) &&
+                       (trace.parts.empty() || !trace.parts.back().is_redirected());
+  if (!trace.is_late && !has_all) return;
   const topology::ClusterMap& map = runtime_.cluster()->map();
   const auto name_of = [&map](NodeNumber node) {
     const topology::Member* const member = map.find(node);

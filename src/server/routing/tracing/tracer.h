@@ -12,6 +12,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "cluster/member/contract/request.h"
@@ -48,6 +49,14 @@ class Tracer {
   // the callback to use instead of `ended`.
   [[nodiscard]] member::Ended sent(member::Command& request, member::Ended ended);
 
+  // Keeps the current trace open until release(), for a plan that sends requests in later turns.
+  // Returns the trace's number, or 0 if there is none.
+  [[nodiscard]] uint64_t hold();
+  void release(uint64_t number);
+
+  // Makes a held trace the current one again, or none if `number` is 0. Returns the previous one.
+  uint64_t switch_to(uint64_t number) { return std::exchange(current_, number); }
+
   // Handles an encoded TraceReport from a primary.
   void on_report(std::string_view text);
 
@@ -63,7 +72,7 @@ class Tracer {
     uint64_t run = 0;       // the run number; only on a standalone node
     bool has_slot = false;
     bool is_late = false;  // the wait for reports has timed out
-    size_t open = 0;       // parts without a reply
+    size_t open = 0;       // parts without a reply, and holds
     std::vector<TracePart> parts;
   };
 

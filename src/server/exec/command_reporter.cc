@@ -1,0 +1,95 @@
+#include "server/exec/command_reporter.h"
+
+#include <string>
+#include <vector>
+
+#include "server/connection/connections.h"
+#include "server/connection/monitor_line.h"
+#include "server/runtime/caller.h"
+
+namespace quoris::server {
+
+namespace {
+
+// A copy of a command and its client, for a report that is held.
+struct ReportedCommand {
+  ReportedCommand(const Caller& caller, std::span<const std::string_view> words)
+      : address(caller.address()), name(caller.name()), arguments(words.begin(), words.end()) {}
+
+  [[nodiscard]] size_t bytes() const {
+    size_t sum = address.size() + name.size();
+    for (const std::string& argument : arguments) sum += sizeof(std::string) + argument.size();
+    return sum;
+  }
+
+  [[nodiscard]] std::vector<std::string_view> views() const {
+    return {arguments.begin(), arguments.end()};
+  }
+
+  std::string address;
+  std::string name;
+  std::vector<std::string> arguments;
+};
+
+}  // namespace
+
+void CommandReporter::report_rejected(uint32_t command) {
+  const auto count = [this, command] { ++runtime_.stats().commands[command].rejected; };
+  if (held_ == nullptr) return count();
+  held_->add(count, 0);
+}
+
+void CommandReporter::report_error(std::string_view code) {
+  if (held_ == nullptr) return runtime_.count_error(code);
+  held_->add([this, copy = std::string(code)] { runtime_.count_error(copy); }, code.size());
+}
+
+void CommandReporter::report_key(std::string_view key, bool is_write, uint64_t now_ms) {
+  if (held_ == nullptr) return runtime_.hot_keys().note(key, is_write, now_ms);
+  // HotKeys needs a time that never goes back, so a held key counts when it is released.
+  const auto note = [this, copy = std::string(key), is_write] {
+    runtime_.hot_keys().note(copy, is_write, runtime_.env().clock.monotonic_ns() / kNsPerMs);
+  };
+  held_->add(note, key.size());
+}
+
+void CommandReporter::report_to_logs(const FinishedCommand& command,
+                                     const CommandLogs::Origin& origin) {
+  if (held_ == nullptr) return runtime_.command_logs().note(runtime_.values(), command, origin);
+  ReportedCommand copy(origin.caller, origin.shown_arguments);
+  const size_t bytes = copy.bytes();
+  auto note = [this, copy = std::move(copy), microseconds = command.microseconds,
+               reply_bytes = command.reply_bytes, time_us = origin.time_us,
+               is_from_script = origin.is_from_script] {
+    const ForwardedCaller caller(copy.address, copy.name);
+    const std::vector<std::string_view> arguments = copy.views();
+    runtime_.command_logs().note(
+        runtime_.values(),
+        {.arguments = arguments, .microseconds = microseconds, .reply_bytes = reply_bytes},
+        {.caller = caller,
+         .shown_arguments = arguments,
+         .time_us = time_us,
+         .is_from_script = is_from_script});
+  };
+  held_->add(std::move(note), bytes);
+}
+
+void CommandReporter::report_to_monitors(const Caller& caller,
+                                         std::span<const std::string_view> arguments) {
+  const int64_t time_us = runtime_.now_us();
+  const DbIndex db = caller.is_in_partition ? runtime_.layout().number_of(caller.db) : caller.db;
+  if (held_ == nullptr) {
+    return connections_.clients().feed_monitors(
+        {.time_us = time_us, .db = db, .address = caller.address(), .arguments = arguments});
+  }
+  ReportedCommand copy(caller, arguments);
+  const size_t bytes = copy.bytes();
+  auto feed = [this, copy = std::move(copy), time_us, db] {
+    const std::vector<std::string_view> views = copy.views();
+    connections_.clients().feed_monitors(
+        {.time_us = time_us, .db = db, .address = copy.address, .arguments = views});
+  };
+  held_->add(std::move(feed), bytes);
+}
+
+}  // namespace quoris::server

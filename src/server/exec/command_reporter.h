@@ -1,0 +1,70 @@
+// CommandReporter: reports commands to the statistics, the command logs, the hot keys and MONITOR.
+//
+// While a run may still be undone, the reports go to a HeldStats instead. Otherwise holding costs
+// one comparison per report.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include "server/exec/held_stats.h"
+#include "server/runtime/command_logs.h"
+#include "server/runtime/runtime.h"
+
+namespace quoris::server {
+
+class Connections;
+
+inline void count_call(Runtime& runtime, const CountedCall& call) {
+  CommandStats& stats = runtime.stats().commands[call.command];
+  ++stats.calls;
+  stats.nanoseconds += call.nanoseconds;
+  if (call.has_failed) ++stats.failed;
+  ++runtime.stats().commands_processed;
+}
+
+inline void record_latency(Runtime& runtime, uint32_t command, uint64_t nanoseconds) {
+  if (!runtime.values().latency_tracking) return;
+  CommandStats& stats = runtime.stats().commands[command];
+  if (!stats.latency) [[unlikely]]
+    stats.latency = std::make_unique<Histogram>();
+  stats.latency->record(nanoseconds);
+}
+
+class CommandReporter {
+ public:
+  CommandReporter(Runtime& runtime, Connections& connections)
+      : runtime_(runtime), connections_(connections) {}
+
+  // Sends the following reports to `held`, or to their destinations if it is null. Returns the
+  // previous choice.
+  HeldStats* hold_in(HeldStats* held) { return std::exchange(held_, held); }
+
+  void report_call(const CountedCall& call) {
+    if (held_ != nullptr) [[unlikely]]
+      return held_->add(call);
+    count_call(runtime_, call);
+  }
+
+  // A held call never blocks, so HeldStats records its latency together with the call.
+  void report_latency(uint32_t command, uint64_t nanoseconds) {
+    if (held_ == nullptr) [[likely]]
+      record_latency(runtime_, command, nanoseconds);
+  }
+
+  void report_rejected(uint32_t command);
+  void report_error(std::string_view code);
+  void report_key(std::string_view key, bool is_write, uint64_t now_ms);
+  void report_to_logs(const FinishedCommand& command, const CommandLogs::Origin& origin);
+  void report_to_monitors(const Caller& caller, std::span<const std::string_view> arguments);
+
+ private:
+  Runtime& runtime_;
+  Connections& connections_;
+  HeldStats* held_ = nullptr;
+};
+
+}  // namespace quoris::server
