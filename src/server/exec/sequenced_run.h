@@ -4,6 +4,7 @@
 // undone afterwards. They obey the refusals of the locked partitions, and never evict.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 
 #include "cluster/member/contract/transactions.h"
@@ -15,6 +16,8 @@ struct SequencedRun {
   // Returns true once the run serves only to find out which keys it needs.
   std::function<bool()> is_speculative;
   bool was_killed = false;  // SCRIPT KILL has ended one of its scripts
+  uint64_t began_ns = 0;    // by the monotonic clock
+  int64_t time_calls = 0;   // how often its scripts have called TIME
 };
 
 }  // namespace quoris::server

@@ -173,7 +173,9 @@ void TransactionRunner::begin_run(Run run) {
   }
   runtime_.pin_time(time_us_);
   storage_.use_rng(&*rng_);
-  run_ = {.refusals = std::move(run.refusals), .is_speculative = std::move(run.is_speculative)};
+  run_ = {.refusals = std::move(run.refusals),
+          .is_speculative = std::move(run.is_speculative),
+          .began_ns = runtime_.env().clock.monotonic_ns()};
   exec_.set_sequenced(&run_);
   start_ = exec_.undo().begin(std::numeric_limits<size_t>::max());
   marks_.clear();

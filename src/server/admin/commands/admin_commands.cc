@@ -1,11 +1,14 @@
 #include "server/admin/commands/admin_commands.h"
 
+#include <algorithm>
 #include <limits>
 #include <memory>
 
+#include "base/units.h"
 #include "command/args.h"
 #include "command/errors.h"
 #include "server/admin/modules.h"
+#include "server/exec/exec.h"
 #include "server/exec/node_context.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/routing/shared_data.h"
@@ -22,6 +25,17 @@ constexpr std::string_view kNumlocalOutOfRange =
 constexpr std::string_view kNumreplicasOutOfRange = "ERR value is out of range, must be positive";
 constexpr std::string_view kWaitaofWithoutLog =
     "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.";
+
+// At the sequencer TIME must repeat in each run, because a script may name keys after it. It counts
+// one microsecond per call, which keeps timestamps unique. A long run gets the real time, because
+// its script may be waiting for time to pass.
+int64_t time_for_client(Runtime& runtime, SequencedRun* run) {
+  constexpr uint64_t kRepeatableNs = 20 * kNsPerMs;
+  if (run == nullptr) return runtime.read_time_us();
+  const int64_t repeatable_us = runtime.now_us() + run->time_calls++;
+  if (runtime.env().clock.monotonic_ns() < run->began_ns + kRepeatableNs) return repeatable_us;
+  return std::max(repeatable_us, runtime.read_time_us());
+}
 
 struct ShutdownOptions {
   bool save = false;
@@ -117,7 +131,7 @@ void wait_for_copies(NodeContext& context, const ReplicaWait& request) {
 }  // namespace
 
 void handle_time(NodeContext& context) {
-  const int64_t now_us = context.node().runtime.read_time_us();
+  const int64_t now_us = time_for_client(context.node().runtime, context.node().exec.sequenced());
   context.reply().array(2);
   context.reply().bulk_integer(now_us / 1'000'000);
   context.reply().bulk_integer(now_us % 1'000'000);
