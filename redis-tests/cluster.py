@@ -144,7 +144,7 @@ class Node(Server):
     def _forget(self):
         super().kill()
         self.is_held, self.is_wanted = False, False
-        self._hang_up()
+        self.hang_up()
 
     def kill(self):
         """SIGKILL, also of one that is held."""
@@ -199,7 +199,7 @@ class Node(Server):
                 self._kept = self.client(3)
             return self._kept.call(*words)
         except (OSError, Closed):
-            self._hang_up()
+            self.hang_up()
             raise
 
     def ask(self, *words):
@@ -216,7 +216,7 @@ class Node(Server):
         with self.client() as client:
             return client.ask(*words).raw.decode()
 
-    def _hang_up(self):
+    def hang_up(self):
         if self._kept is not None:
             self._kept.close()
             self._kept = None
@@ -400,11 +400,6 @@ class Cluster:
     def sequencer(self):
         """The node that runs transactions across partitions. The empty key is in partition 0."""
         return self.primary_of("")
-
-    def wait_takes_transactions(self):
-        """Each node knows that all others support transactions across partitions."""
-        self.wait(lambda: all(node.ask("SUNION", "one", "other") == [] for node in self.up),
-                  "commands on several slots are taken", KNOWN_S)
 
     def transaction_leftovers(self):
         """The requests, locks and records that nodes hold; empty when all work is done."""

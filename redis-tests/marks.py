@@ -32,12 +32,14 @@ MARKS = {
         "test_scripts.*",
     ),
     "slow": (
+        "test_cases_cluster.*AtSequencer.*",
         "test_cluster_large.*",
         "test_failover.Soak.*",
         "test_jobs.*.test_celery",
         "test_jobs.*.test_sidekiq",
         "test_package.*",
         "test_peers.Replicaof.*",
+        "test_random_cluster.Soak.*",
         "test_web.*",
     ),
 }

@@ -456,14 +456,17 @@ def spells_what_is_missing(data):
 
 
 class SessionMaker:
+    WORDS = Words
+    QUIET_PERCENT = 12
+
     def __init__(self, seed, steps):
         self.rng = random.Random(seed)
-        self.words = Words(self.rng)
+        self.words = self.WORDS(self.rng)
         count = self.rng.randint(1, CONNECTIONS_MAX)
         self.numbers = list(range(1, count + 1))
         self.session = Session(
             seed, {number: self.rng.choice([2, 3]) for number in self.numbers},
-            {number for number in self.numbers if self.words.chance(12)},
+            {number for number in self.numbers if self.words.chance(self.QUIET_PERCENT)},
             self.words.chance(15), self.words.chance(15), self.words.chance(40),
             self.words.sorts, self.words.chance(50), [])
         self.session.protocols[ADMIN] = 2

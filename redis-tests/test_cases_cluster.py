@@ -1,10 +1,7 @@
-"""The transcripts in cases/ once more, with three nodes in Quoris's place: a test per section and
-protocol. The oracle stays a single redis-server: Redis 7.0, except for `!newer` sections.
+"""The transcripts in cases/ through one node of a cluster: a test per section and protocol.
 
-The cluster has one partition, so any keys go together. Its data is asked by way of a node that has
-to pass each command on; what a node tells of itself, by way of the one that runs them.
-
-CASES_NODES: how many nodes (3).
+The oracle stays a single redis-server: Redis 7.0, except for `!newer` sections. Keys have no hash
+tags, so in the default clusters most commands on several keys are transactions across partitions.
 """
 
 import glob
@@ -13,123 +10,148 @@ import re
 import unittest
 
 from cluster import Cluster
+from cluster_entrance import BARRIER, Entrance
 from harness import need_oracle, start_oracle
 from oracles import FALLBACK, has_newer_oracle, start_newest_oracle
-from resp import as_bytes
 from test_cases import CASES
 from transcript import CaseFile, Player
 
-NODES = int(os.environ.get("CASES_NODES", "3"))
+# Differences that every cluster has: its mode, replicas, a log that can't be turned off, and
+# scripts that other nodes still know after SCRIPT FLUSH.
+EXPECTED = re.compile(
+    r"^line \d+: .*(\bWAIT(AOF)? |appendonly|no-cluster|cluster-enable|MYSHARDID)"
+    r"|\n +quoris .*mode\\r\\n\$7\\r\\ncluster"
+    r"|^line \d+: EVALSHA .*\n +quoris ':.*\n +redis  '-NOSCRIPT")
 
-# What a cluster doesn't have, or has otherwise: its mode, replicas, a log that can't be turned off,
-# scripts that a node forgets and others know.
-NOT_IN_A_CLUSTER = re.compile(
-    r"\b(HELLO|WAIT|WAITAOF|appendonly|no-cluster|SCRIPT FLUSH)\b"
-    r"|cluster-enabled", re.IGNORECASE)
-
-# In these files and sections it counts where a command runs: in settings, figures, pauses, what a
-# script was refused, and events of one's own commands, which come before the reply only there.
+# These files and sections depend on the node that runs a command. With one partition they are
+# played at its primary.
 ABOUT_A_NODE = {"config", "connection", "protocol", "pubsub_resp3", "server", "tracking",
-                "tracking_resp3", "ACL LOG", "DEBUG in scripts, if that is allowed"}
+                "tracking_resp3", "ACL LOG"}
 
-# Clients that keep values hear of the changes of a transaction, or of a FLUSHALL behind it, in one
-# message there, and of what a command that waits takes before its reply; connections between nodes
-# are clients too. test_cluster_tracking.py has more.
-OTHERWISE_IN_A_CLUSTER = {
-    "messages go to another connection", "a transaction sees its own changes first",
-    "a client that is closed keeps nothing", "a command that waits is answered first",
+# Sections that no cluster passes. docs/compatibility.md has the reasons for both lists.
+NOT_IN_A_CLUSTER = {
+    "tracking": {"messages go to another connection", "a transaction sees its own changes first",
+                 "a client that is closed keeps nothing"},
+    "tracking_resp3": {"messages come between replies", "a command that waits is answered first"},
+}
+
+NOT_WITH_PARTITIONS = {
+    # Logs and statistics are those of one node.
+    "acl": {"ACL LOG"},
+    "server": {"SLOWLOG keeps commands", "SLOWLOG trims arguments", "INFO",
+               "INFO errorstats counts by code"},
+    # The first key in the command's order is served, as in Redis 7.2.
+    "blocking": {"one that waits for many keys gets the one that was filled first"},
+    # Each primary sends its own events and invalidations.
+    "pubsub_resp3": {"events of one's own commands come before the reply"},
+    "tracking": {"messages to prefixes", "one's own changes are left out on demand",
+                 "what was asked for key by key", "scripts"},
+    "tracking_resp3": {"one's own changes come behind the reply", "prefixes",
+                       "another connection takes the messages"},
 }
 
 
-def is_setting(words):
-    return [as_bytes(word).upper() for word in words[:2]] == [b"CONFIG", b"SET"]
+class ClusterPlayer(Player):
+    """Lets a command that will block reach its keys before the transcript goes on."""
+
+    def _do_silent(self, words):
+        if self.has_blocking_commands:
+            self.admin.ours.pipeline(BARRIER)
+        super()._do_silent(words)
+
+    def play(self, section):
+        self.has_blocking_commands = any(
+            re.match(r"!send (@\d+ )?(B[LRZ]|XREAD)", line) for _, line in section.lines)
+        super().play(section)
 
 
-class Entrance:
-    """A node in the place of a server: settings are made on the other nodes too."""
+class ClusterCases:
+    """A subclass says which cluster it is, and gets its tests from add_tests()."""
 
-    def __init__(self, node, others):
-        self.node = node
-        self.others = [other.client() for other in others]
+    NODES = 3
+    ARGUMENTS = ()
+    PROTOCOLS = (2, 3)
+    LEFT_OUT = (NOT_IN_A_CLUSTER, NOT_WITH_PARTITIONS)
+    AT_SEQUENCER = False
 
-    def close(self):
-        for other in self.others:
-            other.close()
-
-    def client(self, protocol=2):
-        client = self.node.client(protocol)
-        send = client.send
-
-        def send_to_all(*words):
-            if is_setting(words):
-                for other in self.others:
-                    other.ask(*words)
-            send(*words)
-
-        client.send = send_to_all
-        return client
-
-
-class ClusterCases(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         need_oracle()
-        cls.nodes = Cluster("--partitions", "1", "--enable-debug-command", "yes")
+        cls.nodes = Cluster(*cls.ARGUMENTS, "--enable-debug-command", "yes")
         cls.addClassCleanup(cls.nodes.remove)
-        cls.nodes.start(NODES)
+        cls.nodes.start(cls.NODES)
+        cls.nodes.wait_takes_transactions()
         cls.oracle = start_oracle("--enable-debug-command", "yes")
         cls.addClassCleanup(cls.oracle.stop)
         cls.newer_oracle = start_newest_oracle("--enable-debug-command", "yes")
         cls.addClassCleanup(cls.newer_oracle.stop)
 
-    def entrance(self, is_primary):
-        """Asked each time, for another node may have taken over."""
-        nodes = self.nodes.nodes
-        primary = self.nodes.primary_of("any")
-        node = next(node for node in nodes[::-1] if (node is primary) == is_primary)
-        return Entrance(node, [other for other in nodes if other is not node])
+    def is_at_sequencer(self, name, section):
+        return self.AT_SEQUENCER
 
-    def play(self, section, protocol, by_primary):
+    def play(self, name, section, protocol):
         if section.needs == "newer" and not has_newer_oracle():
             self.skipTest(FALLBACK)
         oracle = self.newer_oracle if section.needs == "newer" else self.oracle
-        entrance = self.entrance(by_primary)
+        node = self.nodes.sequencer()  # asked each time, because another node may have taken over
+        if not self.is_at_sequencer(name, section):
+            node = self.nodes.others(node)[-1]
+        entrance = Entrance(self.nodes, node)
         self.addCleanup(entrance.close)
-        player = Player(entrance, oracle, protocol)
+        player = ClusterPlayer(entrance, oracle, protocol)
         player.play(section)
         for server in (entrance, oracle):  # the section may have ended before it did so itself
             with server.client() as client:
                 client.ask("CLIENT", "UNPAUSE")
-        if player.differences:
-            self.fail("\n  ".join([f"{len(player.differences)} differences", *player.differences]))
+        differences = [one for one in player.differences if not EXPECTED.search(one)]
+        if differences:
+            self.fail("\n  ".join([f"{len(differences)} differences", *differences]))
+
+    @classmethod
+    def add_tests(cls, name, cases):
+        protocols = [one for one in cases.protocols if one in cls.PROTOCOLS] or cases.protocols
+        for place, section in enumerate(cases.sections):
+            if any(section.title in titles.get(name, ()) for titles in cls.LEFT_OUT):
+                continue
+            title = re.sub(r"\W+", "_", section.title).strip("_")
+            for protocol in protocols:
+                def test(self, section=section, protocol=protocol):
+                    self.play(name, section, protocol)
+
+                setattr(cls, f"test_{name}_{place:02}_{title}_RESP{protocol}", test)
 
 
-def sections_of(path):
-    """Each up to its first line that makes no sense in a cluster: later ones may build on it."""
-    is_tracking = "tracking" in os.path.basename(path)  # a cluster's SWAPDB invalidates all keys
-    for place, section in enumerate(CaseFile(path).sections):
-        if section.title in OTHERWISE_IN_A_CLUSTER:
+class OnePartition(ClusterCases, unittest.TestCase):
+    ARGUMENTS = ("--partitions", "1")
+    LEFT_OUT = (NOT_IN_A_CLUSTER,)
+
+    def is_at_sequencer(self, name, section):
+        return not ABOUT_A_NODE.isdisjoint({name, section.title})
+
+
+class ThreeNodes(ClusterCases, unittest.TestCase):
+    PROTOCOLS = (2,)
+
+
+class FiveNodes(ClusterCases, unittest.TestCase):
+    NODES, PROTOCOLS = 5, (3,)
+
+
+class ThreeNodesAtSequencer(ClusterCases, unittest.TestCase):
+    PROTOCOLS, AT_SEQUENCER = (3,), True
+
+
+class FiveNodesAtSequencer(ClusterCases, unittest.TestCase):
+    NODES, PROTOCOLS, AT_SEQUENCER = 5, (2,), True
+
+
+def add_all_tests():
+    for path in sorted(glob.glob(os.path.join(CASES, "*.txt"))):
+        cases = CaseFile(path)
+        if cases.arguments:  # these need servers of their own
             continue
-        stop = next((at for at, (_, line) in enumerate(section.lines)
-                     if NOT_IN_A_CLUSTER.search(line) or (is_tracking and "SWAPDB" in line)),
-                    len(section.lines))
-        section.lines = section.lines[:stop]
-        if section.lines:
-            yield place, section
+        for each in ClusterCases.__subclasses__():
+            each.add_tests(os.path.basename(path)[:-4], cases)
 
 
-def add_tests(path):
-    name, cases = os.path.basename(path)[:-4], CaseFile(path)
-    if cases.arguments:  # servers of their own
-        return
-    for place, section in sections_of(path):
-        title = re.sub(r"\W+", "_", section.title).strip("_")
-        for protocol in cases.protocols:
-            def test(self, section=section, protocol=protocol):
-                self.play(section, protocol, not ABOUT_A_NODE.isdisjoint({name, section.title}))
-
-            setattr(ClusterCases, f"test_{name}_{place:02}_{title}_RESP{protocol}", test)
-
-
-for case_path in sorted(glob.glob(os.path.join(CASES, "*.txt"))):
-    add_tests(case_path)
+add_all_tests()

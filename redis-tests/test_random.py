@@ -23,9 +23,7 @@ from random_replies import (LIVES_MS, Accepted, clients, differ, differ_in_trans
                             written_words)
 from resp import DEADLINE_S, Closed, Reply, encode
 
-ROUNDS = 40
 STEPS = 120
-SEED = 20240
 SHRINK_DEADLINE_S = 40.0
 CLOCK_MS = 5  # clocks are read in whole milliseconds, by Quoris once for a batch of commands
 STATS = ("keyspace_hits", "keyspace_misses", "total_error_replies", "total_commands_processed")
@@ -638,11 +636,16 @@ def counters(info):
     return seen
 
 
-class RandomSessions(PairTest):
-    ARGUMENTS = ("--enable-debug-command", "yes")
+class Sessions:
+    """The test, for a class that has the servers `quoris` and `oracle`."""
 
-    def setUp(self):
-        pass
+    ARGUMENTS = ("--enable-debug-command", "yes")
+    PLAY = Play
+    ROUNDS = 40
+    SEED = 20240
+
+    def make_session(self, seed, steps):
+        return make_session(seed, steps)
 
     def play(self, session):
         """None, or the Difference with the place it was seen at."""
@@ -651,7 +654,7 @@ class RandomSessions(PairTest):
                 self.fail(f"{server.binary} has died, session {session.seed}:\n"
                           + server.output()[-4000:])
         for life_ms in LIVES_MS:
-            play = Play((self.quoris, self.oracle), session, life_ms)
+            play = self.PLAY((self.quoris, self.oracle), session, life_ms)
             try:
                 play.run()
             except TooSlow:
@@ -723,13 +726,13 @@ class RandomSessions(PairTest):
 
     def test_random_sessions_agree(self):
         fixed = os.environ.get("RANDOM_SEED")
-        rounds = 1 if fixed else int(os.environ.get("RANDOM_ROUNDS", ROUNDS))
+        rounds = 1 if fixed else int(os.environ.get("RANDOM_ROUNDS", self.ROUNDS))
         steps = int(os.environ.get("RANDOM_STEPS", STEPS))
-        start = int(fixed or os.environ.get("RANDOM_START", SEED))
+        start = int(fixed or os.environ.get("RANDOM_START", self.SEED))
         keep_going = os.environ.get("RANDOM_KEEP_GOING")
         failures = []
         for number, seed in enumerate(range(start, start + rounds), 1):
-            session = make_session(seed, steps)
+            session = self.make_session(seed, steps)
             found = self.play(session)
             if not found:
                 continue
@@ -742,6 +745,11 @@ class RandomSessions(PairTest):
             print(failures[-1], flush=True)
         if failures:
             self.fail("\n".join(failures))
+
+
+class RandomSessions(Sessions, PairTest):
+    def setUp(self):
+        pass
 
 
 del PairTest

@@ -32,6 +32,15 @@ proc with_settings {variable client script} {
     }
 }
 
+# In a cluster a setting changes only the node that gets it, so the other nodes get it too.
+proc send_to_other_nodes {command} {
+    foreach port $::env(OTHER_NODE_PORTS) {
+        set connection [redis $::host $port 0 $::tls]
+        catch {$connection {*}$command}
+        $connection close
+    }
+}
+
 # A case that fails half way leaves settings behind, or an open transaction, that later cases would
 # stumble over: the settings are set back to what they were, and the connection is a new one.
 rename test run_case
@@ -44,6 +53,7 @@ proc test {name code args} {
     with_settings after connection {
         foreach {setting value} $after {
             if {[dict get $before $setting] ne $value} {
+                send_to_other_nodes [list config set $setting [dict get $before $setting]]
                 $connection config set $setting [dict get $before $setting]
             }
         }
@@ -61,13 +71,18 @@ proc answer_debug {command variable} {
         "debug loadaof" {start_again nosave}
         "debug quicklist-packed-threshold *" {}
         "debug pause-cron *" {}
+        "config set *" - "debug set-*" {
+            send_to_other_nodes $command
+            return 0
+        }
         default {return 0}
     }
     return 1
 }
 
-# The server's keeper sees that it has ended, and starts it.
+# The server's keeper sees that it has ended, and starts it. The nodes of a cluster keep running.
 proc start_again {how} {
+    if {$::env(OTHER_NODE_PORTS) ne ""} return
     r config rewrite
     catch {r shutdown $how}
     wait_for_condition 600 50 {![catch {reconnect}] && ![catch {r ping}]} else {

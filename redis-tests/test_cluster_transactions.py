@@ -1,0 +1,314 @@
+"""Transactions across partitions, in what transcripts can't show: limits, concurrent clients,
+scripts that find their keys, refusals, and what a transaction causes on other nodes."""
+
+import contextlib
+import itertools
+import threading
+import unittest
+
+from cluster import DOWN_S, Cluster, ClusterTest, text
+from harness import quoris_is_oracle, wait_until
+from resp import encode
+from test_cluster_across import holders
+
+MIB = 1 << 20
+PUSH = "redis.call('RPUSH', ARGV[1], ARGV[2]) return redis.call('LLEN', ARGV[1])"
+
+
+def setUpModule():
+    if quoris_is_oracle():
+        raise unittest.SkipTest("Redis Cluster has no transactions across slots")
+
+
+def multi(*commands):
+    return [("MULTI",), *commands, ("EXEC",)]
+
+
+def run_multi(client, *commands):
+    """The reply to EXEC."""
+    return client.pipeline(multi(*commands))[-1]
+
+
+@contextlib.contextmanager
+def repeating(*actions):
+    """Calls each action again and again in its own thread, and raises what any of them raised."""
+    done, errors = threading.Event(), []
+
+    def repeat(action):
+        try:
+            while not done.is_set():
+                action()
+        except Exception as error:
+            errors.append(error)
+
+    threads = [threading.Thread(target=repeat, args=(action,)) for action in actions]
+    for thread in threads:
+        thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        for thread in threads:
+            thread.join()
+    if errors:
+        raise errors[0]
+
+
+class SharedCluster(unittest.TestCase):
+    NODES = 3
+
+    @classmethod
+    def setUpClass(cls):
+        cls.nodes = Cluster()
+        cls.addClassCleanup(cls.nodes.remove)
+        cls.nodes.start(cls.NODES)
+        cls.nodes.wait_takes_transactions()
+        cls.names = (f"key:{number}" for number in itertools.count())
+
+    def setUp(self):
+        self.sequencer = self.nodes.sequencer()
+        self.entrance, self.third = self.nodes.others(self.sequencer)[:2]
+        self.client = self.connect(self.entrance)
+        self.a, self.b = self.key_at(self.entrance), self.key_at(self.third)
+
+    def connect(self, node, protocol=2):
+        client = node.client(protocol)
+        self.addCleanup(client.close)
+        return client
+
+    def key_at(self, node):
+        """An unused key whose primary is the node."""
+        return next(key for key in self.names if self.nodes.primary_of(key) is node)
+
+    def configure(self, name, value, nodes=None):
+        for node in nodes or self.nodes.nodes:
+            self.addCleanup(node.call, "CONFIG", "SET", name, node.ask("CONFIG", "GET", name)[name])
+            node.call("CONFIG", "SET", name, value)
+
+    def counter(self, name):
+        return int(self.sequencer.info("transactions")[f"transaction_{name}"])
+
+    def values(self, *keys):
+        return self.entrance.ask("MGET", *(keys or (self.a, self.b)))
+
+
+class ThreeNodes(SharedCluster):
+    # --- isolation ------------------------------------------------------------------------------
+
+    def check_reads_are_whole(self, write):
+        """`write(client, keys, value)` gives all keys the value, while MGET reads them."""
+        keys = [self.key_at(node) for node in self.nodes.nodes for _ in range(2)]
+        values, seen = itertools.count(), set()
+        writers = [self.connect(node) for node in (self.sequencer, self.third)]
+        readers = [self.connect(node) for node in self.nodes.nodes]
+
+        def read():
+            for reader in readers:
+                for reply in reader.pipeline([("MGET", *keys)] * 3):
+                    self.assertEqual(len(set(reply.plain())), 1, reply)
+                    seen.add(reply.plain()[0])
+            return len(seen) >= 100
+
+        with repeating(*[lambda one=one: write(one, keys, next(values)) for one in writers]):
+            wait_until(read, "the readers have seen many writes", 60)
+
+    def test_mget_never_shows_half_of_a_multi(self):
+        self.check_reads_are_whole(
+            lambda client, keys, value: run_multi(client, *[("SET", key, value) for key in keys]))
+
+    def test_with_atomic_multi_key_commands_mget_never_shows_half_of_an_mset(self):
+        self.configure("atomic-multi-key-commands", "yes")
+        self.check_reads_are_whole(lambda client, keys, value: client.call(
+            "MSET", *[word for key in keys for word in (key, value)]))
+
+    def test_split_commands_use_the_sequencer_only_with_atomic_multi_key_commands(self):
+        a, b = self.a, self.b
+        commands = [("MSET", a, 1, b, 2), ("EXISTS", a, b), ("KEYS", a), ("DEL", a, b)]
+        for setting, requests in (("no", 0), ("yes", len(commands))):
+            self.configure("atomic-multi-key-commands", setting)
+            before = self.counter("requests")
+            self.assertEqual([text(self.client.call(*words)) for words in commands],
+                             ["OK", 2, [a], 2])
+            self.assertEqual(self.counter("requests") - before, requests)
+
+    # --- scripts --------------------------------------------------------------------------------
+
+    def test_pipelined_scripts_that_find_their_keys_keep_their_order(self):
+        """The declared key is in one partition and the list in another, so they are redirected."""
+        count = 60
+        replies = self.client.pipeline([("EVAL", PUSH, 1, self.a, self.b, number)
+                                        for number in range(count)])
+        self.assertEqual([reply.plain() for reply in replies], list(range(1, count + 1)))
+        # From now on the script is known to need the sequencer, and other commands wait for it.
+        replies = self.client.pipeline([
+            ("EVAL", PUSH, 1, self.a, self.b, number) if number % 2 else ("RPUSH", self.b, number)
+            for number in range(count, 2 * count)])
+        self.assertEqual([reply.plain() for reply in replies],
+                         list(range(count + 1, 2 * count + 1)))
+        self.assertEqual(self.third.ask("LRANGE", self.b, 0, -1), list(map(str, range(2 * count))))
+
+    def test_a_script_may_choose_its_keys_by_chance_or_by_the_time(self):
+        self.client.call("SADD", self.a, *range(1000))
+        choices = ("redis.call('SPOP', KEYS[1])", "redis.call('SRANDMEMBER', KEYS[1])",
+                   "math.random(1000000)", "table.concat(redis.call('TIME'))")
+        for number, choice in enumerate(choices):
+            with self.subTest(choice):
+                prefix = f"chosen:{number}:"
+                script = f"local key = ARGV[1] .. {choice} redis.call('INCR', key) return key"
+                keys = [self.client.call("EVAL", script, 1, self.a, prefix) for _ in range(20)]
+                self.assertGreater(len(set(keys)), 10)
+                self.assertEqual(set(self.client.call("KEYS", prefix + "*")), set(keys))
+                self.assertEqual(sum(map(int, self.values(*set(keys)))), len(keys))
+        self.assertEqual(self.client.call("SCARD", self.a), 980)
+
+    def test_a_script_at_the_sequencer_is_killed_from_another_node(self):
+        self.configure("busy-reply-threshold", 50)
+        for first, option in (("GET", ()), ("INCR", ("FORCE",))):
+            script = f"redis.call('{first}', KEYS[1]) redis.call('{first}', KEYS[2]) "
+            self.client.send("EVAL", script + "while true do end", 2, self.a, self.b)
+            wait_until(lambda: self.sequencer.reply("PING").startswith("-BUSY"), "it is busy")
+            wait_until(lambda option=option: self.third.reply("SCRIPT", "KILL", *option)
+                       == "+OK\r\n", "the script is killed")
+            self.assertRegex(self.client.read().raw, b"^-ERR .*killed")
+            self.assertEqual(self.values(), [None, None])
+        self.assertEqual(self.client.call("MSETNX", self.a, 1, self.b, 1), 1)
+
+    # --- refusals -------------------------------------------------------------------------------
+
+    def test_a_transaction_over_the_size_limit_fails_alone(self):
+        self.configure("transaction-size-limit", MIB)
+        a, b, large = self.a, self.b, self.key_at(self.sequencer)
+        small = multi(("INCR", a), ("INCR", b))
+        too_large = (multi(("INCR", a), ("SET", large, "x" * 2 * MIB)),
+                     [("EVAL", "redis.call('INCR', KEYS[1]) "
+                       "redis.call('SET', KEYS[2], ('x'):rep(ARGV[1]))", 2, a, large, 2 * MIB)])
+        for done, request in enumerate(too_large):
+            replies = self.client.pipeline([*small, *request, *small])
+            self.assertRegex(replies[-len(small) - 1].raw,
+                             b"^-ERR nothing was done.*transaction-size-limit")
+            self.assertEqual(replies[len(small) - 1].plain(), [2 * done + 1] * 2)
+            self.assertEqual(replies[-1].plain(), [2 * done + 2] * 2)
+        self.assertEqual(self.values(a, b, large), ["4", "4", None])
+
+    def test_a_full_primary_refuses_the_whole_transaction(self):
+        self.client.call("MSET", self.a, 1, self.b, 1)
+        self.configure("maxmemory", 1, [self.third])
+        self.assertIn(b"OOM", run_multi(self.client, ("INCR", self.a), ("INCR", self.b)).raw)
+        self.assertIn(b"OOM", self.client.raw("COPY", self.a, self.b, "REPLACE"))
+        self.assertEqual(run_multi(self.client, ("GETDEL", self.a), ("GETDEL", self.b)).plain(),
+                         [b"1", b"1"])
+
+    def test_min_replicas_to_write_of_one_primary_refuses_the_whole_transaction(self):
+        self.client.call("SET", self.a, 1)
+        self.configure("min-replicas-to-write", 3, [self.third])
+        self.assertIn(b"NOREPLICAS", run_multi(self.client, ("INCR", self.a), ("INCR", self.b)).raw)
+        self.assertIn(b"NOREPLICAS", self.client.raw("RENAME", self.a, self.b))
+        self.assertEqual(run_multi(self.client, ("GET", self.a), ("GET", self.b)).plain(),
+                         [b"1", None])
+
+    # --- what other clients notice --------------------------------------------------------------
+
+    def test_each_key_that_is_changed_or_deleted_is_invalidated(self):
+        a, b = self.a, self.b
+        self.client.call("RPUSH", a, "x")
+        readers = [self.connect(node, 3) for node in self.nodes.nodes]
+        for reader in readers:
+            reader.call("CLIENT", "TRACKING", "ON")
+        for request in ([("RENAME", a, b)], [("LMOVE", b, a, "LEFT", "LEFT")],
+                        multi(("DEL", a), ("SET", b, 1))):
+            for reader in readers:
+                reader.call("EXISTS", a, b)
+            self.client.pipeline(request)
+            for reader in readers:
+                self.assertCountEqual([text(reader.read_push().plain()) for _ in range(2)],
+                                      [["invalidate", [a]], ["invalidate", [b]]], request)
+
+    def test_events_and_messages_come_once_although_the_script_runs_again(self):
+        self.configure("notify-keyspace-events", "K$")
+        listener = self.connect(self.third, 3)
+        listener.send("PSUBSCRIBE", "*")
+        listener.read_push()
+        script = ("redis.call('SET', KEYS[1], 1) redis.call('PUBLISH', 'news', 'sent') "
+                  "redis.call('INCR', ARGV[1])")
+        before = self.counter("reruns")
+        self.client.call("EVAL", script, 1, self.a, self.b)
+        self.assertGreater(self.counter("reruns"), before)
+        self.client.call("EVAL", "redis.call('PUBLISH', 'news', 'end')", 0)
+        self.assertEqual([text(listener.read_push().plain())[2:] for _ in range(4)],
+                         [[f"__keyspace@0__:{self.a}", "set"], ["news", "sent"],
+                          [f"__keyspace@0__:{self.b}", "incrby"], ["news", "end"]])
+
+    def block(self, node, *words):
+        def blocked():
+            return int(node.info("clients")["blocked_clients"])
+        client, before = self.connect(node), blocked()
+        client.send(*words)
+        wait_until(lambda: blocked() > before, "the client is blocked")
+        return client
+
+    def test_blocked_clients_see_only_the_end_of_a_transaction(self):
+        a, b, c = self.a, self.b, self.key_at(self.sequencer)
+        on_one = self.block(self.sequencer, "BLPOP", a, 0)
+        on_two = self.block(self.third, "BRPOP", c, b, 0)
+        run_multi(self.client, ("RPUSH", a, "undone"), ("RPUSH", c, "moved"), ("DEL", a),
+                  ("LMOVE", c, a, "LEFT", "LEFT"), ("RPUSH", b, "pushed"))
+        self.assertEqual(text(on_one.read().plain()), [a, "moved"])
+        self.assertEqual(text(on_two.read().plain()), [b, "pushed"])
+
+
+class FiveNodes(SharedCluster):
+    NODES = 5
+
+    def remote_list(self, length):
+        """A new list in a partition of which the sequencer has no replica."""
+        key = next(key for key in self.names
+                   if self.sequencer.name not in holders(self.entrance, key))
+        step = min(length, 10_000)
+        push = encode(("RPUSH", key, *[f"job:{number:05}" for number in range(step)]))
+        for _ in range(length // step):
+            self.client.send_raw(push)
+            self.client.read()
+        self.addCleanup(self.client.call, "DEL", key)
+        return key
+
+    def test_a_long_list_is_fetched_only_once(self):
+        length, moves = 1_000_000, 50
+        source = self.remote_list(length)
+        before = self.counter("borrowed_bytes")
+        self.assertEqual(self.client.call("LMOVE", source, self.a, "LEFT", "RIGHT"), b"job:00000")
+        fetched = self.counter("borrowed_bytes")
+        self.assertGreater(fetched - before, length)
+        for number in range(1, moves + 1):
+            self.assertEqual(self.client.call("LMOVE", source, self.a, "LEFT", "RIGHT"),
+                             b"job:%05d" % number)
+        self.assertLess(self.counter("borrowed_bytes") - fetched, 100 * moves)
+        for number in range(moves):
+            self.client.call("LPUSH", source, number)
+            self.assertEqual(self.client.call("LMOVE", source, self.a, "LEFT", "RIGHT"),
+                             b"%d" % number)
+        self.assertLess(self.counter("borrowed_bytes") - fetched, 300 * moves)
+        self.assertEqual(self.client.call("LLEN", source), length - moves - 1)
+
+    def test_a_value_over_the_size_limit_is_not_fetched(self):
+        source = self.remote_list(200_000)
+        self.configure("transaction-size-limit", MIB)
+        self.assertRegex(self.client.raw("LMOVE", source, self.a, "LEFT", "RIGHT"),
+                         b"^-ERR nothing was done.*transaction-size-limit")
+        self.assertEqual(run_multi(self.client, ("INCR", self.a), ("INCR", self.b)).plain(), [1, 1])
+        self.assertEqual(self.client.call("LLEN", source), 200_000)
+
+
+class NodeDown(ClusterTest):
+    def test_a_transaction_at_all_is_refused_and_one_at_quorum_runs(self):
+        cluster = self.cluster(3)
+        cluster.wait_takes_transactions()
+        entrance, lost = cluster.others(cluster.sequencer())
+        increments = ("INCR", "a"), ("INCR", "b")
+        with entrance.client() as at_all, entrance.client() as at_quorum:
+            at_all.call("CONSISTENCY", "ALL")
+            self.assertEqual(run_multi(at_all, *increments).plain(), [1, 1])
+            lost.kill()
+            cluster.wait(lambda: cluster.all_say(lost.name, "DOWN"), "it is down", DOWN_S)
+            self.assertEqual(run_multi(at_quorum, *increments).plain(), [2, 2])
+            self.assertRegex(run_multi(at_all, *increments).raw, b"^-UNAVAILABLE")
+            self.assertEqual(run_multi(at_quorum, *increments).plain(), [3, 3])

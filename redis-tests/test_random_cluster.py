@@ -1,0 +1,108 @@
+"""Random sessions (test_random.py) through one node of a default cluster, beside a single Redis.
+
+Replies, keyspace events and the keys at the end must agree. Statistics and MONITOR are not
+compared, because each node has its own.
+"""
+
+import collections
+import unittest
+
+import test_random
+from cluster import Cluster
+from cluster_entrance import BARRIER, Entrance
+from harness import need_oracle, start_oracle
+from random_commands import SessionMaker, Words
+from test_random import Difference, Play
+
+# Settings and replicas belong to a node, SWAPDB is refused in a transaction, and SCAN ends only
+# after it has visited each partition.
+LEFT_OUT = {b"CONFIG", b"WAIT", b"SWAPDB", b"SCAN"}
+INT64_MIN = b"-9223372036854775808"
+
+
+class ClusterWords(Words):
+    def command(self):
+        while True:
+            command = super().command()
+            overflows_in_redis = command.name == b"BITFIELD" and INT64_MIN in command.words
+            if command.name not in LEFT_OUT and not overflows_in_redis:
+                return command
+
+    def wait(self):
+        """One waiter and one command: a cluster serves waiters after the reply, not before it."""
+        wait = super().wait()
+        wait.waiters = wait.waiters[:1]
+        wait.actor = [one for one in wait.actor if one.name not in {b"MULTI", *LEFT_OUT}][:1]
+        return wait
+
+
+class ClusterSessionMaker(SessionMaker):
+    WORDS = ClusterWords
+    QUIET_PERCENT = 0  # nothing tells when a command without a reply has ended
+
+
+class ClusterPlay(Play):
+    def _answered(self, pair, command):
+        if pair.theirs.silent():
+            self.admin.ours.pipeline(BARRIER)
+            return super()._answered(pair, command)
+        self._judge(command, *pair.read())
+        return True
+
+    def _compare_counters(self):
+        pass
+
+    def _compare_events(self):
+        """In any order, because each primary sends its own."""
+        self._both("CONFIG", "SET", "notify-keyspace-events", "")
+        self.listener.theirs.send("PING")
+        theirs = []
+        while b"pmessage" in (event := self.listener.theirs.read(pushes=True)).raw:
+            theirs.append(event.raw)
+        missing = collections.Counter(theirs)
+        for _ in theirs:
+            event = self.listener.ours.read(pushes=True).raw
+            missing[event] -= 1
+            if missing[event] < 0:
+                raise Difference(f"EVENTS\n    only in quoris {event}")
+        self.admin.ours.pipeline(BARRIER)
+        self.listener.ours.send("PING")
+        if b"pmessage" in (event := self.listener.ours.read(pushes=True).raw):
+            raise Difference(f"EVENTS\n    only in quoris {event}")
+
+
+class ClusterSessions(test_random.Sessions):
+    PLAY = ClusterPlay
+    ROUNDS = 15
+
+    @classmethod
+    def setUpClass(cls):
+        need_oracle()
+        # In this mode HELLO and ROLE answer as a single Redis does.
+        nodes = Cluster("--cluster-client-mode", "single", *cls.ARGUMENTS)
+        cls.addClassCleanup(nodes.remove)
+        nodes.start(cls.NODES)
+        nodes.wait_takes_transactions()
+        node = nodes.others(nodes.sequencer())[-1]
+        node.hang_up()  # a session counts the node's connections
+        cls.quoris = Entrance(nodes, node)
+        cls.addClassCleanup(cls.quoris.close)
+        cls.oracle = start_oracle(*cls.ARGUMENTS)
+        cls.addClassCleanup(cls.oracle.stop)
+
+    def make_session(self, seed, steps):
+        session = ClusterSessionMaker(seed, steps).session
+        session.monitor = False
+        return session
+
+
+class ThreeNodes(ClusterSessions, unittest.TestCase):
+    NODES, SEED = 3, 30_000
+
+
+class FiveNodes(ClusterSessions, unittest.TestCase):
+    NODES, SEED = 5, 50_000
+
+
+class Soak(ClusterSessions, unittest.TestCase):
+    NODES, SEED, ROUNDS = 5, 70_000, 150
