@@ -29,6 +29,12 @@ constexpr uint64_t kLookNs = 10 * kNsPerMs;
 // this time, or after as long again as it has run before.
 constexpr uint64_t kSpeculationNs = 20 * kNsPerMs;
 
+// Returns true for the subcommands of DEBUG that neither read nor change data.
+bool is_harmless_debug(std::string_view subcommand) {
+  return command::is(subcommand, "SLEEP") || command::is(subcommand, "PROTOCOL") ||
+         command::is(subcommand, "ERROR");
+}
+
 }  // namespace
 
 ScriptRun::ScriptRun(Runtime& runtime, Storage& storage, Exec& exec, UndoScope& undo,
@@ -94,7 +100,7 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
   if (command->spec->handler == nullptr && command->has(command::admin)) {
     if (exec_.sequenced() == nullptr) {
       undo_.commit();
-    } else if (is_allowed_debug && !command::is(arguments[1], "SLEEP")) {
+    } else if (is_allowed_debug && !is_harmless_debug(arguments[1])) {
       return refuse(command, std::string(errors::kDebugInTransaction));
     }
   }
