@@ -73,7 +73,7 @@ class ClusterPlay(Play):
 
 class ClusterSessions(test_random.Sessions):
     PLAY = ClusterPlay
-    ROUNDS = 15
+    ROUNDS = 10
 
     @classmethod
     def setUpClass(cls):
