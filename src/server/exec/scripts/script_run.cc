@@ -6,6 +6,7 @@
 #include "base/units.h"
 #include "cluster/member/busy_nodes.h"
 #include "cluster/member/member.h"
+#include "cluster/member/replication.h"
 #include "command/args.h"
 #include "command/errors.h"
 #include "server/connection/session.h"
