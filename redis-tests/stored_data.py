@@ -1,10 +1,11 @@
 #!/usr/bin/python3
 """Data directories that earlier programs wrote, packed into tests/data.
 
-    redis-tests/stored_data.py PROGRAM alone|members NAME
+    redis-tests/stored_data.py PROGRAM alone|members|transaction NAME
 
 lets PROGRAM write them anew: `alone` the directory of a node that runs alone, `members` those of a
-cluster of three. It is run once for each format, with the last program that wrote it: what lies in
+cluster of three, `transaction` those of a cluster that was killed before it had applied a committed
+transaction. It is run once for each format, with the last program that wrote it: what lies in
 tests/data stays as it is, for ever. An archive holds the directories and what clients found in
 them, as a Python literal.
 """
@@ -148,10 +149,61 @@ def make_members(program, name):
         nodes.remove()
 
 
+def write_everywhere(client, value):
+    """One transaction that puts, changes and deletes keys in many partitions and two databases."""
+    client.call("MULTI")
+    for number in range(8):
+        client.call("SET", f"string:{number}", value, "PXAT", FAR_MS + number)
+        client.call("RPUSH", f"list:{number}", value)
+        client.call("DEL", f"only:{number}:old")
+        client.call("HSET", f"only:{number}:{value}", "field", value)
+    client.call("SELECT", 3)
+    for number in range(8):
+        client.call("INCR", f"counter:{number}")
+    client.call("SELECT", 0)
+    client.call("EXEC")
+
+
+def make_transaction(program, name):
+    """The second of two transactions is committed, but only the sequencer's node has applied it.
+
+    A single node that runs both tells what the cluster must hold once it has finished the work."""
+    cluster.QUORIS = program
+    nodes = cluster.Cluster("--appendfsync", "always", "--partitions", "16")
+    model = Server(program)
+    try:
+        with model.client() as client:
+            write_everywhere(client, "old")
+            write_everywhere(client, "new")
+            found = contents(client)
+        nodes.start(MEMBERS)
+        nodes.wait_settled()
+        nodes.wait_takes_transactions()
+        sequencer = nodes.sequencer()
+        others = nodes.others(sequencer)
+        with sequencer.client() as client:
+            write_everywhere(client, "old")
+            save(client)
+            for node in others:
+                sequencer.call("FAULT", "DELAY", 50, "TO", node.name)
+            write_everywhere(client, "new")
+            for node in others:
+                node.hold()
+        assert int(sequencer.info("transactions")["transaction_commit_records"]) == 1
+        for node in nodes.nodes:
+            node.kill()
+        pack(name, {node.name: node.data for node in nodes.nodes},
+             {node.name: found for node in nodes.nodes})
+    finally:
+        model.stop()
+        nodes.remove()
+
+
+MAKERS = {"alone": make_alone, "members": make_members, "transaction": make_transaction}
+
 if __name__ == "__main__":
-    if len(sys.argv) != 4 or sys.argv[2] not in ("alone", "members"):
+    if len(sys.argv) != 4 or sys.argv[2] not in MAKERS:
         sys.exit(__doc__)
     print(subprocess.run([sys.argv[1], "--version"], capture_output=True, text=True,
                          check=True).stdout.strip())
-    {"alone": make_alone, "members": make_members}[sys.argv[2]](os.path.abspath(sys.argv[1]),
-                                                               sys.argv[3])
+    MAKERS[sys.argv[2]](os.path.abspath(sys.argv[1]), sys.argv[3])

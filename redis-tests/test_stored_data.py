@@ -73,11 +73,19 @@ class StoredData(ClusterTest):
     def test_members_of_format_4_with_numbered_databases(self):
         self.check_shared("format4-shared", range(16))
 
+    def test_members_of_format_4_finish_a_committed_transaction(self):
+        cluster = self.check_shared("format4-transaction", range(16))
+        for field in ("prepare_records", "commit_records", "losses"):
+            cluster.wait(lambda field=field: all(
+                int(node.info("transactions")[f"transaction_{field}"]) == 0
+                for node in cluster.nodes), f"there are no {field}", JOIN_S)
+
     def check_shared(self, name, databases=(0,)):
         cluster, wanted = self.members(name)
         for node in cluster.nodes:
             cluster.wait(lambda node=node: node.ask("DBSIZE"), "it serves", JOIN_S)
             self.check_same(node.client(), wanted[node.name], databases)
+        return cluster
 
 
 if __name__ == "__main__":
