@@ -122,3 +122,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A failover on {{ $labels.instance }} may have lost acknowledged writes."
+      - alert: QuorisTransactionLost
+        expr: increase(quoris_transaction_losses_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A partition lost its part of a committed transaction. See the log of {{ $labels.instance }}."
+      - alert: QuorisTransactionStuck
+        expr: quoris_transaction_prepare_age_seconds > 10
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "An undecided transaction keeps keys locked on {{ $labels.instance }}. Check partition 0."

@@ -26,6 +26,7 @@ HEALTHY = {
     "quoris_cluster_settled": 1, "quoris_replica_lag_seconds": 0, "quoris_clock_offset_seconds": 0,
     'quoris_requests_total{end="answered"}': GROWING, "quoris_replicas_differed_total": 1,
     "quoris_conflicts_total": 1, "quoris_possible_losses_total": 1,
+    "quoris_transaction_losses_total": 1, "quoris_transaction_prepare_age_seconds": 1,
     "quoris_tls_certificate_expiry_timestamp_seconds": 15 * 86400,
 }
 FAULTS = {
@@ -48,6 +49,8 @@ FAULTS = {
     "QuorisReplicasDiffered": {"quoris_replicas_differed_total": GROWING},
     "QuorisWriteConflicts": {"quoris_conflicts_total": GROWING},
     "QuorisPossibleDataLoss": {"quoris_possible_losses_total": GROWING},
+    "QuorisTransactionLost": {"quoris_transaction_losses_total": GROWING},
+    "QuorisTransactionStuck": {"quoris_transaction_prepare_age_seconds": 11},
 }
 
 
