@@ -1,10 +1,11 @@
 """What clients of a cluster are told while nodes are killed, held still, cut off, without power: an
-order explains all of it, or somebody was told what is not so.
+order explains all of it, or somebody was told what is not so. Bank checks transactions.
 
 HISTORY_FAULTS: how many faults, drawn from all kinds (one of each usual kind). HISTORY_NODES (3).
-HISTORY_SEED: where the draws begin; the moments still differ. History tests the judge itself.
+HISTORY_SEED: where the draws begin; the moments still differ. History and Books test the judges.
 """
 
+import itertools
 import os
 import random
 import time
@@ -12,7 +13,7 @@ import unittest
 
 from cluster import DOWN_S, FAILOVER_S, JOIN_S, RETURN_S, START_S, ClusterTest, text
 from harness import quoris_is_oracle
-from history import faults
+from history import bank, faults
 from history.clients import LEVELS, Clients
 from history.linearizable import NEVER, Operation, unexplained
 
@@ -20,7 +21,6 @@ FAULTS = int(os.environ.get("HISTORY_FAULTS", "0"))
 NODES = int(os.environ.get("HISTORY_NODES", "3"))
 SEED = int(os.environ.get("HISTORY_SEED", "1"))
 
-ANSWERS = 100  # at a level, before a fault begins or ends
 ANSWERS_S = 10.0
 PROBES = [f"probe{number}" for number in range(300)]  # in nearly half of all partitions
 
@@ -89,26 +89,51 @@ class History(unittest.TestCase):
                 self.assertEqual(" ".join(found.words), words)
 
 
-class Faults(ClusterTest):
-    def test_an_order_explains_all_answers_whatever_fails(self):
+class Books(unittest.TestCase):
+    """Made-up outcomes of one transfer of 5 from account 0 to account 1."""
+
+    def judge(self, outcome, payer_entries, payee_entries, moved):
+        transfer = bank.Transfer(7, "somebody", payer=0, payee=1, amount=5, outcome=outcome)
+        return bank.violations([transfer], [bank.OPENING - moved, bank.OPENING + moved],
+                               [[7] * payer_entries, [7] * payee_entries])
+
+    def test_a_transfer_is_whole_or_absent(self):
+        for outcome, times in (("done", 1), ("refused", 0), ("unknown", 0), ("unknown", 1)):
+            self.assertEqual(self.judge(outcome, times, times, 5 * times), [])
+
+    def test_violations_are_found(self):
+        for what, *books in (("lost", "done", 0, 0, 0), ("twice", "done", 2, 2, 10),
+                             ("refused but done", "refused", 1, 1, 5),
+                             ("half", "unknown", 1, 0, 5), ("balances", "done", 1, 1, 0)):
+            with self.subTest(what):
+                self.assertNotEqual(self.judge(*books), [])
+
+    def test_wrong_audits_are_found(self):
+        opening = [bank.OPENING] * bank.ACCOUNTS
+        self.assertIsNone(bank.audit_problem(opening, counted=3, acknowledged=3))
+        self.assertIn("sum", bank.audit_problem([0, *opening[1:]], 3, 3))
+        overdrawn = [-1, 2 * bank.OPENING + 1, *opening[2:]]
+        self.assertIn("overdrawn", bank.audit_problem(overdrawn, 3, 3))
+        self.assertIn("stale", bank.audit_problem(opening, counted=2, acknowledged=3))
+
+
+class UnderFaults(ClusterTest):
+    KINDS = KINDS_DURING_A_FAULT = ()  # of the clients that must be answered
+    ANSWERS = 100  # of each kind, before a fault begins or ends
+    NEEDS_ALL_PARTITIONS = False
+
+    def run_faults(self, cluster, clients):
+        """Every other fault aims at the sequencer. Stops the clients at the end."""
         draw = random.Random(SEED)
-        cluster = self.start_cluster()
-        clients = Clients(cluster.nodes, SEED)
         self.addCleanup(clients.stop)
         cluster.up[0].ask("MSET", *[word for key in PROBES for word in (key, key)])
-        for fault in draw.choices(faults.ALL, k=FAULTS) if FAULTS else faults.USUAL:
-            self.wait_for_answers(cluster, clients, LEVELS)
-            self.befall(cluster, clients, fault, draw)
-        self.wait_for_answers(cluster, clients, LEVELS)
+        for fault, is_sequencer in zip(draw.choices(faults.ALL, k=FAULTS) or faults.USUAL,
+                                       itertools.cycle((True, False))):
+            self.wait_for_answers(cluster, clients, self.KINDS)
+            node = cluster.sequencer() if is_sequencer else draw.choice(cluster.nodes)
+            self.befall(cluster, clients, fault, node, draw)
+        self.wait_for_answers(cluster, clients, self.KINDS)
         clients.stop()
-        for node in cluster.nodes:
-            clients.read_everything(node)
-        self.assertEqual(clients.strange, [])
-        for key, operations in clients.histories().items():
-            found = unexplained(operations)
-            if found:
-                self.fail(f"no order explains what was said of {key}:\n"
-                          f"{self.story(operations, found)}")
 
     def start_cluster(self):
         cluster = self.networked_cluster()
@@ -122,33 +147,81 @@ class Faults(ClusterTest):
         self.events = []
         return cluster
 
-    def befall(self, cluster, clients, fault, draw):
+    def befall(self, cluster, clients, fault, node, draw):
         """Ends the fault when the others do all the work, and returns when all nodes agree."""
         self.note(f"{fault.__name__} begins")
-        gone, heal = fault(cluster, draw)
-        self.note(f"{fault.__name__} of {[node.name for node in gone]}")
+        gone, heal = fault(cluster, node, draw)
+        self.note(f"{fault.__name__} of {[each.name for each in gone]}")
         others = cluster.others(*gone)
         if len(gone) == 1:
             cluster.wait(lambda: all(map(has_probes, others)),
                          f"others serve each key: {fault.__name__}", DOWN_S + FAILOVER_S)
-        if others:
-            self.wait_for_answers(cluster, clients, ("QUORUM", "STRONG"))
+        if others and len(gone) > 1 and self.NEEDS_ALL_PARTITIONS:
+            time.sleep(faults.OUTAGE_S)  # partitions with two replicas among them have no quorum
+        elif others:
+            self.wait_for_answers(cluster, clients, self.KINDS_DURING_A_FAULT)
         heal()
         self.note(f"{fault.__name__} is over")
         cluster.wait_agreed(NODES, RETURN_S + FAILOVER_S)
 
-    def wait_for_answers(self, cluster, clients, levels):
+    def wait_for_answers(self, cluster, clients, kinds):
         before = clients.answered.copy()
-        cluster.wait(lambda: all(clients.answered[level] >= before[level] + ANSWERS
-                                 for level in levels), "clients are answered", ANSWERS_S)
+        cluster.wait(lambda: all(clients.answered[kind] >= before[kind] + self.ANSWERS
+                                 for kind in kinds), "clients are answered", ANSWERS_S)
 
     def note(self, event):
         self.events.append((time.monotonic(), f"   {time.monotonic():.4f} -- {event}"))
+        print(self.events[-1][1])  # pytest shows it after a failure
+
+
+class Faults(UnderFaults):
+    KINDS = LEVELS
+    KINDS_DURING_A_FAULT = ("QUORUM", "STRONG")
+
+    def test_an_order_explains_all_answers_whatever_fails(self):
+        cluster = self.start_cluster()
+        clients = Clients(cluster.nodes, SEED)
+        self.run_faults(cluster, clients)
+        for node in cluster.nodes:
+            clients.read_everything(node)
+        self.assertEqual(clients.strange, [])
+        for key, operations in clients.histories().items():
+            found = unexplained(operations)
+            if found:
+                self.fail(f"no order explains what was said of {key}:\n"
+                          f"{self.story(operations, found)}")
 
     def story(self, operations, found):
         """What clients were told of a key, and the faults, by time."""
         lines = [(each.begin, f"{'>>' if each is found else '  '} {each}") for each in operations]
         return "\n".join(line for _, line in sorted(lines + self.events))
+
+
+class Bank(UnderFaults):
+    """Transfers and audits across partitions (history/bank.py)."""
+
+    KINDS = KINDS_DURING_A_FAULT = bank.KINDS
+    ANSWERS = 20
+    NEEDS_ALL_PARTITIONS = True
+
+    def test_no_money_is_lost_or_made_whatever_fails(self):
+        cluster = self.start_cluster()
+        cluster.wait_takes_transactions()
+        clients = bank.Customers(cluster.nodes, SEED)
+        self.run_faults(cluster, clients)
+        self.wait_for_rest(cluster)
+        print(f"answered: {dict(clients.answered)}")
+        self.assertEqual(clients.strange, [])
+        self.assertEqual(clients.wrong_audits[:5], [])
+        for node in cluster.nodes:
+            self.assertEqual(bank.violations(clients.transfers, *bank.read_books(node))[:5], [])
+
+    def wait_for_rest(self, cluster):
+        try:
+            cluster.wait(lambda: not cluster.transaction_leftovers(), "no lock or record is left",
+                         RETURN_S)
+        except AssertionError as error:
+            raise AssertionError(f"{cluster.transaction_leftovers()}: {error}") from None
 
 
 def has_probes(node):

@@ -41,20 +41,18 @@ def read_of(key):
     return ("LRANGE", key, 0, -1) if key.startswith("list:") else ("GET", key)
 
 
-class Clients:
-    """They begin at once and go on until stop()."""
+class ClientThreads:
+    """One client for each of `kinds`. They begin at once and go on until stop()."""
 
-    def __init__(self, nodes, seed):
+    def __init__(self, nodes, seed, kinds):
         self.nodes = list(nodes)
-        self.operations = []
-        self.answered = collections.Counter()  # by level
+        self.answered = collections.Counter()  # by kind
         self.strange = []  # errors that no client should see
-        self._numbers = itertools.count()
         self._lock = threading.Lock()
         self._ends = threading.Event()
         self._threads = [
-            threading.Thread(target=self._go_on, args=(number, level, random.Random(seed + number)))
-            for number, level in enumerate(LEVELS)]
+            threading.Thread(target=self._go_on, args=(number, kind, random.Random(seed + number)))
+            for number, kind in enumerate(kinds)]
         for thread in self._threads:
             thread.start()
 
@@ -62,6 +60,37 @@ class Clients:
         self._ends.set()
         for thread in self._threads:
             thread.join()
+
+    def _step(self, client, who, kind, draw):
+        """Does and records one operation; True if it was answered."""
+        raise NotImplementedError
+
+    def _go_on(self, number, kind, draw):
+        while not self._ends.is_set():
+            node = draw.choice(self.nodes)
+            try:
+                with node.client() as client:
+                    self._stay(client, f"client {number} at {node.name}", kind, draw)
+            except (OSError, Closed, Silent):
+                self._ends.wait(PAUSE_S)  # what that means for a command that was sent is recorded
+
+    def _stay(self, client, who, kind, draw):
+        for _ in range(draw.randint(1, STAY_MAX)):
+            if self._ends.wait(draw.expovariate(1 / PAUSE_S)):
+                break
+            if not self._step(client, who, kind, draw):
+                break
+            with self._lock:
+                self.answered[kind] += 1
+
+
+class Clients(ClientThreads):
+    """Commands on single keys. A client's kind is its level."""
+
+    def __init__(self, nodes, seed):
+        self.operations = []
+        self._numbers = itertools.count()
+        super().__init__(nodes, seed, LEVELS)
 
     def histories(self):
         """The operations on each key."""
@@ -78,20 +107,8 @@ class Clients:
                                  DEADLINE_S):
                     raise AssertionError(f"{node.name} can't read {key}")
 
-    def _go_on(self, number, level, draw):
-        while not self._ends.is_set():
-            node = draw.choice(self.nodes)
-            try:
-                with node.client() as client:
-                    self._stay(client, f"client {number} at {node.name}", level, draw)
-            except (OSError, Closed, Silent):
-                pass  # what that means for a command that was sent is written down
-
-    def _stay(self, client, who, level, draw):
-        for _ in range(draw.randint(1, STAY_MAX)):
-            if self._ends.wait(draw.expovariate(1 / PAUSE_S)) or not self._ask(
-                    client, who, level, draw_command(draw, next(self._numbers)), PATIENCE_S):
-                break
+    def _step(self, client, who, kind, draw):
+        return self._ask(client, who, kind, draw_command(draw, next(self._numbers)), PATIENCE_S)
 
     def _ask(self, client, who, level, words, patience_s):
         """Writes down what was asked and answered; True if it was."""
@@ -110,6 +127,4 @@ class Clients:
             return False
         operation.end, operation.reply = time.monotonic(), text(reply.plain())
         self.operations.append(operation)
-        with self._lock:
-            self.answered[level] += 1
         return True
