@@ -47,21 +47,20 @@ class OneNode(ServerTest, JobTest):
 
 
 class ThreeNodes(ClusterTest, JobTest):
-    """With one partition: the node that has it is named to clients first, and killed. A client of
-    another node notices that as one of the killed node does."""
+    """A default cluster. Its sequencer is named to clients first, and killed."""
 
     def setUp(self):
         super().setUp()
-        self.nodes = self.cluster(3, "--partitions", "1")
-        self.nodes.wait_takes_streams()
-        self.primary = self.nodes.primary_of("any")
-        self.ports = [node.port for node in [self.primary, *self.nodes.others(self.primary)]]
+        self.nodes = self.cluster(3)
+        self.nodes.wait_takes_transactions()
+        self.sequencer = self.nodes.sequencer()
+        self.ports = [node.port for node in (self.sequencer, *self.nodes.others(self.sequencer))]
 
     def strike(self):
-        self.primary.kill()
+        self.sequencer.kill()
         for _ in range(KILLS - 1):
-            self.primary.begin()
+            self.sequencer.begin()
             self.nodes.wait_agreed(3)
             self.nodes.wait_settled()
-            self.primary = self.nodes.primary_of("any")
-            self.primary.kill()
+            self.sequencer = self.nodes.sequencer()
+            self.sequencer.kill()

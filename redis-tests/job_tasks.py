@@ -1,4 +1,4 @@
-"""What the workers of test_jobs.py run: they import it by its name."""
+"""What the workers of the job tests run: they import it by its name."""
 
 import os
 import time
@@ -26,6 +26,11 @@ def fail_at_first(path):
         note(path)
         raise ValueError("not yet")
     return "at last"
+
+
+def record_run(number):
+    with open(os.environ["RUNS"], "a", encoding="ascii") as runs:
+        runs.write(f"{number}\n")
 
 
 def note(path):

@@ -14,6 +14,7 @@ MARKS = {
         "test_crash.Crash.*",
         "test_disk_trouble.*",
         "test_failover.*",
+        "test_history.Bank.*",
         "test_history.Faults.*",
         "test_hostile.*",
         "test_metrics.*",
@@ -24,6 +25,7 @@ MARKS = {
         # They keep every core busy and have fixed deadlines.
         "test_dashboard.*",
         "test_docs.*",
+        "test_jobs_defaults.*",
         "test_peers.Replicaof.*",
         "test_simulator.InTheBrowser.*",
         # Its classes build the same package file.
@@ -37,6 +39,9 @@ MARKS = {
         "test_failover.Soak.*",
         "test_jobs.*.test_celery",
         "test_jobs.*.test_sidekiq",
+        "test_jobs_defaults.FiveNodes.*_killed",
+        "test_jobs_defaults.ThreeNodes.*_another_node_is_killed",
+        "test_jobs_defaults.ThreeNodes.*_leaves",
         "test_package.*",
         "test_peers.Replicaof.*",
         "test_random_cluster.Soak.*",

@@ -45,5 +45,7 @@ function middle(): void {
 }
 
 $server = ['host' => '127.0.0.1', 'port' => (int) $argv[2]];
-$redis = new RedisManager(Container::getInstance(), $argv[1], ['default' => $server]);
-$cache = new Repository(new RedisStore($redis, 'shop'));
+// As in a new application, the cache is in database 1.
+$redis = new RedisManager(Container::getInstance(), $argv[1],
+                          ['default' => $server, 'cache' => $server + ['database' => 1]]);
+$cache = new Repository(new RedisStore($redis, 'shop', 'cache'));

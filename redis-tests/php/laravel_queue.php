@@ -2,22 +2,10 @@
 // An application that queues jobs, and Laravel's worker that does them; arguments: laravel.php. Says
 // "middle" within a job, and waits for a line.
 
-use Illuminate\Bus\Dispatcher as Bus;
-use Illuminate\Container\Container;
-use Illuminate\Contracts\Bus\Dispatcher as BusContract;
-use Illuminate\Contracts\Container\Container as ContainerContract;
-use Illuminate\Contracts\Debug\ExceptionHandler;
-use Illuminate\Contracts\Events\Dispatcher as EventsContract;
-use Illuminate\Events\Dispatcher as Events;
-use Illuminate\Queue\Capsule\Manager;
-use Illuminate\Queue\Connectors\RedisConnector;
 use Illuminate\Queue\Worker;
 use Illuminate\Queue\WorkerOptions;
 
-require 'laravel.php';
-require_once 'Illuminate/Bus/autoload.php';
-require_once 'Illuminate/Events/autoload.php';
-require_once 'Illuminate/Queue/autoload.php';
+require 'laravel_queue_manager.php';
 
 const JOBS = 50;
 const RETRY_AFTER_S = 3;  // a job that nobody has ended by then is given to another worker
@@ -62,35 +50,6 @@ class Hold {
     }
 }
 
-// What the worker reports. Jobs fail as they are meant to, and servers go away.
-class Log implements ExceptionHandler {
-    public array $lines = [];
-
-    public function report(Throwable $error) {
-        $this->lines[] = get_class($error) . ': ' . $error->getMessage();
-    }
-
-    public function shouldReport(Throwable $error) {
-        return true;
-    }
-
-    public function render($request, Throwable $error) {
-        throw $error;
-    }
-
-    public function renderForConsole($output, Throwable $error) {
-        throw $error;
-    }
-}
-
-$container = Container::getInstance();
-$events = new Events($container);
-$container->instance(ContainerContract::class, $container);
-$container->instance('events', $events);
-$container->instance(EventsContract::class, $events);
-$container->instance(BusContract::class, new Bus($container));
-$queues = new Manager($container);
-$queues->getQueueManager()->addConnector('redis', fn () => new RedisConnector($redis));
 $queues->addConnection(
     ['driver' => 'redis', 'queue' => 'work', 'retry_after' => RETRY_AFTER_S, 'block_for' => 1]);
 $queue = $queues->getConnection();

@@ -1,0 +1,125 @@
+"""Unchanged job queues on default clusters, while a node that they don't use is killed or replaced.
+
+Every job runs once, and no client gets an error. All installed libraries of job_applications.py run
+at the same time, with the producers at one node and the workers at another.
+"""
+
+import os
+import shutil
+import tempfile
+import unittest
+
+from cluster import LEAVE_S, RETURN_S, ClusterTest
+from harness import quoris_is_oracle
+from job_applications import BACKLOG, LIBRARIES, Application
+
+JOBS = 2 * BACKLOG  # that each library runs before and after a fault
+JOBS_S = 15
+BETWEEN_LOOKS_S = 0.1  # each look reads all logs
+REBALANCING_S = 3 * LEAVE_S  # under load
+
+# Libraries send a script's text only after this error, as they do with Redis.
+EXPECTED_ERRORS = {"errorstat_NOSCRIPT"}
+
+
+def setUpModule():
+    if quoris_is_oracle():
+        raise unittest.SkipTest("a cluster of Redis is not built by flags")
+
+
+class Faults:
+    """Beside a ClusterTest that has NODES."""
+
+    def setUp(self):
+        self.nodes = self.cluster(self.NODES)
+        self.nodes.wait_takes_transactions()
+        self.folder = tempfile.mkdtemp(prefix="quoris-jobs-")
+        self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
+
+    def test_the_sequencer_is_killed(self):
+        self.kill_under_load(self.nodes.sequencer())
+
+    def test_another_node_is_killed(self):
+        self.kill_under_load(self.nodes.others(self.nodes.sequencer())[0])
+
+    def test_a_node_joins_and_the_sequencer_leaves(self):
+        leaving = self.nodes.sequencer()
+        self.start_applications(leaving)
+        self.nodes.begin(1)
+        self.nodes.wait_agreed(self.NODES + 1, REBALANCING_S)
+        self.wait_for_more_jobs()
+        leaving.is_wanted = False
+        leaving.ask("CLUSTER", "LEAVE")
+        self.assertEqual(leaving.wait_for_the_end(REBALANCING_S), 0)
+        self.check_applications()
+
+    def kill_under_load(self, victim):
+        self.start_applications(victim)
+        victim.kill()
+        self.wait_for_more_jobs()
+        victim.begin()
+        self.nodes.wait_agreed(self.NODES, REBALANCING_S)
+        self.check_applications()
+
+    def start_applications(self, unused_node):
+        self.used_nodes = self.nodes.others(unused_node)[:2]
+        self.applications = {}
+        for name, library in LIBRARIES.items():
+            if not library.why_not():
+                self.applications[name] = Application(library, os.path.join(self.folder, name),
+                                                      *(node.port for node in self.used_nodes))
+                self.addCleanup(self.applications[name].kill)
+        if not self.applications:
+            self.skipTest("no job queue is installed")
+        self.wait_for_more_jobs()
+
+    def wait_for_each(self, holds, what):
+        """Fails as soon as an application has a problem."""
+        def holds_for_all():
+            for name, each in self.applications.items():
+                self.assertEqual(each.problems(), [], f"{name}:\n{each.log()[-3000:]}")
+            return all(map(holds, self.applications.values()))
+
+        try:
+            self.nodes.wait(holds_for_all, what, JOBS_S, BETWEEN_LOOKS_S)
+        except AssertionError as error:
+            late = [f"{name}: {each}" for name, each in self.applications.items()
+                    if not holds(each)]
+            sections = [f"{node.name} {node.info('transactions')}" for node in self.nodes.up]
+            raise AssertionError("\n".join([*late, *sections, str(error)])) from None
+
+    def wait_for_more_jobs(self):
+        goals = {each: len(each.runs()) + JOBS for each in self.applications.values()}
+        self.wait_for_each(lambda each: len(each.runs()) >= goals[each], "more jobs run")
+
+    def check_applications(self):
+        self.wait_for_more_jobs()
+        for application in self.applications.values():
+            application.stop_enqueuing()
+        self.wait_for_each(Application.is_finished, "all jobs are finished")
+        for name, library in LIBRARIES.items():
+            with self.subTest(name):
+                if name not in self.applications:
+                    self.skipTest(library.why_not())
+                application = self.applications[name]
+                self.assertEqual(application.problems(), [])
+                application.kill()
+                self.assertEqual(sorted(application.runs()), list(range(application.enqueued)))
+        for node in self.used_nodes:
+            self.assertEqual(set(node.info("errorstats")) - EXPECTED_ERRORS, set(), node.name)
+        self.nodes.wait(lambda: not self.nodes.transaction_leftovers(), "no lock or record is left",
+                        RETURN_S)
+
+
+class ThreeNodes(Faults, ClusterTest):
+    NODES = 3
+
+
+class FiveNodes(Faults, ClusterTest):
+    NODES = 5
+
+
+del ClusterTest
+
+if __name__ == "__main__":
+    unittest.main()
