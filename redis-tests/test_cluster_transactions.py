@@ -161,6 +161,37 @@ class ThreeNodes(SharedCluster):
                 self.assertEqual(sum(map(int, self.values(*set(keys)))), len(keys))
         self.assertEqual(self.client.call("SCARD", self.a), 980)
 
+    def test_a_script_reads_listed_keys_after_it_has_flushed_another_database(self):
+        self.client.call("XADD", self.a, "1-1", "field", "value")
+        script = ("redis.call('SELECT', 9) redis.call('FLUSHDB') redis.call('SELECT', 0) "
+                  "local key = redis.call('KEYS', ARGV[1])[1] "
+                  "return key and redis.call('XRANGE', key, '-', '+')")
+        entries = self.entrance.ask("EVAL", script, 0, self.a)
+        self.assertEqual(entries, [["1-1", ["field", "value"]]])
+
+    def test_memory_usage_finds_a_key_that_its_script_does_not_declare(self):
+        self.client.call("SET", self.a, "x" * 5000)
+        for first in ("", "redis.call('KEYS', ARGV[1]) "):
+            script = first + "return redis.call('MEMORY', 'USAGE', ARGV[1]) or 0"
+            self.assertGreater(self.client.call("EVAL", script, 0, self.a), 5000)
+
+    def test_repair_now_in_a_script_compares_no_uncommitted_state(self):
+        key = self.key_at(self.sequencer)
+        self.client.call("SET", key, 1)
+        for command, declared in (("GET", 0), ("INCR", 0), ("INCR", 1)):
+            script = (f"redis.call('{command}', KEYS[1] or ARGV[1]) "
+                      "return redis.call('REPAIR', 'NOW')")
+            self.assertEqual(self.client.call("EVAL", script, declared, key), 0)
+
+    def test_a_function_that_never_repeats_its_keys_fails_alone(self):
+        self.client.call("FUNCTION", "LOAD", "#!lua name=restless\nlocal runs = 0 "
+                         "redis.register_function('restless', function() runs = runs + 1 "
+                         "return redis.call('GET', 'restless:' .. runs) end)")
+        failed, done = self.client.pipeline([("FCALL", "restless", 0),
+                                             ("MSETNX", self.a, 1, self.b, 1)])
+        self.assertRegex(failed.raw, b"^-ERR nothing was done.*other keys each time")
+        self.assertEqual(done.plain(), 1)
+
     def test_a_script_at_the_sequencer_is_killed_from_another_node(self):
         self.configure("busy-reply-threshold", 50)
         for first, option in (("GET", ()), ("INCR", ("FORCE",))):

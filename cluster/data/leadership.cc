@@ -131,8 +131,24 @@ void Leadership::release(uint64_t now_us) {
 
 // --- anti-entropy -------------------------------------------------------------------------------
 
+namespace {
+
+// Returns true if the store may differ from the replicas' positions: a script has written, or the
+// sequencer has moved keys into its workspace. A script can call REPAIR NOW at such a moment.
+bool is_store_in_flux(Context& context) {
+  if (!context.parts().outbox.open_batch().empty()) return true;
+  const store::PartitionLayout& layout = context.replica_store().layout();
+  for (uint16_t i = 0; i < layout.databases(); ++i) {
+    const store::Keyspace* const moved = context.parts().store.find(layout.workspace(DbIndex{i}));
+    if (moved != nullptr && moved->size() > 0) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
 size_t Leadership::start_anti_entropy() {
-  if (!is_active_) return 0;
+  if (!is_active_ || is_store_in_flux(context_)) return 0;
   const Digest digest{.where = {.partition = index_, .epoch = entry_.epoch},
                       .count = replica_.state().position.count,
                       .digest = context_.replica_store().digest(index_)};

@@ -28,6 +28,10 @@ constexpr size_t kRunBytes = size_t{4} << 20;
 // time stops advancing, so that keys named after the time stay the same.
 constexpr unsigned kEagerRunsMax = 3;
 
+// If the first request still meets new keys after this time, it goes on in a batch of its own. That
+// releases the keys of the others before the commands that wait for them time out.
+constexpr uint64_t kSharedSearchUs = 250'000;
+
 // A request fails if it still meets new keys after this time.
 constexpr uint64_t kUnstableUs = 3'000'000;
 
@@ -98,9 +102,13 @@ void Batch::advance() {
   }
   ++context_.transaction_stats().reruns;
   trace(TransactionEvent::run_undone);
-  if (runs_ > kEagerRunsMax && context_.busy().working_us() > began_us_ + kUnstableUs) {
-    return exceed_limit(TransactionFailure::unstable_keys);
+  const uint64_t searched_us = runs_ > kEagerRunsMax ? context_.busy().working_us() - began_us_ : 0;
+  if (requests_.size() > 1 && searched_us > kSharedSearchUs) {
+    requests_.front().runs_alone = true;
+    phase_ = Phase::failed;
+    return;
   }
+  if (searched_us > kUnstableUs) return exceed_limit(TransactionFailure::unstable_keys);
   set_aside_unavailable();
   for (const Transaction& transaction : requests_) locks_.add(transaction.needs);
 }

@@ -109,14 +109,16 @@ void Workspace::on_key(DbIndex db, const store::HashedKey& key) {
   const uint64_t id = key_id(database, key.hash);
   if (locks_.find(id) != nullptr) return;
   if (!QUORIS_PLANTED("transactions: a key is used without its lock")) is_speculative_ = true;
+  // Look every time: a flush sets placeholders aside, and the undo of its script brings them back.
+  store::Keyspace& own = keyspace(database);
+  store::Entry* const present = own.find(key);
+  if (present != nullptr && present->version() == store::kNoVersion) own.remove(key, *present);
   const auto [met_by, is_new] = met_by_.try_emplace(id, nullptr);
   if (std::exchange(met_by->second, needs_) == needs_) return;
   needs_->keys.push_back(needed_key(context_, database, key.bytes));
   // The undo of a flush would free an entry that was moved in after it.
   if (!is_new || has_flushed_) return;
-  const Needs::Key& met = met_.emplace_back(needs_->keys.back());
-  keyspace(database).remove({.bytes = met.name, .hash = key.hash});
-  move_in(met, store::kNoVersion);
+  move_in(met_.emplace_back(needs_->keys.back()), store::kNoVersion);
 }
 
 void Workspace::require(const Listing& listing) {

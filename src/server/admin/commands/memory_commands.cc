@@ -165,6 +165,8 @@ void handle_memory_usage(command::DataContext& context) {
     return context.reply().error(options.error());
   }
   const store::Keyspace& keyspace = context.keyspace();
+  // This lookup has no side effects, but lets a transaction across partitions fetch the key.
+  static_cast<void>(context.writer().watched_version(context.key(2)));
   const store::Entry* entry = context.keyspace().find(context.key(2));
   if (entry == nullptr || entry->is_expired(context.now_ms())) {
     return context.reply().null();
