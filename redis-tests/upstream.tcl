@@ -41,6 +41,14 @@ proc send_to_other_nodes {command} {
     }
 }
 
+# A case that expects -BUSY from another node than the script's fails before it kills the script.
+proc end_scripts_and_pauses {} {
+    foreach command {{script kill force} {function kill force} {client unpause}} {
+        send_to_other_nodes $command
+    }
+    after 200
+}
+
 # A case that fails half way leaves settings behind, or an open transaction, that later cases would
 # stumble over: the settings are set back to what they were, and the connection is a new one.
 rename test run_case
@@ -49,6 +57,7 @@ proc test {name code args} {
     with_settings before connection {}
     uplevel 1 [list run_case $name $code {*}$args]
     if {$::num_failed == $failed} return
+    if {$::env(OTHER_NODE_PORTS) ne ""} {end_scripts_and_pauses}
     catch {reconnect}
     with_settings after connection {
         foreach {setting value} $after {
