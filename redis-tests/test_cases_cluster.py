@@ -41,11 +41,12 @@ NOT_WITH_PARTITIONS = {
     "server": {"SLOWLOG keeps commands", "SLOWLOG trims arguments", "INFO",
                "INFO errorstats counts by code"},
     # The first key in the command's order is served, as in Redis 7.2.
-    "blocking": {"one that waits for many keys gets the one that was filled first"},
-    # Each primary sends its own events and invalidations.
+    "blocking": {"one that waits for many keys gets the one that was filled first",
+                 # Each primary sends its own events and invalidations.
+                 "keyspace events of those who are served"},
     "pubsub_resp3": {"events of one's own commands come before the reply"},
     "tracking": {"messages to prefixes", "one's own changes are left out on demand",
-                 "what was asked for key by key", "scripts"},
+                 "what was asked for key by key", "scripts", "a client that is away"},
     "tracking_resp3": {"one's own changes come behind the reply", "prefixes",
                        "another connection takes the messages"},
 }
