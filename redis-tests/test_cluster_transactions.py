@@ -184,11 +184,11 @@ class ThreeNodes(SharedCluster):
             self.assertEqual(self.client.call("EVAL", script, declared, key), 0)
 
     def test_a_function_that_never_repeats_its_keys_fails_alone(self):
-        self.client.call("FUNCTION", "LOAD", "#!lua name=restless\nlocal runs = 0 "
-                         "redis.register_function('restless', function() runs = runs + 1 "
-                         "return redis.call('GET', 'restless:' .. runs) end)")
-        failed, done = self.client.pipeline([("FCALL", "restless", 0),
-                                             ("MSETNX", self.a, 1, self.b, 1)])
+        client = self.connect(self.sequencer)  # other nodes get a library a moment later
+        client.call("FUNCTION", "LOAD", "#!lua name=restless\nlocal runs = 0 "
+                    "redis.register_function('restless', function() runs = runs + 1 "
+                    "return redis.call('GET', 'restless:' .. runs) end)")
+        failed, done = client.pipeline([("FCALL", "restless", 0), ("MSETNX", self.a, 1, self.b, 1)])
         self.assertRegex(failed.raw, b"^-ERR nothing was done.*other keys each time")
         self.assertEqual(done.plain(), 1)
 
