@@ -33,6 +33,8 @@ class Faults:
     def setUp(self):
         self.nodes = self.cluster(self.NODES)
         self.nodes.wait_takes_transactions()
+        for node in self.nodes.up:
+            node.call("CONFIG", "RESETSTAT")
         self.folder = tempfile.mkdtemp(prefix="quoris-jobs-")
         self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
 
@@ -45,8 +47,7 @@ class Faults:
     def test_a_node_joins_and_the_sequencer_leaves(self):
         leaving = self.nodes.sequencer()
         self.start_applications(leaving)
-        self.nodes.begin(1)
-        self.nodes.wait_agreed(self.NODES + 1, REBALANCING_S)
+        self.start_node(self.nodes.add())
         self.wait_for_more_jobs()
         leaving.is_wanted = False
         leaving.ask("CLUSTER", "LEAVE")
@@ -57,9 +58,13 @@ class Faults:
         self.start_applications(victim)
         victim.kill()
         self.wait_for_more_jobs()
-        victim.begin()
-        self.nodes.wait_agreed(self.NODES, REBALANCING_S)
+        self.start_node(victim)
         self.check_applications()
+
+    def start_node(self, node):
+        node.begin()
+        self.nodes.wait_agreed(len(self.nodes.nodes), REBALANCING_S)
+        node.call("CONFIG", "RESETSTAT")  # it refuses our polls until it has a cluster map
 
     def start_applications(self, unused_node):
         self.used_nodes = self.nodes.others(unused_node)[:2]
@@ -105,10 +110,18 @@ class Faults:
                 self.assertEqual(application.problems(), [])
                 application.kill()
                 self.assertEqual(sorted(application.runs()), list(range(application.enqueued)))
-        for node in self.used_nodes:
-            self.assertEqual(set(node.info("errorstats")) - EXPECTED_ERRORS, set(), node.name)
+        self.check_error_counts()
         self.nodes.wait(lambda: not self.nodes.transaction_leftovers(), "no lock or record is left",
                         RETURN_S)
+
+    def check_error_counts(self):
+        """Finds errors that a library has hidden by a retry. The node that runs a command counts
+        its error, and the client's node counts the requests that failed on their way."""
+        for node in self.nodes.up:
+            self.assertEqual(set(node.info("errorstats")) - EXPECTED_ERRORS, set(), node.name)
+        for node in self.used_nodes:
+            for field in ("consistency_reads_quorum", "consistency_writes_quorum"):
+                self.assertRegex(node.info("consistency")[field], ",refused=0,uncertain=0$")
 
 
 class ThreeNodes(Faults, ClusterTest):
