@@ -32,8 +32,9 @@ constexpr unsigned kEagerRunsMax = 3;
 // releases the keys of the others before the commands that wait for them time out.
 constexpr uint64_t kSharedSearchUs = 250'000;
 
-// A request fails if it still meets new keys after this time.
-constexpr uint64_t kUnstableUs = 3'000'000;
+// A request fails if it still meets new keys after this time. Requests that wait for its locks
+// would time out after 2.5 s.
+constexpr uint64_t kUnstableUs = 2'000'000;
 
 // Returns true if this node's replica of the partition can be expected to have the primary's
 // values.

@@ -101,6 +101,9 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
   if (command->spec->handler == nullptr && command->has(command::admin)) {
     if (exec_.sequenced() == nullptr) {
       undo_.commit();
+    } else if (exec_.sequenced()->is_speculative()) {
+      // Its effect could not be undone. The script runs again, so nobody sees this error.
+      return std::string(errors::kNotInScript);
     } else if (is_allowed_debug && !is_harmless_debug(arguments[1])) {
       return refuse(command, std::string(errors::kDebugInTransaction));
     }
