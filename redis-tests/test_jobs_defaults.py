@@ -5,6 +5,7 @@ at the same time, with the producers at one node and the workers at another.
 """
 
 import os
+import re
 import shutil
 import tempfile
 import unittest
@@ -18,13 +19,22 @@ JOBS_S = 15
 BETWEEN_LOOKS_S = 0.1  # each look reads all logs
 REBALANCING_S = 3 * LEAVE_S  # under load
 
-# Libraries send a script's text only after this error, as they do with Redis.
-EXPECTED_ERRORS = {"errorstat_NOSCRIPT"}
-
 
 def setUpModule():
     if quoris_is_oracle():
         raise unittest.SkipTest("a cluster of Redis is not built by flags")
+
+
+def unexpected_errors(node):
+    """Counts by code, without the errors that these libraries also get from Redis."""
+    errors = node.info("errorstats")
+    errors.pop("errorstat_NOSCRIPT", None)  # a library then sends the script's text
+    # ioredis looks up its version asynchronously, and may announce it after it has subscribed.
+    setinfo = node.info("commandstats").get("cmdstat_client|setinfo", "")
+    rejected = re.search(r"rejected_calls=(\d+)", setinfo)
+    if rejected and errors.get("errorstat_ERR") == f"count={rejected[1]}":
+        del errors["errorstat_ERR"]
+    return errors
 
 
 class Faults:
@@ -118,7 +128,7 @@ class Faults:
         """Finds errors that a library has hidden by a retry. The node that runs a command counts
         its error, and the client's node counts the requests that failed on their way."""
         for node in self.nodes.up:
-            self.assertEqual(set(node.info("errorstats")) - EXPECTED_ERRORS, set(), node.name)
+            self.assertEqual(unexpected_errors(node), {}, node.info("commandstats"))
         for node in self.used_nodes:
             for field in ("consistency_reads_quorum", "consistency_writes_quorum"):
                 self.assertRegex(node.info("consistency")[field], ",refused=0,uncertain=0$")
