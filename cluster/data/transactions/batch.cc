@@ -57,9 +57,23 @@ Batch::Batch(Context& context, StepSender& sender, ValueCache& cache, Transactio
       level_(requests_.front().level()),
       locks_(context.partitions()),
       began_us_(context.busy().working_us()) {
-  for (const Transaction& transaction : requests_) locks_.add(transaction.needs);
-  is_traced_ = std::ranges::any_of(requests_, [](const auto& one) { return one.trace != 0; });
-  trace(TransactionEvent::batched, static_cast<uint32_t>(requests_.size()));
+  take_in(0);
+}
+
+void Batch::take_in(size_t first) {
+  for (auto one = std::next(requests_.begin(), static_cast<ptrdiff_t>(first));
+       one != requests_.end(); ++one) {
+    locks_.add(one->needs);
+    if (one->trace == 0) continue;
+    is_traced_ = true;
+    one->note(context_.transactions(), TransactionEvent::batched,
+              static_cast<uint32_t>(requests_.size()));
+  }
+}
+
+void Batch::on_grown(size_t size_before) {
+  has_grown_ = true;
+  take_in(size_before);
 }
 
 void Batch::trace(TransactionEvent event, uint32_t detail) const {
@@ -188,6 +202,7 @@ void Batch::on_answer(const Answer& answer, Grant* grant) {
   if (phase_ == Phase::voting) return;
   if (grant == nullptr || !locks_.on_grant(share, *grant)) return fail(partition);
   if (grant->is_too_large) return exceed_limit(TransactionFailure::too_large);
+  has_grant_ = true;
   borrowed_bytes_ += grant->values.size();
   granted_ms_ = std::max(granted_ms_, grant->now_ms);
   refusals_.add(grant->refusals);

@@ -45,6 +45,14 @@ class Batch {
   // Returns true if no answer is awaited.
   [[nodiscard]] bool can_advance() const { return awaited_ == 0 && phase_ < Phase::voted; }
 
+  // Returns true once, when the first grants have arrived. More requests may then join the batch.
+  [[nodiscard]] bool may_grow() const {
+    return phase_ == Phase::locking && runs_ == 0 && has_grant_ && !has_grown_;
+  }
+
+  // Called after requests were appended to requests(), which had `size_before` until then.
+  void on_grown(size_t size_before);
+
   // Sends the next steps. REQUIRES: can_advance(); no batch of the outbox is open.
   void advance();
   // `grant` is the decoded reply to a lock request, whose values are in the cache already.
@@ -64,6 +72,8 @@ class Batch {
     std::map<PartitionIndex, std::string> mutations = {};
   };
 
+  // Adds the needs of the requests from index `first` on.
+  void take_in(size_t first);
   // Sends the missing lock requests. Returns false if there are none.
   bool request_locks();
   void set_aside_unavailable();
@@ -87,6 +97,8 @@ class Batch {
   Phase phase_ = Phase::locking;
   size_t awaited_ = 0;
   unsigned runs_ = 0;
+  bool has_grant_ = false;
+  bool has_grown_ = false;
   bool has_written_ = false;
   bool is_traced_ = false;
   member::Refusals refusals_;

@@ -133,7 +133,7 @@ void Sequencer::run() {
     } else if (!batch_) {
       begin_batch();
     } else if (batch_->can_advance()) {
-      batch_->advance();
+      advance_batch();
     } else if (batch_->phase() == Batch::Phase::voted) {
       decide();
     } else {
@@ -215,9 +215,25 @@ Choice Sequencer::choose(Transaction& transaction) {
   return Choice::drop;
 }
 
-void Sequencer::begin_batch() {
-  Transactions requests = queue_.take_batch([this](Transaction& one) { return choose(one); });
+void Sequencer::fill(Transactions& requests) {
+  queue_.fill(requests, [this](Transaction& one) { return choose(one); });
   context_.touched().add(kSequencerPartition);
+}
+
+void Sequencer::advance_batch() {
+  // By now the clients of the previous batch have sent their next requests. If they had to wait for
+  // another batch, the clients would split into two groups that each pay for all round trips.
+  if (batch_->may_grow() && own().leadership().queue().can_run(Level::quorum)) {
+    const size_t size_before = batch_->requests().size();
+    fill(batch_->requests());
+    batch_->on_grown(size_before);
+  }
+  batch_->advance();
+}
+
+void Sequencer::begin_batch() {
+  Transactions requests;
+  fill(requests);
   is_stalled_ = requests.empty();
   if (is_stalled_) return;
   batch_.emplace(context_, sender_, cache_, queue_, batch_id(epoch_, ++last_number_),

@@ -62,6 +62,8 @@ class Sequencer {
   void on_outcome_query(const OutcomeQuery& query);
 
   void begin_batch();
+  void fill(Transactions& requests);
+  void advance_batch();
   [[nodiscard]] TransactionQueue::Choice choose(Transaction& transaction);
   [[nodiscard]] bool is_available(const Needs& needs) const;
   void decide();

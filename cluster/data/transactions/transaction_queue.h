@@ -58,11 +58,9 @@ class TransactionQueue {
 
   enum class Choice : uint8_t { run, wait, drop };
 
-  // Removes and returns the next batch. A request that waits holds back its connection's later
-  // ones.
+  // Moves requests into a batch. A request that waits holds back its connection's later ones.
   template <class Choose>
-  [[nodiscard]] Transactions take_batch(const Choose& choose) {
-    Transactions batch;
+  void fill(Transactions& batch, const Choose& choose) {
     std::set<std::pair<NodeNumber, uint64_t>> held;
     for (auto next = waiting_.begin(); next != waiting_.end() && has_room_in(batch);) {
       const auto one = next++;
@@ -79,7 +77,6 @@ class TransactionQueue {
         waiting_.erase(one);
       }
     }
-    return batch;
   }
 
   // Removes the requests that match, and returns their number.
