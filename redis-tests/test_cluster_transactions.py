@@ -312,12 +312,13 @@ class FiveNodes(SharedCluster):
         for number in range(1, moves + 1):
             self.assertEqual(self.client.call("LMOVE", source, self.a, "LEFT", "RIGHT"),
                              b"job:%05d" % number)
-        self.assertLess(self.counter("borrowed_bytes") - fetched, 100 * moves)
+        # The short destination list is fetched whole each time, if it is remote too.
+        self.assertLess(self.counter("borrowed_bytes") - fetched, 1000 * moves)
         for number in range(moves):
             self.client.call("LPUSH", source, number)
             self.assertEqual(self.client.call("LMOVE", source, self.a, "LEFT", "RIGHT"),
                              b"%d" % number)
-        self.assertLess(self.counter("borrowed_bytes") - fetched, 300 * moves)
+        self.assertLess(self.counter("borrowed_bytes") - fetched, 3000 * moves)
         self.assertEqual(self.client.call("LLEN", source), length - moves - 1)
 
     def test_a_value_over_the_size_limit_is_not_fetched(self):

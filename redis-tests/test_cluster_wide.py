@@ -377,7 +377,11 @@ class Failures(Clients, ClusterTest):
         second.call("CLIENT", "UNPAUSE")
         self.assertEqual(client.read().plain(), 1)
         shown = shown_until(monitor, f'^"#" "{first.name} ran')
-        dropped = int(re.search(r"ran (\d+) commands", shown[-1]).group(1))
+        # A line may get through between two gaps.
+        first.call("PING", "end")
+        shown += shown_until(monitor, '^"PING" "end"')
+        gaps = (re.match(f'"#" "{first.name} ran (\\d+) commands', line) for line in shown)
+        dropped = sum(int(gap.group(1)) for gap in gaps if gap)
         echoes = sum(line.startswith('"ECHO"') for line in shown)
         self.assertLess(echoes, 500)
         self.assertGreaterEqual(echoes + dropped, 1000)
