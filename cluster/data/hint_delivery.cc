@@ -32,6 +32,13 @@ constexpr size_t kHintsAtOnce = 1'000;
 // limit reports more of them, but blocks the event loop for longer.
 constexpr size_t kSearchedBytesMax = size_t{1} << 20;
 
+// Fault points: some new hints are delayed, or all of them once a transaction could overtake one.
+// The first transaction sets that flag of the map.
+bool is_new_hint_late(const topology::ClusterMap& map) {
+  return QUORIS_FAULT_POINT("data: a new hint is sent late") ||
+         QUORIS_LIMIT("data: all new hints are sent late", false, map.uses_databases());
+}
+
 }  // namespace
 
 HintDelivery::HintDelivery(const Parts& parts)
@@ -424,7 +431,7 @@ void HintDelivery::on_batch(std::span<const store::Mutation> batch) {
       continue;
     const HintStore::Change change = hints_.note(layout_.number_of(mutation.db), mutation.key);
     // An unsent hint leaves at the next tick, or before the next request for its partition.
-    if (change.now != 0 && !QUORIS_FAULT_POINT("data: a new hint is sent late")) {
+    if (change.now != 0 && !is_new_hint_late(context_.map())) {
       static_cast<void>(send_hint(change.now, true));
     }
     const bool is_over = change.before != 0 && change.before != change.now;

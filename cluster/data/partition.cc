@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/data/slow_moves.h"
 #include "cluster/data/watcher.h"
@@ -178,6 +179,12 @@ void Partition::on(NodeNumber from, Change& message) {
   const bool falls_behind = is_slow_move(entry_) && acknowledged_ && replica_.is_in_sync() &&
                             topology::contains(entry_.future, context_.self());
   if (falls_behind) return replica_.leave_stream(entry_.epoch);
+  // Fault point: the same at the sequencer's node, whose replica then misses an apply.
+  const bool misses_apply = FaultPoints::installed != nullptr && replica_.is_in_sync() &&
+                            context_.records().summary(index_).is_prepared &&
+                            context_.entry(kSequencerPartition)->primary.node == context_.self() &&
+                            QUORIS_FAULT_POINT("data: the sequencer's replica falls behind");
+  if (misses_apply) return replica_.leave_stream(entry_.epoch);
   replica_.on_change(std::move(message), from);
 }
 

@@ -11,6 +11,7 @@
 #include "base/units.h"
 #include "sim/check/availability_checker.h"
 #include "sim/check/cluster_checker.h"
+#include "sim/check/commit_checker.h"
 #include "sim/check/convergence_checker.h"
 #include "sim/check/copies_checker.h"
 #include "sim/check/hints_checker.h"
@@ -143,6 +144,7 @@ class Run {
   LeaseChecker leases_;
   ClusterChecker cluster_;
   ReplicationChecker replication_;
+  CommitChecker commits_;
   CopiesChecker copies_;
   AvailabilityChecker availability_;
   StampsChecker stamps_;
@@ -183,6 +185,7 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
       leases_(world_, maps_),
       cluster_(world_, faults_.disturbances()),
       replication_(world_, losses_),
+      commits_(world_, losses_, replication_),
       copies_(world_),
       availability_(world_, faults_.disturbances()),
       stamps_(world_, losses_, options.appendfsync),
@@ -196,7 +199,7 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
   }
   if (options.shared) {
     checkers_.insert(checkers_.end(), {&replication_, &copies_, &stamps_});
-    checkers_.insert(checkers_.end(), {&hints_, &tombstones_});
+    checkers_.insert(checkers_.end(), {&hints_, &tombstones_, &commits_});
     // Fault points refuse requests at any time.
     if (!options.has_fault_points) checkers_.push_back(&availability_);
     workload_.set_tagged();

@@ -5,6 +5,7 @@
 
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "cluster/data/request_faults.h"
 
 namespace quoris::data {
 
@@ -42,6 +43,13 @@ bool has_replica(const Context& context, PartitionIndex partition) {
   const topology::Partition* const entry = context.entry(partition);
   return entry != nullptr && topology::contains(entry->replicas, context.self()) &&
          !QUORIS_FAULT_POINT("data: the sequencer borrows values that it has");
+}
+
+// Fault point: every other batch with a cancelled request fails, as if a partition had refused.
+bool is_aborted_by_fault(BatchId id, const Transactions& requests) {
+  return FaultPoints::installed != nullptr && raw(id) % 2 == 0 &&
+         std::ranges::any_of(requests, &Transaction::is_cancelled) &&
+         QUORIS_FAULT_POINT(kLateWritePoint);
 }
 
 }  // namespace
@@ -92,6 +100,10 @@ std::vector<PartitionIndex> Batch::partitions() {
 }
 
 void Batch::advance() {
+  if (is_aborted_by_fault(id_, requests_)) {
+    phase_ = Phase::failed;
+    return;
+  }
   if (phase_ == Phase::voting) {
     phase_ = Phase::voted;
     return;

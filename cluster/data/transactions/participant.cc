@@ -236,7 +236,9 @@ void Participant::tick() {
   if (!locks_.is_held()) return serve_waiting();
   const uint64_t now_us = context_.busy().working_us();
   if (is_prepared_) {
-    if (now_us <= heard_us_ + kOutcomePatienceUs) return;
+    const uint64_t patience_us =
+        QUORIS_LIMIT("data: a primary asks early for an outcome", kOutcomePatienceUs, 0);
+    if (now_us <= heard_us_ + patience_us) return;
     if (!QUORIS_PLANTED("transactions: a prepare record times out")) return ask_sequencer();
     AbortStep abort;
     return on({.batch = locks_.batch()}, abort);

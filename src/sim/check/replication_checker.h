@@ -42,10 +42,35 @@ namespace quoris::sim {
 
 class ReplicationChecker final : public Checker, private data::Watcher {
  public:
+  // Gets some of the Watcher's events too, because only one Watcher can be installed.
+  class Listener {
+   public:
+    virtual ~Listener() = default;
+    // For a reply that has waited at a ReplyGate, this call directly precedes on_answer().
+    virtual void on_reply(const data::Watcher::Reply& reply) = 0;
+    virtual void on_answer(PartitionIndex index, const topology::Partition& entry,
+                           const data::Origin& origin, const data::Answer& answer,
+                           uint64_t count) = 0;
+    // `position` is that of one of the replicas that agree.
+    virtual void on_agreement(PartitionIndex index, const data::Position& position) = 0;
+    virtual void on_uncertain(const data::OpenRequest& write,
+                              const data::Coordinator& coordinator) = 0;
+  };
+
   ReplicationChecker(World& world, Losses& losses);
   ~ReplicationChecker() override;
 
   [[nodiscard]] std::string_view name() const override { return "replication"; }
+
+  void set_listener(Listener& listener) { listener_ = &listener; }
+
+  // Returns false if a majority of `nodes` has surely never logged `position`.
+  [[nodiscard]] bool is_logged(PartitionIndex index, const std::vector<NodeNumber>& nodes,
+                               const data::Position& position) {
+    return raw(index) >= states_.size() || is_on_majority(index, nodes, position);
+  }
+
+  [[nodiscard]] bool has_second_founder();
 
  private:
   static constexpr size_t kPartitionsPerTurn = 8;
@@ -136,7 +161,6 @@ class ReplicationChecker final : public Checker, private data::Watcher {
                     const topology::Partition& entry, NodeNumber last,
                     const data::Position& position_of_last) override;
   void on_move_complete(PartitionIndex index, const topology::Partition& entry) override;
-  [[nodiscard]] bool has_second_founder();
   void note_lease(Machine& machine);
   [[nodiscard]] bool has_lease(NodeNumber node);
 
@@ -160,6 +184,7 @@ class ReplicationChecker final : public Checker, private data::Watcher {
 
   Losses& losses_;
   data::Watcher* watcher_before_;
+  Listener* listener_ = nullptr;
   std::vector<State> states_;            // by partition
   std::map<size_t, Process> processes_;  // by machine
   // Orders events. Simulated time cannot: a machine's clock runs ahead within a turn.

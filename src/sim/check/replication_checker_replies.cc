@@ -59,6 +59,7 @@ uint64_t ReplicationChecker::on_read(NodeNumber primary) {
 
 void ReplicationChecker::on_reply(PartitionIndex index, const topology::Partition& entry,
                                   const Reply& reply) {
+  if (listener_ != nullptr) listener_->on_reply(reply);
   if (raw(index) >= states_.size() || has_second_founder()) return;
   losses_.note_reply(index, entry);
   State& state = states_[raw(index)];
@@ -92,6 +93,7 @@ void ReplicationChecker::on_agreement(const data::Coordinator& coordinator,
   const PartitionIndex index = read.command.partition;
   if (raw(index) >= states_.size() || has_second_founder()) return;
   const data::Position position = read.agreement->position(last);
+  if (listener_ != nullptr) listener_->on_agreement(index, position_of_last);
   check_finality(coordinator, read, entry);
   check_absence(read, position, position_of_last);
   const bool has_old = is_on_majority(index, entry.replicas, position);

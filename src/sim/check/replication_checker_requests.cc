@@ -65,6 +65,7 @@ void ReplicationChecker::on_request(const data::Origin& origin, const data::Requ
 void ReplicationChecker::on_answer(PartitionIndex index, const topology::Partition& entry,
                                    const data::Origin& origin, const data::Answer& answer,
                                    uint64_t count) {
+  if (listener_ != nullptr) listener_->on_answer(index, entry, origin, answer, count);
   Requests* const requests = requests_of(origin, index);
   if (requests == nullptr) return;
   const auto asked = requests->unanswered.find(answer.id);
@@ -119,6 +120,7 @@ void ReplicationChecker::check_lookup(const data::Origin& origin, const data::Re
 
 void ReplicationChecker::on_uncertain(const data::Coordinator& coordinator,
                                       const data::OpenRequest& write, uint64_t last_id) {
+  if (listener_ != nullptr) listener_->on_uncertain(write, coordinator);
   if (Requests* const requests = requests_of(coordinator, write.command.partition)) {
     remember(requests->uncertain, write.id, {.epoch = write.epoch, .last_id = last_id});
   }
