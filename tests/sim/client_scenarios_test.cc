@@ -99,6 +99,23 @@ TEST_CASE("client scenarios: a batched read that skips a partition's quorum is r
   CHECK(is_found);
 }
 
+TEST_CASE("client scenarios: faults of two-phase commit are reported at once", "[sim]") {
+  if (!kHasPlantedBugs) return;
+  const auto [bug, words] = GENERATE(table<std::string, std::string>({
+      {"transactions: a batch is applied before its commit is on a quorum", "is applied before"},
+      {"transactions: a read-only vote is not confirmed", "nor a confirmed epoch"},
+      {"transactions: read locks end before the commit", "its prepare record"},
+  }));
+  INFO(bug);
+  const SimOptions options = small_cluster_with(
+      "transaction-lists", {"--faults", "kill", "--partitions", "4", "--plant", bug});
+  bool is_found = false;
+  for (uint64_t seed = 1; seed <= 20 && !is_found; ++seed) {
+    is_found = is_complaint_of(run_simulation(options, seed), "commits", words);
+  }
+  CHECK(is_found);
+}
+
 TEST_CASE("client scenarios: a leaver that is dropped while it is down is reported", "[sim]") {
   if (!kHasPlantedBugs) return;
   const SimOptions options =
