@@ -4,7 +4,7 @@
 //  - A primary answers a step only with what a majority has logged. A vote without a prepare record
 //    is a confirmed answer.
 //  - A commit record is written only when all its partitions have a prepare record on a majority.
-//  - A batch is applied, and its clients are answered, only when its commit record is on a majority.
+//  - A batch is applied or answered only when its commit record is on a majority.
 //  - No prepare record is aborted if its batch is applied elsewhere, or if the batch's sequencer is
 //    still the newest and writes a commit record.
 //  - A commit record names a partition until that partition's apply is on a majority.
