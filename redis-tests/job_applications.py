@@ -39,8 +39,13 @@ def node_library(name):
 
 
 def python_library(name, *worker):
+    def missing():
+        # find_spec() fails for Celery once another test has imported it.
+        is_installed = name in sys.modules or importlib.util.find_spec(name)
+        return None if is_installed else f"{name} is not installed"
+
     return Library([sys.executable, "-m", f"job_default_{name}"], [sys.executable, "-m", *worker],
-                   lambda: None if importlib.util.find_spec(name) else f"{name} is not installed")
+                   missing)
 
 
 SIDEKIQ = os.path.join(HERE, "ruby/default_queue.rb")

@@ -104,7 +104,8 @@ class Busy(ThreeNodes):
             self.assertEqual(node.call("CONSISTENCY", "ONE", "GET", key), b"70")
 
     def test_a_script_that_runs_out_of_memory_is_undone_in_every_database(self):
-        self.busy.call("CONFIG", "SET", "script-memory-limit", "64mb")
+        for node in self.three.nodes:  # FLUSHALL takes the script to the sequencer
+            node.call("CONFIG", "SET", "script-memory-limit", "64mb")
         key = self.new_key()
         self.third.call("SET", key, "old")
         script = """redis.call('MOVE', KEYS[1], 1) redis.call('FLUSHALL')
