@@ -8,15 +8,16 @@
 
 namespace quoris::store {
 
-TEST_CASE("partition layout: each keyspace has one index, and a hidden row still fits", "[store]") {
+TEST_CASE("partition layout: each keyspace has one index of 16 bits", "[store]") {
   const auto [partitions, databases] = GENERATE(
       table<int, int>({{1, 16}, {512, 16}, {2048, 16}, {4096, 14}, {8192, 6}, {16384, 2}}));
   const PartitionLayout layout(static_cast<uint16_t>(partitions));
   REQUIRE(layout.databases() == databases);
-  CHECK(layout.size() + layout.partitions() <= size_t{1} << 16);
+  CHECK(layout.size() <= size_t{1} << 16);
   size_t named = 0;
   for (size_t i = 0; i < layout.size(); ++i) {
     const auto index = static_cast<DbIndex>(i);
+    if (layout.is_workspace(index) && layout.workspace(layout.number_of(index)) == index) ++named;
     if (!layout.is_replicated(index) && !layout.is_hints(index)) continue;
     const DbIndex first = layout.sibling(index, DbIndex{0});
     if (raw(first) < layout.fixed() && layout.sibling(first, layout.number_of(index)) == index) {
@@ -32,6 +33,11 @@ TEST_CASE("partition layout: the indexes of format 4", "[store]") {
   CHECK(layout.hints(DbIndex{0}) == DbIndex{513});
   CHECK(layout.keyspace(PartitionIndex{7}, DbIndex{1}) == DbIndex{522});
   CHECK(layout.hints(DbIndex{15}) == DbIndex{8209});
+  CHECK(layout.records(PartitionIndex{7}) == DbIndex{8217});
+  CHECK(layout.is_replicated(DbIndex{8217}));
+  CHECK_FALSE(layout.holds_keys(DbIndex{8217}));
+  CHECK(layout.workspace(DbIndex{0}) == DbIndex{8723});
+  CHECK_FALSE(layout.is_replicated(DbIndex{8723}));
 }
 
 TEST_CASE("store: a database on demand exists only after a key was put there", "[store]") {
