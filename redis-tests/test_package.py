@@ -74,7 +74,7 @@ class TestContents(unittest.TestCase):
         pages = {"docs/grafana.json", "docs/alerts.yaml"}
         for program in (self.tree / "usr/bin").iterdir():
             pages.update(map(bytes.decode, re.findall(rb"docs/[a-z]+\.md", program.read_bytes())))
-        self.assertIn("docs/operations.md", pages)
+        self.assertIn("docs/backup.md", pages)
         self.assertEqual([page for page in pages if not (self.documents / page).exists()], [])
 
     def test_each_library_is_a_dependency_or_has_its_notice(self):

@@ -87,7 +87,7 @@ std::string commands_markdown(const CommandTable& table) {
       "commands. *In a cluster* says where a command runs: on *this node*, the one that was "
       "asked;\n"
       "on the primary of *one slot*, or as a transaction if it has\n"
-      "[keys in several](cluster.md#several-keys); or split among the primaries of *all slots*\n"
+      "[keys in several](clients.md#several-keys); or split among the primaries of *all slots*\n"
       "that it concerns. Square brackets mark optional arguments, and angle brackets choices.\n";
   for (const GroupTitle& entry : kGroupTitles) {
     std::string rows;

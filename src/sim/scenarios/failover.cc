@@ -57,7 +57,7 @@ class FailoverScenario final : public ClientScenario {
   static constexpr uint64_t kDepthMax = 12;
   static constexpr size_t kOpenSendsMax = 8;
   static constexpr uint64_t kWatchUs = 20'000;
-  static constexpr uint64_t kRequestTimeoutUs = 2'500'000;  // as docs/cluster.md promises
+  static constexpr uint64_t kRequestTimeoutUs = 2'500'000;  // as docs/failures.md promises
   // The cluster must look healthy for this long: a node that returns learns late what it missed.
   static constexpr uint64_t kStableUs = 700'000;
   // From the new map to the answer of a retry, on the slowest network and disk of the search.
