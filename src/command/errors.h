@@ -132,6 +132,8 @@ inline constexpr std::string_view kLinkEndUncertain =
     "again before you write";
 inline constexpr std::string_view kLinkGapReply =
     "-TRYAGAIN an earlier command of the source has not been applied\r\n";
+inline constexpr std::string_view kLinkMustSplit =
+    "TRYAGAIN a transaction of the source must be sent one command at a time";
 inline constexpr std::string_view kLinkFencedReply =
     "-TRYAGAIN the primary does not accept this link to the source\r\n";
 inline constexpr std::string_view kNewcomer =

@@ -218,6 +218,8 @@ void Batch::on_answer(const Answer& answer, Grant* grant) {
   borrowed_bytes_ += grant->values.size();
   granted_ms_ = std::max(granted_ms_, grant->now_ms);
   refusals_.add(grant->refusals);
+  // The first state is enough: the link changes nothing in a partition while that has locks.
+  if (!grant->link_state.empty()) link_states_.try_emplace(partition, std::move(grant->link_state));
 }
 
 // --- running ------------------------------------------------------------------------------------
@@ -247,6 +249,7 @@ Batch::Run Batch::run(Workspace& workspace) {
   const uint64_t began_us = context_.now_us();
   outbox.begin();
   runner.begin_run({.refusals = refusals_,
+                    .link_states = link_states_,
                     .earliest_ms = granted_ms_,
                     .keeps_time = runs_ >= kEagerRunsMax,
                     .is_speculative = [&workspace] { return workspace.is_speculative(); }});

@@ -102,6 +102,7 @@ class Batch {
   bool has_written_ = false;
   bool is_traced_ = false;
   member::Refusals refusals_;
+  member::LinkStates link_states_;
   int64_t granted_ms_ = 0;  // the latest time of any grant
   size_t borrowed_bytes_ = 0;
   uint64_t began_us_;

@@ -124,6 +124,7 @@ void Participant::grant(const Call& call, const LockStep& step) {
   member::Refusals refusals = context_.transactions().on_locked(index_, footprint);
   Grant grant = make_grant(context_, index_, replica_, step);
   grant.refusals = std::move(refusals);
+  grant.link_state = context_.transactions().link_state(index_);
   const bool is_early = QUORIS_PLANTED("transactions: a grant does not wait for a quorum");
   answer(call, is_early ? Level::one : Level::quorum, encode_fields(grant));
 }

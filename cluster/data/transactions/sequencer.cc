@@ -32,6 +32,7 @@ void Sequencer::admit(NodeNumber from, Request&& request) {
       .from = from, .request = std::move(request), .arrived_us = context_.busy().working_us()};
   member::Footprint& footprint = context_.footprint();
   context_.transactions().find_footprint(transaction.request.content, footprint);
+  transaction.needs.is_whole = footprint.is_whole;
   transaction.needs.keys.reserve(footprint.keys.size());
   for (const member::Footprint::Key& key : footprint.keys) {
     if (raw(key.database) >= context_.replica_store().layout().databases()) continue;

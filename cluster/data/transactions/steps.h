@@ -123,10 +123,11 @@ struct Grant {
   // Mutations that bring the sequencer's cache up to date: whole values, or the latest changes.
   std::string values = {};
   std::vector<Listed> listed = {};
-  bool is_too_large = false;  // values or names were left out because of LockStep::bytes_max
+  bool is_too_large = false;    // values or names were left out because of LockStep::bytes_max
+  std::string link_state = {};  // see member::LinkStates
 
   static constexpr FieldList<&Grant::now_ms, &Grant::refusals, &Grant::versions, &Grant::values,
-                             &Grant::listed, &Grant::is_too_large>
+                             &Grant::listed, &Grant::is_too_large, &Grant::link_state>
       kFields{};
 };
 

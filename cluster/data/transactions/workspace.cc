@@ -6,8 +6,18 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/data/whole_writes.h"
+#include "store/link_marker_key.h"
 
 namespace quoris::data {
+
+namespace {
+
+// Every partition has a marker of the same name, so the server addresses it to the partition.
+bool is_link_marker(const store::PartitionLayout& layout, const store::Mutation& mutation) {
+  return !layout.is_workspace(mutation.db) && mutation.key == store::kLinkMarkerKey;
+}
+
+}  // namespace
 
 Needs::Key needed_key(const Context& context, DbIndex database, std::string_view name) {
   const uint64_t hash = context.parts().store.db(DbIndex{0}).hashed(name).hash;
@@ -151,6 +161,10 @@ void Workspace::on_flush(DbIndex /*db*/) {
 
 void Workspace::end_request(std::span<const store::Mutation> mutations) {
   for (const store::Mutation& mutation : mutations) {
+    if (is_link_marker(layout_, mutation)) {
+      QUORIS_ASSERT(locks_.shares().contains(layout_.partition_of(mutation.db)));
+      continue;
+    }
     QUORIS_ASSERT(layout_.is_workspace(mutation.db) && mutation.kind != store::MutationKind::swap);
     if (mutation.kind == store::MutationKind::flush) {
       on_flush(mutation.db);
@@ -175,11 +189,13 @@ std::map<PartitionIndex, std::string> Workspace::split(
         .first->second.emit(mutation);
   };
   for (const store::Mutation& mutation : mutations) {
-    if (mutation.kind != store::MutationKind::flush) {
+    if (is_link_marker(layout_, mutation)) {
+      add(layout_.partition_of(mutation.db), mutation);
+    } else if (mutation.kind != store::MutationKind::flush) {
       add(context_.partition_of(mutation.key), mutation);
-      continue;
+    } else {
+      for (uint16_t i = 0; i < layout_.partitions(); ++i) add(PartitionIndex{i}, mutation);
     }
-    for (uint16_t i = 0; i < layout_.partitions(); ++i) add(PartitionIndex{i}, mutation);
   }
   return bytes;
 }

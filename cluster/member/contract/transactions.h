@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -36,7 +37,11 @@ struct Footprint {
 
   std::vector<Key> keys;
   bool is_open_ended = false;  // the request may also use keys that it does not name
+  bool is_whole = false;       // the sequencer must lock all partitions for it
 };
+
+// What each locked partition has said of the REPLICAOF link. The bytes are opaque to the data path.
+using LinkStates = std::map<PartitionIndex, std::string>;
 
 // The reasons for which the partitions of a batch refuse commands. Empty errors mean none.
 struct Refusals {
@@ -88,12 +93,15 @@ class TransactionRunner {
   // --- at the primary of a locked partition ------------------------------------------------------
   // Called after keys were locked. Updates their access clocks, and may evict other keys.
   [[nodiscard]] virtual Refusals on_locked(PartitionIndex partition, const Footprint& keys) = 0;
+  // Returns the partition's entry for LinkStates, or "" if its primary knows of no link.
+  [[nodiscard]] virtual std::string link_state(PartitionIndex partition) = 0;
   // Wakes the clients that wait for the keys of a committed batch.
   virtual void on_applied(std::span<const store::Mutation> mutations) = 0;
 
   // --- at the sequencer --------------------------------------------------------------------------
   struct Run {
     Refusals refusals;
+    LinkStates link_states;
     int64_t earliest_ms = 0;  // the run's time is not before this
     bool keeps_time = false;  // use the time of the previous run instead
     // Returns true once the run has used a key without its lock. Nothing counts from then on.

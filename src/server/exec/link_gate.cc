@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
+#include <utility>
+#include <vector>
 
 #include "base/assert.h"
 #include "base/fault_point.h"
@@ -25,16 +28,22 @@ LinkMarker read_link_marker(Storage& storage, DbIndex partition) {
   return decode_fields<LinkMarker>(entry->string().bytes).value_or(LinkMarker());
 }
 
+// The mutation refers to `value`, an encoded LinkMarker.
+store::Mutation link_marker_mutation(Runtime& runtime, Storage& storage, DbIndex partition,
+                                     std::string_view value) {
+  return {.kind = store::MutationKind::put_string,
+          .db = partition,
+          .encoding = store::Encoding::raw,
+          .version = storage.store().versions().next(runtime.data_time_ms()),
+          .expire_at_ms = store::kLinkMarkerExpiryMs,
+          .key = store::kLinkMarkerKey,
+          .value = value};
+}
+
 void write_link_marker(Runtime& runtime, Storage& storage, DbIndex partition,
                        const LinkMarker& marker) {
   const std::string value = encode_fields(marker);
-  const store::Mutation mutation{.kind = store::MutationKind::put_string,
-                                 .db = partition,
-                                 .encoding = store::Encoding::raw,
-                                 .version = storage.store().versions().next(runtime.data_time_ms()),
-                                 .expire_at_ms = store::kLinkMarkerExpiryMs,
-                                 .key = store::kLinkMarkerKey,
-                                 .value = value};
+  const store::Mutation mutation = link_marker_mutation(runtime, storage, partition, value);
   const bool is_applied = store::apply(storage.store(), mutation);
   QUORIS_ASSERT(is_applied);
   storage.outbox().emit(mutation);
@@ -73,6 +82,58 @@ LinkAnswer::Verdict link_verdict(uint64_t generation, const LinkMarker& marker,
   return Verdict::ran;
 }
 
+// Returns the state of each chain's partition; generation 0 where the primary knows of no link.
+std::vector<LinkState> states_of_chains(const member::LinkStates& states,
+                                        const LinkTransactionStamp& stamp) {
+  std::vector<LinkState> found;
+  found.reserve(stamp.chains.size());
+  for (const LinkTransactionStamp::Chain& chain : stamp.chains) {
+    const auto state = states.find(chain.partition);
+    found.push_back(state == states.end()
+                        ? LinkState()
+                        : decode_fields<LinkState>(state->second).value_or(LinkState()));
+  }
+  return found;
+}
+
+LinkAnswer::Verdict link_transaction_verdict(uint64_t generation, std::span<const LinkState> states,
+                                             const LinkTransactionStamp& stamp) {
+  using Verdict = LinkAnswer::Verdict;
+  // The sequencer's own map counts too: without a source its commands would expire keys.
+  bool is_fenced = generation != stamp.generation;
+  bool has_all = true;
+  bool has_some = false;
+  bool has_gap = false;
+  for (size_t i = 0; i < states.size(); ++i) {
+    const LinkPosition& position = states[i].marker.position;
+    is_fenced = is_fenced || states[i].generation != stamp.generation;
+    has_all = has_all && position >= stamp.position;
+    has_some = has_some || position >= stamp.first;
+    has_gap = has_gap || position < stamp.chains[i].previous;
+  }
+  if (is_fenced) {
+    QUORIS_REACHED("server: a transaction of an ended link arrives");
+    return QUORIS_PLANTED("server: a transaction of an ended link is not fenced") ? Verdict::ran
+                                                                                  : Verdict::fenced;
+  }
+  if (has_all) {
+    QUORIS_REACHED("server: a transaction of a link arrives again");
+    return QUORIS_PLANTED("server: a transaction of the source is applied twice")
+               ? Verdict::ran
+               : Verdict::duplicate;
+  }
+  if (has_some) {
+    QUORIS_REACHED("server: a transaction of a link has run in part");
+    return QUORIS_PLANTED("server: a split transaction of the source runs again as a whole")
+               ? Verdict::ran
+               : Verdict::partial;
+  }
+  if (!has_gap) return Verdict::ran;
+  QUORIS_REACHED("server: a transaction of a link follows a request that failed");
+  return QUORIS_PLANTED("server: a transaction of the source overtakes a command") ? Verdict::ran
+                                                                                   : Verdict::gap;
+}
+
 bool is_within_full_copy(Storage& storage, DbIndex partition) {
   const LinkPosition position = read_link_marker(storage, partition).position;
   return position != LinkPosition() && !position.is_in_stream;
@@ -94,6 +155,37 @@ LinkAnswer admit_link_request(Runtime& runtime, Storage& storage, DbIndex partit
     write_link_marker(runtime, storage, partition, answer.marker);
   }
   storage.outbox().end();
+  return answer;
+}
+
+std::string link_state_of(Runtime& runtime, Storage& storage, DbIndex partition) {
+  const uint64_t generation = runtime.upstream().generation();
+  if (generation == 0) return {};
+  return encode_fields(
+      LinkState{.generation = generation, .marker = read_link_marker(storage, partition)});
+}
+
+LinkTransactionAnswer admit_link_transaction(Runtime& runtime, Storage& storage,
+                                             member::LinkStates& states,
+                                             const LinkTransactionStamp& stamp,
+                                             const LinkRequest& run) {
+  std::vector<LinkState> found = states_of_chains(states, stamp);
+  LinkTransactionAnswer answer{
+      .verdict = link_transaction_verdict(runtime.upstream().generation(), found, stamp)};
+  if (answer.verdict == LinkAnswer::Verdict::fenced) return answer;
+  const bool has_run = answer.verdict == LinkAnswer::Verdict::ran && run(answer.reply);
+  answer.positions.reserve(found.size());
+  for (size_t i = 0; i < found.size(); ++i) {
+    LinkMarker& marker = found[i].marker;
+    if (has_run && advance_link_marker(marker, {.position = stamp.position})) {
+      const PartitionIndex partition = stamp.chains[i].partition;
+      states[partition] = encode_fields(found[i]);
+      // The primary applies the marker when the batch commits.
+      const std::string value = encode_fields(marker);
+      storage.outbox().emit(link_marker_mutation(runtime, storage, DbIndex{raw(partition)}, value));
+    }
+    answer.positions.push_back(marker.position);
+  }
   return answer;
 }
 

@@ -3,12 +3,16 @@
 //
 // The position is a LinkMarker under store::kLinkMarkerKey. So it is replicated, lost and recovered
 // together with the data that it describes.
+//
+// For a transaction across partitions the sequencer decides, by the markers that came with its
+// locks. The new markers are among the transaction's mutations.
 #pragma once
 
 #include <functional>
 #include <string>
 
 #include "base/ids.h"
+#include "cluster/member/contract/transactions.h"
 #include "server/exec/link_protocol.h"
 #include "server/runtime/runtime.h"
 
@@ -22,6 +26,15 @@ using LinkRequest = std::function<bool(std::string& reply)>;
 // REQUIRES: this node leads the partition, and no batch of the outbox is open.
 [[nodiscard]] LinkAnswer admit_link_request(Runtime& runtime, Storage& storage, DbIndex partition,
                                             const LinkStamp& stamp, const LinkRequest& run);
+
+// Returns the partition's encoded LinkState, or "" if there is no fenced link.
+[[nodiscard]] std::string link_state_of(Runtime& runtime, Storage& storage, DbIndex partition);
+
+// Updates `states` if the transaction runs. REQUIRES: the sequencer is running a batch.
+[[nodiscard]] LinkTransactionAnswer admit_link_transaction(Runtime& runtime, Storage& storage,
+                                                           member::LinkStates& states,
+                                                           const LinkTransactionStamp& stamp,
+                                                           const LinkRequest& run);
 
 // The slow path of hides_partition_from().
 [[nodiscard]] bool is_partition_incomplete(Runtime& runtime, Storage& storage,

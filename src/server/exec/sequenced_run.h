@@ -13,6 +13,7 @@ namespace quoris::server {
 
 struct SequencedRun {
   member::Refusals refusals;
+  member::LinkStates link_states;  // as of the request that is running
   // Returns true once the run serves only to find out which keys it needs.
   std::function<bool()> is_speculative;
   bool was_killed = false;  // SCRIPT KILL has ended one of its scripts

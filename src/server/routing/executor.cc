@@ -87,6 +87,10 @@ class RemoteClientRuns {
   bool is_told_;
 };
 
+bool is_stamped(RemoteRequestKind kind) {
+  return kind == RemoteRequestKind::from_link || kind == RemoteRequestKind::link_transaction;
+}
+
 }  // namespace
 
 void Executor::begin(RemoteRequestReader& request, PartitionIndex partition,
@@ -220,23 +224,33 @@ void Executor::on_changed(const member::ChangedKeys& changed) {
 
 void Executor::run_from_link(RemoteRequestReader& request, PartitionIndex partition,
                              std::string& reply) {
-  const auto stamp = decode_fields<LinkStamp>(request.word());
+  const std::string_view stamp_bytes = request.word();
   RemoteRequestReader inner(request.word());
-  if (!stamp || stamp->generation == 0 || inner.kind() == RemoteRequestKind::from_link) return;
+  if (is_stamped(inner.kind())) return;
   const auto run_inner = [&](std::string& inner_reply) {
     run(inner, partition, inner_reply, true);
     if (inner.kind() != RemoteRequestKind::transaction) return !is_passing_refusal(inner_reply);
     const auto answer = decode_fields<TransactionAnswer>(inner_reply);
     return answer && (answer->ran || !is_passing_refusal(answer->replies.front()));
   };
+  SequencedRun* const sequenced = exec_.sequenced();
+  if ((sequenced != nullptr) != (request.kind() == RemoteRequestKind::link_transaction)) return;
+  if (sequenced != nullptr) {
+    const auto stamp = decode_fields<LinkTransactionStamp>(stamp_bytes);
+    if (!stamp || stamp->generation == 0) return;
+    reply = encode_fields(
+        admit_link_transaction(runtime_, storage_, sequenced->link_states, *stamp, run_inner));
+    return;
+  }
+  const auto stamp = decode_fields<LinkStamp>(stamp_bytes);
+  if (!stamp || stamp->generation == 0) return;
   reply = encode_fields(
       admit_link_request(runtime_, storage_, DbIndex{raw(partition)}, *stamp, run_inner));
 }
 
 void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::string& reply,
                    bool is_from_link) {
-  if (request.kind() == RemoteRequestKind::from_link)
-    return run_from_link(request, partition, reply);
+  if (is_stamped(request.kind())) return run_from_link(request, partition, reply);
   ForwardedCaller caller(std::string(request.address()), std::string(request.name()));
   caller.is_source = is_from_link;
   begin(request, partition, caller);

@@ -41,6 +41,8 @@ enum class RemoteRequestKind : uint8_t {
   // (server/exec/link_protocol.h).
   from_link = 9,
   empty = 10,  // no content and no reply; it only takes its place in a connection's order
+  // Like from_link, for the sequencer: a LinkTransactionStamp, and a LinkTransactionAnswer.
+  link_transaction = 11,
 };
 
 inline constexpr std::string_view kInSyncReply = "1";

@@ -89,10 +89,12 @@ Routed Router::route_exec(Session& session, resp::ReplyWriter& reply) {
   if (!refuse_database(highest_database(runtime_, session), reply) &&
       !refuse_if_cut_off(session, has_data_command(transaction, true), reply)) {
     const bool may_span = has_transactions(session);
-    const std::optional<PartitionIndex> partition = transaction_partition(session, partitions());
+    std::optional<PartitionIndex> partition = transaction_partition(session, partitions());
+    if (session.is_source && partition && is_exec_sequenced_for_link(session)) partition.reset();
+    const bool may_redirect = may_span && partition && !session.is_source;
     if (partition || may_span) {
       driver_.run(session, plan_exec(runtime_, storage_, exec_, session,
-                                     partition.value_or(sequencer()), may_span && partition));
+                                     partition.value_or(sequencer()), may_redirect));
       return Routed::away;
     }
     reply.error(errors::kCrossSlot);
@@ -105,6 +107,10 @@ Routed Router::route_exec(Session& session, resp::ReplyWriter& reply) {
 bool Router::route_data(Session& session, const command::Command& command, Arguments arguments,
                         PlannedKey key, resp::ReplyWriter& reply) {
   if (refuse_if_cut_off(session, command.may_change_data(), reply)) return false;
+  if (session.is_source && is_sequenced_for_link(session, command, arguments)) [[unlikely]] {
+    forward(session, sequencer(), command, arguments);
+    return true;
+  }
   const command::Split split = command.spec->split;
   const bool routes_itself = driver_.routes_itself(session);
   if (split != command::Split::none && partitions() > 1 && !is_kept_whole(session, command) &&
@@ -162,7 +168,7 @@ bool Router::is_kept_whole(const Session& session, const command::Command& comma
     return false;
   const command::Split split = command.spec->split;
   return (split == command::Split::by_key || split == command::Split::all_partitions) &&
-         command.spec->name != "SWAPDB" && has_transactions(session);
+         command.spec->name != "SWAPDB" && !session.is_source && has_transactions(session);
 }
 
 void Router::scatter(Session& session, const command::Command& command, Arguments arguments,
@@ -200,16 +206,40 @@ uint32_t Router::partitions() const {
 }
 
 bool Router::has_transactions(const Session& session) const {
-  // The REPLICAOF link splits its transactions, so that each costs no more than its writes.
-  return partitions() > 1 && !session.is_source &&
-         runtime_.values().cluster_client_mode != ClusterClientMode::slots &&
+  // Every holder of a fenced link must route alike, so this node's settings don't count for it.
+  if (session.is_source) return partitions() > 1 && runtime_.upstream().link != nullptr;
+  return partitions() > 1 && runtime_.values().cluster_client_mode != ClusterClientMode::slots &&
          runtime_.cluster_databases().support != command::ClusterDatabases::Support::none;
+}
+
+bool Router::is_sequenced_for_link(const Session& session, const command::Command& command,
+                                   Arguments arguments) const {
+  if (!has_transactions(session) || needs_rules(command) || command.has(command::blocking)) {
+    return false;
+  }
+  LinkStamper& link = *runtime_.upstream().link;
+  if (command.spec->split != command::Split::by_key) {
+    return has_one_key(command) && link.joins_transactions();
+  }
+  const bool is_atomic = runtime_.values().atomic_multi_key_commands &&
+                         arguments.size() > 1 + static_cast<size_t>(command.key_step);
+  return is_atomic ? link.may_run_whole() : link.joins_transactions();
+}
+
+bool Router::is_exec_sequenced_for_link(Session& session) const {
+  // A command that may use keys without naming them would lock all partitions.
+  const auto is_open_ended = [](const QueuedCommand& one) { return needs_rules(*one.command); };
+  return has_transactions(session) &&
+         std::ranges::none_of(session.transaction()->queue, is_open_ended) &&
+         runtime_.upstream().link->joins_transactions();
 }
 
 uint64_t Router::redirectable_script(const Session& session, const command::Command& command,
                                      Arguments arguments) const {
   const uint64_t script = script_id(command, arguments);
-  return script != 0 && has_transactions(session) && !Scripts::is_debugged(session, command)
+  // The link can't be redirected: its later commands may have run in the other partitions.
+  return script != 0 && !session.is_source && has_transactions(session) &&
+                 !Scripts::is_debugged(session, command)
              ? script
              : 0;
 }
@@ -230,7 +260,7 @@ std::optional<PartitionIndex> Router::partition_of(const Session& session,
     };
     // While a member's release is unknown, a script without keys runs as it does in release 0.1.0.
     if (keys->empty()) {
-      const bool is_confirmed = runtime_.cluster_databases().is_available();
+      const bool is_confirmed = session.is_source || runtime_.cluster_databases().is_available();
       return is_confirmed && may_span() ? sequencer() : PartitionIndex{0};
     }
     slot = topology::slot_of(arguments[keys->front().position]);

@@ -29,6 +29,16 @@ std::optional<DbIndex> selected_by(const Runtime& runtime, const Session& sessio
   return db ? std::optional(*db) : std::nullopt;
 }
 
+// Returns true if the session's next commands need not wait for its EXEC. The REPLICAOF link would
+// fall behind its source with one transaction per round trip, and its stamps keep the order.
+bool is_exec_pipelined(Runtime& runtime, Session& session) {
+  if (!session.is_source || runtime.upstream().link == nullptr) return false;
+  return std::ranges::all_of(session.transaction()->queue, [](const QueuedCommand& one) {
+    return is_about_data(*one.command) ||
+           one.command->spec->channels == command::ChannelUse::publish;
+  });
+}
+
 class WatchPlan final : public Plan {
  public:
   WatchPlan(Storage& storage, Session& session, std::span<const std::string_view> keys)
@@ -85,7 +95,10 @@ class ExecPlan final : public Plan {
         exec_(exec),
         session_(session),
         partition_(partition),
-        may_redirect_(may_redirect) {}
+        may_redirect_(may_redirect),
+        is_pipelined_(is_exec_pipelined(runtime, session)) {}
+
+  [[nodiscard]] bool holds_connection() const override { return !is_pipelined_; }
 
   Step start(const PlanContext& context) override {
     transaction_ = std::move(*session_.transaction());
@@ -209,6 +222,7 @@ class ExecPlan final : public Plan {
   Session& session_;
   PartitionIndex partition_;
   bool may_redirect_;
+  bool is_pipelined_;
   uint64_t script_ = 0;  // identifies one of the transaction's scripts, if it has any
   Transaction transaction_;
   DbIndex encoded_db_{0};                  // the database selected after the commands so far

@@ -26,13 +26,6 @@ using member::Footprint;
 
 namespace {
 
-void add_watched_keys(RemoteRequestReader& request, DbIndex database, Footprint& footprint) {
-  for (uint64_t left = request.number(); left > 0 && request.is_good(); --left) {
-    footprint.keys.push_back({.database = database, .name = request.word()});
-    static_cast<void>(request.number());
-  }
-}
-
 std::string_view error_of(member::TransactionFailure failure) {
   if (failure == member::TransactionFailure::too_large) return errors::kSequencedTooLarge;
   if (failure == member::TransactionFailure::unsupported) return errors::kSequencerUnconfirmed;
@@ -52,48 +45,18 @@ void add_growth(store::KeyspaceStats& sum, const store::KeyspaceStats& from,
 
 }  // namespace
 
+TransactionRunner::TransactionRunner(Runtime& runtime, Storage& storage, Exec& exec,
+                                     SharedData& shared)
+    : runtime_(runtime),
+      storage_(storage),
+      exec_(exec),
+      shared_(shared),
+      footprints_(runtime.commands()) {}
+
 // --- requests -----------------------------------------------------------------------------------
 
-void TransactionRunner::add_command(DbIndex database, Footprint& footprint) const {
-  const command::Command* const command = runtime_.commands().find_original_request(words_);
-  if (command == nullptr || !command->arity_fits(words_.size())) return;
-  const auto keys = command::find_keys(*command, words_);
-  if (!keys || keys->empty() || needs_rules(*command)) footprint.is_open_ended = true;
-  if (!keys) return;
-  for (const command::FoundKey& key : *keys) {
-    footprint.keys.push_back({.database = database, .name = words_[key.position]});
-  }
-}
-
 void TransactionRunner::find_footprint(std::string_view content, Footprint& footprint) {
-  using Kind = RemoteRequestKind;
-  footprint.keys.clear();
-  footprint.is_open_ended = false;
-  RemoteRequestReader request(content);
-  DbIndex database = request.database();
-  if (request.kind() == Kind::versions) {
-    request.words(words_);
-    for (const std::string_view key : words_) footprint.keys.push_back({database, key});
-    return;
-  }
-  if (request.kind() == Kind::transaction) {
-    add_watched_keys(request, database, footprint);
-  } else if (request.kind() == Kind::blocking) {
-    static_cast<void>(request.number());
-    if (request.number() != 0) footprint.keys.push_back({database, request.word()});
-  } else if (request.kind() != Kind::command) {
-    footprint.is_open_ended = request.kind() != Kind::empty;
-    return;
-  }
-  while (request.is_good() && !request.at_end()) {
-    request.words(words_);
-    if (!words_.empty()) {
-      add_command(database, footprint);
-    } else if (request.kind() == Kind::transaction) {
-      database = request.database_number();
-      add_watched_keys(request, database, footprint);
-    }
-  }
+  footprints_.find(content, footprint);
 }
 
 std::string TransactionRunner::empty_request() const {
@@ -108,6 +71,10 @@ std::string TransactionRunner::failure_reply(std::string_view content,
   const RemoteRequestKind kind = RemoteRequestReader(content).kind();
   if (kind == RemoteRequestKind::transaction) {
     return encode_fields(TransactionAnswer{.replies = {std::move(reply)}});
+  }
+  if (kind == RemoteRequestKind::link_transaction) {
+    return encode_fields(
+        LinkTransactionAnswer{.verdict = LinkAnswer::Verdict::failed, .reply = std::string(error)});
   }
   if (kind != RemoteRequestKind::blocking) return reply;
   return encode_fields(BlockingAnswer{.keys = {}, .reply = std::move(reply)});
@@ -138,6 +105,10 @@ member::Refusals TransactionRunner::on_locked(PartitionIndex partition, const Fo
   }
   if (hides_partition_from(runtime_, storage_, caller)) refusals.of_all = errors::kCopyingSource;
   return refusals;
+}
+
+std::string TransactionRunner::link_state(PartitionIndex partition) {
+  return link_state_of(runtime_, storage_, DbIndex{raw(partition)});
 }
 
 void TransactionRunner::on_applied(std::span<const store::Mutation> mutations) {
@@ -174,6 +145,7 @@ void TransactionRunner::begin_run(Run run) {
   runtime_.pin_time(time_us_);
   storage_.use_rng(&*rng_);
   run_ = {.refusals = std::move(run.refusals),
+          .link_states = std::move(run.link_states),
           .is_speculative = std::move(run.is_speculative),
           .began_ns = runtime_.env().clock.monotonic_ns()};
   exec_.set_sequenced(&run_);

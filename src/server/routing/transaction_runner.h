@@ -18,6 +18,7 @@
 #include "server/exec/scripts/scripts.h"
 #include "server/exec/sequenced_run.h"
 #include "server/exec/undo_scope.h"
+#include "server/routing/footprint_finder.h"
 #include "server/routing/remote_request.h"
 
 namespace quoris::server {
@@ -26,14 +27,14 @@ class SharedData;
 
 class TransactionRunner final : public member::TransactionRunner {
  public:
-  TransactionRunner(Runtime& runtime, Storage& storage, Exec& exec, SharedData& shared)
-      : runtime_(runtime), storage_(storage), exec_(exec), shared_(shared) {}
+  TransactionRunner(Runtime& runtime, Storage& storage, Exec& exec, SharedData& shared);
 
   void find_footprint(std::string_view content, member::Footprint& footprint) override;
   [[nodiscard]] std::string empty_request() const override;
 
   [[nodiscard]] member::Refusals on_locked(PartitionIndex partition,
                                            const member::Footprint& keys) override;
+  [[nodiscard]] std::string link_state(PartitionIndex partition) override;
   void on_applied(std::span<const store::Mutation> mutations) override;
 
   [[nodiscard]] bool is_supported() const override;
@@ -77,14 +78,12 @@ class TransactionRunner final : public member::TransactionRunner {
   };
 
   [[nodiscard]] Mark mark();
-  // Adds the keys of the command in words_.
-  void add_command(DbIndex database, member::Footprint& footprint) const;
 
   Runtime& runtime_;
   Storage& storage_;
   Exec& exec_;
   SharedData& shared_;
-  std::vector<std::string_view> words_;
+  FootprintFinder footprints_;
   SequencedRun run_;
   std::optional<RepeatableRng> rng_;
   uint64_t salt_ = 0;  // makes the seeds differ between processes

@@ -21,6 +21,13 @@ class LinkStamper {
   // Stamps the request if it is the link's. Returns the callback to submit it with.
   [[nodiscard]] virtual member::Ended stamp(member::Command& request, member::Ended ended) = 0;
 
+  // Returns false if the current command was sent to the sequencer before and can't run there.
+  [[nodiscard]] virtual bool may_run_whole() const = 0;
+
+  // Asked for a command that needs no transaction. Returns true if it is to go to the sequencer all
+  // the same, where it need not wait for the end of the transactions ahead of it.
+  [[nodiscard]] virtual bool joins_transactions() = 0;
+
   // A command of the source has been dispatched; `reply` has what it answered at once.
   virtual void end_command(const resp::ReplyWriter& reply) = 0;
 };

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "command/errors.h"
 #include "resp/refusals.h"
 #include "server/connection/connections.h"
 #include "server/exec/link_gate.h"
@@ -141,6 +142,9 @@ void Applier::try_again() {
   if (!keep_repeats(runtime_.commands(), tried, sequencer_ != nullptr))
     return events_.on_lost(problem_);
   if (sequencer_ != nullptr) sequencer_->restart_chains();
+  for (Parcel& parcel : tried) {
+    if (parcel.error == command::errors::kLinkMustSplit) parcel.split();
+  }
   parcels_.insert(parcels_.begin(), std::make_move_iterator(tried.begin()),
                   std::make_move_iterator(tried.end()));
   bytes_ = 0;

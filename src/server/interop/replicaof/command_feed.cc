@@ -6,6 +6,8 @@
 #include <array>
 #include <initializer_list>
 
+#include "base/fault_point.h"
+#include "base/planted.h"
 #include "cluster/topology/slot.h"
 #include "command/args.h"
 #include "command/source_commands.h"
@@ -17,10 +19,11 @@ namespace {
 
 using command::is;
 
-constexpr std::string_view kMulti = "*1\r\n$5\r\nMULTI\r\n";
-
 // A transaction above this goes in parts, for the node limits what one may hold.
 constexpr size_t kTransactionMax = size_t{64} << 20;
+
+// A fault point splits parcels with more commands than this, as if they were too large.
+constexpr uint32_t kShortParcelCommands = 4;
 
 void add_words(Parcel& parcel, std::initializer_list<std::string_view> words) {
   parcel.add({words.begin(), words.size()});
@@ -143,9 +146,13 @@ std::string CommandFeed::reason_against(const command::Command* command, Words w
 
 // --- transactions --------------------------------------------------------------------------------
 
+bool CommandFeed::has_sequencer() const { return runtime_.upstream().link != nullptr; }
+
 void CommandFeed::open() {
   is_open_ = true;
   lies_apart_ = false;
+  can_sequence_ =
+      has_sequencer() && !QUORIS_PLANTED("server: a transaction of the source is always split");
   slot_.reset();
   db_before_ = db_;
   transaction_ = Parcel();
@@ -165,9 +172,14 @@ void CommandFeed::add_to_transaction(DbIndex db, Words words) {
 
 void CommandFeed::note_slots(const command::Command& command, Words words) {
   const member::Replication* const replication = runtime_.replication();
-  if (replication == nullptr || runtime_.partitions() == 1 || lies_apart_) return;
+  if (replication == nullptr || runtime_.partitions() == 1) return;
+  const bool is_on_data = command.spec->handler != nullptr;
+  const bool publishes = command.spec->channels == command::ChannelUse::publish;
+  if (command.spec->name == "SWAPDB" || (!is_on_data && !publishes)) can_sequence_ = false;
+  if (lies_apart_) return;
   const auto keys = command::find_keys(command, words);
   if (!keys) return;
+  lies_apart_ = is_on_data && keys->empty() && has_sequencer();  // FLUSHDB and its like
   for (const command::FoundKey& key : *keys) {
     const Slot slot = topology::slot_of(words[key.position]);
     lies_apart_ = lies_apart_ || slot_.value_or(slot) != slot;
@@ -179,14 +191,15 @@ Parcel CommandFeed::close() {
   is_open_ = false;
   Parcel parcel = std::exchange(transaction_, Parcel());
   if (parcel.commands == 0) return parcel;
-  if (lies_apart_) {
-    parcel.bytes.erase(0, kMulti.size());
-    --parcel.commands;
-  } else {
-    add_words(parcel, {"EXEC"});
-  }
+  if (lies_apart_) parcel.exec_at = parcel.bytes.size();
+  add_words(parcel, {"EXEC"});
   // A parcel leaves its client where it was.
   if (transaction_db_ != parcel.db) add_words(parcel, {"SELECT", std::to_string(raw(parcel.db))});
+  if (lies_apart_ &&
+      (!can_sequence_ || (parcel.commands > kShortParcelCommands &&
+                          QUORIS_FAULT_POINT("server: a transaction of the source is split")))) {
+    parcel.split();
+  }
   return parcel;
 }
 

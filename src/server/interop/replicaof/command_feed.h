@@ -54,6 +54,8 @@ class CommandFeed {
                                                       std::string_view key);
   [[nodiscard]] std::string reason_against(const command::Command* command, Words words) const;
   void select(Words words);
+  // Returns true if the link can use the sequencer, which an unfenced link can't.
+  [[nodiscard]] bool has_sequencer() const;
   void open();
   void add_to_transaction(DbIndex db, Words words);
   [[nodiscard]] Parcel close();
@@ -64,7 +66,8 @@ class CommandFeed {
   uint64_t db_ = 0;
   // The transaction at hand.
   bool is_open_ = false;
-  bool lies_apart_ = false;  // its keys do: no transaction of a cluster can hold it
+  bool lies_apart_ = false;    // its keys are in several slots
+  bool can_sequence_ = false;  // the sequencer can run all of its commands
   std::optional<Slot> slot_;
   uint64_t db_before_ = 0;
   Parcel transaction_;

@@ -1,11 +1,15 @@
 #include "server/interop/replicaof/link_sequencer.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <string>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/field_codec.h"
+#include "base/planted.h"
+#include "cluster/topology/slot.h"
 #include "command/errors.h"
 #include "server/exec/link_gate.h"
 #include "server/interop/replicaof/repeats.h"
@@ -19,10 +23,43 @@ namespace {
 // No partition ever gets there.
 constexpr LinkPosition kUnreachablePosition{.copy = {.generation = UINT64_MAX}};
 
+// After a transaction, so many commands on one slot follow it to the sequencer. Each change between
+// the sequencer and the primaries costs some round trips, which is about the time that the sequencer
+// takes for this many. More: one node does work that all could share. Fewer: more such changes.
+constexpr unsigned kJoinsMax = 128;
+
+void wrap_request(member::Command& request, RemoteRequestKind kind, std::string_view stamp) {
+  const ForwardedCaller nobody{std::string(), std::string()};
+  RemoteRequestWriter stamped(kind, nobody);
+  stamped.word(stamp);
+  stamped.word(inline_scripts(request.content, std::exchange(request.attachments, {})));
+  request.content = stamped.take();
+  request.is_read = false;  // markers may change
+}
+
+void end_by_verdict(const member::Ended& ended, LinkAnswer::Verdict verdict, std::string&& reply) {
+  using Verdict = LinkAnswer::Verdict;
+  if (verdict == Verdict::ran) return ended(member::Outcome::done, std::move(reply));
+  if (verdict == Verdict::duplicate) return ended(member::Outcome::done, "+OK\r\n");
+  ended(member::Outcome::refused,
+        std::string(verdict == Verdict::fenced ? command::errors::kLinkFencedReply
+                                               : command::errors::kLinkGapReply));
+}
+
+// Returns the reply for a request that the sequencer has failed with `error`. If splitting is no
+// remedy, the link waits for one, as it does for memory: the command must not be left out.
+std::string reply_to_failure(std::string_view error, bool is_split) {
+  if (is_worth_another_try(error)) return fmt::format("-{}\r\n", error);
+  if (!is_split) return fmt::format("-{}\r\n", command::errors::kLinkMustSplit);
+  return fmt::format("-TRYAGAIN {}\r\n", error.substr(error.find(' ') + 1));
+}
+
 }  // namespace
 
-LinkSequencer::LinkSequencer(uint64_t generation, size_t partitions)
-    : generation_(generation),
+LinkSequencer::LinkSequencer(const command::CommandTable& commands, uint64_t generation,
+                             size_t partitions)
+    : footprints_(commands),
+      generation_(generation),
       previous_(partitions),
       known_(std::make_shared<Known>(Known{.markers = std::vector<LinkMarker>(partitions)})) {}
 
@@ -34,8 +71,12 @@ void LinkSequencer::begin_session(SessionId session) {
 // Each command takes more than one byte of the stream, so positions of parcels don't overlap.
 void LinkSequencer::expect(const Parcel& parcel) {
   for (uint32_t following = parcel.commands; following-- > 0;) {
-    expected_.push_back(parcel.marker);
-    expected_.back().position.number -= following;
+    Expected& command = expected_.emplace_back();
+    command.marker = parcel.marker;
+    command.first = parcel.marker.position;
+    command.is_split = parcel.is_split;
+    command.marker.position.number -= following;
+    command.first.number -= parcel.is_split ? following : parcel.commands - 1;
   }
 }
 
@@ -45,39 +86,101 @@ void LinkSequencer::restart_chains() {
   std::ranges::transform(known_->markers, previous_.begin(), &LinkMarker::position);
 }
 
+void LinkSequencer::Known::learn(PartitionIndex partition, const LinkPosition& acknowledged,
+                                 LinkMarker marker) {
+  if (marker.position < acknowledged) has_lost_writes = true;
+  LinkMarker& known = markers[raw(partition)];
+  if (marker.position >= known.position) known = std::move(marker);
+}
+
+LinkPosition LinkSequencer::extend_chain(PartitionIndex partition) {
+  LinkPosition& last = previous_[raw(partition)];
+  const LinkPosition previous = std::max(last, known_->markers[raw(partition)].position);
+  last = std::max(last, expected_.front().marker.position);
+  return is_broken_ ? kUnreachablePosition : previous;
+}
+
 member::Ended LinkSequencer::stamp(member::Command& request, member::Ended ended) {
   QUORIS_ASSERT(!expected_.empty());
-  const size_t partition = raw(request.partition);
-  LinkPosition& previous = previous_[partition];
-  const LinkPosition acknowledged = known_->markers[partition].position;
-  const LinkStamp stamp{
-      .generation = generation_,
-      .previous = is_broken_ ? kUnreachablePosition : std::max(previous, acknowledged),
-      .marker = expected_.front()};
-  previous = std::max(previous, stamp.marker.position);
-
-  const ForwardedCaller nobody{std::string(), std::string()};
-  RemoteRequestWriter stamped(RemoteRequestKind::from_link, nobody);
-  stamped.word(encode_fields(stamp));
-  stamped.word(inline_scripts(request.content, std::exchange(request.attachments, {})));
-  request.content = stamped.take();
-  request.is_read = false;  // the marker may change
-
-  return [known = known_, partition, acknowledged, ended = std::move(ended)](
-             member::Outcome outcome, std::string&& reply) {
-    using Verdict = LinkAnswer::Verdict;
+  const PartitionIndex partition = request.partition;
+  if (partition == member::sequencer_of(previous_.size())) {
+    return stamp_transaction(request, std::move(ended));
+  }
+  joins_left_ = 0;
+  const LinkStamp stamp{.generation = generation_,
+                        .previous = extend_chain(partition),
+                        .marker = expected_.front().marker};
+  wrap_request(request, RemoteRequestKind::from_link, encode_fields(stamp));
+  return [known = known_, partition, acknowledged = known_->markers[raw(partition)].position,
+          ended = std::move(ended)](member::Outcome outcome, std::string&& reply) {
     if (outcome != member::Outcome::done) return ended(outcome, std::move(reply));
     LinkAnswer answer = decode_fields<LinkAnswer>(reply).value_or(LinkAnswer());
-    if (answer.verdict != Verdict::fenced) {
-      if (answer.marker.position < acknowledged) known->has_lost_writes = true;
-      LinkMarker& marker = known->markers[partition];
-      if (answer.marker.position >= marker.position) marker = std::move(answer.marker);
+    if (answer.verdict != LinkAnswer::Verdict::fenced) {
+      known->learn(partition, acknowledged, std::move(answer.marker));
     }
-    if (answer.verdict == Verdict::ran) return ended(outcome, std::move(answer.reply));
-    if (answer.verdict == Verdict::duplicate) return ended(outcome, "+OK\r\n");
-    ended(member::Outcome::refused,
-          std::string(answer.verdict == Verdict::gap ? command::errors::kLinkGapReply
-                                                     : command::errors::kLinkFencedReply));
+    end_by_verdict(ended, answer.verdict, std::move(answer.reply));
+  };
+}
+
+bool LinkSequencer::joins_transactions() {
+  Expected& command = expected_.front();
+  command.has_joined = joins_left_ > 0 && known_->open_transactions > 0 && !command.is_split &&
+                       command.marker.position.is_in_stream;
+  return command.has_joined;
+}
+
+std::vector<PartitionIndex> LinkSequencer::partitions_of(std::string_view content) {
+  const auto count = static_cast<uint32_t>(previous_.size());
+  footprints_.find(content, footprint_);
+  std::vector<PartitionIndex> partitions;
+  if (footprint_.is_open_ended) {
+    for (uint32_t i = 0; i < count; ++i) partitions.push_back(static_cast<PartitionIndex>(i));
+    return partitions;
+  }
+  for (const member::Footprint::Key& key : footprint_.keys) {
+    partitions.push_back(topology::partition_of(topology::slot_of(key.name), count));
+  }
+  std::ranges::sort(partitions);
+  partitions.erase(std::unique(partitions.begin(), partitions.end()), partitions.end());
+  return partitions;
+}
+
+member::Ended LinkSequencer::stamp_transaction(member::Command& request, member::Ended ended) {
+  const Expected& command = expected_.front();
+  joins_left_ = command.has_joined ? joins_left_ - 1 : kJoinsMax;
+  LinkTransactionStamp stamp{
+      .generation = generation_, .first = command.first, .position = command.marker.position};
+  std::vector<std::pair<PartitionIndex, LinkPosition>> acknowledged;
+  for (const PartitionIndex partition : partitions_of(request.content)) {
+    stamp.chains.push_back({.partition = partition, .previous = extend_chain(partition)});
+    acknowledged.emplace_back(partition, known_->markers[raw(partition)].position);
+    if (QUORIS_PLANTED("server: a command of the source overtakes a transaction")) {
+      previous_[raw(partition)] = stamp.chains.back().previous;
+    }
+  }
+  wrap_request(request, RemoteRequestKind::link_transaction, encode_fields(stamp));
+  ++known_->open_transactions;
+  return [known = known_, acknowledged = std::move(acknowledged), is_split = command.is_split,
+          ended = std::move(ended)](member::Outcome outcome, std::string&& reply) {
+    using Verdict = LinkAnswer::Verdict;
+    --known->open_transactions;
+    if (outcome != member::Outcome::done) return ended(outcome, std::move(reply));
+    auto answer = decode_fields<LinkTransactionAnswer>(reply).value_or(LinkTransactionAnswer());
+    for (size_t i = 0; i < std::min(answer.positions.size(), acknowledged.size()); ++i) {
+      const auto& [partition, before] = acknowledged[i];
+      known->learn(partition, before,
+                   {.position = answer.positions[i],
+                    .checkpoint = known->markers[raw(partition)].checkpoint});
+    }
+    if (answer.verdict == Verdict::failed) {
+      return ended(member::Outcome::refused, reply_to_failure(answer.reply, is_split));
+    }
+    if (answer.verdict != Verdict::partial) {
+      return end_by_verdict(ended, answer.verdict, std::move(answer.reply));
+    }
+    // A single command commits in all of its partitions or in none, so one of them has lost it.
+    if (is_split) known->has_lost_writes = true;
+    ended(member::Outcome::refused, fmt::format("-{}\r\n", command::errors::kLinkMustSplit));
   };
 }
 

@@ -4,6 +4,7 @@
 // The requests to a partition form a chain: each names its predecessor. A primary skips one that it
 // has run and refuses one whose predecessor it lacks (link_gate.h). So the link may resend any
 // command whose fate is uncertain, and another node may replay the stream from a checkpoint.
+// A transaction across partitions is in the chain of each partition that it uses.
 //
 // Invariant: the front of the expected commands is the one that the link's session executes next.
 #pragma once
@@ -19,12 +20,13 @@
 #include "cluster/member/contract/request.h"
 #include "server/exec/link_protocol.h"
 #include "server/interop/replicaof/parcel.h"
+#include "server/routing/footprint_finder.h"
 
 namespace quoris::server {
 
 class LinkSequencer {
  public:
-  LinkSequencer(uint64_t generation, size_t partitions);
+  LinkSequencer(const command::CommandTable& commands, uint64_t generation, size_t partitions);
 
   // --- told by the applier
   // Commands go through this session from now on. None of an earlier session runs any more.
@@ -47,6 +49,11 @@ class LinkSequencer {
   // Turns a request of the command that is being routed into a stamped one, and returns the
   // callback to submit it with.
   [[nodiscard]] member::Ended stamp(member::Command& request, member::Ended ended);
+
+  // These two are described in LinkStamper.
+  [[nodiscard]] bool may_run_whole() const { return !expected_.front().is_split; }
+
+  [[nodiscard]] bool joins_transactions();
   // The session has executed or routed a command. `error_code`: if this node itself refused it.
   void end_command(std::optional<std::string_view> error_code);
 
@@ -66,13 +73,32 @@ class LinkSequencer {
   struct Known {
     std::vector<LinkMarker> markers;  // by partition
     bool has_lost_writes = false;
+    size_t open_transactions = 0;
+
+    // `acknowledged`: the partition's position when the request was sent.
+    void learn(PartitionIndex partition, const LinkPosition& acknowledged, LinkMarker marker);
   };
 
+  struct Expected {
+    LinkMarker marker{};
+    LinkPosition first{};  // see LinkTransactionStamp
+    bool is_split = false;
+    bool has_joined = false;  // joins_transactions() has sent it to the sequencer
+  };
+
+  // Appends the current command to the partition's chain, and returns its predecessor.
+  [[nodiscard]] LinkPosition extend_chain(PartitionIndex partition);
+  [[nodiscard]] std::vector<PartitionIndex> partitions_of(std::string_view content);
+  [[nodiscard]] member::Ended stamp_transaction(member::Command& request, member::Ended ended);
+
+  FootprintFinder footprints_;
+  member::Footprint footprint_;
   uint64_t generation_;
   SessionId session_{0};
-  std::deque<LinkMarker> expected_;
+  std::deque<Expected> expected_;
   std::vector<LinkPosition> previous_;  // by partition
   bool is_broken_ = false;
+  unsigned joins_left_ = 0;
   std::shared_ptr<Known> known_;  // shared with requests, which may outlive the link
 };
 

@@ -4,6 +4,7 @@
 
 #include <iterator>
 #include <limits>
+#include <utility>
 
 #include "resp/request_reader.h"
 
@@ -19,6 +20,16 @@ void Parcel::add(std::span<const std::string_view> words) {
     fmt::format_to(std::back_inserter(bytes), "${}\r\n", word.size());
     bytes.append(word).append("\r\n");
   }
+}
+
+// The last command inherits the position of EXEC, so a marker there means the same either way.
+void Parcel::split() {
+  constexpr std::string_view kExecRequest = "*1\r\n$4\r\nEXEC\r\n";
+  is_split = true;
+  if (exec_at == 0) return;
+  bytes.erase(std::exchange(exec_at, 0), kExecRequest.size());
+  bytes.erase(0, kMultiRequest.size());
+  commands -= 2;
 }
 
 void Parcel::parse(resp::RequestReader& reader) const {

@@ -15,6 +15,8 @@ class RequestReader;
 
 namespace quoris::server {
 
+inline constexpr std::string_view kMultiRequest = "*1\r\n$5\r\nMULTI\r\n";
+
 struct Parcel {
   DbIndex db{0};
   std::string bytes{};      // as a client sends them
@@ -23,8 +25,13 @@ struct Parcel {
   LinkMarker marker{};      // in a cluster: where a partition is after the last command
   uint32_t awaited = 0;     // replies that are still to come
   std::string error{};      // the first one
+  size_t exec_at = 0;       // where EXEC is in `bytes`, if they are a MULTI across slots; else 0
+  bool is_split = false;    // only commands that can't do without the sequencer may go there
 
   void add(std::span<const std::string_view> words);
+
+  // Sets is_split, and turns a MULTI across slots into single commands.
+  void split();
 
   // Gives `reader` its commands.
   void parse(resp::RequestReader& reader) const;

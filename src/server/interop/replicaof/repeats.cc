@@ -70,7 +70,7 @@ bool keep_repeats(const command::CommandTable& table, std::deque<Parcel>& parcel
     const Reach reach = reach_of(table, parcel);
     const bool has_failed = is_worth_another_try(parcel.error);
     // Of several commands that are no transaction some may have been done.
-    const bool is_one = parcel.commands == 1 || parcel.bytes.starts_with("*1\r\n$5\r\nMULTI\r\n");
+    const bool is_one = parcel.commands == 1 || parcel.bytes.starts_with(kMultiRequest);
     const bool is_uncertain = !is_one || parcel.error.starts_with("UNCERTAIN");
     const bool is_behind = are_all_stale || (reach.has_all_keys && !stale.empty()) ||
                            std::ranges::any_of(reach.keys, [&](const std::string& key) {

@@ -123,6 +123,11 @@ class Replicaof final : private SourceLink::Taker, private LinkStamper {
 
   // --- LinkStamper
   [[nodiscard]] member::Ended stamp(member::Command& request, member::Ended ended) override;
+
+  [[nodiscard]] bool may_run_whole() const override { return sequencer_->may_run_whole(); }
+
+  [[nodiscard]] bool joins_transactions() override { return sequencer_->joins_transactions(); }
+
   void end_command(const resp::ReplyWriter& reply) override;
 
   [[nodiscard]] std::optional<SourceSetting> wanted() const;

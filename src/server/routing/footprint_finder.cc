@@ -1,0 +1,77 @@
+#include "server/routing/footprint_finder.h"
+
+#include "base/planted.h"
+#include "server/exec/rights/rights.h"
+
+namespace quoris::server {
+
+using member::Footprint;
+
+namespace {
+
+void add_watched_keys(RemoteRequestReader& request, DbIndex database, Footprint& footprint) {
+  for (uint64_t left = request.number(); left > 0 && request.is_good(); --left) {
+    footprint.keys.push_back({.database = database, .name = request.word()});
+    static_cast<void>(request.number());
+  }
+}
+
+}  // namespace
+
+void FootprintFinder::add_command(DbIndex database, Footprint& footprint) const {
+  const command::Command* const command = commands_.find_original_request(words_);
+  if (command == nullptr || !command->arity_fits(words_.size())) return;
+  const auto keys = command::find_keys(*command, words_);
+  if (!keys || keys->empty() || needs_rules(*command)) footprint.is_open_ended = true;
+  if (!keys) return;
+  for (const command::FoundKey& key : *keys) {
+    footprint.keys.push_back({.database = database, .name = words_[key.position]});
+  }
+}
+
+void FootprintFinder::find(std::string_view content, Footprint& footprint) {
+  using Kind = RemoteRequestKind;
+  footprint.keys.clear();
+  footprint.is_open_ended = false;
+  RemoteRequestReader request(content);
+  const bool is_link_transaction = request.kind() == Kind::link_transaction;
+  if (is_link_transaction) {
+    static_cast<void>(request.word());
+    request = RemoteRequestReader(request.word());
+  }
+  add_request(request, footprint);
+  // The link must know beforehand in which partitions a request takes its place in the order.
+  footprint.is_whole = is_link_transaction && footprint.is_open_ended;
+}
+
+void FootprintFinder::add_request(RemoteRequestReader& request, Footprint& footprint) {
+  using Kind = RemoteRequestKind;
+  DbIndex database = request.database();
+  if (request.kind() == Kind::versions) {
+    request.words(words_);
+    for (const std::string_view key : words_) footprint.keys.push_back({database, key});
+    return;
+  }
+  if (request.kind() == Kind::transaction) {
+    add_watched_keys(request, database, footprint);
+  } else if (request.kind() == Kind::blocking) {
+    static_cast<void>(request.number());
+    if (request.number() != 0) footprint.keys.push_back({database, request.word()});
+  } else if (request.kind() != Kind::command) {
+    // So the link's requests wait for any lock, and the markers that came with it stay valid.
+    footprint.is_open_ended = request.kind() != Kind::empty &&
+                              !QUORIS_PLANTED("server: a request of a link ignores locks");
+    return;
+  }
+  while (request.is_good() && !request.at_end()) {
+    request.words(words_);
+    if (!words_.empty()) {
+      add_command(database, footprint);
+    } else if (request.kind() == Kind::transaction) {
+      database = request.database_number();
+      add_watched_keys(request, database, footprint);
+    }
+  }
+}
+
+}  // namespace quoris::server
