@@ -62,10 +62,35 @@ def change(rng, keys):
     ))()
 
 
+def change_across_slots(rng, keys):
+    """Some commands whose keys have no hash tags, and whose result depends on their order."""
+    value = rng.randrange(1000)
+
+    def key(kind):
+        return f"{kind}:{rng.randrange(keys)}"
+
+    if rng.randrange(500) == 0:
+        yield from [("MULTI",), ("INCR", key("n")), ("FLUSHDB",), ("INCR", key("n")), ("EXEC",)]
+    if rng.randrange(200) == 0:
+        yield "SORT", key("set"), "BY", "n:*", "GET", "n:*", "STORE", key("sorted")
+    yield from rng.choice((
+        lambda: [("RPUSH", key("l"), value), ("SADD", key("set"), value % keys)],
+        lambda: [("INCR", key("n")), ("RENAME", key("n"), key("n"))],
+        lambda: [("LMOVE", key("l"), key("l"), "LEFT", "RIGHT")],
+        lambda: [("SUNIONSTORE", key("set"), key("set"), key("set")), ("SPOP", key("set"))],
+        lambda: [("MULTI",), ("INCR", key("n")), ("RPOPLPUSH", key("l"), key("l")),
+                 ("PUBLISH", "news", value), ("EXEC",)],
+        lambda: [("EVAL", ADD_BY_SCRIPT, 2, key("n"), key("l"), value)],
+        lambda: [("COPY", key("l"), key("l"), "DB", 1, "REPLACE"), ("DEL", key("l"), key("n"))],
+        lambda: [("PEXPIRE", key("n"), 5_000_000), ("MSETNX", key("n"), 1, key("n"), 2)],
+    ))()
+
+
 class Writer:
     """Changes keys of a server until stop(); `databases`: in so many of them."""
 
-    def __init__(self, server, keys, databases=1, seed=1):
+    def __init__(self, server, keys, databases=1, seed=1, changes=change):
+        self.changes = changes
         self.server, self.keys, self.databases = server, keys, databases
         self.rng = random.Random(seed)
         self.written = 0
@@ -97,7 +122,7 @@ class Writer:
             while not self._ends.is_set():
                 batch = [("SELECT", self.rng.randrange(self.databases))]
                 while len(batch) < 50:
-                    batch += change(self.rng, self.keys)
+                    batch += self.changes(self.rng, self.keys)
                 client.pipeline(batch)
                 self.written += len(batch)
             # When this is gone, all that was to expire soon is.

@@ -238,6 +238,19 @@ class Faults(Restoring):
 
 
 class Moving(MovingTest, Restoring):
+    def test_import_of_a_log_with_commands_across_slots(self):
+        cluster = start_cluster(self.cluster(0, "--partitions", "8"))
+        with tempfile.TemporaryDirectory() as folder:
+            source = self.source("--dir", folder, "--appendonly", "yes", "--appendfsync", "always")
+            with source.client() as client:
+                client.pipeline([line.split() for line in (
+                    "RPUSH a 1 2 3", "LMOVE a b LEFT RIGHT", "RENAME a c", "SADD x 1", "MULTI",
+                    "SADD y 2", "SUNIONSTORE z x y", "COPY z w DB 1", "EXEC")])
+            subprocess.run([QUORIS, "import", folder, "--to", cluster.nodes[1].address],
+                           check=True, capture_output=True)
+            self.assertEqual(check_same(self, source, cluster.nodes[0], 2), 6)
+            source.stop()
+
     def test_replicaof_and_export(self):
         source = self.source()
         fill(source, "snapshot", kinds=6)

@@ -10,7 +10,7 @@ import unittest
 
 from cluster import ClusterTest, text
 from harness import ORACLE, Server, need_oracle, start_quoris, wait_until
-from moving import Writer, check_same
+from moving import Writer, change_across_slots, check_same
 
 SOURCE = os.environ.get("MOVE_SOURCE", ORACLE)
 KEYS = int(os.environ.get("MOVE_KEYS", "300"))
@@ -231,6 +231,52 @@ class ReplicaofClusterTest(MovingTest, ClusterTest):
         self.assertEqual(info_of(keeper)["master_not_taken"], "0")
         self.switch(keeper)
         check_same(self, source, cluster.nodes[0])
+
+    def check_all_is_taken(self, source, keeper, databases=1):
+        self.wait_in_line(keeper, source)
+        self.assertEqual(info_of(keeper)["master_not_taken"], "0")
+        self.assertEqual(info_of(keeper)["master_full_syncs"], "1")
+        self.switch(keeper)
+        check_same(self, source, keeper, databases)
+
+    def test_commands_across_slots_survive_the_loss_of_the_sequencer(self):
+        source = self.source()
+        cluster = self.cluster(3, "--partitions", "16")
+        cluster.wait_settled()
+        with cluster.nodes[0].client() as client:
+            port = min(client.call("CLUSTER", "SLOTS"))[2][1]
+        sequencer = next(node for node in cluster.nodes if node.port == port)
+        keeper = next(node for node in cluster.nodes if node is not sequencer)
+        self.follow(keeper, source)
+        writer = Writer(source, 20, databases=2, changes=change_across_slots)
+        writer.start()
+        self.addCleanup(writer.stop)
+        wait_until(lambda: int(info_of(keeper)["slave_repl_offset"]) > 100_000, "it follows")
+        sequencer.kill()
+        seen = writer.written
+        wait_until(lambda: writer.written > seen + 2000, "it goes on writing")
+        writer.stop()
+        self.check_all_is_taken(source, keeper, databases=2)
+
+    def test_transactions_that_the_sequencer_cannot_run(self):
+        """A MULTI is split. A single command waits until the limit is raised."""
+        source = self.source()
+        cluster = self.cluster(3, "--partitions", "16", "--transaction-size-limit", "1mb")
+        cluster.wait_settled()
+        keeper = cluster.nodes[1]
+        self.follow(keeper, source)
+        with source.client() as client:
+            client.pipeline([("MULTI",), *(("APPEND", key, "x" * 700_000) for key in "aab"),
+                             ("EXEC",), ("MULTI",), ("INCR", "n"), ("SWAPDB", 0, 1), ("INCR", "m"),
+                             ("SWAPDB", 0, 1), ("EXEC",)])
+            self.wait_in_line(keeper, source)
+            client.pipeline([("RENAME", "a", "c"), ("APPEND", "c", "y")])
+        wait_until(lambda: "transaction-size-limit" in info_of(keeper)["master_link_problem"],
+                   "the link pauses")
+        for node in cluster.nodes:
+            with node.client() as client:
+                client.call("CONFIG", "SET", "transaction-size-limit", "8mb")
+        self.check_all_is_taken(source, keeper, databases=2)
 
     def test_it_goes_on_when_nodes_are_killed(self):
         """First one that leads a part of the keys, then the one that keeps the link."""

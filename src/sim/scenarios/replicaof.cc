@@ -6,8 +6,13 @@
 // sends REPLICAOF NO ONE while faults and the source go on, and overwrites the logs: those values
 // must stay.
 //
+// The source also works across slots. It passes a baton from key to key and appends to it, so that a
+// command out of order leaves a wrong value for good. It sets a pair of keys in one MULTI, and
+// readers must find them equal.
+//
 // At a primary, each command of the source is one change together with the partition's marker, and
-// none takes effect once that node knows that the link has ended.
+// none takes effect once that node knows that the link has ended, except a transaction that held its
+// locks before.
 #include "server/interop/replicaof/replicaof.h"
 
 #include <fmt/format.h>
@@ -17,6 +22,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -45,6 +51,8 @@ class Replicaof final : public Scenario {
     }
     for (size_t i = 0; i < kLogs; ++i) source_.keys[log_key(i)] = "0";
     for (size_t i = 0; i < kConstants; ++i) source_.keys[constant_key(i)] = "x";
+    source_.keys[baton_key(baton_)] = "0";
+    cross_slot_permille_ = rng_.chance(200) ? 0 : 50 + static_cast<uint32_t>(rng_.below(500));
   }
 
   [[nodiscard]] std::string_view name() const override { return "replicaof"; }
@@ -78,6 +86,7 @@ class Replicaof final : public Scenario {
  private:
   static constexpr size_t kLogs = 8;
   static constexpr size_t kConstants = 24;
+  static constexpr size_t kBatons = 6;
   static constexpr uint64_t kWritePauseMaxUs = 40'000;
   static constexpr uint64_t kBurstPauseMaxUs = 1'500;
   static constexpr uint64_t kBurstUs = 100'000;
@@ -93,6 +102,8 @@ class Replicaof final : public Scenario {
 
   enum class Phase : uint8_t { before, following, switching, switched };
 
+  using Primary = std::tuple<size_t, PartitionIndex, Epoch>;  // the first is the machine
+
   // As one machine sees the link.
   struct Orphaned {
     uint64_t looked_us = 0;
@@ -100,6 +111,10 @@ class Replicaof final : public Scenario {
   };
 
   [[nodiscard]] static std::string log_key(size_t index) { return fmt::format("log:{}", index); }
+
+  [[nodiscard]] static std::string baton_key(size_t index) {
+    return fmt::format("baton:{}", index);
+  }
 
   // These sort last, so a full copy leaves them missing for longest.
   [[nodiscard]] static std::string constant_key(size_t index) {
@@ -109,15 +124,11 @@ class Replicaof final : public Scenario {
   // --- the source
   void write_at_source() {
     if (is_finished()) return persist_lease();
-    const bool is_transaction = rng_.below(8) == 0;
-    if (is_transaction) source_.propagate({"MULTI"});
-    for (int i = is_transaction ? 2 : 1; i > 0; --i) {
-      const std::string key = log_key(rng_.below(kLogs));
-      const std::string entry = fmt::format(",{}", ++steps_);
-      source_.keys[key] += entry;
-      source_.propagate({"APPEND", key, entry});
+    if (rng_.chance(cross_slot_permille_)) {
+      write_across_slots();
+    } else {
+      append(rng_.chance(200) ? baton_key(baton_) : log_key(rng_.below(kLogs)));
     }
-    if (is_transaction) source_.propagate({"EXEC"});
     if (rng_.below(kStepsPerLease) == 0) {
       // By the cluster's clock the key has expired long before the source keeps it.
       persist_lease();
@@ -130,6 +141,54 @@ class Replicaof final : public Scenario {
     const bool is_burst = world().now_us() < burst_until_us_ || rng_.chance(300);
     reader_.after(rng_.below(is_burst ? kBurstPauseMaxUs : kWritePauseMaxUs),
                   [this] { write_at_source(); });
+  }
+
+  void append(const std::string& key) {
+    const std::string entry = fmt::format(",{}", ++steps_);
+    source_.keys[key] += entry;
+    source_.propagate({"APPEND", key, entry});
+  }
+
+  // Moves the baton in `keys` only. Returns its old key.
+  std::string pass_baton() {
+    std::string from = baton_key(baton_);
+    baton_ = (baton_ + 1 + rng_.below(kBatons - 1)) % kBatons;
+    source_.keys[baton_key(baton_)] = source_.keys.extract(from).mapped();
+    return from;
+  }
+
+  void write_across_slots() {
+    const uint64_t kind = rng_.below(16);
+    if (kind < 4) {
+      const std::string from = pass_baton();
+      return source_.propagate({"RENAME", from, baton_key(baton_)});
+    }
+    source_.propagate({"MULTI"});
+    if (kind < 7) {
+      const std::string value = std::to_string(++steps_);
+      for (const char* const key : {"pair:a", "pair:b"}) {
+        source_.keys[key] = value;
+        source_.propagate({"SET", key, value});
+      }
+    } else if (kind < 9) {
+      write_in_second_database(kind == 8 && rng_.chance(300));
+    } else {
+      for (uint64_t i = 2 + rng_.below(3); i > 0; --i) append(log_key(rng_.below(kLogs)));
+    }
+    source_.propagate({"EXEC"});
+  }
+
+  // The baton ends in database 0, which is the only one in the source's snapshots.
+  void write_in_second_database(bool flushes) {
+    const std::string from = pass_baton();
+    const std::string to = baton_key(baton_);
+    source_.propagate({"COPY", from, to, "DB", "1"});
+    source_.propagate({"DEL", from});
+    source_.propagate({"SELECT", "1"});
+    append(to);
+    source_.propagate({"MOVE", to, "0"});
+    if (flushes) source_.propagate({"FLUSHDB"});
+    source_.propagate({"SELECT", "0"});
   }
 
   void persist_lease() {
@@ -208,6 +267,10 @@ class Replicaof final : public Scenario {
     const server::Replicaof& replica = machine.node()->modules().replicaof;
     if (writes(store::kLinkMarkerKey)) {
       if (replica.is_active() || server::source_in(machine.member()->map())) return;
+      const DbIndex db = batch.front().db;
+      const PartitionIndex partition = layout_of(machine).partition_of(db);
+      const bool has_locks = replicator_of(machine)->partition(partition).locks() != nullptr;
+      if (has_locks && !fenced_.contains(primary_of(machine, partition))) return;
       complain(fmt::format("{} us: {} takes a command of the source after the link has ended",
                            world().now_us(), machine.name()));
     } else if (phase_ <= Phase::following && replica.generation() != 0 && writes("log:")) {
@@ -219,6 +282,26 @@ class Replicaof final : public Scenario {
   [[nodiscard]] static bool is_led_by(Machine& machine, DbIndex db) {
     return layout_of(machine).is_replicated(db) &&
            replicator_of(machine)->partition(layout_of(machine).partition_of(db)).is_led_here();
+  }
+
+  [[nodiscard]] static Primary primary_of(Machine& machine, PartitionIndex partition) {
+    return {machine.index(), partition, replicator_of(machine)->partition(partition).entry().epoch};
+  }
+
+  void note_fenced_primaries(Machine& machine) {
+    if (phase_ < Phase::switching || !machine.is_serving() || replicator_of(machine) == nullptr)
+      return;
+    const topology::ClusterMap& map = machine.member()->map();
+    if (map.find_setting(server::kSourceSetting) == nullptr || server::source_in(map) ||
+        machine.node()->modules().replicaof.is_active()) {
+      return;
+    }
+    for (uint16_t i = 0; i < layout_of(machine).partitions(); ++i) {
+      const auto& partition = replicator_of(machine)->partition(PartitionIndex{i});
+      if (partition.is_led_here() && partition.locks() == nullptr) {
+        fenced_.insert(primary_of(machine, PartitionIndex{i}));
+      }
+    }
   }
 
   // --- the takeover
@@ -238,6 +321,7 @@ class Replicaof final : public Scenario {
   }
 
   void on_turn(Machine& machine) override {
+    note_fenced_primaries(machine);
     // With a sick disk the leader may grant leases and still commit nothing.
     if (has_disk_faults() || machine.member() == nullptr) return;
     Orphaned& orphaned = orphaned_[machine.index()];
@@ -260,12 +344,27 @@ class Replicaof final : public Scenario {
   // --- the reader
   void read() {
     if (is_finished()) return;
+    if (cross_slot_permille_ > 0 && rng_.chance(300)) return read_pair();
     const size_t log = rng_.below(kLogs);
     const std::string key = constant_key(rng_.below(kConstants));
     reader_.send({{"GET", log_key(log)}, {"GET", key}}, [this, log, key](const Replies& replies) {
       check_log(log, replies[0]);
       check_constant(key, replies[1]);
       if (!replies[0].is_ok() || rng_.below(16) == 0) reader_.reconnect();
+      reader_.after(rng_.below(kReadPauseMaxUs), [this] { read(); });
+    });
+  }
+
+  void read_pair() {
+    const std::vector<Words> reads{{"MULTI"}, {"GET", "pair:a"}, {"GET", "pair:b"}, {"EXEC"}};
+    reader_.send(reads, [this](const Replies& replies) {
+      const std::vector<resp::Value>& pair = replies.back().value.items;
+      if (pair.size() == 2 && pair[0].text != pair[1].text && phase_ <= Phase::following &&
+          context().losses.allowed() == 0) {
+        complain(fmt::format("node {} shows half of a transaction of the source: {} and {}",
+                             replies.back().node, pair[0].text, pair[1].text));
+      }
+      if (!replies.back().is_ok()) reader_.reconnect();
       reader_.after(rng_.below(kReadPauseMaxUs), [this] { read(); });
     });
   }
@@ -325,10 +424,13 @@ class Replicaof final : public Scenario {
   bool may_follow_again_ = false;
   bool is_quiet_ = false;
   bool is_catching_up_ = false;
+  uint32_t cross_slot_permille_ = 0;
+  size_t baton_ = 0;
   uint64_t steps_ = 0;
   uint64_t burst_until_us_ = 0;
   std::string lease_;  // the key that has an expiry time at the source
   std::set<std::string> seen_;
+  std::set<Primary> fenced_;  // they have been without locks since they learnt of the link's end
   std::map<size_t, Orphaned> orphaned_;   // by machine
   std::vector<uint64_t> overwritten_us_;  // by log
 };

@@ -157,6 +157,36 @@ TEST_CASE("cluster replicaof: another node continues the stream of a dead holder
   }
 }
 
+TEST_CASE("cluster replicaof: commands across partitions are applied once", "[replica]") {
+  FollowingMembers members;
+  members.copy(dump({}));
+  const std::string a = members.key_led_by(0);
+  const std::string b = members.key_led_by(2);
+  const auto write_rounds = [&] {
+    for (int i = 0; i < 10; ++i) {
+      members.write({"INCR", a});
+      members.write({"RENAME", a, b});
+      members.write({"MULTI"});
+      members.write({"INCR", b});
+      members.write({"COPY", b, a});
+      members.write({"EXEC"});
+    }
+  };
+  write_rounds();
+  SECTION("when the holder is killed") {
+    members.await_stream();
+    members.kill(kHome);
+    const uint64_t offset = members.await_resume();
+    REQUIRE(offset < kFirstOffset + members.stream.size());  // some commands come again
+    members.say("+CONTINUE\r\n" + members.stream.substr(offset - kFirstOffset));
+  }
+  SECTION("when another node is killed") { members.kill(GENERATE(size_t{0}, size_t{2})); }
+  write_rounds();
+  members.await_stream();
+  CHECK(members.ask(members.holder, {"MGET", a, b}) == "*2\r\n$2\r\n40\r\n$2\r\n40\r\n");
+  CHECK(members.sources[members.holder].connections == 1);
+}
+
 TEST_CASE("cluster replicaof: every node answers LOADING during a full copy", "[replica]") {
   FollowingMembers members;
   std::vector<std::pair<std::string, std::string>> keys;
