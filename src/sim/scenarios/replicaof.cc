@@ -6,13 +6,13 @@
 // sends REPLICAOF NO ONE while faults and the source go on, and overwrites the logs: those values
 // must stay.
 //
-// The source also works across slots. It passes a baton from key to key and appends to it, so that a
-// command out of order leaves a wrong value for good. It sets a pair of keys in one MULTI, and
+// The source also works across slots. It passes a baton from key to key and appends to it, so that
+// a command out of order leaves a wrong value for good. It sets a pair of keys in one MULTI, and
 // readers must find them equal.
 //
 // At a primary, each command of the source is one change together with the partition's marker, and
-// none takes effect once that node knows that the link has ended, except a transaction that held its
-// locks before.
+// none takes effect once that node knows that the link has ended, except a transaction that held
+// its locks before.
 #include "server/interop/replicaof/replicaof.h"
 
 #include <fmt/format.h>

@@ -24,8 +24,8 @@ namespace {
 constexpr LinkPosition kUnreachablePosition{.copy = {.generation = UINT64_MAX}};
 
 // After a transaction, so many commands on one slot follow it to the sequencer. Each change between
-// the sequencer and the primaries costs some round trips, which is about the time that the sequencer
-// takes for this many. More: one node does work that all could share. Fewer: more such changes.
+// the sequencer and the primaries costs some round trips, during which the sequencer could run
+// about this many. More: one node does work that all could share. Fewer: more such changes.
 constexpr unsigned kJoinsMax = 128;
 
 void wrap_request(member::Command& request, RemoteRequestKind kind, std::string_view stamp) {
