@@ -204,7 +204,9 @@ class StreamReader {
     const std::string_view name = string();
     if (group.find(name) != nullptr) return reader_.fail();
     store::StreamConsumer& consumer = group.see(name, time());
-    if (type_ >= ValueType::stream_3) reader_.take(sizeof(int64_t));  // when it last got something
+    if (type_ >= ValueType::stream_3) {
+      consumer.active_ms = std::max(reader_.little<int64_t>(), store::kNeverActive);
+    }
     const uint64_t count = read_length(reader_);
     for (uint64_t i = 0; i < count && reader_.is_good(); ++i) read_owned(group, consumer);
   }

@@ -32,6 +32,7 @@ class Claim {
  public:
   Claim(DataContext& context, const StreamGroup& group) : context_(context) {
     is_known_ = group.find(context.argument(3)) != nullptr;
+    note_poll(context, group, context.argument(3));
     records_.in_group(context.argument(2));
   }
 

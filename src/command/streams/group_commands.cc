@@ -128,7 +128,7 @@ void handle_xgroup_createconsumer(DataContext& context) {
   if (group_in(context, *entry).find(name) != nullptr) return context.reply().integer(0);
   StreamRecords records;
   records.in_group(context.argument(3));
-  records.consumer(name, context.now_ms());
+  record_sighting(context, group_in(context, *entry), name, records);
   context.writer().change_stream(context.key(2), entry,
                                  {.records = records, .event = "xgroup-createconsumer"});
   context.reply().integer(1);

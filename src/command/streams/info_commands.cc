@@ -105,8 +105,8 @@ void reply_whole_group(DataContext& context, const StreamValue& stream, std::str
     context.reply().map(5);
     context.reply().bulk("name");
     context.reply().bulk(consumer_name);
-    reply_field(context, "seen-time", consumer.seen_ms);
-    reply_field(context, "active-time", consumer.seen_ms);
+    reply_field(context, "seen-time", consumer.last_attempt_ms());
+    reply_field(context, "active-time", consumer.active_ms);
     reply_field(context, "pel-count", consumer.pending.size());
     const auto itself = [](StreamId id) { return id; };
     reply_pending_of(context, group, consumer.pending, itself, count, false);
@@ -129,6 +129,11 @@ void reply_whole_stream(DataContext& context, const StreamValue& stream, uint64_
   for (const auto& [name, group] : stream.groups()) {
     reply_whole_group(context, stream, name, group, count);
   }
+}
+
+// After a failover, a time may be ahead of this node's clock.
+int64_t time_since(DataContext& context, int64_t then_ms) {
+  return std::max<int64_t>(context.now_ms() - then_ms, 0);
 }
 
 std::string not_of_xinfo(DataContext& context) {
@@ -192,10 +197,9 @@ void handle_xinfo_consumers(DataContext& context) {
     context.reply().bulk("name");
     context.reply().bulk(name);
     reply_field(context, "pending", consumer.pending.size());
-    // A read that finds nothing is not recorded, so the last attempt is the last success.
-    const int64_t idle_ms = std::max<int64_t>(context.now_ms() - consumer.seen_ms, 0);
-    reply_field(context, "idle", idle_ms);
-    reply_field(context, "inactive", idle_ms);
+    reply_field(context, "idle", time_since(context, consumer.last_attempt_ms()));
+    const bool was_active = consumer.active_ms != store::kNeverActive;
+    reply_field(context, "inactive", was_active ? time_since(context, consumer.active_ms) : -1);
   }
 }
 

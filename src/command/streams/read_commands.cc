@@ -150,7 +150,7 @@ void reply_history(DataContext& context, const StreamValue& stream, const ReadRe
                    StreamId after, StreamRecords& records) {
   const StreamGroup& group = *stream.find_group(request.group);
   records.in_group(request.group);
-  records.consumer(request.consumer, context.now_ms());
+  record_sighting(context, group, request.consumer, records);
   const auto array = context.reply().open();
   size_t replied = 0;
   const store::StreamConsumer* consumer = group.find(request.consumer);
@@ -228,6 +228,7 @@ void reply_new(DataContext& context, const StreamValue& stream, const ReadReques
   }
   context.reply().close_array(array, replied);
   records.group(request.group, last, entries_read);
+  if (delivered.empty()) return record_sighting(context, group, request.consumer, records);
   records.consumer(request.consumer, context.now_ms());
   for (const auto& [id, deliveries] : delivered) records.pending(id, context.now_ms(), deliveries);
 }
@@ -263,13 +264,15 @@ bool has_claimable(DataContext& context, const StreamValue& stream, const ReadRe
   return found;
 }
 
-// With CLAIM, a read that finds nothing still creates its consumer.
-void create_consumer(DataContext& context, const store::HashedKey& key, store::Entry& entry,
+// A read that finds nothing resets its consumer's idle time. Only with CLAIM it creates a consumer.
+void note_empty_read(DataContext& context, const store::HashedKey& key, store::Entry& entry,
                      const ReadRequest& request) {
-  if (store::stream_in(entry).find_group(request.group)->find(request.consumer) != nullptr) return;
+  const StreamGroup& group = *store::stream_in(entry).find_group(request.group);
+  note_poll(context, group, request.consumer);
+  if (!request.claim_idle_ms || group.find(request.consumer) != nullptr) return;
   StreamRecords records;
   records.in_group(request.group);
-  records.consumer(request.consumer, context.now_ms());
+  record_sighting(context, group, request.consumer, records);
   context.writer().change_stream(key, &entry,
                                  {.records = records, .event = "xgroup-createconsumer"});
 }
@@ -286,7 +289,7 @@ bool reply_streams(DataContext& context, const ReadRequest& request,
     if (entry == nullptr || entry->type() != store::Type::stream) continue;
     const StreamValue& stream = store::stream_in(*entry);
     if (!has_something(stream, request, reads[i]) && !has_claimable(context, stream, request)) {
-      if (request.claim_idle_ms) create_consumer(context, key, *entry, request);
+      if (request.has_group) note_empty_read(context, key, *entry, request);
       continue;
     }
     if (!all) all = context.reply().open();

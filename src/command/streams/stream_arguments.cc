@@ -214,4 +214,16 @@ bool reply_entry_at(DataContext& context, const store::StreamValue& stream, Stre
   return true;
 }
 
+void record_sighting(DataContext& context, const store::StreamGroup& group,
+                     std::string_view consumer, store::StreamRecords& records) {
+  const store::StreamConsumer* known = group.find(consumer);
+  records.consumer(consumer, context.now_ms(),
+                   known == nullptr ? store::kNeverActive : known->active_ms);
+}
+
+void note_poll(DataContext& context, const store::StreamGroup& group, std::string_view consumer) {
+  const store::StreamConsumer* known = group.find(consumer);
+  if (known != nullptr) known->polled_ms = context.now_ms();
+}
+
 }  // namespace quoris::command

@@ -71,6 +71,14 @@ void record_deletions(const store::StreamValue& stream, const Ids& ids,
   records.state(state);
 }
 
+// Writes the record of a consumer that is created, or reads, without getting a new pending entry.
+// `group` is the one that `records` named last.
+void record_sighting(DataContext& context, const store::StreamGroup& group,
+                     std::string_view consumer, store::StreamRecords& records);
+
+// Resets the idle time of a consumer whose read or claim found nothing, if the consumer exists.
+void note_poll(DataContext& context, const store::StreamGroup& group, std::string_view consumer);
+
 // Null if there is no entry. REQUIRES: it holds a stream.
 [[nodiscard]] inline const store::StreamValue* stream_of(const store::Entry* entry) {
   return entry == nullptr ? nullptr : &store::stream_in(*entry);

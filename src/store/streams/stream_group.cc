@@ -43,6 +43,8 @@ StreamConsumer& StreamGroup::see(std::string_view consumer, int64_t now_ms) {
     memory_ += consumer_bytes(consumer);
   }
   found->second.seen_ms = now_ms;
+  found->second.active_ms = now_ms;
+  found->second.polled_ms = 0;
   return found->second;
 }
 
@@ -129,6 +131,7 @@ void StreamGroup::copy_to(StreamGroup& other, Breath& breath) const {
   other.entries_read = entries_read;
   for (const auto& [name, consumer] : consumers_) {
     StreamConsumer& copy = other.see(name, consumer.seen_ms);
+    copy.active_ms = consumer.active_ms;
     for (const StreamId id : consumer.pending) {
       breath.work();
       const StreamPending& pending = pending_.at(id);

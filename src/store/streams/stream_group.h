@@ -6,6 +6,7 @@
 // Invariant: the two say the same. Consumers stay where they are as long as they live.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
@@ -29,10 +30,21 @@ inline constexpr std::string_view kReleasedOwner = "(released by XNACK)";
 // Delivery counts stop here. XNACK FATAL sets this value.
 inline constexpr uint64_t kDeliveryCountMax = std::numeric_limits<int64_t>::max();
 
+// The active time of a consumer that has never become the owner of an entry.
+inline constexpr int64_t kNeverActive = -1;
+
+// Times count from 1970.
 struct StreamConsumer {
   std::string_view name = {};
-  int64_t seen_ms = 0;  // when it last asked for something, since 1970
+  int64_t seen_ms = 0;    // its creation, or its last read or claim that changed the group
+  int64_t active_ms = 0;  // when it last became the owner of an entry
+  // Its last read or claim that found nothing. Such a poll is neither logged nor replicated, as in
+  // Redis, so this time is local to the process and not a part of the value.
+  mutable int64_t polled_ms = 0;
   std::set<StreamId> pending = {};
+
+  // The seen time as clients see it.
+  [[nodiscard]] int64_t last_attempt_ms() const { return std::max(seen_ms, polled_ms); }
 
   [[nodiscard]] bool is_hidden() const { return name == kReleasedOwner; }
 };
@@ -101,7 +113,7 @@ class StreamGroup {
   // Null if there is none of this name.
   [[nodiscard]] const StreamConsumer* find(std::string_view consumer) const;
 
-  // Makes it if there is none.
+  // Creates the consumer if necessary, and sets both its seen time and its active time.
   StreamConsumer& see(std::string_view consumer, int64_t now_ms);
   // With what is pending for it.
   void remove(std::string_view consumer);

@@ -69,7 +69,7 @@ class StreamInverter {
     if (group_ == nullptr) return;
     const StreamConsumer* const consumer = group_->find(name);
     if (consumer == nullptr) return out_.no_consumer(name);
-    out_.consumer(name, consumer->seen_ms);
+    out_.consumer(name, consumer->seen_ms, consumer->active_ms);
     if (!with_pending) return;
     for (const StreamId id : consumer->pending) {
       if (!proceed()) return;
@@ -83,7 +83,7 @@ class StreamInverter {
     const auto found = group_->pending().find(id);
     if (found == group_->pending().end()) return out_.settled(id);
     const StreamPending& pending = found->second;
-    out_.consumer(pending.consumer->name, pending.consumer->seen_ms);
+    out_.consumer(pending.consumer->name, pending.consumer->seen_ms, pending.consumer->active_ms);
     out_.pending(id, pending.delivered_ms, pending.deliveries);
   }
 

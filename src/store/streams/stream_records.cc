@@ -97,10 +97,15 @@ void StreamRecords::no_group(std::string_view name) {
   text(name);
 }
 
-void StreamRecords::consumer(std::string_view name, int64_t seen_ms) {
+void StreamRecords::consumer(std::string_view name, int64_t seen_and_active_ms) {
   kind(StreamRecord::consumer);
   text(name);
-  time(seen_ms);
+  time(seen_and_active_ms);
+}
+
+void StreamRecords::consumer(std::string_view name, int64_t seen_ms, int64_t active_ms) {
+  if (active_ms != seen_ms) consumer(name, active_ms);
+  consumer(name, seen_ms);
 }
 
 void StreamRecords::no_consumer(std::string_view name) {
@@ -143,6 +148,7 @@ class StreamRecordsReader {
       uint64_t kind = 0;
       if (!number(kind) || kind > raw(StreamRecord::alike)) return false;
       if (!record(static_cast<StreamRecord>(kind))) return false;
+      previous_ = static_cast<StreamRecord>(kind);
       if (visit != nullptr) (*visit)(static_cast<StreamRecord>(kind), id_, name_);
     }
     return true;
@@ -287,13 +293,20 @@ class StreamRecordsReader {
     return true;
   }
 
+  void see_consumer() {
+    const bool is_second = previous_ == StreamRecord::consumer && consumer_->name == name_;
+    const int64_t active_ms = is_second ? consumer_->seen_ms : time_ms();
+    consumer_ = &group_->see(name_, time_ms());
+    consumer_->active_ms = active_ms;
+  }
+
   [[nodiscard]] bool consumer_record(StreamRecord kind) {
     uint64_t deliveries = 0;
     switch (kind) {
       case StreamRecord::consumer:
         if (!name() || !time()) return false;
         has_consumer_ = true;
-        if (stream_ != nullptr) consumer_ = &group_->see(name_, time_ms());
+        if (stream_ != nullptr) see_consumer();
         return true;
       case StreamRecord::no_consumer:
         if (!name()) return false;
@@ -316,6 +329,7 @@ class StreamRecordsReader {
   StreamLimits limits_;
   StreamId id_;
   uint64_t time_ = 0;
+  StreamRecord previous_ = StreamRecord::state;
   bool has_group_ = false;
   bool has_consumer_ = false;
   StreamGroup* group_ = nullptr;
@@ -403,7 +417,7 @@ void StreamPieces::take_group(const StreamValue& stream, size_t bytes, StreamRec
 
 bool StreamPieces::take_pending(const StreamGroup& group, const StreamConsumer& consumer,
                                 size_t bytes, StreamRecords& out) {
-  out.consumer(consumer.name, consumer.seen_ms);
+  out.consumer(consumer.name, consumer.seen_ms, consumer.active_ms);
   for (auto at = consumer.pending.lower_bound(next_); at != consumer.pending.end(); ++at) {
     const StreamPending& pending = group.pending().at(*at);
     out.pending(*at, pending.delivered_ms, pending.deliveries);

@@ -19,6 +19,10 @@
 // milliseconds and number are above those of the id before; a time is one, above the time before
 // (modulo 2^64 all three). Each run begins with id 0-0 and time 0.
 //
+// The time of a `consumer` record is both the seen time and the active time. Where they differ, two
+// such records follow each other: the first has the active time, the second the seen time. Release
+// 0.1.0 reads that as two updates and keeps the seen time, so the active time needs no new format.
+//
 // A record says how something is, not what was done: a run of them replayed in order over a stream
 // that already includes some of it gives the right stream. Ordinals are persisted: append only. A
 // run with an unknown kind is refused as a whole, so another kind, or another field in one, is
@@ -63,7 +67,8 @@ class StreamRecords {
   void group(std::string_view name, StreamId last_id, int64_t entries_read);
   void in_group(std::string_view name);
   void no_group(std::string_view name);
-  void consumer(std::string_view name, int64_t seen_ms);
+  void consumer(std::string_view name, int64_t seen_and_active_ms);
+  void consumer(std::string_view name, int64_t seen_ms, int64_t active_ms);
   void no_consumer(std::string_view name);
   void pending(StreamId id, int64_t delivered_ms, uint64_t deliveries);
   void settled(StreamId id);
