@@ -64,8 +64,7 @@ def fill_timed_fields(client):
 
 # What only Redis 8 has: keys, and what the importer says of them.
 ONLY_IN_REDIS_8 = {
-    b"vectors": "a value of the module type vectorset", b"array": "an array",
-    b"repeats": "a stream's ids of producers (IDMP)"}
+    b"vectors": "a value of the module type vectorset", b"array": "an array"}
 
 
 def fill_of_redis_8(client):
@@ -160,7 +159,7 @@ def differences(source, target):
             looks = []
             for client in (theirs, ours):
                 client.call("SELECT", database)
-                keys = set(client.call("KEYS", "*")) - {b"given back", *ONLY_IN_REDIS_8}
+                keys = set(client.call("KEYS", "*")) - {b"given back", b"repeats", *ONLY_IN_REDIS_8}
                 looks.append(look(client, sorted(keys)))
             found += compared(*looks)
     return found

@@ -205,6 +205,34 @@ class TwoReleases(Ends):
         self.assertNotEqual(status, 0)
         self.assertIn("format 4", output)
 
+    def test_idempotent_producers_wait_for_the_last_upgrade_but_consumers_do_not(self):
+        cluster = self.older_cluster(2)
+        first, last = cluster.nodes
+        if "unknown command" not in last.reply("XCFGSET", "s"):
+            self.skipTest("the older release has idempotent producers")
+        self.restart_as(cluster, first, QUORIS)
+        keys = [f"s{number}" for number in range(12)]
+        for key in keys:
+            first.call("XGROUP", "CREATE", key, "g", 0, "MKSTREAM")
+            first.call("XADD", key, 1, "f", "v")
+            first.call("XREADGROUP", "GROUP", "g", "ann", "NOACK", "STREAMS", key, ">")
+        refusals = {first.reply("XADD", key, "IDMP", "p", "i", "*", "f", "v") for key in keys}
+        self.assertTrue(all(reply.startswith("-ERR") for reply in refusals), refusals)
+        self.assertIn("until all nodes are upgraded", "".join(refusals))
+        wanted = contents(first.client(), [0])
+        for node, binary in ((first, OLDER), (first, QUORIS), (last, QUORIS)):
+            self.restart_as(cluster, node, binary)
+            self.assertEqual(contents(node.client(), [0]), wanted)
+
+        cluster.wait(lambda: first.ask("XADD", "s", "IDMPAUTO", "p", "*", 1, 2), "it is", KNOWN_S)
+        newcomer = cluster.add()
+        newcomer.binary = OLDER
+        newcomer.begin()
+        cluster.wait(lambda: "idempotent producers" in newcomer.output(), "it is refused", JOIN_S)
+        self.assertEqual(last.terminate(), 0)
+        last.binary = OLDER
+        self.assertIn("format 5", last.run_to_the_end()[1])
+
     def test_transactions_across_partitions_wait_for_the_last_upgrade(self):
         cluster = self.older_cluster(2)
         first, last = cluster.nodes

@@ -19,8 +19,7 @@ from test_restart import saves_nothing
 
 ROUNDS = int(os.environ.get("RANDOM_ROUNDS", "4"))
 AT_ONCE = 250
-SOME_LEFT_OUT = 3  # exit status of `quoris import`
-IDMP = "a stream's ids of producers (IDMP)"
+IDMP_OPTIONS = [("IDMP", "producer", "id"), ("IDMPAUTO", "producer")]
 
 STRING_WRITES = [line.split() for line in """
 MSETEX 2 {k}a 1 {k}b 2 NX EXAT 4000000000
@@ -176,12 +175,6 @@ class OneNode(Redis8Test):
     def test_blocking_claims(self):
         self.check_blocking_claims(self.stopped_later(start_quoris()))
 
-    def test_idmp_is_refused(self):
-        with self.stopped_later(start_quoris()).client() as client:
-            for option in (("IDMP", "producer", "id"), ("IDMPAUTO", "producer")):
-                self.assertIn(b"not supported", client.ask("XADD", "s", *option, "*", 1, 2).value)
-            self.assertEqual(client.call("EXISTS", "s"), 0)
-
 
 class InCluster(Redis8Test, ClusterTest):
     def test_effects_survive_a_failover(self):
@@ -207,13 +200,13 @@ class InCluster(Redis8Test, ClusterTest):
 
 class FromRedis8(Redis8Test, MovingTest, ClusterTest):
     def write_with_extras(self, source):
-        """Adds commands that Quoris translates. The second XADD of each pair is a duplicate."""
+        """Adds commands that Quoris translates. The last two XADDs are duplicates."""
         write(source)
         with source.client() as client:
             client.call("MSETEX", 3, "x", 1, "y", 2, "z", 3, "NX", "EX", 1000)
             client.pipeline([["MULTI"], ["MSETEX", 2, "x", 4, "y", 5, "XX", "KEEPTTL"],
                              ["INCREX", "x"], ["EXEC"]])
-            for option in 2 * [("IDMP", "producer", "id")] + 2 * [("IDMPAUTO", "producer")]:
+            for option in 2 * IDMP_OPTIONS:
                 client.call("XADD", "once", *option, "MAXLEN", "~", 9, "LIMIT", 5, "*", "f", "v")
 
     def check_same(self, source, target):
@@ -221,15 +214,16 @@ class FromRedis8(Redis8Test, MovingTest, ClusterTest):
         with source.client() as theirs, target.client() as ours:
             for command in ("MGET x y z", "PEXPIRETIME y", "XRANGE once - +"):
                 self.assertEqual(ours.call(*command.split()), theirs.call(*command.split()))
+            again = [("XADD", "once", *option, "*", "f", "v") for option in IDMP_OPTIONS]
+            self.assertEqual([ours.call(*words) for words in again],
+                             [entry[0] for entry in theirs.call("XRANGE", "once", "-", "+")])
 
     def check_import(self, path, source):
         target = self.stopped_later(start_quoris())
         done = subprocess.run([QUORIS, "import", path, "--to", f"127.0.0.1:{target.port}"],
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
                               text=True)
-        self.assertEqual(done.returncode, SOME_LEFT_OUT, done.stdout)
-        self.assertEqual(done.stdout.count("NOT TAKEN"), 1, done.stdout)
-        self.assertIn(f"NOT TAKEN: {IDMP}", done.stdout)
+        self.assertEqual(done.returncode, 0, done.stdout)
         self.check_same(source, target)
         self.check_order_of_release(target)
 
@@ -251,7 +245,7 @@ class FromRedis8(Redis8Test, MovingTest, ClusterTest):
         self.write_with_extras(source)
         for target in targets:
             self.wait_in_line(target, source)
-            self.assertEqual(info_of(target)["master_not_taken_kinds"], f"{IDMP}=2")
+            self.assertEqual(info_of(target)["master_not_taken_kinds"], "")
             self.switch(target)
             self.check_same(source, target)
             self.check_order_of_release(target)

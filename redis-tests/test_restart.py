@@ -30,6 +30,8 @@ READ = {
 NO_FIELD_TIMES = (b"unknown command", b"does not know this command")
 
 SHAPES = (b"radix-tree-keys", b"radix-tree-nodes")  # of memory: not kept
+IDMP_FIELDS = (b"idmp-duration", b"idmp-maxsize", b"pids-tracked", b"iids-tracked", b"iids-added",
+               b"iids-duplicates")  # older servers lack them
 
 
 def scored_members(client, key):
@@ -44,9 +46,11 @@ def stream_contents(client, key):
     info = client.call("XINFO", "STREAM", key, "FULL", "COUNT", 0)
     for group in info[info.index(b"groups") + 1]:
         for consumer in group[-1]:
-            if consumer[4] == b"active-time":  # repeats seen-time; older servers lack it
+            if consumer[4] == b"active-time":  # older servers and most DUMP payloads lack it
                 del consumer[4:6]
-    return [(name, value) for name, value in zip(info[::2], info[1::2]) if name not in SHAPES]
+    fields = dict(zip(info[::2], info[1::2]))
+    left_out = SHAPES if fields.get(b"iids-added") else SHAPES + IDMP_FIELDS
+    return [(name, value) for name, value in fields.items() if name not in left_out]
 
 
 def without_seen_times(found):

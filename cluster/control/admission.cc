@@ -57,6 +57,10 @@ std::optional<Notice> refuse_first_release(const topology::ClusterMap& map,
     return refuse_older(peer,
                         "doesn't know numbered databases, which the nodes of this cluster hold");
   }
+  if (map.uses_producers()) {
+    return refuse_older(peer,
+                        "doesn't know idempotent producers, which this cluster's streams have");
+  }
   const std::string* const replicas = map.find_setting(topology::kMinReplicasSetting);
   if (replicas == nullptr || *replicas == "0") return std::nullopt;
   return refuse_older(peer, "would ignore the cluster's min-replicas-to-write");

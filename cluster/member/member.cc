@@ -124,11 +124,19 @@ bool Member::are_all_upgraded() const {
 }
 
 void Member::note_databases() {
-  if (!std::exchange(holds_databases_, true)) exclude_first_release("numbered databases");
-  if (is_proposing_databases_ || map().uses_databases() || !has_lease()) return;
-  is_proposing_databases_ = true;
-  propose(topology::SetSetting{.name = std::string(topology::kDatabasesSetting), .value = "yes"},
-          [this](const ProposalResult& /*result*/) { is_proposing_databases_ = false; });
+  note_new_data(databases_, topology::kDatabasesSetting, "numbered databases");
+}
+
+void Member::note_producers() {
+  note_new_data(producers_, topology::kProducersSetting, "idempotent producers");
+}
+
+void Member::note_new_data(NewData& data, std::string_view setting, std::string_view what) {
+  if (!std::exchange(data.is_held, true)) exclude_first_release(what);
+  if (data.is_proposing || map().find_setting(setting) != nullptr || !has_lease()) return;
+  data.is_proposing = true;
+  propose(topology::SetSetting{.name = std::string(setting), .value = "yes"},
+          [&data](const ProposalResult& /*result*/) { data.is_proposing = false; });
 }
 
 void Member::exclude_first_release(std::string_view what) {

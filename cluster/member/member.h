@@ -133,10 +133,15 @@ class Member final : public TurnHandler {
   [[nodiscard]] bool are_all_upgraded() const;
 
   // Returns true if a database other than 0 has been written to, here or according to the map.
-  [[nodiscard]] bool uses_databases() const { return holds_databases_ || map().uses_databases(); }
+  [[nodiscard]] bool uses_databases() const { return databases_.is_held || map().uses_databases(); }
+
+  // The same for streams with idempotent producers.
+  [[nodiscard]] bool uses_producers() const { return producers_.is_held || map().uses_producers(); }
 
   // Records in the map that databases other than 0 are in use. Call it in every turn once they are.
   void note_databases();
+  // The same for streams with idempotent producers.
+  void note_producers();
   // Stops admitting nodes of release 0.1.0, because this node holds `what`, which they cannot read.
   void exclude_first_release(std::string_view what);
   // Returns true until this process's first lease, and then if `version` predates that lease's map.
@@ -211,6 +216,13 @@ class Member final : public TurnHandler {
   [[nodiscard]] control::Control& control() { return *control_; }
 
  private:
+  // A kind of data that release 0.1.0 can't read.
+  struct NewData {
+    bool is_held = false;       // by this node
+    bool is_proposing = false;  // its setting, to the map
+  };
+
+  void note_new_data(NewData& data, std::string_view setting, std::string_view what);
   explicit Member(const Parts& parts, const control::Options& options);
 
   void propose_switches();
@@ -219,8 +231,8 @@ class Member final : public TurnHandler {
   std::unique_ptr<Switchboard> switchboard_;
   std::unique_ptr<control::Control> control_;
   std::unique_ptr<BusyNodes> busy_;
-  bool holds_databases_ = false;
-  bool is_proposing_databases_ = false;
+  NewData databases_;
+  NewData producers_;
 
   Clock& clock_;
   MoveReports moves_;

@@ -17,6 +17,14 @@ struct HashSecret {
 
 [[nodiscard]] uint64_t hash_bytes(std::string_view bytes, HashSecret secret) noexcept;
 
+struct Hash128 {
+  uint64_t low = 0;
+  uint64_t high = 0;
+};
+
+// XXH3-128 without a secret, for hashes that other programs must be able to reproduce.
+[[nodiscard]] Hash128 hash_128(std::string_view bytes) noexcept;
+
 // Spreads a number so that each bit depends on all of its bits. The finalizer of SplitMix64
 // (Steele, Lea and Flood 2014).
 [[nodiscard]] constexpr uint64_t mix_bits(uint64_t number) noexcept {

@@ -17,6 +17,7 @@
 #include "base/breath.h"
 #include "base/env.h"
 #include "resp/reply_writer.h"
+#include "store/streams/idmp_config.h"
 #include "store/writer.h"
 
 namespace quoris::command {
@@ -36,6 +37,8 @@ struct DataSettings {
   // The caller's keyspace is one database of one partition of a cluster.
   bool is_partition = false;
   std::function<ClusterDatabases()> cluster_databases = {};  // set if is_partition
+  store::IdmpConfig idmp = {};                          // stream-idmp-duration, stream-idmp-maxsize
+  std::function<std::string_view()> idmp_refusal = {};  // unset: never refused
 };
 
 // What a command that found nothing waits for (BLPOP and its like).
@@ -94,7 +97,8 @@ class DataContext {
     Blocker* blocker = nullptr;  // null where nobody may wait (EXEC): time is up at once
     bool no_touch = false;       // CLIENT NO-TOUCH
     ScriptRunner* scripts = nullptr;
-    bool is_log = false;  // the command stands in a log, of which the clock knows nothing
+    bool is_log = false;     // the command stands in a log, of which the clock knows nothing
+    bool is_source = false;  // the command comes from the server that REPLICAOF follows
     // The caller may read keys that no argument names (BY and GET of SORT).
     bool may_read_all = true;
     // For a fast read that covers several partitions at once: the database of each key, or, for a
@@ -139,6 +143,15 @@ class DataContext {
   [[nodiscard]] int64_t now_ms() const { return writer_->now_ms(); }
 
   [[nodiscard]] bool may_read_all() const { return parts_.may_read_all; }
+
+  // Returns true if another server has run the command, and this one repeats its effect.
+  [[nodiscard]] bool is_replayed() const { return parts_.is_log || parts_.is_source; }
+
+  // Returns the error of a command that would store the state of idempotent producers while a
+  // member of the cluster may be unable to read it, or "".
+  [[nodiscard]] std::string_view idmp_refusal() const {
+    return settings().idmp_refusal ? settings().idmp_refusal() : std::string_view();
+  }
 
   // No command may say that something has happened later.
   [[nodiscard]] int64_t latest_ms() const {

@@ -29,34 +29,36 @@ size_t stream_option_size(SourceWords rest) {
   return size <= rest.size() ? size : 0;
 }
 
-std::optional<Translation> translate_stream_write(SourceWords words) {
+std::optional<Translation> translate_stream_write(SourceWords words, bool keeps_producers) {
   constexpr size_t kFirstOption = 2;
   size_t end = kFirstOption;
   bool has_limit = false;
-  bool has_idmp = false;
+  bool drops_idmp = false;
   bool is_approximate = false;
-  const auto is_idmp = [](std::string_view word) {
-    return is(word, "IDMP") || is(word, "IDMPAUTO");
+  const auto is_dropped_idmp = [keeps_producers](std::string_view word) {
+    return !keeps_producers && (is(word, "IDMP") || is(word, "IDMPAUTO"));
   };
   while (end < words.size()) {
     const size_t size = stream_option_size(words.subspan(end));
     if (size == 0) break;
-    if (is_idmp(words[end])) {
-      has_idmp = true;
+    if (is_dropped_idmp(words[end])) {
+      drops_idmp = true;
     } else if (is(words[end], "LIMIT")) {
       has_limit = true;
-    } else if (size > 1 && words[end + 1] == "~") {
+    } else if (size > 1 && !is(words[end], "IDMP") && !is(words[end], "IDMPAUTO") &&
+               words[end + 1] == "~") {
       is_approximate = true;
     }
     end += size;
   }
-  if (!has_idmp && (!has_limit || is_approximate)) return std::nullopt;
-  if (has_idmp && end < words.size() && words[end] == "*") return Translation{};
+  if (!drops_idmp && (!has_limit || is_approximate)) return std::nullopt;
+  if (drops_idmp && end < words.size() && words[end] == "*") return Translation{};
 
   std::vector<std::string_view> kept = {words[0], words[1]};
   for (size_t at = kFirstOption; at < end;) {
     const SourceWords option = words.subspan(at, stream_option_size(words.subspan(at)));
-    const bool is_dropped = is_idmp(option[0]) || (is(option[0], "LIMIT") && !is_approximate);
+    const bool is_dropped =
+        is_dropped_idmp(option[0]) || (is(option[0], "LIMIT") && !is_approximate);
     if (!is_dropped) kept.insert(kept.end(), option.begin(), option.end());
     at += option.size();
   }
@@ -64,7 +66,7 @@ std::optional<Translation> translate_stream_write(SourceWords words) {
   kept.insert(kept.end(), rest.begin(), rest.end());
   Translation translation;
   translation.commands.push_back(std::move(kept));
-  if (has_idmp) translation.left_out = rdb::kProducerIds;
+  if (drops_idmp) translation.left_out = rdb::kProducerIds;
   return translation;
 }
 
@@ -93,9 +95,15 @@ std::optional<Translation> translate_msetex(SourceWords words) {
 
 }  // namespace
 
-std::optional<Translation> translate_source_command(std::span<const std::string_view> words) {
+std::optional<Translation> translate_source_command(std::span<const std::string_view> words,
+                                                    bool keeps_producers) {
   if (words.size() < 2) return std::nullopt;
-  if (is(words[0], "XADD") || is(words[0], "XTRIM")) return translate_stream_write(words);
+  if (is(words[0], "XADD") || is(words[0], "XTRIM")) {
+    return translate_stream_write(words, keeps_producers);
+  }
+  if (!keeps_producers && (is(words[0], "XCFGSET") || is(words[0], "XIDMPRECORD"))) {
+    return Translation{.left_out = rdb::kProducerIds};
+  }
   if (is(words[0], "MSETEX")) return translate_msetex(words);
   return std::nullopt;
 }

@@ -2,8 +2,9 @@
 // they can't be run as a client's:
 //
 // - XADD and XTRIM with `~` arrive as exact trims that still have their LIMIT, which is void.
-// - XADD keeps IDMP or IDMPAUTO, which Quoris lacks. It arrives with the ID that the source
-//   generated, or with `*` if the source recognised a duplicate and added nothing.
+// - XADD with IDMP or IDMPAUTO arrives with the ID that the source generated, or with `*` if the
+//   source recognised a duplicate and added nothing. XADD's handler knows that. The option is
+//   dropped, with XCFGSET and XIDMPRECORD, only for a cluster that can't store producers yet.
 // - MSETEX arrives only if its condition held. Its keys may belong to different partitions.
 //
 // Pure. Source: the append-only file of redis-server 8.8.
@@ -24,6 +25,6 @@ struct Translation {
 
 // Returns nothing if the command can be run as it is, or is malformed.
 [[nodiscard]] std::optional<Translation> translate_source_command(
-    std::span<const std::string_view> words);
+    std::span<const std::string_view> words, bool keeps_producers = true);
 
 }  // namespace quoris::command

@@ -99,7 +99,6 @@ Result<CommandLog::Outcome> CommandLog::run(std::string_view log,
 
 void CommandLog::take(const Words& words) {
   if (const auto translation = command::translate_source_command(words)) {
-    if (!translation->left_out.empty()) left_out_.add(std::string(translation->left_out), words[1]);
     for (const Words& each : translation->commands) execute(each);
     return;
   }

@@ -52,7 +52,10 @@ class Exporter final : private ConnectHandler {
       return done;
     }
     print_(fmt::format("exported {} to {}", counted(keys_, "key"), options_.path));
-    if (timed_hashes_ > 0) {
+    if (idmp_streams_ > 0) {
+      print_(fmt::format("Redis 8.6 and later load it, and no others: {} streams use IDMP",
+                         idmp_streams_));
+    } else if (timed_hashes_ > 0) {
       print_(fmt::format("Redis 7.4 and later load it, and no others: fields of {} hashes expire",
                          timed_hashes_));
     }
@@ -173,6 +176,7 @@ class Exporter final : private ConnectHandler {
     const auto type = static_cast<rdb::ValueType>(key.type);
     ++keys_;
     if (type == hash_timed || type == hash_timed_listpack) ++timed_hashes_;
+    if (type == stream_4) ++idmp_streams_;
   }
 
   Disk& disk_;
@@ -190,6 +194,7 @@ class Exporter final : private ConnectHandler {
   bool is_read_ = false;
   uint64_t keys_ = 0;
   uint64_t timed_hashes_ = 0;
+  uint64_t idmp_streams_ = 0;
   uint64_t heard_ns_ = 0;
   uint64_t reported_ns_ = 0;
   bool is_over_ = false;

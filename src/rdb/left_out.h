@@ -9,7 +9,7 @@
 
 namespace quoris::rdb {
 
-// How reports name the state of XADD IDMP, which Quoris does not keep.
+// How reports name the state of XADD IDMP, while a cluster can't store it.
 inline constexpr std::string_view kProducerIds = "a stream's ids of producers (IDMP)";
 
 // Reads over the value behind its type's byte. Returns what it is ("a value of the module type

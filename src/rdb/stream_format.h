@@ -27,17 +27,17 @@ inline constexpr size_t kStreamIdBytes = 16;
 inline constexpr uint64_t kErasedEntry = 1;
 inline constexpr uint64_t kNamesOfNode = 2;
 
-struct FoundStream {
-  std::unique_ptr<store::StreamValue> value;  // null: it is damaged
-  bool lacks_producers = false;  // there were ids by which producers' repeats are known (IDMP)
-};
-
 // The value behind its type's byte. Pending entries that no consumer has (XNACK) go to
-// store::kReleasedOwner, in the order of their release.
+// store::kReleasedOwner, in the order of their release. Returns null if the value is damaged.
 // REQUIRES: type is one of a stream.
-[[nodiscard]] FoundStream read_stream(ValueType type, ByteReader& reader, Breath& breath);
+[[nodiscard]] std::unique_ptr<store::StreamValue> read_stream(ValueType type, ByteReader& reader,
+                                                              Breath& breath);
 
-// The value as ValueType::stream_2. `step` is called now and then with the number of entries that
+// Returns stream_2, which Redis 7.0 reads but which has no active times, unless the stream has
+// producer state: that needs stream_4 of Redis 8.6.
+[[nodiscard]] ValueType stream_type_of(const store::StreamValue& stream);
+
+// The value as stream_type_of() says. `step` is called now and then with the number of entries that
 // were written.
 void append_stream(std::string& out, const store::StreamValue& stream,
                    const std::function<void(size_t)>& step);

@@ -63,15 +63,15 @@ class StreamReader {
   StreamReader(ValueType type, ByteReader& reader, Breath& breath)
       : type_(type), reader_(reader), breath_(breath), size_(reader.rest().size()) {}
 
-  FoundStream read() {
+  std::unique_ptr<StreamValue> read() {
     const uint64_t nodes = read_length(reader_);
     for (uint64_t i = 0; i < nodes && reader_.is_good(); ++i) read_node();
     read_state();
     const uint64_t groups = read_length(reader_);
     for (uint64_t i = 0; i < groups && reader_.is_good(); ++i) read_group();
-    const bool has_producers = type_ >= ValueType::stream_4 && skip_producers();
-    if (!reader_.is_good()) return {};
-    return {.value = std::move(stream_), .lacks_producers = has_producers};
+    if (type_ >= ValueType::stream_4) read_producers();
+    if (!reader_.is_good()) return nullptr;
+    return std::move(stream_);
   }
 
  private:
@@ -129,9 +129,6 @@ class StreamReader {
   // not become more than fits into memory. Redis makes a hundred entries of a node, and a string of
   // it may be a tenth as long when it is compressed.
   [[nodiscard]] bool can_hold(bool has_names) {
-    constexpr uint64_t kUnfoldedOfByte = 1000;
-    constexpr uint64_t kUnfoldedAlways = uint64_t{16} << 20;
-    constexpr uint64_t kUnfoldedMax = uint64_t{4} << 30;
     uint64_t names = 0;
     uint64_t values = fields_.size();  // a byte at least goes with each
     for (size_t i = 0; i < fields_.size(); i += 2) {
@@ -140,9 +137,15 @@ class StreamReader {
     }
     if (!has_names) unfolded_ += names;
     entry_bytes_ = values + (has_names ? names : 0);
+    return names + values <= store::kStreamEntryBytesMax && is_unfolded_in_bounds();
+  }
+
+  [[nodiscard]] bool is_unfolded_in_bounds() const {
+    constexpr uint64_t kUnfoldedOfByte = 1000;
+    constexpr uint64_t kUnfoldedAlways = uint64_t{16} << 20;
+    constexpr uint64_t kUnfoldedMax = uint64_t{4} << 30;
     const uint64_t read = size_ - reader_.rest().size();
-    return names + values <= store::kStreamEntryBytesMax &&
-           unfolded_ <= std::min(kUnfoldedAlways + kUnfoldedOfByte * read, kUnfoldedMax);
+    return unfolded_ <= std::min(kUnfoldedAlways + kUnfoldedOfByte * read, kUnfoldedMax);
   }
 
   // --- what it remembers ------------------------------------------------------------------------
@@ -236,22 +239,41 @@ class StreamReader {
 
   // --- producers --------------------------------------------------------------------------------
 
-  // For how long and how many ids are kept; then for each producer its name, and its ids with the
-  // entries that they made; then how many there were. Returns true if there was a producer.
-  bool skip_producers() {
-    static_cast<void>(id_as_lengths());
-    const uint64_t producers = read_length(reader_);
-    for (uint64_t i = 0; i < producers && reader_.is_good(); ++i) {
-      string();
-      const uint64_t ids = read_length(reader_);
-      for (uint64_t j = 0; j < ids && reader_.is_good(); ++j) {
-        string();
-        static_cast<void>(id_as_lengths());
-      }
-      strings_.clear();
+  // The configuration, the producers, and the counters. Redis writes them for every stream; the
+  // defaults alone give no producer state.
+  void read_producers() {
+    store::StreamProducers& producers = stream_->mutable_producers();
+    store::IdmpState& state = producers.state;
+    state.config.duration_s = read_length(reader_);
+    state.config.max_size = read_length(reader_);
+    if (!state.config.is_valid()) return reader_.fail();
+    const uint64_t count = read_length(reader_);
+    for (uint64_t i = 0; i < count && reader_.is_good(); ++i) read_producer(producers);
+    state.added = read_length(reader_);
+    state.duplicates = read_length(reader_);
+    if (state == store::IdmpState() && producers.by_age().empty()) stream_->remove_producers();
+  }
+
+  // Its name, then its iids with the entries that they added.
+  void read_producer(store::StreamProducers& producers) {
+    const std::string_view name = string();
+    const uint64_t count = read_length(reader_);
+    const bool is_new = !name.empty() && !producers.producers().contains(name);
+    if (!is_new || count > producers.state.config.max_size) return reader_.fail();
+    for (uint64_t i = 0; i < count && reader_.is_good(); ++i) {
+      const std::string_view iid = string();
+      const StreamId entry = id_as_lengths();
+      if (iid.empty() || entry == store::kNoStreamId || !can_repeat(name)) return reader_.fail();
+      producers.track(name, iid, entry);
+      breath_.work();
     }
-    static_cast<void>(id_as_lengths());
-    return producers > 0;
+    strings_.clear();
+  }
+
+  // A producer's name stands once here, but in the record of each of its iids.
+  [[nodiscard]] bool can_repeat(std::string_view name) {
+    unfolded_ += name.size();
+    return is_unfolded_in_bounds();
   }
 
   // --- parts ------------------------------------------------------------------------------------
@@ -286,7 +308,7 @@ class StreamReader {
 
 }  // namespace
 
-FoundStream read_stream(ValueType type, ByteReader& reader, Breath& breath) {
+std::unique_ptr<StreamValue> read_stream(ValueType type, ByteReader& reader, Breath& breath) {
   return StreamReader(type, reader, breath).read();
 }
 

@@ -132,7 +132,7 @@ void append_node(std::string& out, const store::StreamBlock& block) {
   node.append_to(out);
 }
 
-void append_group(std::string& out, const StreamGroup& group) {
+void append_group(std::string& out, const StreamGroup& group, ValueType type) {
   append_id_as_lengths(out, group.last_id);
   append_length(out, static_cast<uint64_t>(group.entries_read));
   append_length(out, group.pending().size());
@@ -145,12 +145,37 @@ void append_group(std::string& out, const StreamGroup& group) {
   for (const auto& [name, consumer] : group.consumers()) {
     append_name(out, name);
     append_little(out, static_cast<uint64_t>(consumer.last_attempt_ms()), sizeof(int64_t));
+    if (type >= ValueType::stream_3) {
+      append_little(out, static_cast<uint64_t>(consumer.active_ms), sizeof consumer.active_ms);
+    }
     append_length(out, consumer.pending.size());
     for (const StreamId id : consumer.pending) append_id(out, id);
   }
 }
 
+void append_producers(std::string& out, const store::StreamProducers& producers,
+                      const std::function<void(size_t)>& step) {
+  append_length(out, producers.state.config.duration_s);
+  append_length(out, producers.state.config.max_size);
+  append_length(out, producers.producers().size());
+  for (const auto& [name, producer] : producers.producers()) {
+    append_name(out, name);
+    append_length(out, producer.by_age.size());
+    for (const store::TrackedIid* tracked : producer.by_age) {
+      append_name(out, tracked->iid);
+      append_id_as_lengths(out, tracked->entry);
+    }
+    step(producer.by_age.size());
+  }
+  append_length(out, producers.state.added);
+  append_length(out, producers.state.duplicates);
+}
+
 }  // namespace
+
+ValueType stream_type_of(const StreamValue& stream) {
+  return stream.producers() == nullptr ? ValueType::stream_2 : ValueType::stream_4;
+}
 
 void append_stream(std::string& out, const StreamValue& stream,
                    const std::function<void(size_t)>& step) {
@@ -168,9 +193,10 @@ void append_stream(std::string& out, const StreamValue& stream,
   append_length(out, stream.groups().size());
   for (const auto& [name, group] : stream.groups()) {
     append_name(out, name);
-    append_group(out, group);
+    append_group(out, group, stream_type_of(stream));
     step(group.pending().size());
   }
+  if (stream.producers() != nullptr) append_producers(out, *stream.producers(), step);
 }
 
 }  // namespace quoris::rdb

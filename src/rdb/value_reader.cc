@@ -7,7 +7,6 @@
 
 #include "base/text.h"
 #include "rdb/compact_blocks.h"
-#include "rdb/left_out.h"
 #include "rdb/stream_format.h"
 #include "rdb/value_types.h"
 #include "store/field_time.h"
@@ -287,9 +286,7 @@ bool read_as(ValueType type, ByteReader& reader, Value& value, Breath& breath) {
     case ValueType::stream_4:
     case ValueType::stream_5: {
       is(Type::stream);
-      FoundStream found = read_stream(type, reader, breath);
-      value.stream = std::move(found.value);
-      if (found.lacks_producers) value.lacks = kProducerIds;
+      value.stream = read_stream(type, reader, breath);
       return true;
     }
   }

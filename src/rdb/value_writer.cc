@@ -29,8 +29,8 @@ void append_text(std::string& out, const store::StringView& text) {
   append_string(out, text.text(digits));
 }
 
-ValueType type_of(store::Type type) {
-  switch (type) {
+ValueType type_of(const store::Entry& entry) {
+  switch (entry.type()) {
     case store::Type::string:
       return ValueType::string;
     case store::Type::list:
@@ -42,7 +42,7 @@ ValueType type_of(store::Type type) {
     case store::Type::zset:
       return ValueType::zset_2;
     case store::Type::stream:
-      return ValueType::stream_2;
+      return stream_type_of(store::stream_in(entry));
   }
   QUORIS_ASSERT(false);
   return ValueType::string;
@@ -125,7 +125,7 @@ void append_value(std::string& out, const store::Entry& entry,
   constexpr size_t kPieceBytes = size_t{64} * 1024;
   const store::Type type = entry.type();
   if (entry.has_field_times()) return append_timed_hash(out, store::HashView(entry), step);
-  out += static_cast<char>(type_of(type));
+  out += static_cast<char>(type_of(entry));
   if (type == store::Type::string) return append_text(out, entry.string());
   if (type == store::Type::stream) return append_stream(out, store::stream_in(entry), step);
   append_length(out, store::collection_size(entry));

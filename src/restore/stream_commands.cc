@@ -32,6 +32,7 @@ class StreamWriter {
     find_missing();
     write_entries();
     for (const auto& [name, group] : stream_.groups()) write_group(name, group);
+    if (stream_.producers() != nullptr) write_producers(*stream_.producers());
     remove_missing();
     const store::StreamState& state = stream_.state();
     out_.command({"XSETID", key_, text_of(state.last_id), "ENTRIESADDED",
@@ -42,12 +43,17 @@ class StreamWriter {
   // Of one command.
   static constexpr size_t kIdsMax = 1'000;
 
-  // An entry that is gone may be pending still, but only one that is there can be claimed. So these
-  // are there for a while; and one is, if the stream is empty, to make it.
+  // An entry that is gone may still be pending or have an iid, but XCLAIM and XIDMPRECORD need it.
+  // So these are there for a while; and one is, if the stream is empty, to make it.
   void find_missing() {
     for (const auto& [name, group] : stream_.groups()) {
       for (const auto& [id, pending] : group.pending()) {
         if (!stream_.contains(id)) missing_.insert(id);
+      }
+    }
+    if (stream_.producers() != nullptr) {
+      for (const store::TrackedIid* tracked : stream_.producers()->by_age()) {
+        if (!stream_.contains(tracked->entry)) missing_.insert(tracked->entry);
       }
     }
     if (stream_.size() == 0 && missing_.empty()) missing_.insert(StreamId{.ms = 0, .seq = 1});
@@ -92,6 +98,17 @@ class StreamWriter {
       out_.word("XDEL");
       out_.word(key_);
       for (size_t i = 0; i < count; ++i) out_.word(text_of(between[from + i]));
+    }
+  }
+
+  // No command sets the counters: they begin anew.
+  void write_producers(const store::StreamProducers& producers) {
+    const store::IdmpConfig& config = producers.state.config;
+    out_.command({"XCFGSET", key_, "IDMP-DURATION", std::to_string(config.duration_s),
+                  "IDMP-MAXSIZE", std::to_string(config.max_size)});
+    for (const store::TrackedIid* tracked : producers.by_age()) {
+      out_.command(
+          {"XIDMPRECORD", key_, *tracked->producer, tracked->iid, text_of(tracked->entry)});
     }
   }
 
@@ -145,7 +162,7 @@ class StreamWriter {
   std::string_view key_;
   const StreamValue& stream_;
   CommandWriter& out_;
-  std::set<StreamId> missing_;  // pending, but not there
+  std::set<StreamId> missing_;  // pending or tracked, but not there
 };
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/planted.h"
 #include "base/text.h"
 #include "store/apply_parts.h"
 #include "store/elements.h"
@@ -223,12 +224,17 @@ bool apply_to_stream(Store& store, Keyspace& db, const HashedKey& key, Entry* pr
   if (!puts && present != nullptr && present->type() != Type::stream) return false;
   Entry* entry = present;
   if (puts || entry == nullptr) {
-    store.need_format(DataFormat::streams);
     entry = &db.put_large(key, Type::stream, std::make_unique<StreamValue>(), mutation.version,
                           mutation.expire_at_ms, access_of_applied(store, mutation.version, entry),
                           entry);
   }
   change_stream(db, *entry, mutation.value, stream_limits(store.limits()));
+  if (stream_in(*entry).producers() != nullptr && QUORIS_PLANTED("store: replicas forget iids")) {
+    StreamRecords forgetting;
+    forgetting.no_idmp();
+    change_stream(db, *entry, forgetting.bytes(), {});
+  }
+  store.need_format(format_of(stream_in(*entry)));
   store.breath().copied(mutation.value.size());
   if (entry->expire_at_ms() != mutation.expire_at_ms) {
     entry = &db.set_expiry(key, *entry, mutation.expire_at_ms, mutation.version);

@@ -11,8 +11,9 @@ enum class DataFormat : uint8_t {
   streams = 2,      // there may be streams
   field_times = 3,  // there may be hashes with fields that expire
   databases = 4,    // a cluster member may have changes outside database 0 (partition_layout.h)
+  producers = 5,    // there may be streams with idempotent producers (streams/stream_producers.h)
 };
 
-inline constexpr DataFormat kNewestFormat = DataFormat::databases;
+inline constexpr DataFormat kNewestFormat = DataFormat::producers;
 
 }  // namespace quoris::store

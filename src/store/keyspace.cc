@@ -12,6 +12,7 @@
 #include "store/due_time.h"
 #include "store/hash_value.h"
 #include "store/size_class.h"
+#include "store/streams/iid_expiry.h"
 
 namespace quoris::store {
 
@@ -33,6 +34,7 @@ uint64_t hash_of_entry(const void* item, uint64_t seed) {
 uint32_t due_of_entry(const void* item) {
   const auto& entry = *static_cast<const Entry*>(item);
   const uint32_t due = due_unit(entry.expire_at_ms());
+  if (entry.type() == Type::stream) return std::min(due, earliest_iid_due(entry));
   return entry.has_field_times() ? std::min(due, earliest_field_due(entry)) : due;
 }
 
@@ -249,7 +251,8 @@ Entry& Keyspace::put(const HashedKey& key, const NewValue& value, Version versio
   }
   if (length > 0) std::memcpy(entry->at(layout.value_offset), value.bytes.data(), length);
   account_new(*entry);
-  const uint32_t due = entry->has_field_times() ? due_of_entry(entry) : due_unit(expire_at_ms);
+  const bool has_inner_times = entry->has_field_times() || value.type == Type::stream;
+  const uint32_t due = has_inner_times ? due_of_entry(entry) : due_unit(expire_at_ms);
   if (present == nullptr) {
     dictionary_.insert(key.hash, entry, due);
     return *entry;

@@ -55,9 +55,15 @@ class Store {
   // What was there at some time since the start.
   [[nodiscard]] DataFormat format() const { return format_; }
 
+  // Returns true if a value of this very kind was here at some time since the start.
+  [[nodiscard]] bool has_needed(DataFormat format) const {
+    return (needed_ >> raw(format) & 1) != 0;
+  }
+
   // Called before a value of this kind comes to be here.
   void need_format(DataFormat format) {
     if (format > format_) format_ = format;
+    needed_ |= 1U << raw(format);
   }
 
   AccessPolicy& access() { return access_; }
@@ -119,6 +125,7 @@ class Store {
   KeyObserver* observer_ = nullptr;
   size_t lazily_freed_ = 0;
   DataFormat format_ = DataFormat::first;
+  unsigned needed_ = 0;  // a bit for each DataFormat
 };
 
 // Applies an effect that some store emitted: replay of the log, replication, repair.

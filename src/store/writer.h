@@ -248,8 +248,8 @@ class Writer {
   // change to count. `target` is this writer or one from in().
   void move(const HashedKey& from, Entry& entry, Writer& target, const HashedKey& to);
 
-  // Removes `entry` because its time has come, or those of its fields whose time has (some of them
-  // if there are many); if ExpiredKeys::remove.
+  // Removes `entry` because its time has come, or those of its fields or idempotent IDs whose time
+  // has (some of them if there are many); if ExpiredKeys::remove.
   void expire(Entry& entry);
 
   // What was looked up so far: the newest version that was met, and whether something was not
@@ -307,6 +307,8 @@ class Writer {
   // HashValue::take_over(). Returns the entry as it is then, null if it is gone.
   // REQUIRES: entry.has_field_times().
   Entry* expire_fields(const HashedKey& key, Entry& entry, size_t work_max);
+  // REQUIRES: the entry holds a stream.
+  void expire_iids(Entry& entry);
   // Removes a key from the keyspace, or detaches its entry for the undo log.
   void erase(const HashedKey& key, Entry& entry);
   // Prepares a put. Returns the entry that the put is to replace, if one is left.

@@ -6,6 +6,7 @@
 #include "store/elements.h"
 #include "store/hash_value.h"
 #include "store/set_value.h"
+#include "store/streams/stream_access.h"
 #include "store/undo_log.h"
 #include "store/writer.h"
 #include "store/zset_value.h"
@@ -366,10 +367,10 @@ void Writer::put_large(const HashedKey& key, Type type, std::unique_ptr<LargeVal
   Entry* present = find_live(key);
   const Version base = present == nullptr ? kNoVersion : present->version();
   tell_of_end(present);
-  if (type == Type::stream) store_.need_format(DataFormat::streams);
   const uint32_t access = access_of_new(present);
   Entry& entry = keyspace_.put_large(key, type, std::move(value), stamp(), expire_at_ms, access,
                                      replaced(key, present), encoding);
+  if (type == Type::stream) store_.need_format(format_of(stream_in(entry)));
   ++stats_.changes;
   if (present == nullptr) notify(EventClass::new_key, "new", key.bytes);
   emit_whole(entry, base);

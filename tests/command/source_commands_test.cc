@@ -8,13 +8,13 @@ namespace quoris::command::source_commands_test {
 namespace {
 
 // Returns the translated commands, each ended by a semicolon; "!" marks that something is left out.
-std::string translated(std::string_view line) {
+std::string translated(std::string_view line, bool keeps_producers = true) {
   std::vector<std::string_view> words;
   while (!line.empty()) {
     words.push_back(line.substr(0, line.find(' ')));
     line.remove_prefix(std::min(line.size(), words.back().size() + 1));
   }
-  const auto translation = translate_source_command(words);
+  const auto translation = translate_source_command(words, keeps_producers);
   if (!translation) return "unchanged";
   std::string text = translation->left_out.empty() ? "" : "!";
   for (const auto& command : translation->commands) {
@@ -31,11 +31,19 @@ TEST_CASE("source commands: an exact trim loses its LIMIT", "[command]") {
   CHECK(translated("XADD s 1-1 LIMIT 2 IDMP p") == "unchanged");
 }
 
-TEST_CASE("source commands: XADD loses IDMP, and a duplicate adds nothing", "[command]") {
-  CHECK(translated("XADD s IDMP ~ * NOMKSTREAM 1-1 f v") == "!XADD s NOMKSTREAM 1-1 f v;");
-  CHECK(translated("XADD s MAXLEN = 2 LIMIT 1 IDMPAUTO p 1-1 f v") ==
+TEST_CASE("source commands: an older cluster loses IDMP, and a duplicate adds nothing",
+          "[command]") {
+  CHECK(translated("XADD s IDMP ~ * NOMKSTREAM 1-1 f v", false) == "!XADD s NOMKSTREAM 1-1 f v;");
+  CHECK(translated("XADD s MAXLEN = 2 LIMIT 1 IDMPAUTO p 1-1 f v", false) ==
         "!XADD s MAXLEN = 2 1-1 f v;");
-  CHECK(translated("XADD s IDMP p i MAXLEN 0 * f v").empty());
+  CHECK(translated("XADD s IDMP p i MAXLEN 0 * f v", false).empty());
+  CHECK(translated("XCFGSET s IDMP-MAXSIZE 5", false) == "!");
+}
+
+TEST_CASE("source commands: XADD keeps IDMP", "[command]") {
+  CHECK(translated("XADD s IDMP p i * f v") == "unchanged");
+  CHECK(translated("XADD s IDMPAUTO ~ MAXLEN = 2 LIMIT 1 1-1 f v") ==
+        "XADD s IDMPAUTO ~ MAXLEN = 2 1-1 f v;");
 }
 
 TEST_CASE("source commands: MSETEX becomes one SET for each key", "[command]") {

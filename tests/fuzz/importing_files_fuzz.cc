@@ -50,13 +50,16 @@ struct Keys {
   }
 };
 
-// When a consumer was last seen is what no command says.
+// When a consumer was last seen, and the counters of producers, are what no command says.
 void forget_sightings(store::Entry& entry) {
   if (entry.type() != store::Type::stream) return;
   auto& stream = static_cast<store::StreamValue&>(entry.large());
   for (const auto& [name, group] : stream.groups()) {
     for (const auto& [consumer, about] : group.consumers()) stream.group(name).see(consumer, 0);
   }
+  if (stream.producers() == nullptr) return;
+  store::IdmpState& state = stream.mutable_producers().state;
+  state = {.config = state.config};
 }
 
 void check_written(store::Keyspace& keys) {

@@ -65,7 +65,7 @@ std::string written(const StreamValue& stream) {
 std::unique_ptr<StreamValue> read(ValueType type, std::string_view bytes) {
   ByteReader reader(bytes);
   Breath breath;
-  auto stream = read_stream(type, reader, breath).value;
+  auto stream = read_stream(type, reader, breath);
   if (stream != nullptr) CHECK(reader.at_end());
   return stream;
 }
@@ -147,11 +147,13 @@ TEST_CASE("rdb streams: what consumers gave back, as Redis 8.8 writes it", "[rdb
   const std::string bytes = "\1" + node() + state + group + producers;
   ByteReader reader(bytes);
   Breath breath;
-  const FoundStream found = read_stream(ValueType::stream_5, reader, breath);
-  REQUIRE(found.value != nullptr);
+  const auto found = read_stream(ValueType::stream_5, reader, breath);
+  REQUIRE(found != nullptr);
   CHECK(reader.at_end());
-  CHECK(found.lacks_producers);
-  const store::StreamGroup* workers = found.value->find_group("g");
+  REQUIRE(found->producers() != nullptr);
+  CHECK(found->producers()->state == store::IdmpState{.added = 1, .duplicates = 1});
+  CHECK(found->producers()->find("p", "i")->entry == StreamId{.ms = 5, .seq = 1});
+  const store::StreamGroup* workers = found->find_group("g");
   REQUIRE(workers != nullptr);
   CHECK(workers->pending().at({.ms = 6}).consumer->name == "c");
   CHECK(workers->pending().at({.ms = 5, .seq = 1}).is_released());
@@ -164,7 +166,7 @@ TEST_CASE("rdb streams: what consumers gave back, as Redis 8.8 writes it", "[rdb
   const std::string no_producers = "\x40\x64\x40\x64" + std::string("\0\0\0", 3);
   const std::string of_8_6 = "\1" + node() + state + group_of_8_6 + no_producers;
   ByteReader other(of_8_6);
-  CHECK_FALSE(read_stream(ValueType::stream_4, other, breath).lacks_producers);
+  CHECK(read_stream(ValueType::stream_4, other, breath)->producers() == nullptr);
   CHECK(other.at_end());
 }
 
@@ -183,7 +185,7 @@ TEST_CASE("rdb streams: no damage does harm", "[rdb]") {
     changed[changed.size() - 1 - rng.below(near)] = static_cast<char>(rng.below(256));
     ByteReader reader(changed);
     Breath breath;
-    const auto read = read_stream(ValueType::stream_2, reader, breath).value;
+    const auto read = read_stream(ValueType::stream_2, reader, breath);
     if (read == nullptr) {
       ++refused;
     } else {

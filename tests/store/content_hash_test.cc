@@ -138,4 +138,25 @@ TEST_CASE("content hash: of a stream, however its entries stand in blocks", "[st
   CHECK(hashes(100, "value", 2)[4] != wanted[4]);
 }
 
+TEST_CASE("content hash: covers a stream's iids, but not the active times", "[store]") {
+  Keyspace keyspace(kHashedWith);
+  const HashedKey key = keyspace.hashed("k");
+  const auto hashes = [&](int64_t active_ms, std::string_view last) {
+    auto stream = std::make_unique<StreamValue>();
+    StreamRecords records;
+    records.in_group("g");
+    records.consumer("c", 5, active_ms);
+    records.idmp({});
+    for (uint64_t i = 1; i < 900; ++i) records.iid(std::to_string(i), "iid", {.ms = i});
+    records.iid("p", last, {.ms = 900});
+    apply_records(*stream, records.bytes(), {});
+    return hashes_of(keyspace.put_large(key, Type::stream, std::move(stream), kNoVersion, kNoExpiry,
+                                        0, keyspace.find(key)));
+  };
+  const auto wanted = hashes(5, "a");
+  CHECK(wanted.size() == 4);  // entries, the group, and two parts of iids
+  CHECK(hashes(kNeverActive, "a") == wanted);
+  CHECK(hashes(5, "b").back() != wanted.back());
+}
+
 }  // namespace quoris::store::testing

@@ -93,6 +93,8 @@ void handle_restore(DataContext& context) {
   if (rdb::read_value(reader.byte(), reader, value, context.breath()) != rdb::Verdict::good) {
     return context.reply().error(errors::kBadFormat);
   }
+  // While a member may run release 0.1.0, RESTORE does what that release does.
+  if (value.has_producers() && !context.idmp_refusal().empty()) value.stream->remove_producers();
   constexpr int64_t kLatest = std::numeric_limits<int64_t>::max();
   const int64_t expire_at_ms = options->absolute                   ? *ttl
                                : *ttl > kLatest - context.now_ms() ? kLatest

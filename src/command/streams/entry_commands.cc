@@ -3,6 +3,7 @@
 #include <limits>
 #include <vector>
 
+#include "command/streams/idempotence.h"
 #include "command/streams/stream_arguments.h"
 #include "command/streams/stream_commands.h"
 
@@ -38,6 +39,29 @@ size_t trim_stream(DataContext& context, const store::HashedKey& key, store::Ent
   context.writer().change_stream(
       key, &entry, {.records = records, .changes = counts ? count : 0, .event = "xtrim"});
   return count;
+}
+
+// Handles an XADD with IDMP or IDMPAUTO that adds no entry, and returns true if this is one.
+// For a replayed command the source has decided: it sends a duplicate with `*`, others with an ID.
+bool reply_unless_new(DataContext& context, const TrimOptions& options, std::string_view iid,
+                      const store::HashedKey& key, store::Entry* entry) {
+  const std::string_view refusal = context.idmp_refusal();
+  const auto original = find_iid(stream_of(entry), options.idmp->producer, iid);
+  if (context.is_replayed()) {
+    if (options.id.given != NewStreamId::Given::nothing) return false;
+  } else if (!refusal.empty()) {
+    context.reply().error(refusal);
+    return true;
+  } else if (!original) {
+    return false;
+  }
+  if (entry != nullptr && refusal.empty()) count_duplicate(context, key, *entry);
+  if (original) {
+    reply_id(context, *original);
+  } else {
+    context.reply().null();
+  }
+  return true;
 }
 
 void reply_range(DataContext& context, bool is_reversed) {
@@ -118,6 +142,9 @@ void handle_xadd(DataContext& context) {
   store::Entry* entry = context.find_for_write(key);
   if (!check_type(context, entry, store::Type::stream)) return;
   if (entry == nullptr && options->no_stream) return context.reply().null();
+  const auto fields = context.arguments().subspan(first);
+  const std::string iid = options->idmp ? iid_of(*options->idmp, fields) : std::string();
+  if (options->idmp && reply_unless_new(context, *options, iid, key, entry)) return;
   store::StreamState state;
   if (entry != nullptr) state = store::stream_in(*entry).state();
   if (state.last_id == store::kStreamIdMax) {
@@ -125,13 +152,15 @@ void handle_xadd(DataContext& context) {
   }
   const auto id = id_to_add(options->id, state.last_id, context.now_ms());
   if (!id) return context.reply().error(errors::kStreamIdTooSmall);
-  const auto fields = context.arguments().subspan(first);
   uint64_t bytes = 0;
   for (const std::string_view word : fields) bytes += word.size();
   if (bytes > store::kStreamEntryBytesMax)
     return context.reply().error(errors::kStreamEntryTooLarge);
   StreamRecords records;
   records.added(state.added + 1, *id, fields);
+  if (options->idmp && context.idmp_refusal().empty()) {
+    record_iid(context, stream_of(entry), options->idmp->producer, iid, *id, records);
+  }
   store::Entry& changed = context.writer().change_stream(
       key, entry, {.records = records, .event = "xadd", .wakes = true});
   reply_id(context, *id);

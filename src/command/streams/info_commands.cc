@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "command/help.h"
+#include "command/streams/idempotence.h"
 #include "command/streams/stream_arguments.h"
 #include "command/streams/stream_commands.h"
 #include "command/streams/tree_figures.h"
@@ -54,6 +55,8 @@ std::optional<int64_t> entries_read_of(const StreamGroup& group) {
   return group.entries_read;
 }
 
+constexpr size_t kStateFields = 13;
+
 void reply_state(DataContext& context, const StreamValue& stream) {
   reply_field(context, "length", stream.size());
   reply_field(context, "radix-tree-keys", stream.blocks().size());
@@ -62,6 +65,14 @@ void reply_state(DataContext& context, const StreamValue& stream) {
   reply_field(context, "max-deleted-entry-id", stream.state().erased_id);
   reply_field(context, "entries-added", stream.state().added);
   reply_field(context, "recorded-first-entry-id", stream.first_id());
+  const store::IdmpState idmp = idmp_state_of(context, &stream);
+  const store::StreamProducers* producers = stream.producers();
+  reply_field(context, "idmp-duration", idmp.config.duration_s);
+  reply_field(context, "idmp-maxsize", idmp.config.max_size);
+  reply_field(context, "pids-tracked", producers == nullptr ? 0 : producers->producers().size());
+  reply_field(context, "iids-tracked", producers == nullptr ? 0 : producers->by_age().size());
+  reply_field(context, "iids-added", idmp.added);
+  reply_field(context, "iids-duplicates", idmp.duplicates);
 }
 
 void reply_edge(DataContext& context, const StreamValue& stream, StreamId id) {
@@ -114,7 +125,7 @@ void reply_whole_group(DataContext& context, const StreamValue& stream, std::str
 }
 
 void reply_whole_stream(DataContext& context, const StreamValue& stream, uint64_t count) {
-  context.reply().map(9);
+  context.reply().map(kStateFields + 2);
   reply_state(context, stream);
   context.reply().bulk("entries");
   const auto array = context.reply().open();
@@ -147,7 +158,7 @@ void handle_xinfo_stream(DataContext& context) {
   if (stream == nullptr) return;
   const size_t options = context.count() - 3;
   if (options == 0) {
-    context.reply().map(10);
+    context.reply().map(kStateFields + 3);
     reply_state(context, *stream);
     reply_field(context, "groups", stream->groups().size());
     context.reply().bulk("first-entry");

@@ -96,6 +96,18 @@ std::string parse_new_id(std::string_view text, NewStreamId& id) {
   return {};
 }
 
+// `words`: the producer, and the iid unless the option is IDMPAUTO.
+std::string_view parse_idmp(std::span<const std::string_view> words, TrimOptions& options) {
+  const bool is_auto = words.size() == 1;
+  if (options.idmp) return errors::kIdmpRepeated;
+  if (words[0].empty()) {
+    return is_auto ? errors::kIdmpAutoWithoutProducer : errors::kIdmpWithoutProducer;
+  }
+  if (words.back().empty()) return errors::kIdmpWithoutIid;
+  options.idmp = IdmpOption{.producer = words[0], .iid = is_auto ? std::string_view() : words[1]};
+  return {};
+}
+
 uint64_t usual_limit(DataContext& context) {
   const uint64_t node = context.store().limits().stream_node_max_entries;
   if (node == 0) return kTrimmedWithoutNodes;
@@ -173,10 +185,16 @@ Parsed<TrimOptions> parse_trim(DataContext& context, bool is_add) {
       options.no_stream = true;
     } else if (const auto policy = reference_policy_of(word); policy && !options.references) {
       options.references = policy;
-    } else if (is_add && (is(word, "IDMP") || is(word, "IDMPAUTO"))) {
-      error = errors::kIdmpNotSupported;
+    } else if (is_add && is(word, "IDMPAUTO") && has_more) {
+      error = parse_idmp(context.arguments().subspan(++at, 1), options);
+    } else if (is_add && is(word, "IDMP") && at + 2 < context.count()) {
+      error = parse_idmp(context.arguments().subspan(at + 1, 2), options);
+      at += 2;
     } else if (is_add) {
       error = parse_new_id(word, options.id);
+      if (error.empty() && options.idmp && !context.is_replayed()) {
+        error = errors::kIdmpWithExplicitId;
+      }
       if (error.empty()) break;
     } else {
       error = errors::kSyntax;

@@ -37,11 +37,18 @@ struct NewStreamId {
   store::StreamId id;
 };
 
+// IDMP or IDMPAUTO of XADD.
+struct IdmpOption {
+  std::string_view producer;
+  std::string_view iid;  // empty for IDMPAUTO
+};
+
 // The options of XADD and XTRIM behind the key.
 struct TrimOptions {
   store::StreamTrim trim;
   std::optional<ReferencePolicy> references;
   bool no_stream = false;  // NOMKSTREAM
+  std::optional<IdmpOption> idmp;
   NewStreamId id;
   size_t fields_at = 0;  // XADD: the argument behind the id
 };

@@ -14,6 +14,10 @@ void handle_xdel(DataContext& context);
 void handle_xtrim(DataContext& context);
 void handle_xsetid(DataContext& context);
 
+// Idempotent producers (idempotence.cc).
+void handle_xcfgset(DataContext& context);
+void handle_xidmprecord(DataContext& context);
+
 // Deleting with a policy for consumer groups (delete_commands.cc).
 void handle_xdelex(DataContext& context);
 void handle_xackdel(DataContext& context);

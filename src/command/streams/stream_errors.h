@@ -35,8 +35,42 @@ inline constexpr std::string_view kMinIdleNotInteger =
     "ERR min-idle-time is not an integer or out of range";
 inline constexpr std::string_view kMinIdleNegative = "ERR min-idle-time must be a positive integer";
 
-// Redis has these options of XADD, and so no such error.
-inline constexpr std::string_view kIdmpNotSupported =
-    "ERR the IDMP and IDMPAUTO options of XADD are not supported";
+// XADD IDMP and IDMPAUTO.
+inline constexpr std::string_view kIdmpRepeated =
+    "ERR syntax error, IDMP/IDMPAUTO specified multiple times";
+inline constexpr std::string_view kIdmpWithExplicitId =
+    "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs";
+inline constexpr std::string_view kIdmpWithoutProducer =
+    "ERR syntax error, IDMP requires a non-empty producer ID";
+inline constexpr std::string_view kIdmpAutoWithoutProducer =
+    "ERR syntax error, IDMPAUTO requires a non-empty producer ID";
+inline constexpr std::string_view kIdmpWithoutIid =
+    "ERR syntax error, IDMP requires a non-empty idempotent ID";
+
+// XCFGSET.
+inline constexpr std::string_view kNoIdmpParameter = "ERR At least one parameter must be specified";
+
+[[nodiscard]] inline std::string idmp_option_repeated(std::string_view option) {
+  return "ERR " + std::string(option) + " specified multiple times";
+}
+
+[[nodiscard]] inline std::string idmp_option_out_of_range(std::string_view option, uint64_t max,
+                                                          std::string_view unit) {
+  return "ERR " + std::string(option) + " must be between 1 and " + std::to_string(max) + " " +
+         std::string(unit);
+}
+
+// XIDMPRECORD.
+inline constexpr std::string_view kProducerEmpty = "ERR producer ID must be non-empty";
+inline constexpr std::string_view kIidEmpty = "ERR idempotent ID must be non-empty";
+inline constexpr std::string_view kNoSuchMessage = "ERR No such message in stream";
+inline constexpr std::string_view kIidOfOtherEntry =
+    "ERR IID already exists for this producer with a different stream ID";
+
+// Errors of a cluster, which Redis does not have.
+inline constexpr std::string_view kIdmpNeedsUpgrade =
+    "ERR idempotent producers are not available until all nodes are upgraded from 0.1.0";
+inline constexpr std::string_view kIdmpUnconfirmed =
+    "TRYAGAIN not all nodes have confirmed support for idempotent producers";
 
 }  // namespace quoris::command::errors

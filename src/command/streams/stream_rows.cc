@@ -63,10 +63,25 @@ constexpr auto kXaddFieldValueArguments = std::to_array<Argument>({
     {.name = "value"},
 });
 
+constexpr auto kXaddProducerAndIid = std::array{Argument{.name = "pid"}, Argument{.name = "iid"}};
+
+constexpr auto kXaddIdmpArguments = std::to_array<Argument>({
+    {.name = "pid", .token = "IDMPAUTO"},
+    {.name = "idmp",
+     .type = ArgumentType::block,
+     .token = "IDMP",
+     .arguments = kXaddProducerAndIid},
+});
+
 constexpr auto kXaddArguments = std::to_array<Argument>({
     key_argument(),
     optional_word("nomkstream", "NOMKSTREAM", "6.2.0"),
     kReferencePolicyArgument,
+    {.name = "idmp",
+     .type = ArgumentType::oneof,
+     .since = "8.6.0",
+     .flags = Argument::optional,
+     .arguments = kXaddIdmpArguments},
     {.name = "trim",
      .type = ArgumentType::block,
      .flags = Argument::optional,
@@ -77,6 +92,22 @@ constexpr auto kXaddArguments = std::to_array<Argument>({
      .flags = Argument::multiple,
      .arguments = kXaddFieldValueArguments},
 });
+
+constexpr auto kXcfgsetArguments = std::to_array<Argument>({
+    key_argument(),
+    {.name = "idmp-duration",
+     .type = ArgumentType::integer,
+     .token = "IDMP-DURATION",
+     .flags = Argument::optional},
+    {.name = "idmp-maxsize",
+     .type = ArgumentType::integer,
+     .token = "IDMP-MAXSIZE",
+     .flags = Argument::optional},
+});
+
+constexpr auto kXidmprecordArguments =
+    std::array{key_argument(), Argument{.name = "pid"}, Argument{.name = "iid"},
+               Argument{.name = "stream-id"}};
 
 constexpr auto kXrangeHistory = std::to_array<HistoryNote>({
     {"6.2.0", "Intervals without their ends."},
@@ -613,6 +644,30 @@ constexpr auto kStreamCommandRows = std::to_array<CommandSpec>({
      .history = kXsetidHistory,
      .arguments = kXsetidArguments,
      .handler = &handle_xsetid},
+    {.name = "XCFGSET",
+     .arity = -2,
+     .flags = write | fast,
+     .extra_categories = cat_stream,
+     .keys = kKeyUpdated,
+     .group = CommandGroup::stream,
+     .routing = Routing::one_slot,
+     .since = "8.6.0",
+     .complexity = "O(N), N being the idempotent IDs that a change clears",
+     .summary = "Sets how long, and how many, idempotent IDs a stream tracks for each producer.",
+     .arguments = kXcfgsetArguments,
+     .handler = &handle_xcfgset},
+    {.name = "XIDMPRECORD",
+     .arity = 5,
+     .flags = write | denyoom | fast,
+     .extra_categories = cat_stream,
+     .keys = kKeyUpdated,
+     .group = CommandGroup::stream,
+     .routing = Routing::one_slot,
+     .since = "8.6.2",
+     .complexity = "O(log N), N being the tracked idempotent IDs",
+     .summary = "Tracks an idempotent ID for an existing entry. Used to rebuild a stream.",
+     .arguments = kXidmprecordArguments,
+     .handler = &handle_xidmprecord},
     {.name = "XGROUP",
      .arity = -2,
      .group = CommandGroup::stream,

@@ -684,6 +684,7 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
                                 .blocker = blocker,
                                 .no_touch = caller.no_touch,
                                 .scripts = &scripts,
+                                .is_source = caller.is_source,
                                 .may_read_all = may_read_all(caller, command, arguments),
                                 .databases = caller.databases},
                                arguments);

@@ -45,7 +45,8 @@ void SharedData::begin() {
 void SharedData::receive(ClusterObserver& observer) {
   replication_.note_disk(!storage_.durability().refuses());
   replication_.receive();
-  if (storage_.store().format() >= store::DataFormat::databases) cluster_.note_databases();
+  if (storage_.store().has_needed(store::DataFormat::databases)) cluster_.note_databases();
+  if (storage_.store().has_needed(store::DataFormat::producers)) cluster_.note_producers();
   storage_.memory_limit().evict_for_replicas();
   notifier_.receive(observer);
   observer.refresh();

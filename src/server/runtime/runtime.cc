@@ -4,6 +4,7 @@
 #include "cluster/member/data_time.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/node_name.h"
+#include "command/streams/stream_errors.h"
 #include "server/runtime/random_hex.h"
 
 namespace quoris::server {
@@ -59,6 +60,13 @@ command::ClusterDatabases Runtime::databases_of(const Caller& caller) const {
   // The REPLICAOF link sends commands behind its SELECT without waiting for the reply.
   if (caller.is_source) databases.support = std::max(databases.support, Support::unconfirmed);
   return databases;
+}
+
+std::string_view Runtime::idmp_refusal() const {
+  if (cluster_ == nullptr || cluster_->uses_producers() || cluster_->uses_databases()) return {};
+  if (cluster_->has_seen_first_release()) return command::errors::kIdmpNeedsUpgrade;
+  const bool is_confirmed = cluster_->map().is_founded() && cluster_->are_all_upgraded();
+  return is_confirmed ? std::string_view() : command::errors::kIdmpUnconfirmed;
 }
 
 size_t Runtime::client_databases() const {

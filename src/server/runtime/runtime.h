@@ -168,6 +168,9 @@ class Runtime {
   // The same for a caller's SELECT. REQUIRES: cluster().
   [[nodiscard]] command::ClusterDatabases databases_of(const Caller& caller) const;
 
+  // As DataContext::idmp_refusal().
+  [[nodiscard]] std::string_view idmp_refusal() const;
+
   // The number of databases that clients can select, in a cluster or not.
   [[nodiscard]] size_t client_databases() const;
 

@@ -124,8 +124,6 @@ constexpr std::string_view kLater[] = {
     "server-cpulist",
     "slowlog-entry-max-argc",
     "slowlog-entry-max-string-len",
-    "stream-idmp-duration",
-    "stream-idmp-maxsize",
     "tls-auth-clients-user",
     "vset-force-single-threaded-execution",
 };

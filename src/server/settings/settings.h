@@ -154,6 +154,8 @@ struct SettingValues {
   int64_t list_compress_depth = 0;
   uint64_t stream_node_max_bytes = 4096;
   int64_t stream_node_max_entries = 100;
+  int64_t stream_idmp_duration_s = 100;
+  int64_t stream_idmp_maxsize = 100;
   int64_t busy_reply_threshold_ms = 5000;   // 0 and less: never
   int64_t busy_failover_delay_ms = 10'000;  // 0: never
   uint64_t script_memory_limit = 1024 * kMiB;

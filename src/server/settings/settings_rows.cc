@@ -399,6 +399,14 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::data,
      .kind = Integer{.field = &V::stream_node_max_entries, .low = 0, .high = kInt64Max},
      .help = "Entries up to which a stream's block is filled. 0: no limit."},
+    {.name = "stream-idmp-duration",
+     .group = SettingGroup::data,
+     .kind = Integer{.field = &V::stream_idmp_duration_s, .low = 1, .high = 86'400},
+     .help = "Seconds for which a stream tracks an ID of `XADD IDMP`, unless XCFGSET sets it."},
+    {.name = "stream-idmp-maxsize",
+     .group = SettingGroup::data,
+     .kind = Integer{.field = &V::stream_idmp_maxsize, .low = 1, .high = 10'000},
+     .help = "IDs of `XADD IDMP` that a stream tracks per producer, unless XCFGSET sets it."},
 
     // --- commands ---
     {.name = "busy-reply-threshold",

@@ -82,6 +82,7 @@ Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirecto
   outbox_.breath() = Breath(&runtime.edge());
   data_settings_.is_partition = runtime.cluster() != nullptr;
   data_settings_.cluster_databases = [&runtime] { return runtime.cluster_databases(); };
+  data_settings_.idmp_refusal = [&runtime] { return runtime.idmp_refusal(); };
 }
 
 void Storage::join_cluster() {
@@ -99,6 +100,8 @@ void Storage::settings_changed() {
   store_.limits() = collection_limits_of(now);
   data_settings_.proto_max_bulk_len = std::min(now.proto_max_bulk_len, kStringMax);
   data_settings_.hll_sparse_max_bytes = now.hll_sparse_max_bytes;
+  data_settings_.idmp = {.duration_s = static_cast<uint64_t>(now.stream_idmp_duration_s),
+                         .max_size = static_cast<uint64_t>(now.stream_idmp_maxsize)};
   data_settings_.lfu = is_lfu(now.maxmemory_policy);
   // Redis shares its small integers unless entries need an access clock of their own.
   data_settings_.shared_integers =

@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "store/collection_limits.h"
+#include "store/data_format.h"
 #include "store/keyspace.h"
 #include "store/streams/stream_records.h"
 
@@ -18,6 +19,10 @@ namespace quoris::store {
   return static_cast<const StreamValue&>(entry.large());
 }
 
+[[nodiscard]] inline DataFormat format_of(const StreamValue& stream) {
+  return stream.producers() == nullptr ? DataFormat::streams : DataFormat::producers;
+}
+
 // REQUIRES: the entry holds a stream; are_records(records).
 inline void change_stream(Keyspace& keyspace, Entry& entry, std::string_view records,
                           const StreamLimits& limits) {
@@ -26,6 +31,7 @@ inline void change_stream(Keyspace& keyspace, Entry& entry, std::string_view rec
   const size_t memory = stream.memory();
   apply_records(stream, records, limits);
   keyspace.note_large_change(stream, memory);
+  if (stream.producers() != nullptr) keyspace.mark_due(keyspace.hashed(entry.key()), entry);
 }
 
 }  // namespace quoris::store

@@ -63,17 +63,24 @@ void add_state(const StreamValue& stream, ContentHash& hash) {
   hash.add(stream.size());
 }
 
-// Where a part of the pending entries begins: as if their ids were spread evenly, for a tree can't
-// be asked for its n-th.
-StreamId begin_of(const StreamGroup::Pending& pending, size_t part, size_t parts) {
-  if (part == 0 || pending.empty()) return kNoStreamId;
-  const StreamId first = pending.begin()->first;
-  const StreamId last = pending.rbegin()->first;
+// Where a part of a tree of ids begins: as if they were spread evenly, for a tree can't be asked
+// for its n-th.
+StreamId begin_between(StreamId first, StreamId last, size_t part, size_t parts) {
   const auto between = [part, parts](uint64_t from, uint64_t to) {
     return from + 1 + (to - from) / parts * part;
   };
   if (first.ms == last.ms) return {.ms = first.ms, .seq = between(first.seq, last.seq)};
   return {.ms = between(first.ms, last.ms)};
+}
+
+StreamId begin_of(const StreamGroup::Pending& pending, size_t part, size_t parts) {
+  if (part == 0 || pending.empty()) return kNoStreamId;
+  return begin_between(pending.begin()->first, pending.rbegin()->first, part, parts);
+}
+
+StreamId begin_of(const StreamProducers::AgeIndex& iids, size_t part, size_t parts) {
+  if (part == 0 || iids.empty()) return kNoStreamId;
+  return begin_between((*iids.begin())->entry, (*iids.rbegin())->entry, part, parts);
 }
 
 // Where ids are spread unevenly a part may hold most of them: it is not read to its end.
@@ -101,11 +108,34 @@ void add_group(const StreamGroup& group, size_t part, size_t parts, size_t size,
   }
 }
 
+// As add_group().
+void add_producers(const StreamProducers& producers, size_t part, size_t size, ContentHash& hash) {
+  const StreamProducers::AgeIndex& iids = producers.by_age();
+  const size_t parts = parts_of(iids.size(), size);
+  if (part == 0) {
+    hash.add(producers.state.config.duration_s);
+    hash.add(producers.state.config.max_size);
+    hash.add(producers.state.added);
+    hash.add(producers.state.duplicates);
+    hash.add(iids.size());
+  }
+  const auto end =
+      part + 1 == parts ? iids.end() : iids.lower_bound(begin_of(iids, part + 1, parts));
+  size_t left = 8 * size;
+  for (auto at = iids.lower_bound(begin_of(iids, part, parts)); at != end && left > 0;
+       ++at, --left) {
+    hash.add(std::string_view(*(*at)->producer));
+    hash.add(std::string_view((*at)->iid));
+    hash.add((*at)->entry);
+  }
+}
+
 }  // namespace
 
 size_t stream_parts(const StreamValue& stream, size_t size) {
   size_t parts = parts_of(stream.size(), size);
   for (const auto& [name, group] : stream.groups()) parts += parts_of(group.pending().size(), size);
+  if (stream.producers() != nullptr) parts += parts_of(stream.producers()->by_age().size(), size);
   return parts;
 }
 
@@ -123,10 +153,11 @@ uint64_t hash_of_stream(const StreamValue& stream, HashSecret secret, size_t par
     if (part < before + parts) {
       hash.add(std::string_view(name));
       add_group(group, part - before, parts, size, hash);
-      break;
+      return hash.value();
     }
     before += parts;
   }
+  if (stream.producers() != nullptr) add_producers(*stream.producers(), part - before, size, hash);
   return hash.value();
 }
 

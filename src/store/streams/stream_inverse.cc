@@ -10,8 +10,10 @@ class StreamInverter {
   StreamInverter(const StreamValue& stream, size_t bytes_max, Breath& breath, StreamRecords& out)
       : stream_(stream), bytes_max_(bytes_max), breath_(breath), out_(out) {}
 
-  void invert(StreamRecord kind, StreamId id, std::string_view name) {
+  void invert(StreamRecord kind, const StreamRecordSubject& subject) {
     if (!proceed()) return;
+    const StreamId id = subject.id;
+    const std::string_view name = subject.name;
     switch (kind) {
       case StreamRecord::state:
         return;
@@ -36,6 +38,12 @@ class StreamInverter {
       case StreamRecord::pending:
       case StreamRecord::settled:
         return save_pending(id);
+      case StreamRecord::idmp:
+      case StreamRecord::no_idmp:
+        return save_idmp(kind == StreamRecord::no_idmp);
+      case StreamRecord::iid:
+      case StreamRecord::no_iid:
+        return save_iid(name, subject.iid);
     }
   }
 
@@ -87,6 +95,24 @@ class StreamInverter {
     out_.pending(id, pending.delivered_ms, pending.deliveries);
   }
 
+  void save_idmp(bool with_iids) {
+    const StreamProducers* producers = stream_.producers();
+    if (producers == nullptr) return out_.no_idmp();
+    out_.idmp(producers->state);
+    if (!with_iids) return;
+    for (const TrackedIid* tracked : producers->by_age()) {
+      if (!proceed()) return;
+      out_.iid(*tracked->producer, tracked->iid, tracked->entry);
+    }
+  }
+
+  void save_iid(std::string_view producer, std::string_view iid) {
+    if (stream_.producers() == nullptr) return;
+    const TrackedIid* tracked = stream_.producers()->find(producer, iid);
+    if (tracked == nullptr) return out_.no_iid(producer, iid);
+    out_.iid(producer, iid, tracked->entry);
+  }
+
   const StreamValue& stream_;
   size_t bytes_max_;
   Breath& breath_;
@@ -100,8 +126,8 @@ void invert_records(const StreamValue& stream, std::string_view records, size_t 
                     Breath& breath, StreamRecords& out) {
   out.state(stream.state());
   StreamInverter inverter(stream, bytes_max, breath, out);
-  for_each_record(records, [&inverter](StreamRecord kind, StreamId id, std::string_view name) {
-    inverter.invert(kind, id, name);
+  for_each_record(records, [&inverter](StreamRecord kind, const StreamRecordSubject& subject) {
+    inverter.invert(kind, subject);
   });
 }
 

@@ -125,6 +125,29 @@ void StreamRecords::settled(StreamId id) {
   this->id(id);
 }
 
+void StreamRecords::idmp(const IdmpState& state) {
+  kind(StreamRecord::idmp);
+  number(state.config.duration_s);
+  number(state.config.max_size);
+  number(state.added);
+  number(state.duplicates);
+}
+
+void StreamRecords::no_idmp() { kind(StreamRecord::no_idmp); }
+
+void StreamRecords::iid(std::string_view producer, std::string_view iid, StreamId entry) {
+  kind(StreamRecord::iid);
+  text(producer);
+  text(iid);
+  id(entry);
+}
+
+void StreamRecords::no_iid(std::string_view producer, std::string_view iid) {
+  kind(StreamRecord::no_iid);
+  text(producer);
+  text(iid);
+}
+
 void StreamRecords::clear() {
   bytes_.clear();
   before_ = {};
@@ -146,10 +169,10 @@ class StreamRecordsReader {
   [[nodiscard]] bool read(const StreamRecordVisitor* visit = nullptr) {
     while (!rest_.empty()) {
       uint64_t kind = 0;
-      if (!number(kind) || kind > raw(StreamRecord::alike)) return false;
+      if (!number(kind) || kind > raw(StreamRecord::no_iid)) return false;
       if (!record(static_cast<StreamRecord>(kind))) return false;
       previous_ = static_cast<StreamRecord>(kind);
-      if (visit != nullptr) (*visit)(static_cast<StreamRecord>(kind), id_, name_);
+      if (visit != nullptr) (*visit)(previous_, {.id = id_, .name = name_, .iid = iid_});
     }
     return true;
   }
@@ -211,9 +234,39 @@ class StreamRecordsReader {
         if (!id()) return false;
         if (stream_ != nullptr) stream_->trim(id_);
         return true;
+      case StreamRecord::idmp:
+        return idmp();
+      case StreamRecord::no_idmp:
+        has_idmp_ = false;
+        if (stream_ != nullptr) stream_->remove_producers();
+        return true;
+      case StreamRecord::iid:
+        if (!iid() || !id()) return false;
+        if (stream_ != nullptr) stream_->mutable_producers().track(name_, iid_, id_);
+        return true;
+      case StreamRecord::no_iid:
+        if (!iid()) return false;
+        if (stream_ != nullptr) stream_->mutable_producers().forget(name_, iid_);
+        return true;
       default:
         return group_record(kind);
     }
+  }
+
+  [[nodiscard]] bool idmp() {
+    IdmpState state;
+    has_idmp_ = number(state.config.duration_s) && number(state.config.max_size) &&
+                number(state.added) && number(state.duplicates) && state.config.is_valid();
+    if (has_idmp_ && stream_ != nullptr) stream_->mutable_producers().state = state;
+    return has_idmp_;
+  }
+
+  // Reads a producer and an iid.
+  [[nodiscard]] bool iid() {
+    StringView read;
+    if (!has_idmp_ || !name() || !element(read)) return false;
+    iid_ = read.text(iid_digits_);
+    return true;
   }
 
   [[nodiscard]] bool state() {
@@ -332,10 +385,13 @@ class StreamRecordsReader {
   StreamRecord previous_ = StreamRecord::state;
   bool has_group_ = false;
   bool has_consumer_ = false;
+  bool has_idmp_ = false;
   StreamGroup* group_ = nullptr;
   StreamConsumer* consumer_ = nullptr;
   std::string_view name_;
   char digits_[kInt64TextMax + 1] = {};
+  std::string_view iid_;
+  char iid_digits_[kInt64TextMax + 1] = {};
   std::vector<StringView> fields_;
 };
 
@@ -371,6 +427,7 @@ void StreamPieces::take(const StreamValue& stream, size_t bytes, StreamRecords& 
   }
   if (part_ == Part::entries) take_entries(stream, bytes, out);
   while (part_ == Part::groups && out.bytes().size() < bytes) take_group(stream, bytes, out);
+  if (part_ == Part::producers) take_producers(stream, bytes, out);
 }
 
 void StreamPieces::take_entries(const StreamValue& stream, size_t bytes, StreamRecords& out) {
@@ -391,7 +448,7 @@ void StreamPieces::take_entries(const StreamValue& stream, size_t bytes, StreamR
 void StreamPieces::take_group(const StreamValue& stream, size_t bytes, StreamRecords& out) {
   const auto place = stream.groups().lower_bound(group_);
   if (place == stream.groups().end()) {
-    part_ = Part::end;
+    part_ = Part::producers;
     return;
   }
   const auto& [name, group] = *place;
@@ -425,6 +482,24 @@ bool StreamPieces::take_pending(const StreamGroup& group, const StreamConsumer& 
     if (out.bytes().size() >= bytes && std::next(at) != consumer.pending.end()) return false;
   }
   return true;
+}
+
+void StreamPieces::take_producers(const StreamValue& stream, size_t bytes, StreamRecords& out) {
+  if (const StreamProducers* all = stream.producers()) {
+    out.idmp(all->state);
+    for (auto at = all->producers().lower_bound(producer_); at != all->producers().end(); ++at) {
+      const auto& [name, producer] = *at;
+      auto tracked = name == producer_ ? producer.iids.lower_bound(iid_) : producer.iids.begin();
+      for (; tracked != producer.iids.end(); ++tracked) {
+        out.iid(name, tracked->iid, tracked->entry);
+        if (out.bytes().size() < bytes) continue;
+        producer_ = name;
+        iid_ = tracked->iid + kBehind;
+        return;
+      }
+    }
+  }
+  part_ = Part::end;
 }
 
 }  // namespace quoris::store

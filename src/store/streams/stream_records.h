@@ -15,7 +15,12 @@
 //   pending      id, when it was delivered, how often: pending for the consumer named last
 //   settled      id: not pending
 //   alike        id, values: an entry with the names of the one before in this run
-// `consumer` and what follows it are about the group named last. An id is two elements, by how much
+//   idmp         duration, maximum size, iids ever added, duplicates: the producer state is there
+//   no_idmp      there is no producer state, and so no iid
+//   iid          producer, iid, id: the iid is tracked, and has added this entry
+//   no_iid       producer, iid: not tracked
+// The last four need DataFormat::producers; `iid` and `no_iid` need an earlier `idmp` in their run.
+// `consumer` to `settled` are about the group named last. An id is two elements, by how much
 // milliseconds and number are above those of the id before; a time is one, above the time before
 // (modulo 2^64 all three). Each run begins with id 0-0 and time 0.
 //
@@ -54,6 +59,10 @@ enum class StreamRecord : uint8_t {
   pending = 10,
   settled = 11,
   alike = 12,
+  idmp = 13,
+  no_idmp = 14,
+  iid = 15,
+  no_iid = 16,
 };
 
 // Writes a run.
@@ -72,6 +81,10 @@ class StreamRecords {
   void no_consumer(std::string_view name);
   void pending(StreamId id, int64_t delivered_ms, uint64_t deliveries);
   void settled(StreamId id);
+  void idmp(const IdmpState& state);
+  void no_idmp();
+  void iid(std::string_view producer, std::string_view iid, StreamId entry);
+  void no_iid(std::string_view producer, std::string_view iid);
 
   [[nodiscard]] std::string_view bytes() const { return bytes_; }
 
@@ -97,9 +110,15 @@ class StreamRecords {
 // Bytes that came from outside are a run of records.
 [[nodiscard]] bool are_records(std::string_view bytes);
 
-// Calls `visit` for each record, with the id and the name that were read last.
-// REQUIRES: are_records(records).
-using StreamRecordVisitor = std::function<void(StreamRecord, StreamId, std::string_view name)>;
+// What a record is about. A field that the record lacks has the value of an earlier record.
+struct StreamRecordSubject {
+  StreamId id;
+  std::string_view name;  // of a group, a consumer or a producer
+  std::string_view iid;
+};
+
+// Calls `visit` for each record. REQUIRES: are_records(records).
+using StreamRecordVisitor = std::function<void(StreamRecord, const StreamRecordSubject&)>;
 void for_each_record(std::string_view records, const StreamRecordVisitor& visit);
 
 // Does what the records say. REQUIRES: are_records(records).
@@ -114,18 +133,21 @@ class StreamPieces {
   [[nodiscard]] bool is_through() const { return part_ == Part::end; }
 
  private:
-  enum class Part : uint8_t { state, entries, groups, end };
+  enum class Part : uint8_t { state, entries, groups, producers, end };
 
   void take_entries(const StreamValue& stream, size_t bytes, StreamRecords& out);
   void take_group(const StreamValue& stream, size_t bytes, StreamRecords& out);
   // True: all of its consumer's entries were taken.
   bool take_pending(const StreamGroup& group, const StreamConsumer& consumer, size_t bytes,
                     StreamRecords& out);
+  void take_producers(const StreamValue& stream, size_t bytes, StreamRecords& out);
 
   Part part_ = Part::state;
   StreamId next_;         // entry, or pending entry of the consumer
   std::string group_;     // that is being read
   std::string consumer_;  // the same
+  std::string producer_;  // that is being read
+  std::string iid_;       // the next one of that producer
 };
 
 }  // namespace quoris::store

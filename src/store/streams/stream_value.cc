@@ -20,7 +20,7 @@ constexpr size_t kGroupBytes = size_class(32 + sizeof(StreamValue::Groups::value
 
 size_t StreamValue::memory() const {
   return size_class(sizeof(StreamValue)) + blocks_.size() * sizeof(StreamBlock) + block_memory_ +
-         group_memory_ + groups_.size() * kGroupBytes;
+         group_memory_ + groups_.size() * kGroupBytes + (producers_ ? producers_->memory() : 0);
 }
 
 size_t StreamValue::free_some(size_t count_max) {
@@ -34,6 +34,7 @@ size_t StreamValue::free_some(size_t count_max) {
     if (some == 0) groups_.erase(groups_.begin());
     freed += std::max<size_t>(some, 1);
   }
+  if (freed < count_max && producers_) freed += producers_->free_some(count_max - freed);
   return freed;
 }
 
@@ -47,6 +48,7 @@ std::unique_ptr<LargeValue> StreamValue::clone(Breath& breath) const {
   copy->length_ = length_;
   copy->state_ = state_;
   for (const auto& [name, group] : groups_) group.copy_to(copy->group(name), breath);
+  if (producers_) copy->producers_ = producers_->clone(breath);
   return copy;
 }
 
@@ -221,6 +223,11 @@ StreamGroup& StreamValue::group(std::string_view name) {
 void StreamValue::remove_group(std::string_view name) {
   const auto found = groups_.find(name);
   if (found != groups_.end()) groups_.erase(found);
+}
+
+StreamProducers& StreamValue::mutable_producers() {
+  if (!producers_) producers_ = std::make_unique<StreamProducers>();
+  return *producers_;
 }
 
 }  // namespace quoris::store

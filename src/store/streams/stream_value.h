@@ -20,6 +20,7 @@
 #include "store/large_value.h"
 #include "store/streams/stream_block.h"
 #include "store/streams/stream_group.h"
+#include "store/streams/stream_producers.h"
 
 namespace quoris::store {
 
@@ -88,6 +89,10 @@ class StreamValue final : public LargeValue {
   // Null if there is none of this name.
   [[nodiscard]] const StreamGroup* find_group(std::string_view name) const;
 
+  // --- idempotent producers ---------------------------------------------------------------------
+  // Null unless the stream has been used or configured for them.
+  [[nodiscard]] const StreamProducers* producers() const { return producers_.get(); }
+
   // --- changes: for apply_records() -------------------------------------------------------------
   void set_state(const StreamState& state) { state_ = state; }
 
@@ -99,6 +104,11 @@ class StreamValue final : public LargeValue {
   // Makes it if there is none.
   StreamGroup& group(std::string_view name);
   void remove_group(std::string_view name);
+
+  // Creates the producer state if there is none.
+  StreamProducers& mutable_producers();
+
+  void remove_producers() { producers_.reset(); }
 
  private:
   static constexpr size_t kNone = ~size_t{0};
@@ -118,6 +128,7 @@ class StreamValue final : public LargeValue {
   size_t group_memory_ = 0;
   StreamState state_;
   Groups groups_;
+  std::unique_ptr<StreamProducers> producers_;
 };
 
 }  // namespace quoris::store

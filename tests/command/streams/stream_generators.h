@@ -43,7 +43,15 @@ inline Words stream_trim(Draw& draw) {
   return words;
 }
 
+// In a key of its own: the IDs that it generates would make those of other requests too small.
+inline Words idempotent_xadd_request(Draw& draw) {
+  const Words words = {"XADD", draw.one_in(8) ? draw.key() : "once", "MAXLEN", "9"};
+  if (draw.one_in(3)) return with(words, {"IDMPAUTO", "p", "*", "f", draw.value()});
+  return with(words, {"IDMP", draw.of({"p", "7"}), std::to_string(draw.below(9)), "*", "f", "v"});
+}
+
 inline Words xadd_request(Draw& draw) {
+  if (draw.one_in(10)) return idempotent_xadd_request(draw);
   Words words = {"XADD", stream_key(draw)};
   if (draw.one_in(8)) words.emplace_back("NOMKSTREAM");
   if (draw.one_in(4)) words = with(words, stream_trim(draw));
@@ -97,6 +105,18 @@ inline constexpr auto kStreamGenerators = std::to_array<WriteGenerator>({
      [](Draw& draw) {
        const Words words = {"XSETID", stream_key(draw), draw.of({"5-9", "5-3", "5-x"})};
        return draw.one_in(2) ? with(words, {"ENTRIESADDED", "50", "MAXDELETEDID", "1-1"}) : words;
+     }},
+    {"XCFGSET",
+     [](Draw& draw) -> Words {
+       if (!draw.one_in(3)) return idempotent_xadd_request(draw);
+       return {"XCFGSET", draw.of({"once", "stream"}), draw.of({"IDMP-DURATION", "IDMP-MAXSIZE"}),
+               draw.of({"1", "3", "0"})};
+     }},
+    {"XIDMPRECORD",
+     [](Draw& draw) -> Words {
+       if (draw.one_in(2)) return xadd_request(draw);
+       return {"XIDMPRECORD", stream_key(draw), "p", std::to_string(draw.below(99)),
+               stream_id(draw)};
      }},
     {"XREADGROUP", xreadgroup_request},
     {"XACK",

@@ -28,6 +28,12 @@ std::string all_kinds() {
   records.in_group("g");
   records.settled({.ms = 8});
   records.no_group("h");
+  records.no_idmp();
+  records.idmp({.added = 9});
+  for (const std::string_view producer : {"p", "12"}) {
+    for (const std::string_view iid : {"a", "7", "c"}) records.iid(producer, iid, {.ms = 10});
+  }
+  records.no_iid("p", "a");
   return std::string(records.bytes());
 }
 
@@ -48,6 +54,8 @@ TEST_CASE("stream records: all kinds do what they say", "[store]") {
   const StreamPending& pending = group->pending().at({.ms = 5, .seq = 6});
   CHECK(pending.delivered_ms == 1'700'000'000'001);
   CHECK(pending.deliveries == 3);
+  CHECK(stream.producers()->by_age().size() == 5);
+  CHECK(stream.producers()->find("12", "7")->entry == StreamId{.ms = 10});
   // Once more over what it gave: the same.
   apply_records(stream, run, {});
   CHECK(stream.size() == 1);
@@ -86,6 +94,8 @@ TEST_CASE("stream records: what needs a group or a consumer is refused without",
     records.pending({.ms = 1}, 1, 1);
   }));
   CHECK(refused([](StreamRecords& records) { records.added(1, {.ms = 1}, {}); }));
+  CHECK(refused([](StreamRecords& records) { records.iid("p", "i", {.ms = 1}); }));
+  CHECK(refused([](StreamRecords& records) { records.idmp({.config = {.max_size = 0}}); }));
 }
 
 TEST_CASE("stream records: pieces of any size make up the stream", "[store]") {
@@ -100,7 +110,7 @@ TEST_CASE("stream records: pieces of any size make up the stream", "[store]") {
   for (const std::string_view name : {"a", "b", "c"}) {
     records.group(name, {.ms = 3}, 4);
     for (const std::string_view consumer : {"", "x", "y"}) {
-      records.consumer(consumer, 5);
+      records.consumer(consumer, 5, static_cast<int64_t>(consumer.size()) - 1);
       const uint64_t from = consumer.size() * 100 + static_cast<uint64_t>(consumer == "y") * 50;
       for (uint64_t i = 0; i < 30; ++i) records.pending({.ms = from + i}, 6, i);
     }

@@ -54,6 +54,12 @@ bool CommandFeed::takes_database(uint64_t db, std::string_view key) {
   return false;
 }
 
+// Only a fenced link tells other primaries that a command comes from the source.
+bool CommandFeed::takes_producers() const {
+  const bool is_marked = runtime_.replication() == nullptr || runtime_.upstream().generation() != 0;
+  return is_marked && runtime_.idmp_refusal().empty();
+}
+
 std::optional<Parcel> CommandFeed::take(Words words) {
   const std::string_view name = words.front();
   if (is(name, "PING") || is(name, "REPLCONF")) return std::nullopt;
@@ -71,7 +77,7 @@ std::optional<Parcel> CommandFeed::take(Words words) {
     Parcel parcel = close();
     return parcel.commands > 0 ? std::optional(std::move(parcel)) : std::nullopt;
   }
-  const auto translation = command::translate_source_command(words);
+  const auto translation = command::translate_source_command(words, takes_producers());
   return translation ? take_translated(*translation, words[1]) : take_command(words);
 }
 

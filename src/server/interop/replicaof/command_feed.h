@@ -49,6 +49,7 @@ class CommandFeed {
   [[nodiscard]] bool takes_database(uint64_t db, std::string_view key);
 
  private:
+  [[nodiscard]] bool takes_producers() const;
   [[nodiscard]] std::optional<Parcel> take_command(Words words);
   [[nodiscard]] std::optional<Parcel> take_translated(const command::Translation& translation,
                                                       std::string_view key);

@@ -12,6 +12,7 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "command/args.h"
+#include "rdb/left_out.h"
 #include "rdb/payload.h"
 #include "server/connection/connections.h"
 #include "server/exec/link_gate.h"
@@ -285,6 +286,9 @@ void Replicaof::take_key(const rdb::FileKey& key) {
   if (!feed_->takes_database(raw(key.db), key.key)) return;
   if (!key.left_out.empty()) return leave_out(key.left_out, key.key);
   if (!key.value.lacks.empty()) leave_out(std::string(key.value.lacks), key.key);
+  if (key.value.has_producers() && !runtime_.idmp_refusal().empty()) {
+    leave_out(std::string(rdb::kProducerIds), key.key);
+  }
   std::string payload;
   payload.reserve(key.bytes_of_value.size() + 16);
   payload += static_cast<char>(key.type);
