@@ -63,6 +63,7 @@ TEST_CASE("client scenarios: each reports a planted bug", "[sim]") {
       {"bank", "long_cut", "1", "server: a failed WATCH does not spoil EXEC"},
       {"batched-reads", "kill", "8", "server: a batched read is repeated behind a later one"},
       {"damaged-values", "kill", "1", "data: the primary wins without a majority"},
+      {"idempotent-producers", "kill", "1", "store: replicas forget iids"},
       {"min-replicas", "kill", "1", "data: a lost replica counts for min-replicas-to-write"},
       {"mixed-levels", "lead_alone", "1",
        "data: a write without effect is answered at the read level"},
