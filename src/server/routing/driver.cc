@@ -8,6 +8,7 @@
 #include "cluster/member/member.h"
 #include "command/errors.h"
 #include "server/connection/connections.h"
+#include "server/exec/exec.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
@@ -74,7 +75,23 @@ void Driver::submit(Session& session, Request&& request, Callback callback) {
     if (shared_.tracer().is_between()) ended = shared_.tracer().sent(command, std::move(ended));
     ended = track(session, request.counted, began_ns, std::move(ended));
   }
+  if (request.runs_script) prepare_script(session, command, ended);
   shared_.replication().requests().submit(std::move(command), std::move(ended));
+}
+
+void Driver::prepare_script(const Session& session, member::Command& command,
+                            member::Ended& ended) {
+  if (session.is_source) return;
+  const ScriptOptions options{.reports_reads = exec_.tracking().needs_script_reads(session)};
+  set_script_options(command.content, options);
+  if (!options.reports_reads) return;
+  ended = [this, id = session.id(), sent = exec_.tracking().now(), inner = std::move(ended)](
+              Outcome outcome, std::string&& reply) {
+    std::optional<TrackedAnswer> answer = tracked_answer_in(reply);
+    if (!answer) return inner(outcome, std::move(reply));
+    exec_.tracking().note_script_reads(id, sent, answer->keys);
+    inner(outcome, std::move(answer->reply));
+  };
 }
 
 void Driver::send(Session& session, Request request, member::Ended ended) {
@@ -116,8 +133,9 @@ void Driver::settle(Session& session, Request&& request, const member::LocalRun&
     connections_.replies().fill(slot, std::string_view(new_reply));
   };
   request.command.connection = raw(session.id());
-  shared_.replication().requests().settle_later(std::move(request.command), run,
-                                                track(session, request.counted, began_ns, release));
+  member::Ended ended = track(session, request.counted, began_ns, release);
+  if (request.runs_script) prepare_script(session, request.command, ended);
+  shared_.replication().requests().settle_later(std::move(request.command), run, std::move(ended));
 }
 
 std::function<void(std::string_view)> Driver::defer_reply(Session& session) {

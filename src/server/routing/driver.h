@@ -19,14 +19,15 @@
 namespace quoris::server {
 
 class Connections;
+class Exec;
 class Runtime;
 class Session;
 class SharedData;
 
 class Driver {
  public:
-  Driver(Runtime& runtime, Connections& connections, SharedData& shared)
-      : runtime_(runtime), connections_(connections), shared_(shared) {}
+  Driver(Runtime& runtime, Connections& connections, Exec& exec, SharedData& shared)
+      : runtime_(runtime), connections_(connections), exec_(exec), shared_(shared) {}
 
   // --- commands: each takes its place in the connection's output, and is answered there
   // Starts a plan. `timeout_ms` is for commands that wait for replicas; with 0 they wait until they
@@ -82,10 +83,13 @@ class Driver {
   template <class Callback>
   [[nodiscard]] member::Ended track(Session& session, std::optional<AskedAt> counted,
                                     uint64_t began_ns, Callback callback);
+  // Sets the ScriptOptions of a request that runs a script, and wraps `ended` as they require.
+  void prepare_script(const Session& session, member::Command& command, member::Ended& ended);
   [[nodiscard]] std::string_view error_reply(member::Outcome outcome) const;
 
   Runtime& runtime_;
   Connections& connections_;
+  Exec& exec_;
   SharedData& shared_;
   std::vector<RunPtr> next_turn_;
   SplitReadOrder split_reads_;

@@ -1,6 +1,7 @@
 #include "server/routing/executor.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/fault_point.h"
@@ -104,6 +105,7 @@ void Executor::begin(RemoteRequestReader& request, PartitionIndex partition,
     select(request, request.database(), caller);
   caller.protocol = request.protocol();
   caller.no_touch = request.no_touch();
+  if (request.script_options().reports_reads) caller.script_reads = &script_reads_;
   if (request.user()) [[unlikely]]
     caller.bound_by = exec_.rights().rules_of(*request.user());
   exec_.dispatcher().begin_batch();
@@ -143,9 +145,19 @@ void Executor::execute(PartitionIndex partition, std::string_view content, std::
   RemoteRequestReader request(content);
   const RemoteClientRuns client(exec_.tracking(), {.node = origin_, .client = request.client()});
   // A transaction's trace covers all of its runs: TransactionRunner::begin_trace().
-  if (request.trace() != 0 && partition != member::sequencer_of(runtime_.partitions())) [[unlikely]]
-    return run_traced(request, partition, reply);
-  if (!reports_newer_batch(request, {&partition, 1}, reply)) run(request, partition, reply);
+  if (request.trace() != 0 && partition != member::sequencer_of(runtime_.partitions())) {
+    run_traced(request, partition, reply);
+  } else if (!reports_newer_batch(request, {&partition, 1}, reply)) {
+    run(request, partition, reply);
+  }
+  if (!script_reads_.empty()) [[unlikely]]
+    add_script_reads(reply);
+}
+
+void Executor::add_script_reads(std::string& reply) {
+  const ScriptReads reads = std::exchange(script_reads_, {});
+  if (reply == member::kRedirectReply) return;
+  reply = tracked_reply({.keys = reads.keys(), .reply = std::move(reply)});
 }
 
 void Executor::execute_batched(std::span<const PartitionIndex> partitions, std::string_view content,

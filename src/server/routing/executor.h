@@ -11,6 +11,7 @@
 #include "cluster/member/contract/executor.h"
 #include "command/table.h"
 #include "resp/reply_writer.h"
+#include "server/exec/tracking/script_reads.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/transaction_runner.h"
 
@@ -67,6 +68,8 @@ class Executor final : public member::Executor {
 
  private:
   void breathe();
+  // Turns `reply` into a TrackedAnswer with script_reads_, and clears those.
+  void add_script_reads(std::string& reply);
   void begin(RemoteRequestReader& request, PartitionIndex partition, ForwardedCaller& caller);
   // Returns true, and writes the reply, if the request is part of a split read and one of the
   // partitions has applied a transaction that the coordinator did not know of.
@@ -98,6 +101,7 @@ class Executor final : public member::Executor {
   TransactionRunner transactions_;
   NodeNumber origin_{0};  // the sender of the running request
   uint64_t breathed_ns_ = 0;
+  ScriptReads script_reads_;  // of the running request, if it asks for them
   std::vector<std::string_view> arguments_;
   std::vector<DbIndex> databases_;  // the keyspaces of the running batched read
 };

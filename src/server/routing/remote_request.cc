@@ -20,8 +20,12 @@ constexpr uint8_t kInDatabase = 32;
 constexpr uint8_t kMayRedirect = 64;
 constexpr uint8_t kKnownBatch = 128;
 
-// No RESP reply begins with this byte.
+// The bits of the first byte, whose other bits are the kind.
+constexpr uint8_t kReportsReads = 128;
+
+// No RESP reply and no TransactionAnswer begins with one of these bytes.
 constexpr char kNewerBatchMark = '@';
+constexpr char kTrackedMark = '&';
 
 // The initial capacity of a request. A small command fits without a second allocation.
 constexpr size_t kUsualBytes = 95;
@@ -84,7 +88,9 @@ RemoteRequestReader::RemoteRequestReader(std::string_view bytes)
     is_good_ = false;
     return;
   }
-  kind_ = static_cast<RemoteRequestKind>(*at_++);
+  const auto first = static_cast<uint8_t>(*at_++);
+  kind_ = static_cast<RemoteRequestKind>(first & ~kReportsReads);
+  script_options_.reports_reads = (first & kReportsReads) != 0;
   const auto flags = static_cast<uint8_t>(*at_++);
   if ((flags & kResp3) != 0) protocol_ = resp::Protocol::resp3;
   no_touch_ = (flags & kNoTouch) != 0;
@@ -114,6 +120,22 @@ bool is_traced(std::string_view request) {
 }
 
 void allow_redirect(std::string& request) { set_flag(request, kMayRedirect); }
+
+void set_script_options(std::string& request, ScriptOptions options) {
+  const int bits = options.reports_reads ? kReportsReads : 0;
+  request[0] = static_cast<char>(static_cast<uint8_t>(request[0]) | bits);
+}
+
+std::string tracked_reply(const TrackedAnswer& answer) {
+  std::string reply(1, kTrackedMark);
+  append_fields(reply, answer);
+  return reply;
+}
+
+std::optional<TrackedAnswer> tracked_answer_in(std::string_view reply) {
+  if (!reply.starts_with(kTrackedMark)) return std::nullopt;
+  return decode_fields<TrackedAnswer>(reply.substr(1));
+}
 
 void add_known_batch(std::string& request, member::BatchId known) {
   add_trailer(request, kKnownBatch, raw(known));

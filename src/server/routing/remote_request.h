@@ -1,10 +1,11 @@
 // RemoteRequest: the encoding of a client's request on its way to the primary, which may be the
 // client's own node. Pure.
 //
-// The writer and reader use string views, so a request is copied once. Layout: kind, flags, the
-// client's address and name; its id, user and database if the flags say so; then numbers (varints)
-// and words (a varint length and the bytes). A batch id and a trace number of eight bytes each may
-// end the request. The reader checks every length against the size of the input.
+// The writer and reader use string views, so a request is copied once. Layout: kind and
+// ScriptOptions in one byte, flags, the client's address and name; its id, user and database if the
+// flags say so; then numbers (varints) and words (a varint length and the bytes). A batch id and a
+// trace number of eight bytes each may end the request. The reader checks every length against the
+// size of the input.
 #pragma once
 
 #include <cstdint>
@@ -67,6 +68,19 @@ struct BlockingAnswer {
   static constexpr FieldList<&BlockingAnswer::waits, &BlockingAnswer::timeout_ms,
                              &BlockingAnswer::type, &BlockingAnswer::keys, &BlockingAnswer::reply>
       kFields{};
+};
+
+// How the scripts of a request are run. Release 0.1.0 can't read a request with any of them set.
+struct ScriptOptions {
+  bool reports_reads = false;  // if the scripts read keys, the reply is a TrackedAnswer
+};
+
+// A reply together with the keys that its scripts have read, for client-side caching.
+struct TrackedAnswer {
+  std::vector<std::string> keys;  // empty if there were too many
+  std::string reply;
+
+  static constexpr FieldList<&TrackedAnswer::keys, &TrackedAnswer::reply> kFields{};
 };
 
 class RemoteRequestWriter {
@@ -132,6 +146,8 @@ class RemoteRequestReader {
 
   [[nodiscard]] bool may_redirect() const { return may_redirect_; }
 
+  [[nodiscard]] ScriptOptions script_options() const { return script_options_; }
+
   // The batch from add_known_batch(), if there is one.
   [[nodiscard]] std::optional<member::BatchId> known_batch() const { return known_batch_; }
 
@@ -166,12 +182,18 @@ class RemoteRequestReader {
   DbIndex database_{0};
   uint64_t trace_ = 0;
   bool may_redirect_ = false;
+  ScriptOptions script_options_;
   std::optional<member::BatchId> known_batch_;
 };
 
 // Lets the primary undo the request and answer member::kRedirectReply if one of its scripts needs
 // another partition.
 void allow_redirect(std::string& request);
+
+void set_script_options(std::string& request, ScriptOptions options);
+[[nodiscard]] std::string tracked_reply(const TrackedAnswer& answer);
+// Returns the content of a tracked_reply(), or nothing for any other reply to a command or EXEC.
+[[nodiscard]] std::optional<TrackedAnswer> tracked_answer_in(std::string_view reply);
 
 // Marks a complete request as one part of a split read. If its partition has applied a batch of
 // transactions that is newer than `known`, the reply is newer_batch_reply().

@@ -385,6 +385,7 @@ Request Router::request_of(const Session& session, PartitionIndex partition,
       session.consistency, partition, !command.may_change_data(),
       encode_command(session, arguments, needs_rules(command) ? session.bound_by : nullptr));
   exec_.scripts().attach(command, arguments, request.command.attachments);
+  request.runs_script = command.spec->group == command::CommandGroup::scripting;
   if (partition != sequencer())
     request.allow_redirect(redirectable_script(session, command, arguments));
   return request;

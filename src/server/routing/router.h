@@ -34,7 +34,7 @@ class Router final : public CommandRouter {
         exec_(exec),
         replication_(replication),
         shared_(shared),
-        driver_(runtime, connections, shared),
+        driver_(runtime, connections, exec, shared),
         waits_(runtime, connections, exec, shared, *this),
         hinted_handoff_(runtime, storage, driver_, exec, replication) {}
 

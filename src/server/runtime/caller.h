@@ -21,6 +21,7 @@ class User;
 
 namespace quoris::server {
 
+class ScriptReads;
 class Session;
 
 class Caller {
@@ -51,6 +52,7 @@ class Caller {
   // A script that needs another partition is undone, and sets `is_redirected`. Otherwise it fails.
   bool may_redirect = false;
   bool is_redirected = false;
+  ScriptReads* script_reads = nullptr;  // if set, it collects the keys that scripts read
   // Takes the wait of a command whose caller has no session. Null: such a command may not wait.
   command::Blocker* blocker = nullptr;
   Consistency consistency;

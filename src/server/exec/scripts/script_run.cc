@@ -12,6 +12,7 @@
 #include "server/connection/session.h"
 #include "server/exec/exec.h"
 #include "server/exec/min_replicas.h"
+#include "server/exec/tracking/script_reads.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 
@@ -111,8 +112,20 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
   session_.protocol = reply.protocol();
   exec_.dispatcher().read_clock();  // the script's own time is not the command's
   exec_.dispatcher().call(session_, *command, arguments, {}, reply);
+  if (caller_.script_reads != nullptr && command->has(command::readonly)) [[unlikely]]
+    report_read(*command, arguments);
   undo_.enforce_limit();
   return {};
+}
+
+void ScriptRun::report_read(const command::Command& command, Arguments arguments) {
+  ScriptReads& reads = *caller_.script_reads;
+  if (!std::exchange(has_reported_read_, true)) {
+    for (const std::string_view key : exec_.scripts().running_keys()) reads.add(key);
+  }
+  const auto keys = command::find_keys(command, arguments);
+  if (!keys) return;
+  for (const command::FoundKey& key : *keys) reads.add(arguments[key.position]);
 }
 
 std::string_view ScriptRun::on_failure(bool is_out_of_memory) {

@@ -63,6 +63,8 @@ class ScriptRun final : public script::Host {
   [[nodiscard]] bool has_keys_elsewhere(const command::Command& command, Arguments arguments) const;
   // Returns true if the command needs the sequencer, which includes commands on all keys.
   [[nodiscard]] bool spans_partitions(const command::Command& command, Arguments arguments) const;
+  // Adds the keys of a read to Caller::script_reads.
+  void report_read(const command::Command& command, Arguments arguments);
   // Returns true if the script is speculative, and has had its time to find keys.
   [[nodiscard]] bool has_speculated_enough(uint64_t now_ns);
   [[nodiscard]] std::string refuse(const command::Command* command, std::string error);
@@ -82,6 +84,7 @@ class ScriptRun final : public script::Host {
   uint64_t speculates_until_ns_ = 0;
   bool is_killed_ = false;
   bool has_told_cluster_ = false;
+  bool has_reported_read_ = false;
   bool has_written_ = false;  // what was begun is not stopped by memory or disk
 };
 

@@ -45,6 +45,7 @@ bool is_client_command(const command::Command* command) {
 void Tracking::listen() {
   if (std::exchange(is_on_, true)) return;
   table_ = std::make_unique<TrackedKeys>(storage_.store().db(DbIndex{0}).secret());
+  recent_ = std::make_unique<RecentChanges>(storage_.store().db(DbIndex{0}).secret());
   storage_.outbox().add_listener(*this);
   looked_at_ = storage_.outbox().open_batch().size();
 }
@@ -118,7 +119,11 @@ void Tracking::end_caching(Session& session, const command::Command* command) {
 void Tracking::remember(SessionId reader, const command::Command& command, Arguments arguments) {
   const auto keys = command::find_keys(command, arguments);
   if (!keys) return;
-  for (const command::FoundKey& key : *keys) table_->add(arguments[key.position], reader);
+  for (const command::FoundKey& key : *keys) remember(reader, arguments[key.position]);
+}
+
+void Tracking::remember(SessionId reader, std::string_view key) {
+  table_->add(key, reader);
   has_dropped_ = false;
 }
 
@@ -128,11 +133,10 @@ void Tracking::note_call(const command::Command& command, Arguments arguments) {
   const ClientTracking* const state = current_ == nullptr ? nullptr : current_->tracking();
   if (state == nullptr || !state->keeps_reads() || !command.has(command::readonly)) return;
   if (is_script(command)) return;  // what it has read was noted
-  if (!is_in_script) return remember(current_->id(), command, arguments);
-  // As in Redis, one read counts for all keys that the script was given.
-  for (const std::string_view key : exec_.scripts().running_keys()) {
-    table_->add(key, current_->id());
-  }
+  remember(current_->id(), command, arguments);
+  if (!is_in_script) return;
+  // As in Redis 7.0, one read also counts for all keys that the script declares.
+  for (const std::string_view key : exec_.scripts().running_keys()) remember(current_->id(), key);
 }
 
 // --- changes -------------------------------------------------------------------------------------
@@ -189,6 +193,7 @@ void Tracking::look(std::span<const store::Mutation> batch, bool is_by_script) {
 // `told_by`: as prefixes take it. There Redis counts expiry and scripts as nobody's.
 void Tracking::note_change(std::string_view key, const member::Requester& by,
                            const member::Requester& told_by) {
+  if (runtime_.replication() != nullptr) recent_->note(key);
   if (broadcasts_.size() > 0 && broadcasts_.note(key, told_by)) {
     // So that a turn follows.
     connections_.replies().mark(*clients_.begin()->second);
@@ -206,6 +211,7 @@ void Tracking::tell_readers(std::string_view key, const member::Requester& by) {
 }
 
 void Tracking::drop_all() {
+  recent_->note_all();
   // In a cluster each partition is emptied by itself.
   if (std::exchange(has_dropped_, true) && runtime_.replication() != nullptr) return;
   table_->clear();
@@ -286,18 +292,38 @@ void Tracking::tell_broken(Session& session) {
 void Tracking::note_sent(Session& session, const command::Command& command, Arguments arguments) {
   const ClientTracking* const state = session.tracking();
   if (state == nullptr || !state->keeps_reads()) return;
-  // Whether a script reads is seen only where it runs.
-  if (!command.has(command::readonly) && !is_script(command)) return;
+  // Release 0.1.0 doesn't report a script's reads, so beside it the declared keys count as read.
+  if (is_script(command) ? needs_script_reads(session) : !command.has(command::readonly)) return;
   remember(session.id(), command, arguments);
   const auto keys = command::find_keys(command, arguments);
   if (!keys) return;
-
-  const std::vector<topology::Partition>& partitions = runtime_.cluster()->map().partitions;
   for (const command::FoundKey& key : *keys) {
-    const std::string_view name = arguments[key.position];
-    const NodeNumber primary = partitions[raw(runtime_.database_of(name))].primary.node;
-    const bool is_told = runtime_.replication()->requests().is_notified_by(primary);
-    if (!is_told) tell(session, name);
+    if (!is_notified_of(arguments[key.position])) tell(session, arguments[key.position]);
+  }
+}
+
+bool Tracking::is_notified_of(std::string_view key) const {
+  const std::vector<topology::Partition>& partitions = runtime_.cluster()->map().partitions;
+  const NodeNumber primary = partitions[raw(runtime_.database_of(key))].primary.node;
+  return runtime_.replication()->requests().is_notified_by(primary);
+}
+
+bool Tracking::needs_script_reads(const Session& session) const {
+  return session.tracking() != nullptr && session.tracking()->keeps_reads() &&
+         runtime_.cluster_databases().is_available();
+}
+
+void Tracking::note_script_reads(SessionId reader, RecentChanges::Moment sent,
+                                 std::span<const std::string> keys) {
+  const auto client = clients_.find(reader);
+  if (client == clients_.end()) return;
+  if (keys.empty()) tell(*client->second, std::nullopt);
+  for (const std::string& key : keys) {
+    if (recent_->may_have_changed(key, sent) || !is_notified_of(key)) {
+      tell(*client->second, key);
+    } else {
+      remember(reader, key);
+    }
   }
 }
 
@@ -346,6 +372,7 @@ void Tracking::tick() {
   // Nobody is left who could be told.
   storage_.outbox().remove_listener(*this);
   table_.reset();
+  recent_.reset();
   is_on_ = false;
 }
 

@@ -6,7 +6,8 @@
 // that it has caused.
 // In a cluster the primaries of keys tell the nodes that have such clients. Reads are remembered
 // when they are sent, so a change that overtakes the answer counts as well: the message stands
-// behind the place of the reply.
+// behind the place of the reply. A script's reads are known only from its answer, and those that
+// may have changed since it was sent are invalidated at once.
 //
 // Limit: `tracking-table-max-keys`; of more keys some are taken for changed.
 // Source: redis.io, "Client-side caching in Redis"; the order of messages is redis-server 7.0.15's.
@@ -25,6 +26,7 @@
 #include "command/table.h"
 #include "server/connection/client_tracking.h"
 #include "server/exec/tracking/broadcasts.h"
+#include "server/exec/tracking/recent_changes.h"
 #include "server/exec/tracking/tracked_keys.h"
 #include "store/outbox.h"
 
@@ -81,6 +83,16 @@ class Tracking final : public store::BatchListener {
   // It was answered without the primary. REQUIRES: is_on().
   void note_unfollowed(Session& session, const command::Command& command, Arguments arguments);
 
+  // Returns true if the node that runs the session's next script must report the keys it reads.
+  [[nodiscard]] bool needs_script_reads(const Session& session) const;
+
+  // Returns the moment to pass to note_script_reads() for a script sent now. REQUIRES: is_on().
+  [[nodiscard]] RecentChanges::Moment now() const { return recent_->now(); }
+
+  // Tracks the keys that a script has read on another node. No keys means too many to report.
+  void note_script_reads(SessionId reader, RecentChanges::Moment sent,
+                         std::span<const std::string> keys);
+
   // A command of another node's client runs, who may want to hear nothing of its changes.
   void set_remote_client(const member::Requester& client) { far_client_ = client; }
 
@@ -116,6 +128,9 @@ class Tracking final : public store::BatchListener {
 
   void listen();
   void remember(SessionId reader, const command::Command& command, Arguments arguments);
+  void remember(SessionId reader, std::string_view key);
+  // Returns true if the key's primary is known to send invalidations to this node.
+  [[nodiscard]] bool is_notified_of(std::string_view key) const;
   // A client of this node, as changes name it.
   [[nodiscard]] member::Requester own_client(SessionId id) const;
   [[nodiscard]] member::Requester running() const;
@@ -143,6 +158,7 @@ class Tracking final : public store::BatchListener {
   std::map<SessionId, Session*> clients_;  // with tracking on
   size_t known_ = 0;                       // sessions that have ever had it on
   std::unique_ptr<TrackedKeys> table_;     // null until the first client
+  std::unique_ptr<RecentChanges> recent_;  // exists together with table_
   Broadcasts broadcasts_;
   std::vector<std::optional<std::string>> pending_;  // for the current session, behind its reply
   size_t looked_at_ = 0;                             // mutations of the open batch
