@@ -16,12 +16,10 @@ from oracles import FALLBACK, has_newer_oracle, start_newest_oracle
 from test_cases import CASES
 from transcript import CaseFile, Player
 
-# Differences that every cluster has: its mode, replicas, a log that can't be turned off, and
-# scripts that other nodes still know after SCRIPT FLUSH.
+# Differences that every cluster has: its mode, replicas, and a log that can't be turned off.
 EXPECTED = re.compile(
     r"^line \d+: .*(\bWAIT(AOF)? |appendonly|no-cluster|cluster-enable|MYSHARDID)"
-    r"|\n +quoris .*mode\\r\\n\$7\\r\\ncluster"
-    r"|^line \d+: EVALSHA .*\n +quoris ':.*\n +redis  '-NOSCRIPT")
+    r"|\n +quoris .*mode\\r\\n\$7\\r\\ncluster")
 
 # These files and sections depend on the node that runs a command. With one partition they are
 # played at its primary.

@@ -147,6 +147,16 @@ class ThreeNodes(SharedCluster):
                          list(range(count + 1, 2 * count + 1)))
         self.assertEqual(self.third.ask("LRANGE", self.b, 0, -1), list(map(str, range(2 * count))))
 
+    def test_script_flush_hides_the_script_from_evalsha_wherever_it_has_run(self):
+        for keys in ((), (self.a,), (self.b,), (self.a, self.b)):
+            script = f"return 1 -- {keys}"
+            for _ in range(2):
+                evalsha = ("EVALSHA", self.client.call("SCRIPT", "LOAD", script), len(keys), *keys)
+                self.assertEqual(self.client.call(*evalsha), 1)
+                self.client.call("SCRIPT", "FLUSH")
+                self.assertRegex(self.client.raw(*evalsha), b"^-NOSCRIPT")
+                self.assertIn(b"*1\r\n-NOSCRIPT", run_multi(self.client, evalsha).raw)
+
     def test_a_script_may_choose_its_keys_by_chance_or_by_the_time(self):
         self.client.call("SADD", self.a, *range(1000))
         choices = ("redis.call('SPOP', KEYS[1])", "redis.call('SRANDMEMBER', KEYS[1])",

@@ -82,7 +82,9 @@ void Driver::submit(Session& session, Request&& request, Callback callback) {
 void Driver::prepare_script(const Session& session, member::Command& command,
                             member::Ended& ended) {
   if (session.is_source) return;
-  const ScriptOptions options{.reports_reads = exec_.tracking().needs_script_reads(session)};
+  const ScriptOptions options{.reports_reads = exec_.tracking().needs_script_reads(session),
+                              .ignores_cache = exec_.scripts().was_flushed() &&
+                                               runtime_.cluster_databases().is_available()};
   set_script_options(command.content, options);
   if (!options.reports_reads) return;
   ended = [this, id = session.id(), sent = exec_.tracking().now(), inner = std::move(ended)](

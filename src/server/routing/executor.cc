@@ -105,6 +105,7 @@ void Executor::begin(RemoteRequestReader& request, PartitionIndex partition,
     select(request, request.database(), caller);
   caller.protocol = request.protocol();
   caller.no_touch = request.no_touch();
+  caller.ignores_script_cache = request.script_options().ignores_cache;
   if (request.script_options().reports_reads) caller.script_reads = &script_reads_;
   if (request.user()) [[unlikely]]
     caller.bound_by = exec_.rights().rules_of(*request.user());

@@ -22,6 +22,7 @@ constexpr uint8_t kKnownBatch = 128;
 
 // The bits of the first byte, whose other bits are the kind.
 constexpr uint8_t kReportsReads = 128;
+constexpr uint8_t kIgnoresCache = 64;
 
 // No RESP reply and no TransactionAnswer begins with one of these bytes.
 constexpr char kNewerBatchMark = '@';
@@ -89,8 +90,9 @@ RemoteRequestReader::RemoteRequestReader(std::string_view bytes)
     return;
   }
   const auto first = static_cast<uint8_t>(*at_++);
-  kind_ = static_cast<RemoteRequestKind>(first & ~kReportsReads);
+  kind_ = static_cast<RemoteRequestKind>(first & ~(kReportsReads | kIgnoresCache));
   script_options_.reports_reads = (first & kReportsReads) != 0;
+  script_options_.ignores_cache = (first & kIgnoresCache) != 0;
   const auto flags = static_cast<uint8_t>(*at_++);
   if ((flags & kResp3) != 0) protocol_ = resp::Protocol::resp3;
   no_touch_ = (flags & kNoTouch) != 0;
@@ -122,7 +124,8 @@ bool is_traced(std::string_view request) {
 void allow_redirect(std::string& request) { set_flag(request, kMayRedirect); }
 
 void set_script_options(std::string& request, ScriptOptions options) {
-  const int bits = options.reports_reads ? kReportsReads : 0;
+  const int bits =
+      (options.reports_reads ? kReportsReads : 0) | (options.ignores_cache ? kIgnoresCache : 0);
   request[0] = static_cast<char>(static_cast<uint8_t>(request[0]) | bits);
 }
 

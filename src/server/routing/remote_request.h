@@ -73,6 +73,7 @@ struct BlockingAnswer {
 // How the scripts of a request are run. Release 0.1.0 can't read a request with any of them set.
 struct ScriptOptions {
   bool reports_reads = false;  // if the scripts read keys, the reply is a TrackedAnswer
+  bool ignores_cache = false;  // EVALSHA finds only the scripts that are attached to the request
 };
 
 // A reply together with the keys that its scripts have read, for client-side caching.

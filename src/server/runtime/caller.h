@@ -52,6 +52,7 @@ class Caller {
   // A script that needs another partition is undone, and sets `is_redirected`. Otherwise it fails.
   bool may_redirect = false;
   bool is_redirected = false;
+  bool ignores_script_cache = false;    // EVALSHA finds only the scripts sent with the request
   ScriptReads* script_reads = nullptr;  // if set, it collects the keys that scripts read
   // Takes the wait of a command whose caller has no session. Null: such a command may not wait.
   command::Blocker* blocker = nullptr;

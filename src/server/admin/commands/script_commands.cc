@@ -55,7 +55,7 @@ void handle_script_flush(NodeContext& context) {
   const bool is_mode = context.count() == 3 && (command::is(context.argument(2), "SYNC") ||
                                                 command::is(context.argument(2), "ASYNC"));
   if (context.count() > 2 && !is_mode) return context.reply().error(errors::kBadScriptFlush);
-  context.node().exec.scripts().engine().flush();
+  context.node().exec.scripts().flush();
   context.reply().ok();
 }
 

@@ -100,6 +100,11 @@ script::Engine& Scripts::engine() {
   return *engine_;
 }
 
+void Scripts::flush() {
+  engine().flush();
+  was_flushed_ = true;
+}
+
 const script::Script* Scripts::find(command::DataContext& context,
                                     const command::ScriptCall& call) {
   std::string_view body = context.argument(1);
@@ -213,6 +218,10 @@ void Scripts::run_script(Caller& caller, command::DataContext& context,
                          const command::ScriptCall& call) {
   const std::optional<size_t> keys = count_keys(context, errors::kNotInteger);
   if (!keys) return;
+  if (call.by_sha1 && caller.ignores_script_cache &&
+      find_attached_script(attached_, context.argument(1)) == nullptr) {
+    return context.reply().error(errors::kNoScript);
+  }
   const script::Script* const script = find(context, call);
   if (script == nullptr) return;
   run_with(caller, context, script->flags, *keys, call.is_readonly,

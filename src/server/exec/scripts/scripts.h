@@ -51,6 +51,13 @@ class Scripts {
 
   [[nodiscard]] script::Engine& engine();
 
+  // SCRIPT FLUSH.
+  void flush();
+
+  // Returns true after a flush(). From then on this node's clients can't use the caches of other
+  // nodes, which may still have the flushed scripts.
+  [[nodiscard]] bool was_flushed() const { return was_flushed_; }
+
   // Null as long as there was no script.
   [[nodiscard]] const script::Engine* engine_if_any() const { return engine_.get(); }
 
@@ -138,6 +145,7 @@ class Scripts {
   Exec& exec_;
   std::unique_ptr<script::Engine> engine_;
   std::unique_ptr<Session> session_;  // for whom the scripts' commands run
+  bool was_flushed_ = false;
   ScriptRun* running_ = nullptr;
   std::span<const std::string_view> running_keys_;
   std::span<const AttachmentPtr> attached_;
