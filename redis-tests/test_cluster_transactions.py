@@ -354,3 +354,7 @@ class NodeDown(ClusterTest):
             self.assertEqual(run_multi(at_quorum, *increments).plain(), [2, 2])
             self.assertRegex(run_multi(at_all, *increments).raw, b"^-UNAVAILABLE")
             self.assertEqual(run_multi(at_quorum, *increments).plain(), [3, 3])
+            # Each refused command counts once at the client's node, however many requests it made.
+            for words in (("INCR", "a"), ("MSET", "a", 1, "b", 2, "c", 3), ("RENAME", "a", "b")):
+                self.assertRegex(at_all.raw(*words), b"^-UNAVAILABLE")
+            self.assertEqual(entrance.info("errorstats").get("errorstat_UNAVAILABLE"), "count=4")

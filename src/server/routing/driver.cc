@@ -121,7 +121,8 @@ void Driver::send_all(Session& session, std::vector<Request> requests,
 
 void Driver::forward(Session& session, Request&& request) {
   const SlotId slot = connections_.replies().open_slot(session);
-  submit(session, std::move(request), [this, slot](Outcome /*outcome*/, std::string&& reply) {
+  submit(session, std::move(request), [this, slot](Outcome outcome, std::string&& reply) {
+    if (outcome != Outcome::done) count_error(reply);
     connections_.replies().fill(slot, std::string_view(reply));
   });
 }
@@ -130,7 +131,8 @@ void Driver::settle(Session& session, Request&& request, const member::LocalRun&
                     ByteChain&& reply, uint64_t began_ns) {
   const SlotId slot = connections_.replies().open_slot(session);
   connections_.replies().put(slot, std::move(reply));
-  const auto release = [this, slot](Outcome /*outcome*/, std::string&& new_reply) {
+  const auto release = [this, slot](Outcome outcome, std::string&& new_reply) {
+    if (outcome != Outcome::done) count_error(new_reply);
     if (!new_reply.empty()) connections_.replies().retract(slot);
     connections_.replies().fill(slot, std::string_view(new_reply));
   };
@@ -168,6 +170,10 @@ void Driver::count(const AskedAt& asked, Outcome outcome, uint64_t took_ns) {
   }
 }
 
+void Driver::count_error(std::string_view reply) {
+  runtime_.count_error(reply.substr(1, reply.find(' ') - 1));
+}
+
 bool Driver::routes_itself(const Session& session) const {
   return runtime_.values().cluster_client_mode == ClusterClientMode::slots && !session.is_asking;
 }
@@ -179,7 +185,8 @@ struct Driver::Run {
   SlotId slot;
   Consistency levels;
   TimerId timeout{0};
-  uint64_t trace = 0;  // from Tracer::hold()
+  uint64_t trace = 0;       // from Tracer::hold()
+  bool has_failed = false;  // an error in its reply is this node's own, not a primary's
 };
 
 void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms) {
@@ -194,8 +201,10 @@ void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int
         runtime_.env().timers.schedule(static_cast<uint64_t>(*timeout_ms) * kUsPerMs,
                                        [this, run] { finish(*run, run->plan->timeout_reply()); });
   } else if (timeout_ms) {
-    shared_.isolation().watch_wait(session,
-                                   [this, run](std::string_view error) { finish(*run, error); });
+    shared_.isolation().watch_wait(session, [this, run](std::string_view error) {
+      run->has_failed = true;
+      finish(*run, error);
+    });
   }
   take_step(run, session, run->plan->start(context_of(*run, session)));
 }
@@ -272,6 +281,8 @@ void Driver::begin_turn() {
 
 void Driver::resume(const RunPtr& run, Responses responses) {
   if (run->plan == nullptr) return;
+  run->has_failed = std::ranges::any_of(
+      responses, [](const Response& one) { return one.outcome != Outcome::done; });
   if (Session* const session = connections_.clients().find(run->slot.session)) {
     return take_step(run, *session, run->plan->next(context_of(*run, *session), responses));
   }
@@ -282,6 +293,7 @@ void Driver::resume(const RunPtr& run, Responses responses) {
 void Driver::finish(Run& run, std::string_view reply) {
   if (std::exchange(run.plan, nullptr) == nullptr) return;
   if (run.timeout != TimerId{0}) runtime_.env().timers.cancel(run.timeout);
+  if (run.has_failed && reply.starts_with('-')) count_error(reply);
   connections_.replies().fill(run.slot, reply);
   if (run.trace != 0) [[unlikely]]
     shared_.tracer().release(run.trace);

@@ -62,6 +62,9 @@ class Driver {
   // Adds a request to the statistics. `took_ns` is the time until its reply could leave.
   void count(const AskedAt& asked, member::Outcome outcome, uint64_t took_ns);
 
+  // Adds an error reply that this node has made itself, instead of a primary, to INFO errorstats.
+  void count_error(std::string_view reply);
+
   // Returns true if the client routes commands to primaries itself (cluster-client-mode slots).
   [[nodiscard]] bool routes_itself(const Session& session) const;
 

@@ -272,7 +272,10 @@ void RemoteWaits::on_response(SessionId id, uint64_t ticket, member::Outcome out
   Session& session = *connections_.clients().find(id);
   Wait& wait = waits_.at(id);
   wait.is_in_flight = session.blocked().is_taking = false;
-  if (outcome == member::Outcome::uncertain) return serve(id, std::move(reply));
+  if (outcome == member::Outcome::uncertain) {
+    router_.driver().count_error(reply);
+    return serve(id, std::move(reply));
+  }
   BlockingAnswer answer;
   answer.waits = true;
   FieldReader reader(reply);
