@@ -146,6 +146,22 @@ class ThreeNodes(unittest.TestCase):
             logged = [entry[3][0] for entry in node.ask("SLOWLOG", "GET", -1, "CLUSTER")]
             self.assertEqual([logged.count(name) for name in ("EVAL", "GET", "INCRBY")], [1, 1, 1])
 
+    def test_a_script_that_runs_three_times_is_logged_once(self):
+        self.third.call("SET", self.far, self.near)
+        self.third.call("ACL", "SETUSER", "limited", "on", "nopass", "~*", "+@all", "-llen")
+        self.addCleanup(self.third.call, "ACL", "DELUSER", "limited")
+        wait_until(lambda: all("limited" in node.ask("ACL", "USERS") for node in self.nodes),
+                   "all nodes know the user")
+        client = self.connect(self.third)
+        client.call("AUTH", "limited", "")
+        script = "redis.log(redis.LOG_WARNING, 'from Lua') redis.pcall('LLEN', KEYS[1]) " + FOLLOW
+        self.assertEqual(client.call("EVAL", script, 1, self.far), 5)
+        denials = [entry for node in self.nodes for entry in node.ask("ACL", "LOG")]
+        self.assertEqual([(entry["object"], entry["count"]) for entry in denials], [("llen", 1)])
+        self.assertEqual(self.total("stats", "acl_access_denied_cmd"), 1)
+        wait_until(lambda: "from Lua" in self.sequencer.output(), "the line is in the log")
+        self.assertEqual(sum(node.output().count("from Lua") for node in self.nodes), 1)
+
     def test_monitor_shows_a_script_that_runs_three_times_once(self):
         self.third.call("SET", self.far, self.near)
         monitor = self.connect(self.third)

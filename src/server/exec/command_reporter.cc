@@ -33,10 +33,13 @@ struct ReportedCommand {
 
 }  // namespace
 
+void CommandReporter::report_effect(std::function<void()> effect, size_t bytes) {
+  if (held_ == nullptr) return effect();
+  held_->add(std::move(effect), bytes);
+}
+
 void CommandReporter::report_rejected(uint32_t command) {
-  const auto count = [this, command] { ++runtime_.stats().commands[command].rejected; };
-  if (held_ == nullptr) return count();
-  held_->add(count, 0);
+  report_effect([this, command] { ++runtime_.stats().commands[command].rejected; }, 0);
 }
 
 void CommandReporter::report_error(std::string_view code) {

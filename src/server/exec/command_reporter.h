@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -55,6 +56,8 @@ class CommandReporter {
       record_latency(runtime_, command, nanoseconds);
   }
 
+  // Calls `effect` now, or when the run is known to count. `bytes` is the size of what it owns.
+  void report_effect(std::function<void()> effect, size_t bytes);
   void report_rejected(uint32_t command);
   void report_error(std::string_view code);
   void report_key(std::string_view key, bool is_write, uint64_t now_ms);

@@ -1,5 +1,5 @@
-// HeldStats: what a run that may be undone adds to the statistics, the command logs, the hot keys
-// and MONITOR. It is released if the run counts, so that each command appears once.
+// HeldStats: what a run that may be undone adds to the statistics, the logs, the hot keys and
+// MONITOR. It is released if the run counts, so that each command appears once.
 //
 // Limit: beyond 32 MiB, which is about two million commands, all that is held is released at once.
 #pragma once

@@ -177,7 +177,8 @@ std::string Rights::refusal(const Caller& caller, Way way, const command::Comman
   if (caller.bound_by == nullptr) return {};
   const Verdict verdict = caller.bound_by->check(command, arguments);
   if (verdict.is_allowed()) return {};
-  ++count_of(runtime_.stats(), verdict.denial);
+  exec_.dispatcher().reporter().report_effect(
+      [this, denial = verdict.denial] { ++count_of(runtime_.stats(), denial); }, 0);
   const bool is_command = verdict.denial == Denial::command;
   note(caller, name_of_way(way), name_of_denial(verdict.denial),
        is_command ? std::string_view(command.full_name) : arguments[verdict.argument],
@@ -193,13 +194,16 @@ void Rights::note(const Caller& caller, std::string_view context, std::string_vi
   std::string client = session != nullptr
                            ? client_line(runtime_, exec_, *session, running_command(*session))
                            : fmt::format("addr={} name={}", caller.address(), caller.name());
-  log_.note({.reason = reason,
-             .context = context,
-             .object = std::string(object.substr(0, access::DenialLog::kTextMax)),
-             .user = std::string(user.substr(0, access::DenialLog::kTextMax)),
-             .changed_ms = runtime_.now_ms(),
-             .client = std::move(client)},
-            static_cast<size_t>(runtime_.values().acllog_max_len));
+  const access::DenialEntry entry{
+      .reason = reason,
+      .context = context,
+      .object = std::string(object.substr(0, access::DenialLog::kTextMax)),
+      .user = std::string(user.substr(0, access::DenialLog::kTextMax)),
+      .changed_ms = runtime_.now_ms(),
+      .client = std::move(client)};
+  exec_.dispatcher().reporter().report_effect(
+      [this, entry] { log_.note(entry, static_cast<size_t>(runtime_.values().acllog_max_len)); },
+      sizeof(entry) + entry.object.size() + entry.user.size() + entry.client.size());
 }
 
 bool Rights::may_run(const User* user, Arguments words) const {

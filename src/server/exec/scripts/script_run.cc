@@ -199,7 +199,11 @@ std::optional<bool> ScriptRun::may_call(Arguments arguments) {
 }
 
 void ScriptRun::log(LogLevel level, std::string_view text) {
-  runtime_.log().write(level, "{}", text);
+  exec_.dispatcher().reporter().report_effect(
+      [&runtime = runtime_, level, line = std::string(text)] {
+        runtime.log().write(level, "{}", line);
+      },
+      text.size());
 }
 
 double ScriptRun::cpu_seconds() {
