@@ -341,6 +341,24 @@ class FiveNodes(SharedCluster):
 
 
 class NodeDown(ClusterTest):
+    def test_a_script_that_only_publishes_is_not_repeated_after_a_failover(self):
+        cluster = self.cluster(3)
+        cluster.wait_takes_transactions()
+        sequencer = cluster.sequencer()
+        entrance, third = cluster.others(sequencer)
+        publish = "redis.call('PUBLISH', 'news', ARGV[1]) return ARGV[1]"
+        with entrance.client() as client, third.client(3) as listener:
+            listener.send("SUBSCRIBE", "news")
+            listener.read_push()
+            # The message reaches the listener, but the reply dies with the sequencer.
+            sequencer.call("FAULT", "DELAY", 2000, "TO", entrance.name)
+            client.send("EVAL", publish, 0, "first")
+            self.assertEqual(listener.read_push().plain()[2], b"first")
+            sequencer.kill()
+            self.assertEqual(client.read().plain(), b"first")
+            client.call("EVAL", publish, 0, "second")
+            self.assertEqual(listener.read_push().plain()[2], b"second")
+
     def test_a_transaction_at_all_is_refused_and_one_at_quorum_runs(self):
         cluster = self.cluster(3)
         cluster.wait_takes_transactions()

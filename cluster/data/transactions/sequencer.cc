@@ -245,11 +245,14 @@ void Sequencer::decide() {
   RequestRunner& runner = own().leadership().runner();
   ReplyGate::Condition condition;
   context_.transactions().on_decided();
-  if (batch_->has_written()) {
+  // Messages need a commit record too, or a retry after a failover would publish them again.
+  const bool commits = batch_->has_written() || context_.transactions().has_messages();
+  if (commits) {
     for (const Transaction& one : batch_->requests()) {
       runner.attach_result(one.from, one.request, one.reply);
     }
-    commits_.commit(batch_->id(), batch_->partitions());
+    commits_.commit(batch_->id(),
+                    batch_->has_written() ? batch_->partitions() : std::vector<PartitionIndex>());
     condition = {.level = batch_->level(), .count = count()};
     if (QUORIS_PLANTED("transactions: a reply does not wait for the commit")) {
       condition.level = Level::one;
@@ -261,9 +264,8 @@ void Sequencer::decide() {
       runner.keep_reply(one.from, one.request, one.reply);
     }
     condition = confirmation_of(context_, count());
-    context_.transactions().publish();
   }
-  batch_->trace(batch_->has_written() ? TransactionEvent::committed : TransactionEvent::validated);
+  batch_->trace(commits ? TransactionEvent::committed : TransactionEvent::validated);
   for (Transaction& one : batch_->requests()) {
     own().leadership().gate().add({.to = one.from,
                                    .answer = {.id = one.request.id,

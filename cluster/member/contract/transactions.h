@@ -122,6 +122,8 @@ class TransactionRunner {
   virtual void end_run(size_t kept) = 0;
   // Called when the last run is certain to count. Its kept requests enter the statistics.
   virtual void on_decided() = 0;
+  // Returns true if end_run() has saved messages.
+  [[nodiscard]] virtual bool has_messages() const = 0;
   virtual void publish() = 0;
 
   [[nodiscard]] virtual std::string failure_reply(std::string_view content,

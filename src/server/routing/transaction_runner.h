@@ -45,6 +45,9 @@ class TransactionRunner final : public member::TransactionRunner {
 
   void end_run(size_t kept) override;
   void on_decided() override;
+
+  [[nodiscard]] bool has_messages() const override { return !messages_.empty(); }
+
   void publish() override;
   [[nodiscard]] std::string failure_reply(std::string_view content,
                                           member::TransactionFailure failure) const override;
