@@ -131,6 +131,18 @@ class BesideRedis(unittest.TestCase):
             slot = client.call("CLUSTER", "KEYSLOT", key)
             self.assertEqual(client.call("EVAL", script, 1, key, slot), [key])
 
+    def test_swapdb_in_a_transaction(self):
+        self.same("SELECT 1", "MSET both 1 one 1", "HSET hash f v", "SELECT 0",
+                  "MSET both 0 zero 0", "RPUSH list " + " ".join(map(str, range(2000))),
+                  "SET timed v EXAT 4000000000")
+        self.same("MULTI", "INCR zero", "SWAPDB 0 1", "DBSIZE", "MGET both zero one", "INCR one",
+                  "SELECT 1", "LPOP list", "EXPIRETIME timed", "EXEC")
+        self.same_contents()
+        self.same("MULTI", "SWAPDB 1 7", "SWAPDB 7 0", "SWAPDB 1 16", "EXEC")
+        self.same_contents()
+        self.same("EVAL redis.call('SWAPDB',0,2)return(redis.call('GET','both')) 1 both")
+        self.same_contents()
+
     def test_a_blocked_client_is_served_only_from_its_database(self):
         waiter = self.connect(2)
         self.same("SELECT 1", pair=waiter)

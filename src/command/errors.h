@@ -563,8 +563,6 @@ inline constexpr std::string_view kNoSuchMaster = "ERR No such master with that 
          "master. Not enough available Sentinels to reach the majority and authorize a failover";
 }
 
-inline constexpr std::string_view kSwapInTransaction =
-    "ERR SWAPDB can't be part of a transaction or script in a cluster with several partitions";
 inline constexpr std::string_view kDebugInTransaction =
     "ERR this DEBUG command can't run in a script that spans partitions";
 inline constexpr std::string_view kSequencedTooLarge =

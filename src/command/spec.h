@@ -23,7 +23,7 @@ namespace quoris::command {
 class DataContext;
 
 // Bits of CommandSpec::flags, in the order in which COMMAND INFO prints them (command_flag_names()
-// in introspection.cc). From immediate_in_multi on they are ours and are not printed.
+// in introspection.cc). From bit 23 on they are ours and are not printed.
 enum CommandFlag : uint32_t {
   write = 1U << 0,
   readonly = 1U << 1,
@@ -57,6 +57,8 @@ enum CommandFlag : uint32_t {
   watches = 1U << 28,      // WATCH
   sets_levels = 1U << 29,  // CONSISTENCY
   traces = 1U << 30,       // TRACE
+  // SWAPDB, which must run in all partitions or in none, and rewrites all keys of two databases.
+  swaps_databases = 1U << 23,
 };
 
 // ACL categories, in the order in which COMMAND INFO prints them. @read, @write, @admin,

@@ -22,6 +22,28 @@ void announce_listing(DataContext& context, std::string_view pattern) {
   if (observer != nullptr) observer->on_listing(context.writer().db(), pattern);
 }
 
+// Lets a transaction across partitions fetch all keys of two databases, with their values.
+void announce_swap(DataContext& context, DbIndex a, DbIndex b) {
+  store::KeyObserver* const observer = context.store().observer();
+  if (observer == nullptr) return;
+  std::vector<std::string> names;  // copied, because the observer changes the keyspaces
+  for (const DbIndex db : {a, b}) {
+    observer->on_listing(db, "*");
+    context.store().db(db).for_each([&](store::Entry& entry) {
+      context.step();
+      names.emplace_back(entry.key());
+      return true;
+    });
+  }
+  for (const DbIndex db : {a, b}) {
+    for (const std::string& name : names) {
+      context.step();
+      observer->on_key(db, context.store().db(db).hashed(name));
+    }
+  }
+  for (const DbIndex db : {a, b}) observer->on_flush(db);
+}
+
 // The keys that one SCAN call met. Entries stay where they are until something is changed.
 struct Scanned {
   uint64_t next_cursor = 0;
@@ -183,9 +205,8 @@ void handle_swapdb(DataContext& context) {
   if (!b) return context.reply().error(b.error());
   if (*a == *b) {
     context.writer().count_change();
-  } else if (context.store().observer() != nullptr) {
-    return context.reply().error(errors::kSwapInTransaction);
   } else if (databases.cluster()) {
+    announce_swap(context, databases.keyspace(*a), databases.keyspace(*b));
     context.writer().in(databases.keyspace(*a)).swap_by_rewriting(databases.keyspace(*b));
   } else {
     context.writer().in(*a).swap_with(*b);

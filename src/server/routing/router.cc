@@ -59,7 +59,7 @@ Routed Router::route(Session& session, const command::Command& command, Argument
   if (spec.routing == Routing::node_local) return Routed::here;
   if (session.db != DbIndex{0} && refuse_database(session.db, reply)) [[unlikely]]
     return Routed::away;
-  if (spec.split == command::Split::all_partitions && refuse_swap(session, spec, reply)) {
+  if (spec.has(command::swaps_databases) && refuse_swap(session, spec, reply)) {
     return Routed::away;
   }
   if (!driver_.routes_itself(session) && !Scripts::is_debugged(session, command) &&
@@ -168,7 +168,7 @@ bool Router::is_kept_whole(const Session& session, const command::Command& comma
     return false;
   const command::Split split = command.spec->split;
   return (split == command::Split::by_key || split == command::Split::all_partitions) &&
-         command.spec->name != "SWAPDB" && !session.is_source && has_transactions(session);
+         !command.has(command::swaps_databases) && !session.is_source && has_transactions(session);
 }
 
 void Router::scatter(Session& session, const command::Command& command, Arguments arguments,
@@ -417,7 +417,6 @@ bool Router::refuse_database(DbIndex number, resp::ReplyWriter& reply) const {
 
 bool Router::refuse_swap(const Session& session, const command::CommandSpec& spec,
                          resp::ReplyWriter& reply) const {
-  if (spec.name != "SWAPDB") return false;
   const std::string refusal = driver_.routes_itself(session)
                                   ? errors::not_in_cluster(spec.name)
                                   : runtime_.cluster_databases().refusal(spec.name);

@@ -160,7 +160,7 @@ bool ScriptRun::has_keys_elsewhere(const command::Command& command, Arguments ar
   const member::Replication* const replication = runtime_.replication();
   if (replication == nullptr || runtime_.partitions() == 1) return false;
   // It would swap only the script's own partition.
-  if (command.spec->name == "SWAPDB") return true;
+  if (command.has(command::swaps_databases)) return true;
   const auto keys = command::find_keys(command, arguments);
   const PartitionIndex own = replication->partition_of(session_.db);
   return keys && std::ranges::any_of(*keys, [&](const command::FoundKey& key) {
