@@ -185,6 +185,22 @@ class ThreeNodes(SharedCluster):
             script = first + "return redis.call('MEMORY', 'USAGE', ARGV[1]) or 0"
             self.assertGreater(self.client.call("EVAL", script, 0, self.a), 5000)
 
+    def test_a_script_finds_the_keys_of_a_slot_as_it_has_left_them(self):
+        tag = f"{{{self.key_at(self.sequencer)}}}"
+        slot = self.client.call("CLUSTER", "KEYSLOT", tag)
+        self.client.call("SELECT", 7)
+        for commands, names in (("call('GET', ARGV[1] .. 'a')", "ab"),
+                                ("call('KEYS', '*')", "ab"),
+                                ("call('RENAME', ARGV[1] .. 'a', ARGV[1] .. 'c')", "bc"),
+                                ("call('FLUSHDB') call('SET', ARGV[1] .. 'd', 1)", "d")):
+            self.client.call("FLUSHDB")
+            self.client.call("MSET", tag + "a", 1, tag + "b", 1)
+            script = (f"local call = redis.call {commands} "
+                      "return {call('CLUSTER', 'COUNTKEYSINSLOT', ARGV[2]), "
+                      "call('CLUSTER', 'GETKEYSINSLOT', ARGV[2], 10)}")
+            count, keys = text(self.client.call("EVAL", script, 0, tag, slot))
+            self.assertEqual((count, sorted(keys)), (len(names), [tag + one for one in names]))
+
     def test_repair_now_in_a_script_compares_no_uncommitted_state(self):
         key = self.key_at(self.sequencer)
         self.client.call("SET", key, 1)

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 
 #include "base/units.h"
 #include "cluster/member/member.h"
@@ -39,6 +40,12 @@ void reply_kept(NodeContext& context, ClusterReplies::Kind kind) {
 
 // --- keys of a slot -----------------------------------------------------------------------------
 
+bool was_flushed_in_open_batch(Storage& storage, DbIndex db) {
+  return std::ranges::any_of(storage.outbox().open_batch(), [db](const store::Mutation& mutation) {
+    return mutation.kind == store::MutationKind::flush && mutation.db == db;
+  });
+}
+
 // Visits this node's keys in a slot until `visit` returns false. There is no index by slot, so all
 // keys (with replicated data, those of the slot's partition) are scanned and hashed, at about 60 ns
 // each. The control link is served during the scan.
@@ -47,6 +54,7 @@ void for_each_in_slot(NodeContext& context, Slot slot, Visit visit) {
   Modules& node = context.node();
   Breath breath(&node.runtime.breather());
   DbIndex db{0};
+  std::optional<DbIndex> workspace;
   if (node.shared_data != nullptr) {
     const store::PartitionLayout layout = node.runtime.layout();
     // In a script the session names a keyspace, not a database.
@@ -55,13 +63,26 @@ void for_each_in_slot(NodeContext& context, Slot slot, Visit visit) {
     // A client may have selected it before this node knew the number of partitions.
     if (raw(number) >= layout.databases()) return;
     db = layout.keyspace(topology::partition_of(slot, layout.partitions()), number);
+    if (session.is_in_partition && layout.is_workspace(session.db)) workspace = session.db;
   }
-  node.storage.store().db(db).for_each([&](store::Entry& entry) {
-    breath.work();
-    if (topology::slot_of(entry.key()) != slot || entry.is_expired(node.runtime.now_ms()))
-      return true;
-    return visit(entry.key());
-  });
+  bool goes_on = true;
+  const auto scan = [&](store::Keyspace& keyspace, store::Keyspace* visited) {
+    keyspace.for_each([&](store::Entry& entry) {
+      breath.work();
+      const std::string_view key = entry.key();
+      if (topology::slot_of(key) != slot || entry.is_expired(node.runtime.now_ms())) return true;
+      if (visited != nullptr && visited->find(visited->hashed(key)) != nullptr) return true;
+      goes_on = visit(key);
+      return goes_on;
+    });
+  };
+  store::Store& store = node.storage.store();
+  if (!workspace) return scan(store.db(db), nullptr);
+  // At the sequencer, the keys that the script's batch uses have moved to its workspace.
+  scan(store.db(*workspace), nullptr);
+  if (goes_on && !was_flushed_in_open_batch(node.storage, *workspace)) {
+    scan(store.db(db), &store.db(*workspace));
+  }
 }
 
 bool is_slot(int64_t number) { return number >= 0 && number < int64_t{topology::kSlots}; }
