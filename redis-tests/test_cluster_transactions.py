@@ -249,11 +249,26 @@ class ThreeNodes(SharedCluster):
 
     def test_a_full_primary_refuses_the_whole_transaction(self):
         self.client.call("MSET", self.a, 1, self.b, 1)
+        self.client.pipeline([("MULTI",), ("INCR", self.a), ("INCR", self.b)])
         self.configure("maxmemory", 1, [self.third])
-        self.assertIn(b"OOM", run_multi(self.client, ("INCR", self.a), ("INCR", self.b)).raw)
+        self.assertRegex(self.client.raw("EXEC"), b"^-EXECABORT .*OOM")
         self.assertIn(b"OOM", self.client.raw("COPY", self.a, self.b, "REPLACE"))
         self.assertEqual(run_multi(self.client, ("GETDEL", self.a), ("GETDEL", self.b)).plain(),
                          [b"1", b"1"])
+
+    def test_multi_refuses_to_queue_a_write_for_a_full_node(self):
+        def replies():
+            return [reply.raw.split()[0] for reply in self.client.pipeline(
+                multi(("SET", self.b, 1), ("RENAME", self.a, self.b), ("DEL", self.b)))]
+        refused = [b"+OK", b"-OOM", b"+QUEUED", b"+QUEUED", b"-EXECABORT"]
+        self.configure("maxmemory", 1, [self.entrance])
+        self.assertEqual(replies(), refused)
+        self.entrance.call("CONFIG", "SET", "maxmemory", 0)
+        wait_until(lambda: replies()[-1] == b"*3", "there is room again")
+        self.configure("maxmemory", 1, [self.third])
+        wait_until(lambda: replies() == refused, "the entrance knows of the full node")
+        self.third.call("CONFIG", "SET", "maxmemory", 0)
+        wait_until(lambda: replies()[-1] == b"*3", "there is room again")
 
     def test_min_replicas_to_write_of_one_primary_refuses_the_whole_transaction(self):
         self.client.call("SET", self.a, 1)

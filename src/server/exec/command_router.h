@@ -44,6 +44,11 @@ class CommandRouter {
   // across partitions.
   [[nodiscard]] virtual bool lies_apart(const Session& session, const command::Command& command,
                                         std::span<const std::string_view> arguments) const = 0;
+
+  // Returns true if the command needs memory, and a node with one of its keys is known to be full.
+  [[nodiscard]] virtual bool lacks_memory_for(const Session& session,
+                                              const command::Command& command,
+                                              std::span<const std::string_view> arguments) = 0;
 };
 
 }  // namespace quoris::server

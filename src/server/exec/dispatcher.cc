@@ -569,7 +569,7 @@ void Dispatcher::queue(Session& session, const command::Command& command,
                        std::span<const std::string_view> arguments, resp::ReplyWriter& reply) {
   if (Scripts::is_debugged(session, command)) [[unlikely]]
     return reject(session, &command, reply, errors::kNoDebugInMulti);
-  const CommandRouter* const routing = exec_.routing();
+  CommandRouter* const routing = exec_.routing();
   if (routing != nullptr) arguments = in_own_name(command, arguments);
   if (routing != nullptr && routing->lies_apart(session, command, arguments)) {
     return reject(session, &command, reply, errors::kCrossSlot);
@@ -577,6 +577,9 @@ void Dispatcher::queue(Session& session, const command::Command& command,
   // The primary runs the queue as one change, which is answered as a whole.
   if (routing != nullptr && runs_at_level(command, arguments)) {
     return reject(session, &command, reply, errors::kNotInMulti);
+  }
+  if (routing != nullptr && routing->lacks_memory_for(session, command, arguments)) {
+    return reject(session, &command, reply, errors::kOutOfMemory);
   }
   Transaction& transaction = *session.transaction();
   size_t bytes = 0;

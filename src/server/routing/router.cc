@@ -297,6 +297,26 @@ bool Router::lies_apart(const Session& session, const command::Command& command,
   return keys && !are_in_one_slot(*keys, arguments);
 }
 
+bool Router::lacks_memory_for(const Session& session, const command::Command& command,
+                              Arguments arguments) {
+  // The REPLICAOF link retries a transaction that its primary refuses, but not a broken one.
+  if (session.is_source) return false;
+  if ((exec_.scripts().flags_of(command, arguments) & command::denyoom) == 0) return false;
+  MemoryLimit& memory = storage_.memory_limit();
+  const auto is_full = [&](std::string_view key) {
+    const DbIndex db = runtime_.database_of(key);
+    if (!memory.replicas_have_room(db)) return true;
+    const member::Member& cluster = *runtime_.cluster();
+    return topology::contains(cluster.map().partitions[raw(db)].replicas, cluster.number()) &&
+           !memory.make_room();
+  };
+  if (has_one_key(command)) return is_full(arguments[static_cast<size_t>(command.first_key)]);
+  const auto keys = command::find_keys(command, arguments);
+  return keys && std::ranges::any_of(*keys, [&](const command::FoundKey& key) {
+           return is_full(arguments[key.position]);
+         });
+}
+
 // --- one request --------------------------------------------------------------------------------
 
 bool Router::run_in_place(Session& session, PartitionIndex partition,

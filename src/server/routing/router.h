@@ -42,6 +42,8 @@ class Router final : public CommandRouter {
                              PlannedKey key, resp::ReplyWriter& reply) override;
   [[nodiscard]] bool lies_apart(const Session& session, const command::Command& command,
                                 Arguments arguments) const override;
+  [[nodiscard]] bool lacks_memory_for(const Session& session, const command::Command& command,
+                                      Arguments arguments) override;
 
   [[nodiscard]] bool may_follow_split_reads(const Session& session,
                                             const command::Command& command) const override;
