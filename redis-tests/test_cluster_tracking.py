@@ -109,6 +109,19 @@ class Tracking(ClusterTest):
             cluster.wait(lambda reader=reader: reader.listen() or reader.drops, "all is dropped",
                          TOLD_S)
 
+    def test_a_flush_is_told_once(self):
+        cluster = self.cluster(3)
+        reader = self.keeping(cluster.nodes[0])
+        keys = [self.key_of(cluster, node) for node in cluster.nodes]
+        for flushes, node in enumerate(cluster.nodes, 1):
+            for key in keys:
+                reader.get(key)
+            self.assertEqual(node.ask("FLUSHALL"), "OK")
+            # Each primary answers after it has sent its invalidations.
+            self.assertEqual(reader.client.call("DEL", *keys), 0)
+            reader.listen()
+            self.assertEqual((reader.drops, reader.kept), (flushes, {}))
+
     def test_nobody_keeps_an_old_value_when_a_node_is_killed(self):
         cluster = self.cluster(3)
         draws = random.Random(7)

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "server/connection/connections.h"
@@ -19,6 +20,9 @@ constexpr std::string_view kChannel = "__redis__:invalidate";
 
 // Keys that are taken for changed at a time where the table is above its limit.
 constexpr size_t kForgottenAtOnce = 100;
+
+// The partitions of a cluster report one FLUSHALL separately, within about this time.
+constexpr uint64_t kOneFlushNs = 1000 * kNsPerMs;
 
 std::string array_of(const std::vector<std::string_view>& keys) {
   ByteChain bytes;
@@ -81,6 +85,7 @@ void Tracking::disable(Session& session) {
   for (const std::string& prefix : state->prefixes) broadcasts_.remove(prefix, session.id());
   *state = ClientTracking();
   clients_.erase(session.id());
+  emptied_ns_.erase(session.id());
   follow_others();
 }
 
@@ -124,6 +129,7 @@ void Tracking::remember(SessionId reader, const command::Command& command, Argum
 
 void Tracking::remember(SessionId reader, std::string_view key) {
   table_->add(key, reader);
+  emptied_ns_.erase(reader);
   has_dropped_ = false;
 }
 
@@ -215,7 +221,23 @@ void Tracking::drop_all() {
   // In a cluster each partition is emptied by itself.
   if (std::exchange(has_dropped_, true) && runtime_.replication() != nullptr) return;
   table_->clear();
-  for (const auto& [id, session] : clients_) tell(*session, std::nullopt);
+  for (const auto& [id, session] : clients_) tell_dropped(*session);
+}
+
+void Tracking::tell_dropped(Session& session) {
+  // The cache is not known to stay empty with BCAST, where other connections may fill it, nor if a
+  // redirected message overtakes the reply to a read.
+  const ClientTracking& state = *session.tracking();
+  const bool stays_empty =
+      !state.is_broadcast && (state.redirect == SessionId{0} || session.open_slots() == 0);
+  const bool is_split = runtime_.replication() != nullptr && runtime_.partitions() > 1;
+  if (is_split && stays_empty) {
+    const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
+    const auto [emptied, is_new] = emptied_ns_.try_emplace(session.id(), now_ns);
+    if (!is_new && now_ns < emptied->second + kOneFlushNs) return;
+    emptied->second = now_ns;
+  }
+  tell(session, std::nullopt);
 }
 
 // More of them the longer the table is too large, so that it gets smaller in any case.

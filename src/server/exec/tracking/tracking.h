@@ -140,6 +140,8 @@ class Tracking final : public store::BatchListener {
                    const member::Requester& told_by);
   void tell_readers(std::string_view key, const member::Requester& by);
   void drop_all();
+  // Tells the client to drop its whole cache, unless that only repeats the last message.
+  void tell_dropped(Session& session);
   void keep_limit();
   // Now, or behind the reply that the session waits for.
   void tell(Session& session, Key key);
@@ -159,6 +161,8 @@ class Tracking final : public store::BatchListener {
   size_t known_ = 0;                       // sessions that have ever had it on
   std::unique_ptr<TrackedKeys> table_;     // null until the first client
   std::unique_ptr<RecentChanges> recent_;  // exists together with table_
+  // In a cluster: when each client was told to drop its cache, if it has read nothing since.
+  std::map<SessionId, uint64_t> emptied_ns_;
   Broadcasts broadcasts_;
   std::vector<std::optional<std::string>> pending_;  // for the current session, behind its reply
   size_t looked_at_ = 0;                             // mutations of the open batch
