@@ -11,6 +11,7 @@ MARKS = {
         "test_cluster_busy.*",
         "test_cluster_ends.*",
         "test_cluster_large.*",
+        "test_cluster_long_transactions.*",
         "test_crash.Crash.*",
         "test_disk_trouble.*",
         "test_failover.*",
@@ -36,6 +37,7 @@ MARKS = {
     "slow": (
         "test_cases_cluster.*AtSequencer.*",
         "test_cluster_large.*",
+        "test_cluster_long_transactions.Waiting*",
         "test_failover.Soak.*",
         "test_jobs.*.test_celery",
         "test_jobs.*.test_sidekiq",

@@ -281,6 +281,7 @@ void Coordinator::on_answer(Answer&& answer) {
   if (request == nullptr || !request->is_sent || request->attempt != answer.attempt) return;
   // A connection's requests are never open in two epochs, because two primaries can't keep order.
   QUORIS_INVARIANT(request->lane->last->epoch <= request->epoch);
+  if (answer.outcome == Outcome::pending) return restart_timeouts(*request->lane);
   if (answer.outcome == Outcome::refused) return on_refused(*request);
   if (request->is_given_up && is_batched(*request)) return end(*request, Outcome::refused);
   if (answer.outcome == Outcome::uncertain) return on_uncertain(*request);
@@ -471,6 +472,13 @@ bool Coordinator::is_blocked(const OpenRequest& request) const {
 bool Coordinator::is_delayed_batch(const OpenRequest& request) const {
   return is_batched(request) &&
          (!request.is_sent || delegate_.is_silent(request.command.partition));
+}
+
+void Coordinator::restart_timeouts(Lane& lane) {
+  const uint64_t working_us = this->working_us();
+  for (OpenRequest* one = lane.first; one != nullptr; one = one->next) {
+    one->due_us = working_us + one->command.timeout_us;
+  }
 }
 
 void Coordinator::extend(OpenRequest& request, const topology::Partition& entry,

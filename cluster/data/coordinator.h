@@ -195,6 +195,7 @@ class Coordinator {
                                  const topology::Partition* entry) const;
   // Returns true if the request is a batched read that is unsent, or whose primary is silent.
   [[nodiscard]] bool is_delayed_batch(const OpenRequest& request) const;
+  void restart_timeouts(Lane& lane);
   // Extends the deadline after a failover, or while the primary is busy or runs older requests.
   void extend(OpenRequest& request, const topology::Partition& entry, uint64_t working_us);
   // Returns true if the request's primary has been replaced, and has had enough time to answer.

@@ -28,12 +28,6 @@ topology::Primary Forwarder::lock_taker() const {
   return is_used ? entry->primary : topology::Primary();
 }
 
-uint64_t Forwarder::paused_us(PartitionIndex partition) const {
-  if (!context_.busy().is_any_busy()) return 0;
-  const bool may_wait_for_locks = context_.busy().is_busy(lock_taker().node);
-  return context_.paused_us(may_wait_for_locks ? kSequencerPartition : partition);
-}
-
 bool Forwarder::is_silent(PartitionIndex partition) const {
   return context_.is_silent(partition, kReadSilentUs);
 }

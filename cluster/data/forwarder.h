@@ -18,7 +18,9 @@ class Forwarder final : public Coordinator::Delegate {
 
   [[nodiscard]] uint64_t busy_us() const override { return context_.busy().busy_us(); }
 
-  [[nodiscard]] uint64_t paused_us(PartitionIndex partition) const override;
+  [[nodiscard]] uint64_t paused_us(PartitionIndex partition) const override {
+    return context_.paused_us(partition);
+  }
 
   [[nodiscard]] const topology::Partition* entry(PartitionIndex partition) const override {
     return context_.entry(partition);

@@ -297,7 +297,7 @@ struct BatchedRead : Request {
 using member::Outcome;
 
 [[nodiscard]] constexpr bool is_valid(Outcome outcome) {
-  return outcome >= Outcome::done && outcome <= Outcome::redirected && outcome != Outcome::busy;
+  return outcome >= Outcome::done && outcome <= Outcome::pending;
 }
 
 struct Answer {

@@ -6,6 +6,7 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/data/admission.h"
+#include "cluster/data/transactions/pending_notices.h"
 #include "persistence/mutation_codec.h"
 
 namespace quoris::data {
@@ -144,6 +145,25 @@ size_t RequestQueue::cancel(NodeNumber from, std::span<const uint64_t> ids) {
 void RequestQueue::drop_requests_of(NodeNumber node) {
   held_up_.erase(node);
   drop_if([node](const Waiting& one) { return one.from == node; });
+}
+
+void RequestQueue::report_pending() {
+  PendingNotices notices(context_);
+  for (const Waiting& one : waiting_) {
+    if (!one.is_hint) notices.send(one.from, one.request);
+  }
+}
+
+void RequestQueue::refuse_as_busy() {
+  const size_t refused = drop_if([this](const Waiting& one) {
+    if (one.is_hint || !one.request.retry) return false;
+    context_.refuse(one.from, one.request, Outcome::busy);
+    return true;
+  });
+  if (refused == 0) return;
+  QUORIS_REACHED("data: a request meets the lock of a blocked sequencer");
+  // Their connections' next requests must not wait behind them.
+  if (is_open_) serve_waiting();
 }
 
 void RequestQueue::refuse_all() {

@@ -45,6 +45,10 @@ class RequestQueue {
   [[nodiscard]] bool waits_for_locks() const { return !locked_out_.empty(); }
 
   void on_locks_released();
+  // Tells the coordinators of the waiting requests to restart their timeouts.
+  void report_pending();
+  // Fails the waiting requests as `busy`. Hints go on waiting. REQUIRES: waits_for_locks().
+  void refuse_as_busy();
 
   // Drops the queued requests with these ids, and returns their number. `ids` must be ascending.
   size_t cancel(NodeNumber from, std::span<const uint64_t> ids);

@@ -20,6 +20,10 @@ constexpr uint64_t kStepTimeoutUs = 200'000;
 constexpr unsigned kTimeoutDoublingsMax = 3;
 constexpr size_t kMutationBytesPerUs = 20;
 
+// After a long script the steps have as long as it has run, up to this time, because an abort would
+// repeat it. The time covers reconnecting the data links, which may have timed out meanwhile.
+constexpr uint64_t kLongRunPatienceUs = 2'000'000;
+
 // A run starts no further request after this time or this much output. The rest waits for the next
 // batch, so that the node's other clients get their turn.
 constexpr uint64_t kRunUs = 10'000;
@@ -64,7 +68,8 @@ Batch::Batch(Context& context, StepSender& sender, ValueCache& cache, Transactio
       requests_(std::move(requests)),
       level_(requests_.front().level()),
       locks_(context.partitions()),
-      began_us_(context.busy().working_us()) {
+      began_us_(context.busy().working_us()),
+      busy_before_us_(context.busy().busy_us()) {
   take_in(0);
 }
 
@@ -155,7 +160,8 @@ void Batch::await(PartitionIndex partition, LockSet::Share& share, const SentSte
 void Batch::start_timeout(size_t bytes) {
   unsigned doublings = 0;
   for (const Transaction& one : requests_) doublings = std::max(doublings, one.timeouts);
-  due_us_ = context_.busy().working_us() + bytes / kMutationBytesPerUs +
+  sent_us_ = context_.busy().working_us();
+  due_us_ = sent_us_ + bytes / kMutationBytesPerUs +
             (kStepTimeoutUs << std::min(doublings, kTimeoutDoublingsMax));
 }
 
@@ -337,6 +343,9 @@ void Batch::tick() {
     paused_us = std::max(paused_us, context_.paused_us(partition));
   }
   due_us_ += paused_us;
+  const uint64_t patience_us =
+      std::min(context_.busy().busy_us() - busy_before_us_, kLongRunPatienceUs);
+  if (context_.busy().working_us() < sent_us_ + patience_us) return;
   const bool is_overdue = context_.busy().working_us() > due_us_;
   for (const auto& [partition, share] : locks_.shares()) {
     const topology::Partition* const entry = context_.entry(partition);

@@ -106,6 +106,8 @@ class Batch {
   int64_t granted_ms_ = 0;  // the latest time of any grant
   size_t borrowed_bytes_ = 0;
   uint64_t began_us_;
+  uint64_t busy_before_us_;  // this node's total busy time when the batch began
+  uint64_t sent_us_ = 0;     // when the awaited steps were sent
   uint64_t due_us_ = 0;
 };
 

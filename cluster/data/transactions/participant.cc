@@ -9,6 +9,7 @@
 #include "base/invariant.h"
 #include "base/planted.h"
 #include "cluster/data/transactions/grant.h"
+#include "cluster/data/transactions/pending_notices.h"
 #include "cluster/data/watcher.h"
 
 namespace quoris::data {
@@ -232,9 +233,25 @@ void Participant::ask_sequencer() {
                              .batch = locks_.batch()});
 }
 
+void Participant::tend_waiting_requests() {
+  const topology::Partition* const entry = context_.entry(kSequencerPartition);
+  if (entry == nullptr || !queue_.waits_for_locks()) return;
+  if (context_.is_blocked(kSequencerPartition, Level::one)) return queue_.refuse_as_busy();
+  const uint64_t now_us = context_.now_us();
+  if (now_us < noticed_us_ + PendingNotices::kIntervalUs) return;
+  // Any busy node may be one that the batch waits for.
+  const BusyWatch& busy = context_.busy();
+  const bool was_busy_here = std::exchange(busy_us_, busy.busy_us()) != busy.busy_us();
+  if (!was_busy_here && !busy.is_any_busy()) return;
+  if (!context_.is_current(entry->primary) && !busy.is_busy(entry->primary.node)) return;
+  noticed_us_ = now_us;
+  queue_.report_pending();
+}
+
 void Participant::tick() {
   if (waiting_ && is_outdated(waiting_->call.batch)) waiting_.reset();
   if (!locks_.is_held()) return serve_waiting();
+  tend_waiting_requests();
   const uint64_t now_us = context_.busy().working_us();
   if (is_prepared_) {
     const uint64_t patience_us =

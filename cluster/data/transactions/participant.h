@@ -66,6 +66,9 @@ class Participant {
   void grant(const Call& call, const LockStep& step);
   void release();
   void ask_sequencer();
+  // Keeps the requests that wait for the locks from timing out while a long command delays the
+  // batch, or fails them if it blocks the sequencer.
+  void tend_waiting_requests();
   // Answers once the partition's newest change meets the level.
   void answer(const Call& call, Level level, std::string reply = {});
   // Answers once a quorum has also confirmed that this node is still the primary.
@@ -84,6 +87,8 @@ class Participant {
   bool is_broken_ = false;    // a locked key has changed, so the batch must not commit
   bool is_applying_ = false;  // the changes of this moment are the batch's own
   uint64_t heard_us_ = 0;     // the last step or query for the batch that holds the locks
+  uint64_t noticed_us_ = 0;   // the last PendingNotices
+  uint64_t busy_us_ = 0;      // this node's total busy time at that moment
   std::optional<Waiting> waiting_;
 };
 

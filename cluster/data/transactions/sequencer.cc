@@ -1,11 +1,13 @@
 #include "cluster/data/transactions/sequencer.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/data/admission.h"
+#include "cluster/data/transactions/pending_notices.h"
 
 namespace quoris::data {
 
@@ -21,6 +23,9 @@ constexpr uint64_t kSetAsideUs = member::kTransactionUs - 400'000;
 // A request waits this long for members that have not told their release yet, as after a start.
 constexpr uint64_t kUnconfirmedUs = 1'000'000;
 
+// A request gets no pending notices after this many aborts, so that it can't be retried for ever.
+constexpr unsigned kExcusedAbortsMax = 8;
+
 }  // namespace
 
 // --- requests -----------------------------------------------------------------------------------
@@ -29,7 +34,7 @@ void Sequencer::admit(NodeNumber from, Request&& request) {
   const bool is_current = own().primary_role() != nullptr && request.where.epoch == epoch_;
   if (!is_current || !request.retry || !queue_.has_room()) return context_.refuse(from, request);
   Transaction transaction{
-      .from = from, .request = std::move(request), .arrived_us = context_.busy().working_us()};
+      .from = from, .request = std::move(request), .since_us = context_.busy().working_us()};
   member::Footprint& footprint = context_.footprint();
   context_.transactions().find_footprint(transaction.request.content, footprint);
   transaction.needs.is_whole = footprint.is_whole;
@@ -93,6 +98,7 @@ void Sequencer::tick() {
   if (!is_started_) return;
   is_stalled_ = false;
   if (batch_) batch_->tick();
+  report_pending();
   if (awaited_change_) return;
   commits_.deliver();
   sender_.ping(batch_id(epoch_, last_number_));
@@ -183,12 +189,35 @@ void Sequencer::on_outcome_query(const OutcomeQuery& query) {
 
 // --- batches ------------------------------------------------------------------------------------
 
-bool Sequencer::is_available(const Needs& needs) const {
-  for (uint16_t i = 0; needs.is_whole && i < context_.partitions(); ++i) {
-    if (!sender_.is_available(PartitionIndex{i})) return false;
+template <class Predicate>
+bool Sequencer::needs_any(const Transaction& transaction, const Predicate& matches) const {
+  for (uint16_t i = 0; transaction.needs.is_whole && i < context_.partitions(); ++i) {
+    if (matches(PartitionIndex{i})) return true;
   }
-  return std::ranges::all_of(
-      needs.keys, [this](const Needs::Key& key) { return sender_.is_available(key.partition); });
+  return std::ranges::any_of(transaction.needs.keys, matches, &Needs::Key::partition);
+}
+
+void Sequencer::report_pending() {
+  const uint64_t now_us = context_.now_us();
+  if (now_us < noticed_us_ + PendingNotices::kIntervalUs) return;
+  const uint64_t runs = context_.transaction_stats().batches + context_.transaction_stats().reruns;
+  if (std::exchange(runs_, runs) == runs && !context_.busy().is_any_busy()) return;
+  if (!context_.transactions().is_supported()) return;
+  noticed_us_ = now_us;
+  const auto has_failed = [this](PartitionIndex partition) {
+    return !sender_.is_available(partition) && context_.paused_us(partition) == 0;
+  };
+  PendingNotices notices(context_);
+  std::set<std::pair<NodeNumber, uint64_t>> stuck;
+  const auto report = [&](Transaction& one) {
+    if (one.aborts > kExcusedAbortsMax || needs_any(one, has_failed))
+      stuck.insert(one.connection());
+    if (stuck.contains(one.connection())) return;
+    one.since_us = context_.busy().working_us();
+    notices.send(one.from, one.request);
+  };
+  if (batch_) std::ranges::for_each(batch_->requests(), report);
+  std::ranges::for_each(queue_.waiting(), report);
 }
 
 Choice Sequencer::choose(Transaction& transaction) {
@@ -198,7 +227,7 @@ Choice Sequencer::choose(Transaction& transaction) {
       leadership.runner().answer_from_table(transaction.from, transaction.request)) {
     return Choice::drop;
   }
-  const uint64_t waited_us = context_.busy().working_us() - transaction.arrived_us;
+  const uint64_t waited_us = context_.busy().working_us() - transaction.since_us;
   if (!transaction.failure && !context_.transactions().is_supported()) {
     if (waited_us < kUnconfirmedUs) return Choice::wait;
     transaction.failure = member::TransactionFailure::unsupported;
@@ -208,7 +237,15 @@ Choice Sequencer::choose(Transaction& transaction) {
     refuse(transaction, Outcome::unavailable);
     return Choice::drop;
   }
-  if (is_available(transaction.needs)) return Choice::run;
+  const auto is_blocked = [&](PartitionIndex partition) {
+    return context_.is_blocked(partition, transaction.level());
+  };
+  if (context_.busy().is_any_busy() && needs_any(transaction, is_blocked)) {
+    refuse(transaction, Outcome::busy);
+    return Choice::drop;
+  }
+  const auto is_unavailable = [this](PartitionIndex one) { return !sender_.is_available(one); };
+  if (!needs_any(transaction, is_unavailable)) return Choice::run;
   QUORIS_REACHED("data: a transaction waits for a partition");
   transaction.note(context_.transactions(), TransactionEvent::set_aside);
   if (waited_us < kSetAsideUs) return Choice::wait;
@@ -290,6 +327,7 @@ void Sequencer::abort() {
   if (batch_->phase() == Batch::Phase::unavailable) {
     for (const Transaction& one : batch_->requests()) refuse(one, Outcome::unavailable);
   } else {
+    for (Transaction& one : batch_->requests()) ++one.aborts;
     queue_.put_back(batch_->requests());
   }
   end_batch();

@@ -65,7 +65,11 @@ class Sequencer {
   void fill(Transactions& requests);
   void advance_batch();
   [[nodiscard]] TransactionQueue::Choice choose(Transaction& transaction);
-  [[nodiscard]] bool is_available(const Needs& needs) const;
+  // Returns true if `matches` holds for a partition that the transaction is known to need.
+  template <class Predicate>
+  [[nodiscard]] bool needs_any(const Transaction& transaction, const Predicate& matches) const;
+  // Restarts the timeouts of the transactions that only wait for others, or for a busy node.
+  void report_pending();
   void decide();
   void abort();
   void end_batch();
@@ -86,6 +90,8 @@ class Sequencer {
   // next batch begins.
   std::optional<uint64_t> awaited_change_;
   bool has_messages_ = false;  // the messages of the last batch wait for that change too
+  uint64_t noticed_us_ = 0;    // the last PendingNotices
+  uint64_t runs_ = 0;          // the runs that had been committed or repeated by then
   bool is_stalled_ = false;    // all queued requests wait for a partition or for buffer space
 };
 

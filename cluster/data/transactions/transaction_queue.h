@@ -20,11 +20,12 @@ namespace quoris::data {
 // A request at the sequencer: a command, a MULTI or a script.
 struct Transaction {
   NodeNumber from{0};
-  Request request;  // always has `retry`
-  uint64_t arrived_us = 0;
+  Request request;        // always has `retry`
+  uint64_t since_us = 0;  // when its timeout began: at its arrival, or with a pending notice
   Needs needs = {};
   std::string reply = {};  // of the latest run
   unsigned timeouts = 0;   // how many of its batches have timed out
+  unsigned aborts = 0;     // how many of its batches were aborted
   uint64_t trace = 0;      // from TransactionRunner::begin_trace()
   bool is_looked_up = false;
   bool runs_alone = false;  // a batch with this request has exceeded a limit
@@ -88,6 +89,8 @@ class TransactionQueue {
       return true;
     });
   }
+
+  [[nodiscard]] Transactions& waiting() { return waiting_; }
 
   [[nodiscard]] size_t size() const { return waiting_.size(); }
 

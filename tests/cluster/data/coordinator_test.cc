@@ -417,6 +417,23 @@ TEST_CASE("coordinator: a lost write that a read at ONE has seen runs again", "[
   CHECK(desk.ends == Ends{"SET a 1: uncertain"});
 }
 
+TEST_CASE("coordinator: a pending notice restarts the timeouts of its lane", "[data]") {
+  Desk desk;
+  desk.last_left = 2;
+  desk.ask("INCR a");
+  desk.ask("INCR b");
+  for (int round = 0; round < 5; ++round) {
+    desk.now += member::kRequestUs - 1;
+    desk.coordinator.tick();
+    desk.coordinator.on_answer(
+        {.id = desk.sent[0].id, .attempt = 1, .outcome = Outcome::pending, .reply = {}});
+  }
+  CHECK(desk.ends.empty());
+  desk.now += member::kRequestUs + 1;
+  desk.coordinator.tick();
+  CHECK(desk.ends == Ends{"INCR a: uncertain", "INCR b: uncertain"});
+}
+
 TEST_CASE("coordinator: a request is retried if its busy primary dies", "[data]") {
   Failover desk;
   desk.ask("INCR a");

@@ -1,0 +1,37 @@
+// PendingNotices: one round of `pending` answers to requests that wait behind long commands.
+//
+// Such an answer restarts the timeouts of its whole lane, so each connection gets only one.
+// docs/transactions.md, "Long scripts".
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <utility>
+
+#include "base/planted.h"
+#include "cluster/data/context.h"
+
+namespace quoris::data {
+
+class PendingNotices {
+ public:
+  // The time between two rounds. It must be well below member::kRequestUs.
+  static constexpr uint64_t kIntervalUs = 500'000;
+
+  explicit PendingNotices(Context& context) : context_(context) {}
+
+  // Ignores requests without RetryInfo, whose node may run release 0.1.0.
+  void send(NodeNumber to, const Request& request) {
+    if (!request.retry || !notified_.insert({to, request.retry->connection}).second) return;
+    if (QUORIS_PLANTED("transactions: a request times out behind a long script")) return;
+    context_.answer(
+        to,
+        {.id = request.id, .attempt = request.attempt, .outcome = Outcome::pending, .reply = {}});
+  }
+
+ private:
+  Context& context_;
+  std::set<std::pair<NodeNumber, uint64_t>> notified_;
+};
+
+}  // namespace quoris::data
