@@ -1,4 +1,5 @@
 // Scenario: scripts hold nodes for seconds, while clients increment keys that are each used once.
+// In most runs, other clients send scripts across partitions, which hold a node each time they run.
 //
 // No reply is -UNCERTAIN until a fault is played or a script causes a failover. At the end each
 // acknowledged INCR has run once, no refused one has run, and none has run twice.
@@ -13,6 +14,7 @@
 #include "base/fault_point.h"
 #include "base/units.h"
 #include "cluster/data/request_faults.h"
+#include "sim/check/transaction_losses.h"
 #include "sim/clients/scripted_client.h"
 #include "sim/scenarios/scenario.h"
 
@@ -23,7 +25,11 @@ namespace {
 class LongScripts final : public Scenario {
  public:
   explicit LongScripts(const Context& context)
-      : Scenario(context), rng_(context.world.rng_for("long scripts")) {
+      : Scenario(context),
+        rng_(context.world.rng_for("long scripts")),
+        transaction_losses_(context.world, context.losses, "busy:"),
+        has_transactions_(rng_.chance(600)),
+        has_threshold_(!has_transactions_ || rng_.chance(500)) {
     for (size_t i = 0; i < kWriters; ++i) clients_.emplace_back(context.world);
   }
 
@@ -60,11 +66,21 @@ class LongScripts final : public Scenario {
   static constexpr uint64_t kFormedUs = 4 * kUsPerSecond;  // the nodes are a cluster by then
   // Longer than the bus keeps a silent data link.
   static constexpr uint64_t kScriptMaxUs = 12 * kUsPerSecond;
-  static constexpr uint64_t kPatienceUs = 25 * kUsPerSecond;
   static constexpr uint64_t kNever = std::numeric_limits<uint64_t>::max();
+
+  // Transactions lock this key, and plain commands wait for it.
+  static constexpr const char* kHotKey = "hot";
+  // Simulated time stands still in Lua, so the script logs how long its node is to be held. It
+  // increments the key in ARGV[1], which it may or may not have declared.
+  static constexpr std::string_view kHoldPrefix = "hold this node for ";
+  static constexpr const char* kTransaction =
+      "redis.call('INCR', ARGV[1]) redis.call('INCR', KEYS[1]) "
+      "redis.log(redis.LOG_NOTICE, ARGV[2])";
 
   struct Write {
     Outcome outcome = Outcome::unknown;
+    bool is_transaction = false;
+    uint64_t sent_us = 0;
     uint64_t ended_us = 0;
   };
 
@@ -74,43 +90,96 @@ class LongScripts final : public Scenario {
     failed_us_ = std::min(failed_us_, world().now_us());
   }
 
+  void on_node_log(Machine& machine, LogLevel /*level*/, std::string_view line) override {
+    const size_t at = line.find(kHoldPrefix);
+    if (at == std::string_view::npos) return;
+    QUORIS_REACHED("sim: a script across partitions holds its node");
+    hold(machine, std::stoull(std::string(line.substr(at + kHoldPrefix.size()))));
+  }
+
+  void hold(Machine& machine, uint64_t for_us) {
+    const uint64_t now_us = world().now_us();
+    const uint64_t quiet_us = context().options.quiet_at_us();
+    if (now_us >= quiet_us) return;
+    Machine::LongScript script{.ends_us = std::min(quiet_us, now_us + for_us),
+                               .threshold_us = kNever,
+                               .failover_us = kNever};
+    if (has_threshold_) {
+      script.threshold_us = now_us + rng_.below(kScriptMaxUs / 2);
+      if (rng_.chance(200)) script.failover_us = script.threshold_us + kUsPerSecond;
+    }
+    if (script.failover_us < script.ends_us) failed_us_ = std::min(failed_us_, script.failover_us);
+    machine.run_long_script(script);
+  }
+
   // Scripts on different nodes may overlap.
   void run_script_later() {
     world().queue().schedule(rng_.below(6 * kUsPerSecond), [this] {
-      const uint64_t now_us = world().now_us();
-      const uint64_t quiet_us = context().options.quiet_at_us();
-      if (now_us >= quiet_us) return;
-      Machine::LongScript script{.ends_us = std::min(quiet_us, now_us + rng_.below(kScriptMaxUs)),
-                                 .threshold_us = now_us + rng_.below(kScriptMaxUs / 2),
-                                 .failover_us = kNever};
-      if (rng_.chance(200)) script.failover_us = script.threshold_us + kUsPerSecond;
-      if (script.failover_us < script.ends_us)
-        failed_us_ = std::min(failed_us_, script.failover_us);
-      world().machine(world().random_node(rng_)).run_long_script(script);
+      if (world().now_us() >= context().options.quiet_at_us()) return;
+      Machine& machine = world().machine(world().random_node(rng_));
+      hold(machine, rng_.below(kScriptMaxUs));
       run_script_later();
     });
   }
 
   void write(ScriptedClient& client) {
     if (is_finished()) return;
+    if (has_transactions_ && client.rng().chance(300)) return send_transaction(client);
     const size_t first = writes_.size();
-    writes_.resize(first + client.rng().between(1, kPipelineMax));
+    const size_t count = client.rng().between(1, kPipelineMax);
+    writes_.resize(first + count);
     std::vector<Words> commands;
     for (size_t i = first; i < writes_.size(); ++i) commands.push_back({"INCR", key_of(i)});
-    const auto done = [this, &client, first](const Replies& replies) {
-      for (size_t i = 0; i < replies.size(); ++i) note(first + i, replies[i]);
-      if (client.rng().chance(200)) client.reconnect();
-      client.after(client.rng().below(kPauseMaxUs), [this, &client] { write(client); });
+    if (has_transactions_ && client.rng().chance(300)) commands.push_back({"INCR", kHotKey});
+    const auto done = [this, &client, first, count](const Replies& replies) {
+      for (size_t i = 0; i < count; ++i) note(first + i, replies[i]);
+      if (replies.size() > count) check_certain(kHotKey, replies.back());
+      write_later(client);
     };
-    client.send(commands, done, kPatienceUs);
+    client.send(commands, done, patience_us());
   }
 
-  void note(size_t index, const Reply& reply) {
-    writes_[index] = {.outcome = reply.outcome, .ended_us = reply.ended_us};
+  void send_transaction(ScriptedClient& client) {
+    const size_t index = writes_.size();
+    writes_.push_back({.is_transaction = true});
+    const std::string key = key_of(index);
+    const uint64_t runs_us = client.rng().chance(50) ? client.rng().below(kScriptMaxUs / 2) : 0;
+    const std::string hold = runs_us == 0 ? "" : fmt::format("{}{}", kHoldPrefix, runs_us);
+    const Words declared = {"EVAL", kTransaction, "2", kHotKey, key, key, hold};
+    const Words undeclared = {"EVAL", kTransaction, "1", kHotKey, key, hold};
+    const auto done = [this, &client, index](const Replies& replies) {
+      note(index, replies[0]);
+      write_later(client);
+    };
+    client.send({client.rng().chance(500) ? declared : undeclared}, done, patience_us());
+  }
+
+  void write_later(ScriptedClient& client) {
+    if (client.rng().chance(200)) client.reconnect();
+    client.after(client.rng().below(kPauseMaxUs), [this, &client] { write(client); });
+  }
+
+  // A request may wait behind any number of scripts.
+  [[nodiscard]] uint64_t patience_us() const { return context().options.time_us; }
+
+  void check_certain(std::string_view key, const Reply& reply) {
     if (reply.outcome != Outcome::unknown || reply.ended_us >= failed_us_) return;
     complain(
         fmt::format("INCR {}, sent to node {} at {} us, ends as {} although nothing has failed",
-                    key_of(index), reply.node + 1, reply.sent_us, reply.code()));
+                    key, reply.node + 1, reply.sent_us, reply.code()));
+  }
+
+  void note(size_t index, const Reply& reply) {
+    Write& write = writes_[index];
+    write.outcome = reply.outcome;
+    write.sent_us = reply.sent_us;
+    write.ended_us = reply.ended_us;
+    check_certain(key_of(index), reply);
+  }
+
+  [[nodiscard]] static bool is_expected(const Write& write, const Reply& read) {
+    if (read.is_null()) return write.outcome != Outcome::ok;
+    return write.outcome != Outcome::refused && read.value.text == "1";
   }
 
   void check(size_t index, const Reply& read) {
@@ -118,6 +187,9 @@ class LongScripts final : public Scenario {
     const Write& write = writes_[index];
     if (!read.is_ok()) {
       complain(fmt::format("{} cannot be read at the end: {}", key, read.value.text));
+    } else if (write.is_transaction && !is_expected(write, read) &&
+               transaction_losses_.excuses(key, write.sent_us, write.ended_us)) {
+      return;
     } else if (read.is_null()) {
       if (write.outcome != Outcome::ok || context().losses.excuses(key, write.ended_us)) return;
       complain(fmt::format("{} is lost; its INCR was acknowledged at {} us", key, write.ended_us));
@@ -129,6 +201,9 @@ class LongScripts final : public Scenario {
   }
 
   SimRng rng_;
+  TransactionLosses transaction_losses_;
+  bool has_transactions_;
+  bool has_threshold_;  // false: busy-reply-threshold is off
   std::deque<ScriptedClient> clients_;
   std::vector<Write> writes_;
   uint64_t failed_us_ = kNever;  // the first fault or failover
