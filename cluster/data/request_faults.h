@@ -34,6 +34,9 @@ inline constexpr std::string_view kLostAnswerPoint = "data: the answer behind a 
   return now_us / kPeriodUs % 2 == 0;
 }
 
+// How long the sequencer sets a chosen write aside after an abort, so that later requests pass it.
+inline constexpr uint64_t kLateRerunUs = 600'000;
+
 [[nodiscard]] inline bool is_answer_lost(const OpenRequest& request) {
   if (FaultPoints::installed == nullptr || request.command.is_read || !request.is_recorded) {
     return false;

@@ -56,6 +56,15 @@ bool is_aborted_by_fault(BatchId id, const Transactions& requests) {
          QUORIS_FAULT_POINT(kLateWritePoint);
 }
 
+// Fault point: a batch with a late write stands still, so that the cancellation finds it there.
+bool is_held_by_fault(const Context& context, const Transactions& requests) {
+  const auto is_late = [](const Transaction& one) {
+    return !one.is_cancelled && is_late_write(one.request.id, one.request.is_read);
+  };
+  return FaultPoints::installed != nullptr && holds_late_writes(context.now_us()) &&
+         std::ranges::any_of(requests, is_late);
+}
+
 }  // namespace
 
 Batch::Batch(Context& context, StepSender& sender, ValueCache& cache, TransactionQueue& queue,
@@ -102,6 +111,10 @@ std::vector<PartitionIndex> Batch::partitions() {
     if (share.epoch != Epoch{0}) partitions.push_back(partition);
   }
   return partitions;
+}
+
+bool Batch::can_advance() const {
+  return awaited_ == 0 && phase_ < Phase::voted && !is_held_by_fault(context_, requests_);
 }
 
 void Batch::advance() {

@@ -43,7 +43,7 @@ class Batch {
   [[nodiscard]] std::vector<PartitionIndex> partitions();
 
   // Returns true if no answer is awaited.
-  [[nodiscard]] bool can_advance() const { return awaited_ == 0 && phase_ < Phase::voted; }
+  [[nodiscard]] bool can_advance() const;
 
   // Returns true once, when the first grants have arrived. More requests may then join the batch.
   [[nodiscard]] bool may_grow() const {

@@ -7,6 +7,7 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/data/admission.h"
+#include "cluster/data/request_faults.h"
 #include "cluster/data/transactions/pending_notices.h"
 
 namespace quoris::data {
@@ -231,6 +232,10 @@ Choice Sequencer::choose(Transaction& transaction) {
   if (!transaction.failure && !context_.transactions().is_supported()) {
     if (waited_us < kUnconfirmedUs) return Choice::wait;
     transaction.failure = member::TransactionFailure::unsupported;
+  }
+  if (transaction.aborts > 0 && waited_us < kLateRerunUs &&
+      is_late_write(transaction.request.id, transaction.request.is_read)) {
+    return Choice::wait;
   }
   if (transaction.failure) transaction.needs = {};
   if (transaction.level() == Level::all && !leadership.progress().can_write_all()) {

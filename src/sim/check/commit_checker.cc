@@ -13,15 +13,6 @@
 
 namespace quoris::sim {
 
-namespace {
-
-uint64_t ended_batches(const data::Replicator& replicator) {
-  const member::TransactionStats stats = replicator.transaction_stats();
-  return stats.batches + stats.aborts;
-}
-
-}  // namespace
-
 CommitChecker::CommitChecker(World& world, Losses& losses, ReplicationChecker& replication)
     : Checker(world), losses_(losses), replication_(replication) {
   replication.set_listener(*this);
@@ -42,7 +33,7 @@ void CommitChecker::on_batch(Machine& machine, std::span<const store::Mutation> 
                   .replicas = partition.entry().replicas};
     ++change.position.count;
     if (mutation.key == data::kCommitRecordsKey) {
-      on_commit_records(machine, change, mutation.value);
+      on_commit_records(change, mutation.value);
     } else {
       on_partition_record(partition, change, mutation.value);
     }
@@ -79,8 +70,7 @@ void CommitChecker::on_partition_record(const data::Partition& partition, const 
   check_outcome(id);
 }
 
-void CommitChecker::on_commit_records(Machine& machine, const Change& change,
-                                      std::string_view value) {
+void CommitChecker::on_commit_records(const Change& change, std::string_view value) {
   std::optional records = decode_fields<std::vector<data::CommitRecord>>(value);
   if (!records) return;
   Sequencer& sequencer = sequencers_[change.position.synced];
@@ -88,7 +78,7 @@ void CommitChecker::on_commit_records(Machine& machine, const Change& change,
   for (const data::CommitRecord& record : *records) {
     if (record.partitions.empty() || batches_[record.batch].commit) continue;
     batches_[record.batch].commit = change;
-    sequencer.commits[change.position.count] = ended_batches(*replicator_of(machine));
+    sequencer.commits.insert(change.position.count);
     check_prepared(record);
     check_outcome(record.batch);
   }
@@ -137,20 +127,31 @@ void CommitChecker::on_answer(PartitionIndex index, const topology::Partition& e
   };
   if (answer.attempt == data::kStepAttempt) return on_step_answer(change(), answer);
   if (index != data::kSequencerPartition || !is_watching()) return;
-  const Sequencer& sequencer = sequencers_[entry.epoch];
-  const auto commit = sequencer.commits.find(count);
-  if (commit == sequencer.commits.end()) return;
+  Sequencer& sequencer = sequencers_[entry.epoch];
+  check_finality(sequencer, origin, answer.id, count);
+  if (!sequencer.commits.contains(count)) return;
   if (!is_logged(change()) && is_open_transaction(origin, answer.id)) {
-    return complain_of(index, fmt::format("transaction {} of node {} is answered before a majority "
-                                          "has logged its commit record",
-                                          answer.id, raw(origin.node)));
+    complain_of(index, fmt::format("transaction {} of node {} is answered before a majority has "
+                                   "logged its commit record",
+                                   answer.id, raw(origin.node)));
   }
-  const auto cancelled = sequencer.cancelled.find(answer.id);
-  if (origin.node != entry.primary.node || cancelled == sequencer.cancelled.end()) return;
-  if (commit->second <= cancelled->second) return;
-  complain_of(index, fmt::format("transaction {} of node {} runs in a batch that began after its "
-                                 "cancellation",
-                                 answer.id, raw(origin.node)));
+}
+
+// The sequencer answers an uncertain transaction too, although its coordinator has given it up.
+void CommitChecker::check_finality(Sequencer& sequencer, const data::Origin& origin, uint64_t id,
+                                   uint64_t count) {
+  std::map<uint64_t, Uncertain>& uncertain = sequencer.uncertain[{origin.node, origin.boot}];
+  if (const auto own = uncertain.find(id); own != uncertain.end()) {
+    if (count <= own->second.settled.value_or(count) || !sequencer.commits.contains(count)) return;
+    return complain_of(data::kSequencerPartition,
+                       fmt::format("uncertain transaction {} of node {} commits after a later one "
+                                   "was answered",
+                                   id, raw(origin.node)));
+  }
+  if (uncertain.empty() || !is_open_transaction(origin, id)) return;
+  for (auto& [earlier, one] : uncertain) {
+    if (id > one.last_id && !one.settled) one.settled = count;
+  }
 }
 
 bool CommitChecker::is_open_transaction(const data::Origin& origin, uint64_t id) {
@@ -192,16 +193,16 @@ void CommitChecker::on_agreement(PartitionIndex index, const data::Position& pos
   complain_of(index, id, "is committed, but an agreement read shows the state before its apply");
 }
 
-// A cancellation takes effect at once only on the sequencer's own node.
 void CommitChecker::on_uncertain(const data::OpenRequest& write,
                                  const data::Coordinator& coordinator) {
-  if (!write.is_given_up || !write.is_sent || !is_watching()) return;
-  Machine* const machine = machine_of(world(), write.executor.node);
-  const data::Replicator* const replicator = machine == nullptr ? nullptr : replicator_of(*machine);
-  if (replicator == nullptr || &replicator->coordinator() != &coordinator) return;
-  if (write.command.partition != member::sequencer_of(layout_of(*machine).partitions())) return;
-  if (machine->member()->boot() != write.executor.boot) return;
-  sequencers_[write.epoch].cancelled[write.id] = ended_batches(*replicator);
+  for (size_t i = 0; i < world().nodes() && is_watching(); ++i) {
+    Machine& machine = world().machine(i);
+    const data::Replicator* const replicator = replicator_of(machine);
+    if (replicator == nullptr || &replicator->coordinator() != &coordinator) continue;
+    if (write.command.partition != member::sequencer_of(layout_of(machine).partitions())) return;
+    const std::pair origin(machine.member()->number(), machine.member()->boot());
+    sequencers_[write.epoch].uncertain[origin][write.id] = {.last_id = coordinator.last_id()};
+  }
 }
 
 // --- helpers ------------------------------------------------------------------------------------

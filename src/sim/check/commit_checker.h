@@ -9,7 +9,7 @@
 //    still the newest and writes a commit record.
 //  - A commit record names a partition until that partition's apply is on a majority.
 //  - No agreement read shows a state between the prepare and the apply of a committed batch.
-//  - A transaction that the sequencer's own node has cancelled commits in no later batch.
+//  - An uncertain transaction does not commit after a later one of its node has been answered.
 //
 // A change counts as logged once its partition has a newer epoch, whose replicas may be others.
 // ReplicationChecker checks that epochs lose nothing. An allowed loss excuses its partition, or all
@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -59,18 +60,24 @@ class CommitChecker final : public Checker, private ReplicationChecker::Listener
     std::optional<Change> commit;
   };
 
-  // The state of the sequencer in one epoch. Batches are counted by the process, aborted ones too.
+  // A transaction whose client got -UNCERTAIN.
+  struct Uncertain {
+    uint64_t last_id = 0;                  // its node's later requests have higher ids
+    std::optional<uint64_t> settled = {};  // the change as of which one of them was first answered
+  };
+
+  // The state of the sequencer in one epoch.
   struct Sequencer {
     std::vector<data::CommitRecord> records;
-    std::map<uint64_t, uint64_t> commits;    // by change: the batches that had ended before it
-    std::map<uint64_t, uint64_t> cancelled;  // by id of an own request: the same at that time
+    std::set<uint64_t> commits;  // the changes that commit a batch
+    std::map<std::pair<NodeNumber, BootNumber>, std::map<uint64_t, Uncertain>> uncertain;  // by id
   };
 
   // --- records
   void on_batch(Machine& machine, std::span<const store::Mutation> batch) override;
   void on_partition_record(const data::Partition& partition, const Change& change,
                            std::string_view value);
-  void on_commit_records(Machine& machine, const Change& change, std::string_view value);
+  void on_commit_records(const Change& change, std::string_view value);
   void check_prepared(const data::CommitRecord& record);
   void check_dropped(const data::CommitRecord& old, const std::vector<data::CommitRecord>& records);
   void check_outcome(BatchId id);
@@ -83,6 +90,8 @@ class CommitChecker final : public Checker, private ReplicationChecker::Listener
 
   void on_answer(PartitionIndex index, const topology::Partition& entry, const data::Origin& origin,
                  const data::Answer& answer, uint64_t count) override;
+  void check_finality(Sequencer& sequencer, const data::Origin& origin, uint64_t id,
+                      uint64_t count);
   void on_step_answer(const Change& change, const data::Answer& answer);
   void on_agreement(PartitionIndex index, const data::Position& position) override;
   void on_uncertain(const data::OpenRequest& write, const data::Coordinator& coordinator) override;
