@@ -50,6 +50,19 @@ class TraceOfANode(ServerTest):
         self.assertEqual(replies[3].value[0].value, b"2")
         self.assertEqual(replies[4].value, b"PONG")
 
+    def test_exec_is_traced(self):
+        self.client.pipeline([("MULTI",), ("SET", "k", "1"), ("INCR", "k")])
+        reply, steps = self.trace("EXEC")
+        self.assertEqual(reply, [b"OK", 2])
+        self.assertIn("log fsynced", [what for _, what in steps])
+        self.assertRegex(self.client.raw("TRACE", "EXEC"), b"^-ERR TRACE runs one command on keys")
+
+    def test_no_other_command_is_traced_inside_multi(self):
+        self.client.call("MULTI")
+        self.assertRegex(self.client.raw("TRACE", "GET", "k"), b"^-ERR Command not allowed")
+        self.assertRegex(self.client.raw("TRACE", "EXEC"), rb"^\*2\r\n-EXECABORT")
+        self.assertEqual(self.client.call("PING"), b"PONG")
+
     def test_it_needs_the_rights_of_the_command(self):
         self.client.call("ACL", "SETUSER", "reader", "on", "nopass", "~mine:*", "+trace", "+get")
         self.addCleanup(self.client.ask, "ACL", "DELUSER", "reader")

@@ -78,6 +78,24 @@ class ThreeNodes(unittest.TestCase):
                     f"yes vote from {where}", "commit record", "replica acknowledged",
                     f"{name}: reply sent", f"{node.name}: reply received")
 
+    def test_trace_shows_the_steps_of_exec(self):
+        client = self.connect(self.third)
+
+        def trace_exec(*commands):
+            replies = client.pipeline([("MULTI",), *commands, ("TRACE", "EXEC"), ("PING",)])
+            self.assertEqual(replies[-1].plain(), b"PONG")
+            reply, lines = text(replies[-2].plain())
+            return reply, "\n".join(lines)
+
+        reply, steps = trace_exec(("INCR", self.near), ("ECHO", "local"), ("INCR", self.far))
+        self.assertEqual(reply, [1, "local", 1])
+        self.assert_in_order(steps, "the sequencer", "lock round 1", "run 1 finished",
+                             "commit record", "reply received")
+        reply, steps = trace_exec(("INCR", self.far), ("INCR", self.far))
+        self.assertEqual(reply, [2, 3])
+        self.assert_in_order(steps, f"forwarded to {self.second.name}, the primary of",
+                             "execution finished", "replica acknowledged", "reply received")
+
     def test_trace_merges_the_partitions_of_a_node(self):
         reply, steps = self.trace(self.third, "EVAL", "return redis.call('DBSIZE')", 0)
         self.assertEqual(reply, 0)

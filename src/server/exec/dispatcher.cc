@@ -31,6 +31,14 @@ constexpr uint64_t kStaleAfterNs = kNsPerMs;
 
 bool is_exec(const command::Command& command) { return command.has(command::runs_queue); }
 
+// Returns true for TRACE EXEC inside MULTI. It is not queued, and its EXEC is checked when it runs.
+bool is_traced_exec(const command::CommandTable& table, const Session& session,
+                    const command::Command& command, std::span<const std::string_view> arguments) {
+  if (!command.has(command::traces) || !session.in_multi() || arguments.size() != 2) return false;
+  const command::Command* const inner = table.find(arguments[1]);
+  return inner != nullptr && is_exec(*inner);
+}
+
 // As much of an argument as an error shows: like a C string, it ends at a NUL.
 std::string_view shown_part(std::string_view argument, size_t size_max) {
   return argument.substr(0, std::min(size_max, argument.find('\0')));
@@ -121,7 +129,7 @@ bool publishes_now(Session& session, const command::Command& command) {
     return one->spec->channels == command::ChannelUse::publish;
   };
   if (!session.in_multi()) return publishes(&command);
-  return is_exec(command) &&
+  return (is_exec(command) || command.has(command::traces)) &&
          std::ranges::any_of(session.transaction()->queue, publishes, &QueuedCommand::command);
 }
 
@@ -267,7 +275,9 @@ bool Dispatcher::run(const Planned& planned) {
     }
     if (exec_.tracking().is_on()) [[unlikely]]
       exec_.tracking().begin(session);
-    if (session.in_multi() && !command.spec->has(command::immediate_in_multi)) {
+    // The only TRACE that is not refused inside MULTI is TRACE EXEC.
+    if (session.in_multi() && !command.has(command::immediate_in_multi) &&
+        !command.has(command::traces)) {
       queue(session, command, planned.arguments, reply);
     } else {
       const ReplyBehindMessages order(connections_.replies(), session);
@@ -384,7 +394,8 @@ uint32_t Dispatcher::flags_to_run(Session& session, const command::Command& comm
     return flags;
   if (is_exec(command)) return flags | session.transaction()->flags_of_all;
   // Whatever is queued takes memory.
-  return command.spec->has(command::immediate_in_multi) ? flags : flags | command::denyoom;
+  const bool is_queued = !command.has(command::immediate_in_multi) && !command.has(command::traces);
+  return is_queued ? flags | command::denyoom : flags;
 }
 
 bool Dispatcher::refused(const Planned& planned, resp::ReplyWriter& reply) {
@@ -437,7 +448,9 @@ std::string Dispatcher::right_error(Session& session, const command::Command& co
 
 std::string Dispatcher::error_of(Session& session, const command::Command& command,
                                  std::span<const std::string_view> arguments) {
-  std::string error = permission_error(session, command);
+  std::string error;
+  if (!is_traced_exec(runtime_.commands(), session, command, arguments)) [[likely]]
+    error = permission_error(session, command);
   if (session.is_limited) [[unlikely]]
     error = right_error(session, command, arguments, std::move(error));
   if (error.empty() && runtime_.formation_gate().is_closed()) [[unlikely]]

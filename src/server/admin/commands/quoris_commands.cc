@@ -51,8 +51,10 @@ std::optional<Planned> plan_inner(NodeContext& context, size_t at, const InnerEr
                   .arguments = context.arguments().subspan(at),
                   .is_counted = true};
   context.node().exec.dispatcher().plan(planned);
+  // Inside MULTI the dispatcher lets TRACE EXEC through.
   if (planned.command == nullptr || planned.command->is_container() ||
-      planned.command->spec->handler != nullptr) {
+      planned.command->spec->handler != nullptr ||
+      (planned.command->has(command::runs_queue) && context.session().in_multi())) {
     return planned;
   }
   context.redact_from(at + 1);  // AUTH, HELLO, CONFIG SET: nothing of it belongs into logs
