@@ -138,6 +138,15 @@ void Gossip::on_link_made(NodeNumber member, Moment now) {
   now_ = now;
   Member* known = members_.find(member);
   if (known == nullptr || member == members_.self().number) return;
+  // The network partition explains the failed probes. With their score this node would be slow to
+  // confirm the next failure.
+  const bool was_cut_off = std::ranges::all_of(members_.all(), [this](const Member& one) {
+    return one.number == members_.self().number || one.link_is_lost();
+  });
+  if (was_cut_off) {
+    health_.reset();
+    next_probe_us_ = std::min(next_probe_us_, now.monotonic_us + options_.probe_period_us);
+  }
   known->link = Link::up;
   if (Probe* probe = probes_.of(member)) {
     // The ping went down with the old link. Another sequence: a late ack of the old one would make

@@ -6,6 +6,7 @@
 // The paper counts every failed probe. Here one whose helpers all said Nack doesn't count: the
 // nacks show that this node and its links are well, and else the first of two crashes would slow
 // the detection of the second.
+// The score is also reset when a network partition ends that had cut all of this node's links.
 // Invariant: 0 <= score <= max. Pure.
 // Source: Lifeguard (2017) IV-A, local health multiplier.
 #pragma once
@@ -29,6 +30,8 @@ class LocalHealth {
   void on_refuted() { worsen(1); }
 
   void on_late() { worsen(1); }
+
+  void reset() { score_ = 0; }
 
   // 0: well.
   [[nodiscard]] uint32_t score() const { return score_; }

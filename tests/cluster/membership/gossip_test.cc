@@ -301,6 +301,20 @@ TEST_CASE("gossip: deadlines that pass while the own loop stands still accuse no
   CHECK(core.count(EventKind::suspected) == 0);
 }
 
+TEST_CASE("gossip: local health recovers at once when a full network partition ends") {
+  LoneCore core(3);
+  core.advance(5 * kUsPerSecond);
+  core.silent() = {node(2), node(3)};
+  core.advance(2 * kUsPerSecond);
+  const bool is_full = GENERATE(false, true);
+  core.link_lost(node(2), LinkLoss::silent);
+  if (is_full) core.link_lost(node(3), LinkLoss::silent);
+  core.advance(2 * kUsPerSecond);
+  REQUIRE(core.core().local_health() > 2);
+  core.link_made(node(2));
+  CHECK((core.core().local_health() == 0) == is_full);
+}
+
 TEST_CASE("gossip: a suspect has its time to refute after the accuser's own stall, too") {
   LoneCore core(4);
   core.advance(5 * kUsPerSecond);
