@@ -346,20 +346,21 @@ class FiveNodes(SharedCluster):
     def test_a_long_list_is_fetched_only_once(self):
         length, moves = 1_000_000, 50
         source = self.remote_list(length)
+        # A short remote list would be fetched whole for each move.
+        target = self.key_at(self.sequencer)
         before = self.counter("borrowed_bytes")
-        self.assertEqual(self.client.call("LMOVE", source, self.a, "LEFT", "RIGHT"), b"job:00000")
+        self.assertEqual(self.client.call("LMOVE", source, target, "LEFT", "RIGHT"), b"job:00000")
         fetched = self.counter("borrowed_bytes")
         self.assertGreater(fetched - before, length)
         for number in range(1, moves + 1):
-            self.assertEqual(self.client.call("LMOVE", source, self.a, "LEFT", "RIGHT"),
+            self.assertEqual(self.client.call("LMOVE", source, target, "LEFT", "RIGHT"),
                              b"job:%05d" % number)
-        # The short destination list is fetched whole each time, if it is remote too.
-        self.assertLess(self.counter("borrowed_bytes") - fetched, 1000 * moves)
+        self.assertLess(self.counter("borrowed_bytes") - fetched, 100 * moves)
         for number in range(moves):
             self.client.call("LPUSH", source, number)
-            self.assertEqual(self.client.call("LMOVE", source, self.a, "LEFT", "RIGHT"),
+            self.assertEqual(self.client.call("LMOVE", source, target, "LEFT", "RIGHT"),
                              b"%d" % number)
-        self.assertLess(self.counter("borrowed_bytes") - fetched, 3000 * moves)
+        self.assertLess(self.counter("borrowed_bytes") - fetched, 300 * moves)
         self.assertEqual(self.client.call("LLEN", source), length - moves - 1)
 
     def test_a_value_over_the_size_limit_is_not_fetched(self):
