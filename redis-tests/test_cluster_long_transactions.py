@@ -15,6 +15,8 @@ while now() - began < tonumber(ARGV[1]) do end
 for _, key in ipairs(KEYS) do table.insert(counts, redis.call('INCR', key)) end
 for i = 2, #ARGV do table.insert(counts, redis.call('INCR', ARGV[i])) end
 return counts"""
+ANNOUNCEMENT = "the script runs"
+ANNOUNCED = f"redis.log(redis.LOG_WARNING, '{ANNOUNCEMENT}') {SLOW}"
 ENDLESS = "while true do end"
 
 
@@ -33,6 +35,9 @@ class LongTransactions(SharedCluster):
     def wait_locked(self, node):
         self.nodes.wait(lambda: node.info("transactions")["transaction_locked_keys"] != "0",
                         "a key is locked", DOWN_S)
+
+    def wait_announced(self, node):
+        self.nodes.wait(lambda: ANNOUNCEMENT in node.output(), ANNOUNCEMENT, DOWN_S)
 
     def wait_blocked(self, node):
         self.nodes.wait(lambda: node.reply("PING").startswith("-BUSY"), "it is blocked", DOWN_S)
@@ -83,6 +88,14 @@ class Waiting(LongTransactions):
         self.assertEqual(caller.read().plain(), [1, 1])
         self.assertEqual(self.third.call("EVAL", SLOW, 2, self.a, self.b, 0), [scripts + 1] * 2)
 
+    def test_a_slow_vote_does_not_repeat_a_long_script(self):
+        caller = self.begin(self.entrance, ("EVAL", ANNOUNCED, 2, self.a, self.b, 2))
+        self.wait_announced(self.sequencer)
+        self.third.call("FAULT", "DELAY", 300, "TO", self.sequencer.name)
+        self.addCleanup(self.third.call, "FAULT", "CLEAR")
+        self.assertEqual(caller.read().plain(), [1, 1])
+        self.assertEqual(self.sequencer.output().count(ANNOUNCEMENT), 1)
+
     def test_a_script_that_outlasts_the_data_links_runs_once(self):
         self.configure("busy-reply-threshold", 0)
         aborts = self.counter("aborts")
@@ -102,9 +115,8 @@ class WaitingInFiveNodes(LongTransactions):
         slow = self.key_at(busy)
         locked = next(key for key in self.names if busy.name not in holders(self.entrance, key))
         transaction, single = self.connect(self.sequencer), self.connect(self.sequencer)
-        announced = "redis.log(redis.LOG_WARNING, 'the script runs') " + SLOW
-        caller = self.begin(busy, ("EVAL", announced, 1, slow, 6))
-        self.nodes.wait(lambda: "the script runs" in busy.tail(), "the script runs", DOWN_S)
+        caller = self.begin(busy, ("EVAL", ANNOUNCED, 1, slow, 6))
+        self.wait_announced(busy)
         transaction.send("EVAL", SLOW, 2, slow, locked, 0)
         self.wait_locked(self.nodes.primary_of(locked))
         single.send("INCRBY", locked, 0)
