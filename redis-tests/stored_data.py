@@ -1,11 +1,12 @@
 #!/usr/bin/python3
 """Data directories that earlier programs wrote, packed into tests/data.
 
-    redis-tests/stored_data.py PROGRAM alone|members|transaction NAME
+    redis-tests/stored_data.py PROGRAM alone|members|transaction|producers NAME
 
 lets PROGRAM write them anew: `alone` the directory of a node that runs alone, `members` those of a
 cluster of three, `transaction` those of a cluster that was killed before it had applied a committed
-transaction. It is run once for each format, with the last program that wrote it: what lies in
+transaction, `producers` that of a node with idempotent producers.
+It is run once for each format, with the last program that wrote it: what lies in
 tests/data stays as it is, for ever. An archive holds the directories and what clients found in
 them, as a Python literal.
 """
@@ -21,6 +22,7 @@ import cluster
 from harness import ROOT, Server, wait_until
 from test_newer import fill as fill_fields
 from test_restart import FAR_MS, contents, fill, saves_nothing
+from test_stream_producers import write_producers
 
 FOLDER = os.path.join(ROOT, "tests/data")
 CONTENTS = "contents.txt"
@@ -199,7 +201,26 @@ def make_transaction(program, name):
         nodes.remove()
 
 
-MAKERS = {"alone": make_alone, "members": make_members, "transaction": make_transaction}
+def make_producers(program, name):
+    """One stream with producers is in the snapshot, and every kind of their records in the log."""
+    server = Server(program, "--appendonly", "yes", "--appendfsync", "always")
+    try:
+        client = server.client()
+        write_producers(client)
+        client.call("RENAME", "s", "saved")
+        save(client)
+        write_producers(client)
+        client.call("XADD", "saved", "IDMP", "p", "evicts", "*", "f", "v")
+        found = contents(client)
+        server.kill()
+        os.remove(os.path.join(server.folder, "output"))
+        pack(name, {"data": server.folder}, found)
+    finally:
+        server.stop()
+
+
+MAKERS = {"alone": make_alone, "members": make_members, "transaction": make_transaction,
+          "producers": make_producers}
 
 if __name__ == "__main__":
     if len(sys.argv) != 4 or sys.argv[2] not in MAKERS:

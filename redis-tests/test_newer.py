@@ -54,7 +54,8 @@ class Replies(ServerTest):
     def test_every_file_has_a_test(self):
         names = {os.path.basename(path)[:-4] for path in glob.glob(os.path.join(FOLDER, "*.txt"))}
         self.assertEqual(names, {"redis_8_fields", "redis_8_stream_lag", "redis_8_strings",
-                                 "redis_8_counters", "redis_8_streams", "valkey_9"})
+                                 "redis_8_counters", "redis_8_streams", "redis_8_producers",
+                                 "valkey_9"})
 
     def test_fields_that_expire(self):
         self.check("redis_8_fields.txt")
@@ -70,6 +71,9 @@ class Replies(ServerTest):
 
     def test_deleting_releasing_and_claiming_stream_entries(self):
         self.check("redis_8_streams.txt")
+
+    def test_idempotent_producers(self):
+        self.check("redis_8_producers.txt")
 
     def test_what_valkey_has(self):
         self.check("valkey_9.txt")

@@ -388,9 +388,7 @@ constexpr SettingRow kRows[] = {
      .help = "Accepted because config files have it; changes nothing: lists are not compressed."},
     {.name = "stream-node-max-bytes",
      .group = SettingGroup::data,
-     .kind = MemorySize{.field = &V::stream_node_max_bytes,
-                        .low = 0,
-                        .high = static_cast<uint64_t>(kInt64Max)},
+     .kind = MemorySize{.field = &V::stream_node_max_bytes, .low = 0, .high = uint64_t{kInt64Max}},
      .help =
          "Bytes up to which entries of a stream are held in one block, as Redis counts them. 0: "
          "no limit. An approximate XTRIM takes away whole blocks. Larger blocks take less "
