@@ -9,6 +9,36 @@
 
 namespace quoris::rdb {
 
+namespace {
+
+constexpr std::string_view kFailureField = "quoris-export-failed";
+
+}  // namespace
+
+void append_key(std::string& out, std::string_view key, int64_t expire_at_ms,
+                std::string_view value) {
+  if (expire_at_ms >= 0) {
+    out += static_cast<char>(expiry_ms);
+    append_little(out, static_cast<uint64_t>(expire_at_ms), sizeof expire_at_ms);
+  }
+  out += value.front();
+  append_string(out, key);
+  out += value.substr(1);
+}
+
+std::string_view failure_in(std::string_view last_bytes) {
+  const size_t field = last_bytes.rfind(kFailureField);
+  if (field == std::string_view::npos) return {};
+  const std::string_view encoded = last_bytes.substr(field + kFailureField.size());
+  // The length of an error takes one or two bytes.
+  for (size_t prefix = 1; prefix <= 2 && prefix < encoded.size(); ++prefix) {
+    std::string length;
+    append_length(length, encoded.size() - prefix);
+    if (length == encoded.substr(0, prefix)) return encoded.substr(prefix);
+  }
+  return {};
+}
+
 FileWriter::FileWriter(std::string_view version) : bytes_("REDIS0010") {
   static_assert(kVersionWritten == 10);
   for (const auto& [name, value] :
@@ -22,18 +52,23 @@ FileWriter::FileWriter(std::string_view version) : bytes_("REDIS0010") {
 
 void FileWriter::add(DbIndex db, std::string_view key, int64_t expire_at_ms,
                      std::string_view value) {
+  add_encoded(db, {});
+  append_key(bytes_, key, expire_at_ms, value);
+}
+
+void FileWriter::add_encoded(DbIndex db, std::string_view keys) {
   if (db_ != raw(db)) {
     db_ = raw(db);
     bytes_ += static_cast<char>(database);
     append_length(bytes_, raw(db));
   }
-  if (expire_at_ms >= 0) {
-    bytes_ += static_cast<char>(expiry_ms);
-    append_little(bytes_, static_cast<uint64_t>(expire_at_ms), sizeof expire_at_ms);
-  }
-  bytes_ += value.front();
-  append_string(bytes_, key);
-  bytes_ += value.substr(1);
+  bytes_ += keys;
+}
+
+void FileWriter::fail(std::string_view error) {
+  bytes_ += static_cast<char>(about_the_file);
+  append_string(bytes_, kFailureField);
+  append_string(bytes_, error);
 }
 
 void FileWriter::end() {

@@ -9,6 +9,13 @@
 
 namespace quoris::rdb {
 
+// Appends a key as it stands in a file. The arguments are those of FileWriter::add().
+void append_key(std::string& out, std::string_view key, int64_t expire_at_ms,
+                std::string_view value);
+
+// Returns the error that FileWriter::fail() has put at the end of these bytes, or an empty string.
+[[nodiscard]] std::string_view failure_in(std::string_view last_bytes);
+
 class FileWriter {
  public:
   // `version`: of the server that it is said to come from.
@@ -18,7 +25,13 @@ class FileWriter {
   // stays. REQUIRES: the keys of a database come together.
   void add(DbIndex db, std::string_view key, int64_t expire_at_ms, std::string_view value);
 
+  // Adds keys from append_key().
+  void add_encoded(DbIndex db, std::string_view keys);
+
   void end();
+
+  // Instead of end(): leaves the file unfinished, so nothing loads it, and appends the reason.
+  void fail(std::string_view error);
 
   // What was written since the last call.
   [[nodiscard]] std::string take();

@@ -83,14 +83,18 @@ bool apply(Store& store, const Mutation& mutation, bool flushes_lazily) {
   if (raw(mutation.db) >= store.databases()) return false;
   bool applied = true;
   if (mutation.kind == MutationKind::flush) {
+    store.before_replace(mutation.db);
     store.flush_db(mutation.db, flushes_lazily, mutation.version, {});
   } else if (mutation.kind == MutationKind::swap) {
     if (raw(mutation.other_db) >= store.databases()) return false;
+    store.before_replace(mutation.db);
+    store.before_replace(mutation.other_db);
     store.swap_dbs(mutation.db, mutation.other_db, mutation.version);
   } else {
     if (mutation.key.size() > kLengthMax) return false;
     Keyspace& db = store.db(mutation.db);
     const HashedKey key = db.hashed(mutation.key);
+    store.before_change(mutation.db, key);
     applied = apply_to_key(store, db, key, db.find(key), mutation);
   }
   if (applied) store.versions().observe(mutation.version);

@@ -75,6 +75,7 @@ DbIndex Store::origin_of(DbIndex db) const {
 }
 
 void Store::reset() {
+  for (const DbIndex index : created_) before_replace(index);
   for (const DbIndex index : created_) graveyard_.push_back(std::move(db(index)));
   std::ranges::fill(db_versions_, kNoVersion);
   begin_origins();

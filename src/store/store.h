@@ -15,6 +15,7 @@
 #include "base/breath.h"
 #include "base/hash.h"
 #include "store/access.h"
+#include "store/change_observer.h"
 #include "store/collection_limits.h"
 #include "store/data_format.h"
 #include "store/keyspace.h"
@@ -81,6 +82,11 @@ class Store {
 
   void set_observer(KeyObserver* observer) { observer_ = observer; }
 
+  // Null unless an export runs.
+  [[nodiscard]] ChangeObserver* change_observer() const { return change_observer_; }
+
+  void set_change_observer(ChangeObserver* observer) { change_observer_ = observer; }
+
   // A walk of all databases goes by where they were when it began: SWAPDB moves them meanwhile.
   void begin_origins();
   // The database that is at `origin` in that order. REQUIRES: raw(origin) < databases().
@@ -100,6 +106,15 @@ class Store {
   friend class UndoLog;
   friend class Writer;
   friend bool apply(Store& store, const Mutation& mutation, bool flushes_lazily);
+
+  void before_change(DbIndex db, const HashedKey& key) {
+    if (change_observer_ != nullptr) [[unlikely]]
+      change_observer_->before_change(db, key);
+  }
+
+  void before_replace(DbIndex db) {
+    if (change_observer_ != nullptr) change_observer_->before_replace(db);
+  }
 
   // The doors of Writer and apply.
   void flush_db(DbIndex db, bool lazily, Version version, const std::function<void()>& step);
@@ -123,6 +138,7 @@ class Store {
   Breath breath_;
   UndoLog* undo_log_ = nullptr;
   KeyObserver* observer_ = nullptr;
+  ChangeObserver* change_observer_ = nullptr;
   size_t lazily_freed_ = 0;
   DataFormat format_ = DataFormat::first;
   unsigned needed_ = 0;  // a bit for each DataFormat

@@ -28,12 +28,14 @@ void Writer::touch(Entry& entry) {
 }
 
 void Writer::erase(const HashedKey& key, Entry& entry) {
+  store_.before_change(db_, key);
   if (undo_log() != nullptr && undo_log()->save_removed({db_, key, &entry})) [[unlikely]]
     return;
   keyspace_.remove(key, entry);
 }
 
 Entry* Writer::replaced(const HashedKey& key, Entry* present) {
+  store_.before_change(db_, key);
   if (undo_log() == nullptr) [[likely]]
     return present;
   return undo_log()->save_replaced({db_, key, present});
@@ -122,6 +124,7 @@ Entry& Writer::append(const HashedKey& key, Entry& entry, std::string_view bytes
   const size_t old_size = entry.string().size();
   QUORIS_ASSERT(bytes.size() <= kLengthMax - old_size);
   const Version base = entry.version();
+  store_.before_change(db_, key);
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_string_range({db_, key, &entry}, old_size, 0);
   Entry& longer = keyspace_.resize_string(key, entry, old_size + bytes.size(), stamp());
@@ -141,6 +144,7 @@ Entry& Writer::set_range(const HashedKey& key, Entry& entry, uint64_t offset,
   QUORIS_ASSERT(bytes.size() <= kLengthMax - offset);
   const Version base = entry.version();
   const size_t size = std::max<size_t>(entry.string().size(), offset + bytes.size());
+  store_.before_change(db_, key);
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_string_range({db_, key, &entry}, offset, bytes.size());
   Entry& changed = keyspace_.resize_string(key, entry, size, stamp());
@@ -157,6 +161,7 @@ Entry& Writer::set_range(const HashedKey& key, Entry& entry, uint64_t offset,
 
 Entry& Writer::set_expiry(const HashedKey& key, Entry& entry, int64_t expire_at_ms) {
   const Version base = entry.version();
+  store_.before_change(db_, key);
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_expiry({db_, key, &entry});
   Entry& changed = keyspace_.set_expiry(key, entry, expire_at_ms, stamp());
@@ -232,6 +237,7 @@ void Writer::evict(Entry& entry) {
 
 void Writer::flush(bool lazily, const std::function<void()>& step) {
   if (store_.observer() != nullptr) store_.observer()->on_flush(db_);
+  store_.before_replace(db_);
   const size_t removed = keyspace_.size();
   const Version version = stamp();
   if (undo_log() != nullptr) [[unlikely]]
@@ -249,6 +255,8 @@ void Writer::flush_all(bool lazily, const std::function<void()>& step) {
 }
 
 void Writer::swap_with(DbIndex other_db) {
+  store_.before_replace(db_);
+  store_.before_replace(other_db);
   const Version version = stamp();
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_swap(UndoLog::Kind::swapped, db_, other_db);

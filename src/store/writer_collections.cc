@@ -91,6 +91,7 @@ void Writer::emit_change(const Change& change, Entry& entry, Version version, Mu
 size_t Writer::set_add(const HashedKey& key, Entry* entry,
                        std::span<const std::string_view> members, std::string_view event) {
   QUORIS_ASSERT(!members.empty());
+  store_.before_change(db_, key);
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_members({db_, key, entry}, members);
   const Version base = entry == nullptr ? kNoVersion : entry->version();
@@ -128,6 +129,7 @@ void Writer::set_pop(const HashedKey& key, Entry& entry, size_t count,
     });
     return finish(change, entry, 0, mutation);
   }
+  store_.before_change(db_, key);
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_members({db_, key, &entry}, {});
   for (size_t i = 0; i < count; ++i) {
@@ -167,6 +169,7 @@ size_t Writer::hash_set(const HashedKey& key, Entry* entry,
   QUORIS_ASSERT(!fields_and_values.empty());
   QUORIS_ASSERT(fields_and_values.size() % 2 == 0);
   QUORIS_ASSERT(times.empty() || times.size() == fields_and_values.size() / 2);
+  store_.before_change(db_, key);
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_members({db_, key, entry}, fields_and_values, 2);
   const Version base = entry == nullptr ? kNoVersion : entry->version();
@@ -202,6 +205,7 @@ size_t Writer::hash_set(const HashedKey& key, Entry* entry,
 size_t Writer::hash_treat(const HashedKey& key, Entry& entry,
                           std::span<const std::string_view> fields, const FieldFate& fate,
                           const std::function<bool(const HashView::Timed*)>& meets) {
+  store_.before_change(db_, key);
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_members({db_, key, &entry}, fields);
   const Version base = entry.version();
@@ -236,6 +240,7 @@ size_t Writer::hash_treat(const HashedKey& key, Entry& entry,
 Entry* Writer::expire_fields(const HashedKey& key, Entry& entry, size_t work_max) {
   const Version base = entry.version();
   const bool goes = HashView(entry, now_ms_).is_empty();
+  store_.before_change(db_, key);
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_members({db_, key, &entry}, {});
   HashValue value(keyspace_, key, entry, store_.limits());
@@ -263,6 +268,7 @@ template <class Value>
 size_t Writer::remove_each(const HashedKey& key, Entry& entry,
                            std::span<const std::string_view> elements, std::string_view event) {
   const Version base = entry.version();
+  store_.before_change(db_, key);
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_members({db_, key, &entry}, elements);
   Value value(keyspace_, key, entry, store_.limits());
@@ -382,6 +388,7 @@ void Writer::move(const HashedKey& from, Entry& entry, Writer& target, const Has
     if (remove(from)) --stats_.changes;
     return;
   }
+  store_.before_change(db_, from);
   const Type type = entry.type();
   const UndoLog::Moved moved{.version = entry.version(),
                              .expire_at_ms = entry.expire_at_ms(),

@@ -16,6 +16,8 @@ void Writer::flush_other(DbIndex db, bool lazily, const std::function<void()>& s
 
 void Writer::swap_by_rewriting(DbIndex other_db) {
   Writer other = in(other_db);
+  store_.before_replace(db_);
+  store_.before_replace(other_db);
   // The REPLICAOF link writes its marker again, in database 0.
   for (Writer* const writer : {this, &other}) {
     const HashedKey key = writer->keyspace_.hashed(kLinkMarkerKey);

@@ -10,6 +10,7 @@
 namespace quoris::store {
 
 Entry& Writer::change_stream(const HashedKey& key, Entry* entry, const StreamChange& change) {
+  store_.before_change(db_, key);
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_stream({db_, key, entry}, change.records.bytes());
   const Version base = entry == nullptr ? kNoVersion : entry->version();
