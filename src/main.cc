@@ -31,6 +31,7 @@
 #include "program/server.h"
 #include "program/sim_edge.h"
 #include "restore/restore.h"
+#include "restore/survivor.h"
 #include "server/admin/rows/rows.h"
 #include "server/admin/start_users.h"
 #include "server/settings/command_line.h"
@@ -192,8 +193,12 @@ int run_recover(const CommandLine& line) {
   if (!loop) return fail(loop.error());
   net::UvDisk disk(**loop);
   net::UvRng rng;
+  const std::vector<std::string> transactions =
+      restore::describe_transactions(disk, line.data_dir, net::UvClock().wall_us() / 1000);
   const Status done = control::recover_as_new_cluster(disk, rng, line.data_dir, &print_line);
-  return done ? EXIT_SUCCESS : fail(done.error());
+  if (!done) return fail(done.error());
+  for (const std::string& text : transactions) print_line(text);
+  return EXIT_SUCCESS;
 }
 
 // Prints lines that are seen at once.

@@ -1,6 +1,8 @@
 #include "cluster/data/transactions/commit_log.h"
 
 #include <algorithm>
+#include <optional>
+#include <set>
 #include <vector>
 
 #include "base/fault_point.h"
@@ -20,6 +22,25 @@ void CommitLog::load() {
     for (const PartitionIndex partition : record.partitions) {
       if (raw(partition) < context_.partitions()) unapplied_[partition] = {.batch = record.batch};
     }
+  }
+  add_half_applied();
+}
+
+// A batch that any partition has applied was committed. Its commit record may be missing all the
+// same, after `quoris recover` or a power cut, and then its prepare records must not be aborted.
+void CommitLog::add_half_applied() {
+  const Records& records = context_.records();
+  std::set<BatchId> applied;
+  for (uint16_t i = 0; i < context_.partitions(); ++i) {
+    applied.insert(records.summary(PartitionIndex{i}).applied);
+  }
+  for (uint16_t i = 0; i < context_.partitions(); ++i) {
+    const PartitionIndex partition{i};
+    if (!records.summary(partition).is_prepared) continue;
+    const std::optional<PrepareRecord> prepared = records.read(partition).prepared;
+    if (!prepared || !applied.contains(prepared->batch)) continue;
+    BatchId& batch = unapplied_[partition].batch;
+    batch = std::max(batch, prepared->batch);
   }
 }
 

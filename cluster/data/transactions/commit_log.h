@@ -42,6 +42,7 @@ class CommitLog {
     SentStep step = {};
   };
 
+  void add_half_applied();
   void write();
 
   Context& context_;
