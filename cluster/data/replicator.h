@@ -97,6 +97,8 @@ class Replicator final : public store::BatchListener {
 
   [[nodiscard]] Records& records() { return context_.records(); }
 
+  [[nodiscard]] Sequencer& sequencer() { return sequencer_; }
+
   [[nodiscard]] Coordinator& coordinator() { return coordinator_; }
 
   [[nodiscard]] const Coordinator& coordinator() const { return coordinator_; }

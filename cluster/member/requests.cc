@@ -72,6 +72,8 @@ BatchId Requests::newest_committed() const { return replicator_.records().newest
 
 void Requests::note_committed(BatchId batch) { replicator_.records().note_committed(batch); }
 
+void Requests::pause_sequencer(uint64_t duration_us) { replicator_.sequencer().pause(duration_us); }
+
 BatchId Requests::newest_applied(PartitionIndex partition) const {
   return replicator_.records().summary(partition).applied;
 }

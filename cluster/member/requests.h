@@ -78,6 +78,9 @@ class Requests {
   // Returns the newest batch that the local replica has applied.
   [[nodiscard]] BatchId newest_applied(PartitionIndex partition) const;
 
+  // Makes this node's sequencer begin no batch for this long; 0 resumes.
+  void pause_sequencer(uint64_t duration_us);
+
   // Returns true if a transaction has locked the key at this primary.
   [[nodiscard]] bool is_locked(PartitionIndex partition, std::string_view key) const;
 

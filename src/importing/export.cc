@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <limits>
 #include <memory>
@@ -11,6 +12,7 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "rdb/file_stream.h"
+#include "rdb/file_writer.h"
 #include "rdb/value_types.h"
 #include "resp/reply_writer.h"
 
@@ -23,6 +25,7 @@ constexpr std::string_view kExportUsage =
 
 constexpr size_t kMarkSize = 40;
 constexpr size_t kErrorMax = 1000;
+constexpr int kExportAttempts = 3;
 constexpr uint64_t kLookUs = 500'000;
 constexpr uint64_t kReportNs = 2 * kNsPerSecond;
 constexpr uint64_t kSilenceNs = 60 * kNsPerSecond;
@@ -62,6 +65,9 @@ class Exporter final : private ConnectHandler {
     return ok();
   }
 
+  // Returns true if the export failed only because the cluster changed meanwhile.
+  [[nodiscard]] bool was_interrupted() const { return problem_.starts_with("INTERRUPTED "); }
+
  private:
   // --- ConnectHandler ----------------------------------------------------------------------------
   [[nodiscard]] std::span<char> read_buffer() override { return buffer_; }
@@ -93,7 +99,10 @@ class Exporter final : private ConnectHandler {
 
   void on_failed(const Error& error) override { end(error.message); }
 
-  void on_closed() override { end("the connection was closed before the end"); }
+  void on_closed() override {
+    const std::string_view failure = rdb::failure_in(last_bytes_);
+    end(failure.empty() ? "the connection was closed before the end" : std::string(failure));
+  }
 
   // --- the way of the bytes ----------------------------------------------------------------------
   void end(const std::string& problem) {
@@ -134,6 +143,8 @@ class Exporter final : private ConnectHandler {
       if (Status taken = take_line(std::exchange(line_, {})); !taken) return taken;
     }
     if (bytes.empty()) return ok();
+    last_bytes_ += bytes.substr(bytes.size() - std::min(bytes.size(), kErrorMax));
+    last_bytes_.erase(0, last_bytes_.size() - std::min(last_bytes_.size(), kErrorMax));
     dump_.add(bytes);
     return write(bytes);
   }
@@ -187,8 +198,9 @@ class Exporter final : private ConnectHandler {
   std::unique_ptr<File> file_;
   std::unique_ptr<Stream> stream_;
   std::string line_;
-  std::string mark_;  // stands behind the file
-  std::string tail_;  // the last bytes, as many as the mark has
+  std::string mark_;        // stands behind the file
+  std::string tail_;        // the last bytes, as many as the mark has
+  std::string last_bytes_;  // enough of them to hold the error that ends a failed export
   uint64_t written_ = 0;
   rdb::FileStream dump_{kNoLimit};  // what was written, to be checked
   bool is_read_ = false;
@@ -209,8 +221,8 @@ std::string export_help_text() {
       "{}\n\n"
       "Writes all keys of a running server, or of its whole cluster, into a file that "
       "redis-server\n"
-      "7.0 and later load. Clients go on meanwhile: each key is as it was when its turn came,\n"
-      "so the file may hold a part of a transaction. CLIENT PAUSE ... WRITE prevents that.\n\n"
+      "7.0 and later load. Clients go on meanwhile. The file holds the keys as they were when\n"
+      "the export began, with every transaction and script whole or not at all.\n\n"
       "  --rdb FILE        where to; a file of this name is replaced\n"
       "  --from HOST:PORT  a node, by its port for clients\n"
       "  --user NAME       as whom to log in; by default the user `default`\n"
@@ -248,7 +260,12 @@ Result<ExportOptions> parse_export_options(std::span<const std::string> argument
 
 Status run_export(Disk& disk, const restore::Target::Edge& edge, const ExportOptions& options,
                   const LineSink& print) {
-  return Exporter(disk, edge, options, print).run();
+  for (int attempt = 1;; ++attempt) {
+    Exporter exporter(disk, edge, options, print);
+    Status done = exporter.run();
+    if (done || !exporter.was_interrupted() || attempt == kExportAttempts) return done;
+    print("the cluster changed during the export; starting again");
+  }
 }
 
 }  // namespace quoris::importing

@@ -116,7 +116,8 @@ bool Sequencer::has_work() const {
   if (!is_started_) return true;
   if (awaited_change_) return is_durable();
   if (batch_) return batch_->can_advance() || batch_->phase() >= Batch::Phase::voted;
-  return queue_.size() > 0 && !is_stalled_ && own().leadership().queue().can_run(Level::quorum);
+  return queue_.size() > 0 && !is_stalled_ && own().leadership().queue().can_run(Level::quorum) &&
+         context_.now_us() >= paused_until_us_;
 }
 
 void Sequencer::run() {

@@ -36,6 +36,9 @@ class Sequencer {
   // Drops a restarted node's requests, because its new process would take the answers for its own.
   void drop_requests_of(NodeNumber node);
 
+  // Begins no batch for this long. Replaces an earlier pause, so 0 resumes.
+  void pause(uint64_t duration_us) { paused_until_us_ = context_.now_us() + duration_us; }
+
   // --- the turn ---------------------------------------------------------------------------------
   // Called after partitions have entered new epochs.
   void on_epochs();
@@ -85,6 +88,7 @@ class Sequencer {
 
   Epoch epoch_{0};  // the epoch of partition 0 to which the state belongs
   uint64_t last_number_ = 0;
+  uint64_t paused_until_us_ = 0;
   bool is_started_ = false;  // the commit records of earlier epochs were read
   // The change that must be on a quorum before the commit records are delivered, and before the
   // next batch begins.

@@ -3,6 +3,7 @@
 
 #include "server/exec/command_batches.h"
 #include "server/exec/dispatcher.h"
+#include "server/exec/exports/exports.h"
 #include "server/exec/notifications.h"
 #include "server/exec/pubsub.h"
 #include "server/exec/rights/rights.h"
@@ -35,6 +36,7 @@ class Exec {
         rights_(runtime, connections, *this),
         scripts_(runtime, storage, connections, *this),
         functions_(runtime, storage),
+        exports_(runtime, storage),
         command_batches_(runtime, storage, connections, *this) {}
 
   Exec(const Exec&) = delete;
@@ -57,6 +59,8 @@ class Exec {
   [[nodiscard]] Scripts& scripts() { return scripts_; }
 
   [[nodiscard]] Functions& functions() { return functions_; }
+
+  [[nodiscard]] Exports& exports() { return exports_; }
 
   [[nodiscard]] Notifications& notifications() { return notifications_; }
 
@@ -108,6 +112,7 @@ class Exec {
   Rights rights_;
   Scripts scripts_;
   Functions functions_;
+  Exports exports_;
   CommandBatches command_batches_;
 };
 

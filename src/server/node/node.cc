@@ -254,6 +254,7 @@ void Node::tick() {
   exec_.tracking().tick();
   replicaof_->tick();
   jobs_->tick();
+  exec_.exports().tick();
   const uint64_t period_us = 1'000'000 / static_cast<uint64_t>(runtime_.values().hz);
   static_cast<void>(runtime_.env().timers.schedule(period_us, [this] { tick(); }));
   note_turn();

@@ -274,6 +274,14 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
   if (request.kind() == RemoteRequestKind::transaction)
     return run_transaction(request, caller, reply);
   if (request.kind() == RemoteRequestKind::blocking) return run_blocking(request, caller, reply);
+  if (request.kind() == RemoteRequestKind::export_step) {
+    // The sequencer, which runs a request as a part of a batch, holds no snapshots.
+    const auto step = decode_fields<ExportRequest>(request.word());
+    if (step && exec_.sequenced() == nullptr) {
+      reply = encode_fields(exec_.exports().serve(partition, *step));
+    }
+    return;
+  }
   if (request.kind() == RemoteRequestKind::in_sync) {
     if (runtime_.replication()->are_all_replicas_available(partition)) reply = kInSyncReply;
     return;

@@ -44,6 +44,8 @@ enum class RemoteRequestKind : uint8_t {
   empty = 10,  // no content and no reply; it only takes its place in a connection's order
   // Like from_link, for the sequencer: a LinkTransactionStamp, and a LinkTransactionAnswer.
   link_transaction = 11,
+  // One word, an ExportRequest. The reply is an ExportAnswer (exec/exports/export_protocol.h).
+  export_step = 12,
 };
 
 inline constexpr std::string_view kInSyncReply = "1";

@@ -144,7 +144,12 @@ uint64_t Storage::counted_memory() const {
   if (heap == 0) return store_.memory();
   // Evicting writes more to the log: it would go on until no key is left.
   const uint64_t without_log = heap - std::min<uint64_t>(heap, durability_.memory());
-  if (runtime_.replication() == nullptr) return without_log;
+  if (runtime_.replication() == nullptr) {
+    // An export saves the keys that are evicted, so counting it would have the same effect.
+    const store::ChangeObserver* const exports = store_.change_observer();
+    return without_log -
+           std::min<uint64_t>(without_log, exports == nullptr ? 0 : exports->memory());
+  }
   if (QUORIS_PLANTED("server: replication buffers count as data")) {
     return without_log - std::min<uint64_t>(without_log, runtime_.replication()->memory());
   }

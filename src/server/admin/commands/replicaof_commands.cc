@@ -12,10 +12,12 @@
 #include "command/errors.h"
 #include "server/admin/cluster/cluster_replicaof.h"
 #include "server/admin/modules.h"
+#include "server/exec/exec.h"
 #include "server/exec/node_context.h"
 #include "server/interop/jobs/job.h"
 #include "server/interop/jobs/migration.h"
-#include "server/interop/jobs/snapshot_sender.h"
+#include "server/interop/jobs/scan_export.h"
+#include "server/interop/jobs/snapshot_export.h"
 #include "server/interop/replicaof/replicaof.h"
 
 namespace quoris::server {
@@ -77,7 +79,11 @@ void handle_sync(NodeContext& context) {
   if (session.wants_to_follow) return context.reply().error(errors::kNoReplicas);
   if (!session.takes_unknown_lengths) return context.reply().error(errors::kNeedsEof);
   Modules& node = context.node();
-  node.jobs.add(std::make_unique<SnapshotSender>(node.runtime, node.connections, session));
+  if (ScanExport::is_needed(node.runtime)) {
+    return node.jobs.add(std::make_unique<ScanExport>(node.runtime, node.connections, session));
+  }
+  node.jobs.add(std::make_unique<SnapshotExport>(node.runtime, node.connections,
+                                                 node.exec.exports(), session));
 }
 
 namespace {
