@@ -38,6 +38,7 @@ MARKS = {
         "test_cases_cluster.*AtSequencer.*",
         "test_cluster_large.*",
         "test_cluster_long_transactions.Waiting*",
+        "test_export_transactions.FiveNodes.*",
         "test_failover.Soak.*",
         "test_jobs.*.test_celery",
         "test_jobs.*.test_sidekiq",

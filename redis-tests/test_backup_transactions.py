@@ -1,19 +1,13 @@
-"""Backups and exports of a cluster hold each transaction across partitions whole or not at all."""
+"""Backups of a cluster hold each transaction across partitions whole or not at all."""
 
 import os
-import random
 import subprocess
 import tempfile
-import threading
 import unittest
 
-from harness import QUORIS, quoris_is_oracle, wait_until
-from resp import Closed
+from bank import Bank, BankTest
+from harness import QUORIS, quoris_is_oracle
 from stored_data import save, unpack
-from test_restore import Restoring
-
-ACCOUNTS = [f"account:{number}" for number in range(24)]
-DEADLINE_S = 30
 
 
 def setUpModule():
@@ -21,76 +15,10 @@ def setUpModule():
         raise unittest.SkipTest("Redis has no transactions across partitions")
 
 
-class Bank:
-    """One teller per node moves money between accounts, and logs each transfer in its ledger."""
-
-    def __init__(self, nodes):
-        self.acknowledged = [0] * len(nodes)
-        self.errors = []
-        self.stop = threading.Event()
-        self.threads = [threading.Thread(target=self.work, args=teller)
-                        for teller in enumerate(nodes)]
-
-    def work(self, teller, node):
-        draw = random.Random(teller)
-        with node.client() as client:
-            while not self.stop.is_set():
-                source, target = draw.sample(ACCOUNTS, 2)
-                amount = draw.randint(1, 1000)
-                client.call("MULTI")
-                client.call("DECRBY", source, amount)
-                client.call("INCRBY", target, amount)
-                client.call("RPUSH", f"ledger:{teller}", f"{source} {target} {amount}")
-                try:
-                    client.call("EXEC")
-                except (AssertionError, Closed) as error:
-                    self.errors.append(error)
-                    return
-                self.acknowledged[teller] += 1
-
-    def wait_for_transfers(self):
-        wanted = sum(self.acknowledged) + 20
-        wait_until(lambda: self.errors or sum(self.acknowledged) >= wanted, "transfers go on",
-                   DEADLINE_S)
-
-    def __enter__(self):
-        for thread in self.threads:
-            thread.start()
-        return self
-
-    def __exit__(self, *_):
-        self.stop.set()
-        for thread in self.threads:
-            thread.join()
-        assert not self.errors, self.errors
-
-
-class WholeTransactions(Restoring):
+class WholeTransactions(BankTest):
     def setUp(self):
         self.target = self.server()
         self.to = ("--to", f"127.0.0.1:{self.target.port}")
-
-    def bank_cluster(self, size, factor):
-        cluster = self.cluster(size, "--partitions", "16", "--replication-factor", str(factor))
-        cluster.wait_settled()
-        cluster.wait_takes_transactions()
-        return cluster
-
-    def check_books(self, acknowledged):
-        """The target's balances match its ledgers. Empties the target."""
-        balances = dict.fromkeys(ACCOUNTS, 0)
-        with self.target.client() as client:
-            for teller, count in enumerate(acknowledged):
-                ledger = client.call("LRANGE", f"ledger:{teller}", 0, -1)
-                self.assertGreaterEqual(len(ledger), count)
-                for entry in ledger:
-                    source, target, amount = entry.decode().split()
-                    balances[source] -= int(amount)
-                    balances[target] += int(amount)
-            found = [int(value or 0) for value in client.call("MGET", *ACCOUNTS)]
-            self.assertEqual(sum(found), 0)
-            self.assertEqual(found, list(balances.values()))
-            client.call("FLUSHALL")
 
     def copy_in_turn(self, bank, nodes, snapshots=0):
         """The last node writes so many snapshots just before it is copied."""
@@ -118,7 +46,7 @@ class WholeTransactions(Restoring):
                 said = self.restore(*copies, *self.to, "--replace")
                 with self.target.client() as client:
                     self.assertEqual(client.call("GET", "single"), b"%d" % number)
-                self.check_books(acknowledged)
+                self.check_books(self.target, acknowledged)
                 self.assertIn("rolling back", said)
                 self.assertNotIn("WARNING", said)
         self.refused("too far apart", *too_far_apart, *self.to)
@@ -135,7 +63,7 @@ class WholeTransactions(Restoring):
             sequencer.kill()
             copies += self.copy_in_turn(bank, [sequencer, *others[2:]])
         self.restore(*copies, *self.to)
-        self.check_books(acknowledged)
+        self.check_books(self.target, acknowledged)
 
     def test_a_cluster_that_was_killed_in_the_middle_of_a_transaction(self):
         with tempfile.TemporaryDirectory(prefix="quoris-test-") as folder:
@@ -143,18 +71,76 @@ class WholeTransactions(Restoring):
             self.restore(*[os.path.join(folder, name) for name in wanted], *self.to)
         self.check_same(self.target, wanted["n1"], range(16))
 
-    def test_an_export_while_writes_are_paused(self):
-        nodes = self.bank_cluster(3, factor=3).nodes
-        path = os.path.join(self.target.folder, "exported.rdb")
-        with Bank(nodes) as bank:
-            bank.wait_for_transfers()
-            nodes[0].call("CLIENT", "PAUSE", DEADLINE_S * 1000, "WRITE")
-            acknowledged = list(bank.acknowledged)
-            subprocess.run([QUORIS, "export", "--rdb", path, "--from", nodes[1].address],
-                           check=True, capture_output=True)
-            nodes[0].call("CLIENT", "UNPAUSE")
-        subprocess.run([QUORIS, "import", path, *self.to], check=True, capture_output=True)
-        self.check_books(acknowledged)
+
+class Recover(BankTest):
+    """The survivor misses the end of a transaction, because the sequencer can't reach it."""
+
+    def setUp(self):
+        self.nodes = self.cluster(3, "--partitions", "16")
+        self.nodes.wait_settled()
+        self.nodes.wait_takes_transactions()
+        self.sequencer = self.nodes.sequencer()
+        self.other, self.survivor = self.nodes.others(self.sequencer)
+        self.keys = [next(key for key in map(str, range(999)) if self.nodes.primary_of(key) is node)
+                     for node in (self.sequencer, self.other)]
+        self.client = self.sequencer.client()
+        self.addCleanup(self.client.close)
+        self.begin_transaction("old")
+        self.client.read()
+        self.nodes.wait(lambda: not self.nodes.transaction_leftovers(), "it is applied", 5)
+        for key in self.keys:
+            self.other.call("CONSISTENCY", "ALL", "GET", key)
+
+    def begin_transaction(self, value):
+        self.client.pipeline([("MULTI",), *[("SET", key, value) for key in self.keys]])
+        self.client.send("EXEC")
+
+    def cut_survivor_off(self):
+        self.sequencer.call("FAULT", "DROP", "100%", "TO", self.survivor.name)
+
+    def end_transaction(self):
+        self.assertEqual(self.client.read().plain(), [b"OK", b"OK"])
+        self.assertEqual(self.other.call("CONSISTENCY", "ALL", "GET", self.keys[1]), b"new")
+
+    def recover(self):
+        for node in (self.survivor, self.other, self.sequencer):
+            node.kill()
+        return subprocess.run([QUORIS, "recover", "--new-cluster", self.survivor.data], check=True,
+                              capture_output=True, text=True).stdout
+
+    def test_it_says_when_all_transactions_are_whole(self):
+        said = self.recover()
+        self.assertIn("is whole or absent", said)
+        self.assertNotIn("TORN", said)
+
+    def test_it_names_a_torn_transaction_and_a_restore_rolls_that_back(self):
+        self.cut_survivor_off()
+        self.begin_transaction("new")
+        self.end_transaction()
+        said = self.recover()
+        self.assertIn("TRANSACTIONS MAY BE TORN", said)
+        self.assertIn(f"quoris restore {self.survivor.data}", said)
+        target = self.server()
+        self.restore(self.survivor.data, "--to", f"127.0.0.1:{target.port}")
+        with target.client() as client:
+            self.assertEqual(client.call("MGET", *self.keys), [b"old", b"old"])
+
+    def test_a_prepared_part_is_applied_although_the_commit_record_is_missing(self):
+        aborts = self.sequencer.info("transactions")["transaction_aborts"]
+        # The other node's vote is late, which leaves time for a cut between prepare and commit.
+        self.sequencer.call("FAULT", "DELAY", 80, "TO", self.other.name)
+        self.begin_transaction("new")
+        while (self.sequencer.info("transactions")["transaction_prepare_records"] == "0"
+               and self.client.silent()):
+            pass
+        self.cut_survivor_off()
+        self.end_transaction()
+        if self.sequencer.info("transactions")["transaction_aborts"] != aborts:
+            self.skipTest("the machine was so slow that the batch timed out")
+        self.recover()
+        self.survivor.begin(bare=True)
+        self.nodes.wait(lambda: [self.survivor.ask("GET", key) for key in self.keys] == ["new"] * 2,
+                        "the transaction is whole", 10)
 
 
 if __name__ == "__main__":

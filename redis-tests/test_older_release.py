@@ -7,6 +7,7 @@ The older one is a program, or a commit that is built for it. Without it there i
 """
 
 import os
+import subprocess
 import unittest
 
 from cluster import DOWN_S, JOIN_S, KNOWN_S
@@ -254,6 +255,17 @@ class TwoReleases(Ends):
         cluster.wait_takes_transactions()
         self.assertEqual(first.ask("RENAME", "a", "b"), "OK")
         self.assertEqual(last.ask("MGET", "a", "b"), [None, "1"])
+
+    def test_an_export_has_the_keys_of_older_primaries(self):
+        cluster = self.older_cluster(2)
+        upgraded = cluster.nodes[0]
+        self.restart_as(cluster, upgraded, QUORIS)
+        with upgraded.client() as client:
+            client.pipeline([("SET", f"key:{number}", number) for number in range(KEYS)])
+            count = client.call("DBSIZE")
+        done = subprocess.run([QUORIS, "export", "--rdb", os.path.join(upgraded.folder, "dump.rdb"),
+                               "--from", upgraded.address], capture_output=True, text=True)
+        self.assertIn(f"exported {count} keys", done.stdout, done.stderr)
 
     def test_one_of_this_release_joins_and_leaves(self):
         cluster = self.older_cluster(3)
