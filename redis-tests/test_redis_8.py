@@ -251,7 +251,7 @@ class FromRedis8(Redis8Test, MovingTest, ClusterTest):
             self.check_order_of_release(target)
 
 
-del Redis8Test, MovingTest, ClusterTest
+del MovingTest, ClusterTest
 
 if __name__ == "__main__":
     unittest.main()
