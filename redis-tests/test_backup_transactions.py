@@ -138,7 +138,7 @@ class Recover(BankTest):
         if self.sequencer.info("transactions")["transaction_aborts"] != aborts:
             self.skipTest("the machine was so slow that the batch timed out")
         self.recover()
-        self.survivor.begin(bare=True)
+        self.survivor.begin("--bind", "127.0.0.1", bare=True)
         self.nodes.wait(lambda: [self.survivor.ask("GET", key) for key in self.keys] == ["new"] * 2,
                         "the transaction is whole", 10)
 
