@@ -18,9 +18,9 @@ constexpr SettingRow kTransactionSettingRows[] = {
      .group = SettingGroup::cluster,
      .flags = not_in_redis,
      .kind = MemorySize{.field = &V::transaction_size_limit, .low = kMiB, .high = 400 * kMiB},
-     .help = "The most that a transaction across partitions may write, and the most that it may "
-             "fetch from other nodes. A larger one fails, and nothing of it is done. Also the size "
-             "of the sequencer's cache for values of which it has no replica."},
+     .help = "Maximum bytes that a transaction across partitions may write, or fetch from other "
+             "nodes. A larger transaction fails and has no effect. Also the size of the "
+             "sequencer's cache of fetched values."},
 };
 
 }  // namespace

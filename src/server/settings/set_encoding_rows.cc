@@ -14,8 +14,9 @@ constexpr SettingRow kSetEncodingRows[] = {
     {.name = "set-max-intset-entries",
      .group = SettingGroup::data,
      .kind = Integer{.field = &V::set_max_intset_entries, .low = 0, .high = kSetLimitMax},
-     .help = "Members up to which a set of integers is a sorted array of 2 to 8 bytes each; with "
-             "more it becomes a table. Adding to a long array moves what stands behind."},
+     .help = "Maximum number of members of a set with the `intset` encoding: a sorted array of 2 "
+             "to 8 bytes per integer, with inserts in linear time. A larger set becomes a hash "
+             "table."},
     {.name = "set-max-listpack-entries",
      .group = SettingGroup::data,
      .kind = Integer{.field = &V::set_max_listpack_entries, .low = 0, .high = kSetLimitMax},

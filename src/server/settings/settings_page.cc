@@ -14,38 +14,35 @@ constexpr std::string_view kIntroduction = R"(# Settings
 
 <!-- Made by `quoris docs settings`; change src/server/settings/settings_rows.cc instead. -->
 
-A setting can be given
+You can give a setting in four ways:
 
-- as a flag: `quoris --port 7001 --save 3600 1 300 100`. Its words go up to the next `--name`; a
-  value that begins with two dashes needs an equals sign: `--requirepass=--secret`;
-- in the environment: `QUORIS_PORT=7001`, upper case, `_` for `-`. What Kubernetes and Docker put
-  there for a service called `quoris` (`QUORIS_PORT=tcp://...`) is passed over, and so are
-  `QUORIS_VERSION`, `QUORIS_HOME` and `QUORIS_USER`;
-- in a config file, `quoris path/quoris.conf`, in the syntax of redis.conf: a name and its words per
-  line, `#` before comments, quotes as in redis-cli, `include path` for another file or for all that
-  match (`conf.d/*.conf`, in the order of their names; a path is relative to where the server was
-  started). `--include path` reads one as well. `quoris -` reads the file from standard input;
-- while running: `CONFIG SET port 7001`. `CONFIG REWRITE` writes the values in force back into the
-  config file, and keeps its comments and order.
+- As a flag: `quoris --port 7001 --save 3600 1 300 100`. The value extends to the next `--name`. A
+  value that begins with two dashes needs an equals sign: `--requirepass=--secret`.
+- In the environment: `QUORIS_PORT=7001`, upper case, `_` for `-`. The variables that Kubernetes and
+  Docker set for a service named `quoris` (`QUORIS_PORT=tcp://...`) are ignored, and so are
+  `QUORIS_VERSION`, `QUORIS_HOME` and `QUORIS_USER`.
+- In a config file with the syntax of redis.conf: `quoris path/quoris.conf`, or `quoris -` for
+  standard input. It has one setting per line, `#` for comments, and quotes as in redis-cli.
+  `include path` or `--include path` reads another file, or all that match a pattern such as
+  `conf.d/*.conf`, sorted by name.
+- At run time: `CONFIG SET port 7001`. `CONFIG REWRITE` saves the current values to the config file,
+  and keeps its comments and order.
 
-A flag wins over the environment, the environment over the file, the file over the default. Unknown
-names and bad values end the start with a line for each and exit status 1; an unknown variable in
-the environment is a warning. `quoris check-config path/quoris.conf` reads the settings as a start
-would and starts nothing.
+Flags override the environment, which overrides the file. Unknown names and bad values make startup
+fail with one message each and exit status 1; an unknown environment variable is only a warning.
+`quoris check-config path/quoris.conf` validates the settings without starting the server.
 
-Names and values are those of redis.conf where Redis has the setting. Settings of a redis.conf that
-change nothing here (`rdbcompression`, `dbfilename`) are named in one warning; those that change
-what the file means (`loadmodule`, `cluster-enabled`) end the start, unless they are off
-(`cluster-enabled no`).
+Where Redis has a setting, its name and values are the same here. Redis settings without effect here
+(`rdbcompression`, `dbfilename`) are listed in one warning. Those that cannot safely be ignored
+(`loadmodule`, `cluster-enabled`) make startup fail, unless they are off (`cluster-enabled no`).
 
-In a cluster some settings are kept in its map. `CONFIG SET` changes them there, one at a time, and
-all nodes follow, also those that join later; `rack` and `weight` are about the node that is asked.
-If the start of a node says something else than the map, it is warned, and the map counts.
+Some settings are stored in the cluster map. `CONFIG SET` changes them, one at a time, for all nodes
+including those that join later; `rack` and `weight` apply to the node that you ask. If a node
+starts with a different value, it logs a warning and uses the map's value.
 
-Sizes in bytes take a unit: `k` 1000, `kb` 1024, `m`, `mb`, `g`, `gb` accordingly. What 64 bits
-don't hold is refused, where Redis would take it for another number. Relative paths are relative to
-the directory where the server was started; CONFIG REWRITE writes `data-dir`, `logfile` and
-`pidfile` as absolute paths.
+Sizes take a unit: `k` is 1000 and `kb` 1024; likewise `m`, `mb`, `g` and `gb`. Unlike in Redis, a
+size that overflows 64 bits is refused. Paths are relative to the directory where the server was
+started; CONFIG REWRITE writes `data-dir`, `logfile` and `pidfile` as absolute paths.
 )";
 
 std::string default_of(const SettingRow& row) {
@@ -78,9 +75,9 @@ std::string section(const SettingRow& row) {
   if (!row.alias.empty()) text += fmt::format("Also `{}`. ", row.alias);
   text += fmt::format("Default: {}. Values: {}.", default_of(row), allowed_values(row));
   if (row.has(in_map)) {
-    text += " Kept in a cluster's map.";
+    text += " Stored in the cluster map.";
   } else if (row.is_fixed()) {
-    text += " Fixed after the start.";
+    text += " Set at startup only.";
   }
   return fmt::format("\n### {}\n\n{}\n\n{}\n", row.name, wrapped(text), wrapped(row.help));
 }

@@ -55,63 +55,59 @@ constexpr SettingRow kRows[] = {
                     .format = &special::format_bind,
                     .lines = &special::bind_lines,
                     .allowed = "up to 16 addresses"},
-     .help = "Addresses to listen on. `*` is every IPv4 interface, `::*` every IPv6 one; a leading "
-             "`-` makes an address optional: where this machine doesn't have it, it is left out "
-             "instead of ending the start. No address at all (`\"\"`): no TCP."},
+     .help = "Addresses to listen on. `*` is every IPv4 interface, `::*` every IPv6 one. An "
+             "address with a leading `-` is optional: it is skipped if this machine doesn't have "
+             "it. An empty list (`\"\"`) disables TCP."},
     {.name = "port",
      .group = SettingGroup::network,
      .flags = on_edge,
      .kind = Integer{.field = &V::port, .low = 0, .high = 65535},
-     .help = "TCP port for clients. 0: no TCP, the unix socket only. A new port is opened before "
-             "the old one is closed; connections that exist stay."},
+     .help = "TCP port for clients. 0: no TCP, the unix socket only. On a change, the new port "
+             "opens before the old one closes, and existing connections stay open."},
     {.name = "tcp-backlog",
      .group = SettingGroup::network,
      .flags = immutable,
      .kind = Integer{.field = &V::tcp_backlog, .low = 0, .high = kInt32Max},
-     .help = "Connections that may wait to be accepted. More helps when thousands of clients "
-             "connect at once; the kernel cuts it at `net.core.somaxconn`."},
+     .help = "Length of the accept queue. Raise it if thousands of clients connect at once. The "
+             "kernel caps it at `net.core.somaxconn`."},
     {.name = "tcp-keepalive",
      .group = SettingGroup::network,
      .flags = on_edge,
      .kind = Integer{.field = &V::tcp_keepalive_s, .low = 0, .high = kInt32Max},
-     .help = "Seconds of silence after which the kernel asks a client whether it is still there. "
-             "0: never. A dead peer is dropped after the time and three probes, a third of the "
-             "time apart: about twice the value. Less finds dead peers sooner and costs a packet "
-             "per idle connection and interval. Holds for new connections. More than 32767, which "
-             "is as "
-             "much as Linux takes, counts as that."},
+     .help = "Idle seconds before the kernel sends TCP keepalive probes on a client connection. "
+             "0: never. After three unanswered probes, at about twice this time, the connection "
+             "is dropped. Each probe costs a packet. Applies to new connections, and is capped at "
+             "Linux's maximum of 32767."},
     {.name = "timeout",
      .group = SettingGroup::network,
      .kind = Integer{.field = &V::timeout_s, .low = 0, .high = kInt32Max},
-     .help = "Seconds after which an idle client is closed. 0: never. Short values free the "
-             "memory of forgotten connections (under 2 KiB each) and cost clients with pools a "
-             "reconnect."},
+     .help = "Seconds after which an idle client is disconnected. 0: never. An idle connection "
+             "takes under 2 KiB; a short timeout makes connection pools reconnect."},
     {.name = "unixsocket",
      .group = SettingGroup::network,
      .flags = immutable,
      .kind = Text{.field = &V::unixsocket, .rule = Text::Rule::path},
      .help = "Path of a unix socket to listen on as well. Empty: none. A stale socket file is "
-             "replaced, a file of another kind is left alone and ends the start."},
+             "replaced; any other file at this path makes startup fail."},
     {.name = "unixsocketperm",
      .group = SettingGroup::network,
      .flags = immutable,
      .kind = Octal{.field = &V::unixsocketperm, .low = 0, .high = 0777},
-     .help = "Permissions of the unix socket, octal as for chmod (`700`). 0: what the umask "
-             "leaves."},
+     .help = "Permissions of the unix socket, octal as for chmod (`700`). 0: use the umask."},
     {.name = "protected-mode",
      .group = SettingGroup::network,
      .flags = protects,
      .kind = YesNo{&V::protected_mode},
-     .help = "Refuses clients from other machines while no password is set. So a server that was "
-             "started in haste on a public address isn't open to the world."},
+     .help = "Refuses clients from other machines while no password is set, so that a server is "
+             "not exposed by accident."},
     {.name = "requirepass",
      .group = SettingGroup::network,
      .flags = protects | sensitive,
      .kind = Text{.field = &V::requirepass},
-     .help = "Password that clients must give with AUTH or HELLO before anything else. Empty: "
-             "none is asked for. Choose a long one: passwords can be tried at network speed. A "
-             "flag is seen by everybody on the machine (`ps`); the config file or "
-             "`QUORIS_REQUIREPASS` isn't. A new password holds for new connections."},
+     .help = "Password that clients must send with AUTH or HELLO. Empty: no password. Choose a "
+             "long one: passwords can be guessed at network speed. Flags are visible in `ps`, so "
+             "prefer the config file or `QUORIS_REQUIREPASS`. A change applies to new "
+             "connections."},
     {.name = "user",
      .group = SettingGroup::network,
      .flags = multi_word | adds_up | immutable | sensitive | only_at_start,
@@ -119,28 +115,26 @@ constexpr SettingRow kRows[] = {
                     .format = &special::format_users,
                     .lines = &special::user_lines,
                     .allowed = "a name and the rules of ACL SETUSER"},
-     .help = "A user and what he may do, one line for each: `user alice on >secret ~cached:* "
-             "+@read`. A line about `default` is about everybody who hasn't logged in. CONFIG "
-             "REWRITE writes what ACL SETUSER has changed. A cluster that has users goes by "
-             "those."},
+     .help = "Defines an ACL user, one per line: `user alice on >secret ~cached:* +@read`. The "
+             "user `default` covers clients that have not logged in. CONFIG REWRITE saves changes "
+             "made by ACL SETUSER. Ignored if the cluster already has users."},
     {.name = "aclfile",
      .group = SettingGroup::network,
      .flags = immutable,
      .kind = Text{.field = &V::aclfile, .rule = Text::Rule::path},
-     .help = "A file with a line for each user (`user alice on ...`), instead of such lines in the "
-             "config file. ACL LOAD reads it again, ACL SAVE writes it. A relative path begins at "
-             "`dir`, as in Redis. If it doesn't name the user `default`, that one is as "
-             "`requirepass` says."},
+     .help = "File of ACL users (`user alice on ...`), instead of `user` lines in the config "
+             "file. ACL LOAD reloads it, and ACL SAVE writes it. The path is relative to `dir`, "
+             "as in Redis. If the file omits the user `default`, `requirepass` applies."},
     {.name = "acllog-max-len",
      .group = SettingGroup::network,
      .kind =
          Integer{
              .field = &V::acllog_max_len, .low = 0, .high = kInt64Max, .clamp_high = kAclLogMax},
-     .help = "How many refused requests and logins ACL LOG keeps."},
+     .help = "Maximum number of denied commands and logins in ACL LOG."},
     {.name = "acl-pubsub-default",
      .group = SettingGroup::network,
      .kind = choice<&V::acl_pubsub_default>(kChannelDefaults),
-     .help = "What a new user may do with channels until a rule says so."},
+     .help = "Default pub/sub channel permissions of a new user."},
     {.name = "rename-command",
      .group = SettingGroup::network,
      .flags = multi_word | adds_up | immutable | only_at_start,
@@ -148,54 +142,49 @@ constexpr SettingRow kRows[] = {
                     .format = &special::format_renamed,
                     .lines = &special::renamed_lines,
                     .allowed = "a command and its other name"},
-     .help = "Gives a command another name, or none: `rename-command FLUSHALL \"\"`. Scripts need "
-             "that name too, so give all nodes of a cluster the same. Rules of users go by the "
-             "command's own name, and are the better way to keep somebody from it."},
+     .help = "Renames or disables a command: `rename-command FLUSHALL \"\"`. Scripts must use the "
+             "new name, so set it alike on all nodes. ACL rules use the original name, and are "
+             "the better way to restrict a command."},
 
     // --- limits ---
     {.name = "maxclients",
      .group = SettingGroup::limits,
      .flags = on_edge,
      .kind = Integer{.field = &V::maxclients, .low = 1, .high = kClientsMax},
-     .help =
-         "Connections at a time; more are told so and closed. Each needs a file descriptor: "
-         "the start raises the limit of the process (`ulimit -n`) to this number and 96, and "
-         "lowers the setting where the system refuses that. A member of a cluster needs 256 more "
-         "for its peers."},
+     .help = "Maximum number of client connections; further ones get an error and are closed. At "
+             "startup the server raises `ulimit -n` to this number plus 96, or lowers the setting "
+             "if it cannot. A cluster node needs 256 more file descriptors."},
     {.name = "maxmemory",
      .group = SettingGroup::limits,
      .kind = MemorySize{.field = &V::maxmemory, .low = 0, .high = kUint64Max},
-     .help =
-         "Memory for data and clients, in bytes. 0: no limit. Above it commands that can need "
-         "memory evict keys as `maxmemory-policy` allows, or are refused with `-OOM`; reads and "
-         "deletes go on. Leave room between it and the machine's memory: the allocator's waste, "
-         "and what waits for the disk (at most 256 MB), come on top. In a cluster the replicas of "
-         "other nodes' partitions count too: above its limit a node has their primaries evict, or "
-         "refuse writes. So give all nodes the same. In a cluster only keys and scripts count; "
-         "buffers come on top, bounded by `repl-backlog-size`, `replication-buffer-limit`, "
-         "`client-output-buffer-limit` and `maxmemory-clients`."},
+     .help = "Memory limit for data and clients. 0: no limit. Above it, commands that may need "
+             "memory evict keys by `maxmemory-policy` or fail with `-OOM`; reads and deletes "
+             "still work. Leave headroom for fragmentation and for pending disk writes (at most "
+             "256 MB). In a cluster, set the same limit on all nodes: replicas count too, and a "
+             "full node makes their primaries evict or refuse writes. A cluster counts only keys "
+             "and scripts; buffers are extra, limited by `repl-backlog-size`, "
+             "`replication-buffer-limit`, `client-output-buffer-limit` and `maxmemory-clients`."},
     {.name = "rate-limit-node",
      .group = SettingGroup::limits,
      .kind = Integer{.field = &V::rate_limit_node, .low = 0, .high = kInt32Max},
-     .help = "Requests that clients of this node may send per second, all together; more are "
-             "answered `-RATELIMITED retry after N ms`. A second's worth may come at once. 0: no "
-             "limit. Commands for administrators (CONFIG, ACL, CLIENT KILL) are never refused so, "
-             "nor is a named user who may do everything."},
+     .help = "Maximum requests per second from all clients of this node, with bursts of one "
+             "second's worth. 0: no limit. Excess requests get `-RATELIMITED retry after N ms`. "
+             "Administrative commands (CONFIG, ACL, CLIENT KILL) and named users with full "
+             "permissions are exempt."},
     {.name = "rate-limit-address",
      .group = SettingGroup::limits,
      .kind = Integer{.field = &V::rate_limit_address, .low = 0, .high = kInt32Max},
-     .help = "The same for all clients of one address."},
+     .help = "Like `rate-limit-node`, but per client address."},
     {.name = "rate-limit-user",
      .group = SettingGroup::limits,
      .kind = Integer{.field = &V::rate_limit_user, .low = 0, .high = kInt32Max},
-     .help = "The same for all clients of one user, unless his rules say `rate=100`. Who hasn't "
-             "logged in is the user `default`."},
+     .help = "Like `rate-limit-node`, but per user. An ACL rule such as `rate=100` overrides it. "
+             "Clients that have not logged in count as `default`."},
     {.name = "tracking-table-max-keys",
      .group = SettingGroup::limits,
      .kind = Integer{.field = &V::tracking_table_max_keys, .low = 0, .high = kInt64Max},
-     .help =
-         "Keys that are remembered for clients that keep values (CLIENT TRACKING); of more, some "
-         "are told as changed. 0: no limit."},
+     .help = "Maximum number of keys tracked for client-side caching (CLIENT TRACKING). Above it, "
+             "some keys are invalidated. 0: no limit."},
     {.name = "maxmemory-clients",
      .group = SettingGroup::limits,
      .kind =
@@ -204,55 +193,52 @@ constexpr SettingRow kRows[] = {
                 .lines = &special::client_memory_lines,
                 .allowed = "bytes, or with a unit as in `100mb`, or percent of `maxmemory` as in "
                            "`5%`"},
-     .help = "Memory that all clients may hold together: requests under way and replies that wait. "
-             "0: no limit. Above it those that hold most are closed, but for clients that sent "
-             "CLIENT NO-EVICT ON. Less than 128 KiB counts as that."},
+     .help = "Memory limit for the input and output buffers of all clients together. 0: no limit. "
+             "Above it, the largest clients are disconnected, unless they sent CLIENT NO-EVICT "
+             "ON. Values below 128 KiB count as 128 KiB."},
     {.name = "maxmemory-policy",
      .group = SettingGroup::limits,
      .flags = protects,
      .kind = choice<&V::maxmemory_policy>(kEvictionPolicies),
-     .help =
-         "Which keys go at `maxmemory`: of all, or of those with an expiry (`volatile`), the "
-         "least recently (`lru`) or least frequently used (`lfu`), any (`random`), or those that "
-         "expire first (`ttl`). It decides what OBJECT IDLETIME and OBJECT FREQ can answer."},
+     .help = "Which keys are evicted at `maxmemory`: least recently used (`lru`), least "
+             "frequently used (`lfu`), random, or soonest to expire (`ttl`). The `volatile` "
+             "policies evict only keys with a TTL. The policy also decides whether OBJECT "
+             "IDLETIME or OBJECT FREQ works."},
     {.name = "maxmemory-samples",
      .group = SettingGroup::limits,
      .kind = Integer{.field = &V::maxmemory_samples, .low = 1, .high = 64},
-     .help = "Keys that are looked at for each that is evicted: more choose better and cost more."},
+     .help = "Keys sampled per eviction. More samples are more accurate and cost more CPU."},
     {.name = "maxmemory-eviction-tenacity",
      .group = SettingGroup::limits,
      .kind = Integer{.field = &V::maxmemory_eviction_tenacity, .low = 0, .high = 100},
-     .help = "How long one command may be held up by eviction, 0 (not at all) to 100 (until memory "
-             "is below the limit); 10 is half a millisecond. What is left goes on behind it."},
+     .help = "How long eviction may delay one command, from 0 (not at all) to 100 (until memory "
+             "is below the limit); 10 is half a millisecond. The rest is evicted in the "
+             "background."},
     {.name = "activedefrag",
      .group = SettingGroup::limits,
      .kind = YesNo{.field = &V::activedefrag},
-     .help =
-         "Moves keys and elements that keep nearly empty pages, so that memory goes back to the "
-         "system after much was deleted. Redis has this off by default."},
+     .help = "Enables active defragmentation, which returns memory to the system after many "
+             "deletes. Redis has this off by default."},
     {.name = "active-defrag-ignore-bytes",
      .group = SettingGroup::limits,
      .kind = MemorySize{.field = &V::active_defrag_ignore_bytes, .low = 1, .high = kUint64Max},
-     .help = "Waste up to here is left alone."},
+     .help = "Fragmentation in bytes up to which defragmentation does not run."},
     {.name = "active-defrag-threshold-lower",
      .group = SettingGroup::limits,
      .kind = Integer{.field = &V::active_defrag_threshold_lower, .low = 0, .high = 1000},
-     .help = "Active defragmentation leaves alone free memory up to this percentage of what is in "
-             "use."},
+     .help = "Fragmentation, in percent of used memory, up to which defragmentation does not run."},
     {.name = "active-defrag-cycle-max",
      .group = SettingGroup::limits,
      .kind = Integer{.field = &V::active_defrag_cycle_max, .low = 1, .high = 99},
-     .help = "Share of the time, in percent, that it may take while there is something to move; in "
-             "slices of a millisecond."},
+     .help = "Maximum percentage of time spent on defragmentation, in slices of a millisecond."},
     {.name = "client-query-buffer-limit",
      .group = SettingGroup::limits,
      .kind = MemorySize{.field = &V::client_query_buffer_limit,
                         .low = kMiB,
                         .high = static_cast<uint64_t>(kInt64Max)},
-     .help = "Bytes of unfinished requests, or of commands queued in MULTI, that one client may "
-             "have the server hold. A client above it is closed. Less bounds what hostile "
-             "clients cost (this value times `maxclients` at worst), but no request larger than "
-             "it can be sent."},
+     .help = "Limit per client on incomplete requests and commands queued in MULTI. A client "
+             "above it is disconnected, so it also limits the size of a request. At worst, "
+             "clients can use this value times `maxclients`."},
     {.name = "client-output-buffer-limit",
      .group = SettingGroup::limits,
      .flags = multi_word | adds_up,
@@ -260,34 +246,33 @@ constexpr SettingRow kRows[] = {
                     .format = &special::format_output_limits,
                     .lines = &special::output_limit_lines,
                     .allowed = "class, hard limit, soft limit, seconds; for one class or more"},
-     .help = "Memory for replies that a client doesn't read. Per class (`normal`, `replica`, "
-             "`pubsub`): above the hard limit the client is closed at once, above the soft limit "
-             "after so many seconds; 0: no limit. Slow readers hold back nobody else, but cost "
-             "memory: with no limit as much as they ask for. With a limit a large reply on a "
-             "slow line closes the connection. Classes that aren't named keep their limits."},
+     .help = "Limits on a client's unread replies, per class (`normal`, `replica`, `pubsub`). A "
+             "client is disconnected at once above the hard limit, or after the given seconds "
+             "above the soft limit. 0: no limit. Slow readers cost memory but delay no other "
+             "client. With a limit, one large reply on a slow link can close the connection. "
+             "Classes that you omit keep their limits."},
     {.name = "proto-max-bulk-len",
      .group = SettingGroup::limits,
      .kind = MemorySize{.field = &V::proto_max_bulk_len,
                         .low = kMiB,
                         .high = static_cast<uint64_t>(kInt64Max)},
-     .help = "Longest string in a request, and longest value that commands such as APPEND and "
-             "SETRANGE build. More than 4095mb counts as that."},
+     .help = "Maximum length of a string in a request, and of a value built by commands such as "
+             "APPEND and SETRANGE. Capped at 4095mb."},
 
     // --- data ---
     {.name = "databases",
      .group = SettingGroup::data,
      .flags = immutable,
      .kind = Integer{.field = &V::databases, .low = 1, .high = kDatabasesMax},
-     .help = "Number of databases for SELECT. An empty one costs next to nothing. A cluster has "
-             "16, whatever is said here."},
+     .help = "Number of databases for SELECT. Empty databases cost almost nothing. A cluster "
+             "ignores this setting and has 16."},
     {.name = "data-dir",
      .alias = "dir",
      .group = SettingGroup::data,
      .flags = not_in_redis | guarded,
      .kind = Text{.field = &V::data_dir, .rule = Text::Rule::required_path},
-     .help =
-         "Directory of the data, of one node at a time; made at the start if it is missing. Where "
-         "nothing is to be kept (`appendonly no` and `save \"\"`) it may be read-only."},
+     .help = "Data directory, created if it is missing. Each node needs its own. Without "
+             "persistence (`appendonly no` and `save \"\"`) it may be read-only."},
     {.name = "save",
      .group = SettingGroup::data,
      .flags = on_edge | protects | multi_word | adds_up,
@@ -295,108 +280,105 @@ constexpr SettingRow kRows[] = {
                     .format = &special::format_save,
                     .lines = &special::save_lines,
                     .allowed = "pairs of seconds and changes, or `\"\"`"},
-     .help = "When to write a snapshot: after so many seconds with at least so many changes. "
-             "Several pairs are alternatives, `\"\"` is never. With any of them SHUTDOWN writes "
-             "one, too."},
+     .help = "Writes a snapshot after the given seconds if at least the given number of changes "
+             "were made. Any one pair triggers it; `\"\"` means never. If any pair is set, "
+             "SHUTDOWN writes a snapshot too."},
     {.name = "stop-writes-on-bgsave-error",
      .group = SettingGroup::data,
      .flags = protects,
      .kind = YesNo{&V::stop_writes_on_bgsave_error},
-     .help = "Whether writes are refused after a snapshot has failed, until one succeeds; only "
-             "where there are `save` points."},
+     .help = "Whether writes are refused after a failed snapshot, until one succeeds. Applies "
+             "only if `save` points are set."},
     {.name = "appendonly",
      .group = SettingGroup::data,
      .flags = on_edge | protects,
      .kind = YesNo{&V::appendonly},
-     .help = "Whether writes go to a log on disk before they are answered. `no`: only snapshots "
-             "are kept."},
+     .help = "Whether writes go to the append-only log before the reply is sent. `no`: only "
+             "snapshots are kept."},
     {.name = "appendfsync",
      .group = SettingGroup::data,
      .flags = protects,
      .kind = choice<&V::appendfsync>(kAppendFsync),
-     .help = "When the log is forced to the disk. `always`: before a write is answered, many "
-             "with one fsync. `everysec`: once a second; a power cut costs up to two seconds. "
-             "`no`: when the system likes. A killed process loses nothing under any of them."},
+     .help = "When the log is fsynced. `always`: before the reply, with group commit. `everysec`: "
+             "once a second; a power cut loses up to two seconds. `no`: left to the operating "
+             "system. A killed process loses nothing under any policy."},
     {.name = "auto-aof-rewrite-percentage",
      .group = SettingGroup::data,
      .kind = Integer{.field = &V::auto_aof_rewrite_percentage, .low = 0, .high = kInt32Max},
-     .help = "When the log since the last snapshot is so much of the snapshot's size, another one "
-             "is written and what it makes needless goes. 0: never by itself. Smaller: less disk, "
-             "a quicker start; larger: fewer snapshots."},
+     .help = "Writes a snapshot and deletes older files when the log since the last snapshot "
+             "reaches this percentage of the snapshot's size. 0: never. A smaller value saves "
+             "disk space and startup time, but writes more snapshots."},
     {.name = "auto-aof-rewrite-min-size",
      .group = SettingGroup::data,
      .kind = MemorySize{.field = &V::auto_aof_rewrite_min_size, .low = 0, .high = kUint64Max},
-     .help = "No snapshot is written for the log's size until half of this has come since the last "
-             "one: the log of two snapshots is kept."},
+     .help = "`auto-aof-rewrite-percentage` applies only once the log has grown by half this size "
+             "since the last snapshot. It is half because the logs of two snapshots are kept."},
     {.name = "lfu-log-factor",
      .group = SettingGroup::data,
      .kind = Integer{.field = &V::lfu_log_factor, .low = 0, .high = kInt32Max},
-     .help = "How slowly the access counter of the `lfu` policies grows: an access counts with "
-             "probability 1 / ((counter - 5) * factor + 1), up to 255. Larger tells very hot keys "
-             "from hot ones, smaller tells cold ones apart."},
+     .help = "How slowly the LFU counter grows: an access counts with probability 1 / ((counter - "
+             "5) * factor + 1), up to 255. Larger values distinguish hot keys better, smaller "
+             "values cold keys."},
     {.name = "lfu-decay-time",
      .group = SettingGroup::data,
      .kind = Integer{.field = &V::lfu_decay_time, .low = 0, .high = kInt32Max},
-     .help = "Minutes after which the access counter of the `lfu` policies loses one. 0: never. "
-             "Shorter forgets yesterday's hot keys sooner, longer is not misled by a pause."},
+     .help = "Minutes after which the LFU counter is decremented. 0: never. A shorter time "
+             "forgets formerly hot keys sooner; a longer one tolerates pauses in traffic."},
     {.name = "hash-max-listpack-entries",
      .alias = "hash-max-ziplist-entries",
      .group = SettingGroup::data,
      .kind = Integer{.field = &V::hash_max_listpack_entries, .low = 0, .high = kInt64Max},
-     .help = "Fields up to which a hash is held in one block of memory; with more it becomes a "
-             "table, for good. A block takes a fraction of the memory, but each lookup reads it "
-             "from its beginning, and a change may copy it. A block never holds more than 32767 "
-             "fields or a MiB. Holds for the next change of a hash."},
+     .help = "Maximum number of fields of a hash with the `listpack` encoding, which saves memory "
+             "but is searched linearly and may be copied on a change. A larger hash becomes a "
+             "hash table at its next write, and stays one. A listpack never exceeds 32767 fields "
+             "or 1 MiB."},
     {.name = "hash-max-listpack-value",
      .alias = "hash-max-ziplist-value",
      .group = SettingGroup::data,
      .kind = MemorySize{.field = &V::hash_max_listpack_value,
                         .low = 0,
                         .high = static_cast<uint64_t>(kInt64Max)},
-     .help = "Bytes up to which a field and its value may be long in a hash that is one block; a "
-             "longer one makes a table of it."},
+     .help = "Maximum length in bytes of a field or value in a hash with the `listpack` encoding."},
     {.name = "hll-sparse-max-bytes",
      .group = SettingGroup::data,
      .kind =
          MemorySize{
              .field = &V::hll_sparse_max_bytes, .low = 0, .high = static_cast<uint64_t>(kInt64Max)},
-     .help = "Bytes up to which a HyperLogLog is held in its short form, which takes longer to "
-             "change; a longer one has 12304 bytes."},
+     .help = "Maximum size of a HyperLogLog in the sparse encoding, which is slower to update. "
+             "The dense encoding takes 12304 bytes."},
     {.name = "zset-max-listpack-entries",
      .alias = "zset-max-ziplist-entries",
      .group = SettingGroup::data,
      .kind = Integer{.field = &V::zset_max_listpack_entries, .low = 0, .high = kInt64Max},
-     .help = "Members up to which a sorted set is held in one block of memory, as "
-             "`hash-max-listpack-entries` does for a hash."},
+     .help = "Maximum number of members of a sorted set with the `listpack` encoding."},
     {.name = "zset-max-listpack-value",
      .alias = "zset-max-ziplist-value",
      .group = SettingGroup::data,
      .kind = MemorySize{.field = &V::zset_max_listpack_value,
                         .low = 0,
                         .high = static_cast<uint64_t>(kInt64Max)},
-     .help = "Bytes up to which a member may be long in a sorted set that is one block."},
+     .help = "Maximum length in bytes of a member of a sorted set with the `listpack` encoding."},
     {.name = "list-max-listpack-size",
      .alias = "list-max-ziplist-size",
      .group = SettingGroup::data,
      .kind = Integer{.field = &V::list_max_listpack_size, .low = kInt32Min, .high = kInt32Max},
-     .help = "Size of the blocks that a list is made of: -1 to -5 are 4, 8, 16, 32 and 64 KiB, a "
-             "positive number is the items in a block. Larger blocks take less memory per item; "
-             "smaller ones make changes in the middle cheaper."},
+     .help = "Size of a list's blocks: -1 to -5 mean 4, 8, 16, 32 and 64 KiB, and a positive "
+             "value is a number of items. Larger blocks take less memory per item; smaller ones "
+             "make changes in the middle cheaper."},
     {.name = "list-compress-depth",
      .group = SettingGroup::data,
      .kind = Integer{.field = &V::list_compress_depth, .low = 0, .high = kInt32Max},
-     .help = "Accepted because config files have it; changes nothing: lists are not compressed."},
+     .help = "Accepted for compatibility, and ignored: lists are not compressed."},
     {.name = "stream-node-max-bytes",
      .group = SettingGroup::data,
      .kind = MemorySize{.field = &V::stream_node_max_bytes, .low = 0, .high = uint64_t{kInt64Max}},
-     .help =
-         "Bytes up to which entries of a stream are held in one block, as Redis counts them. 0: "
-         "no limit. An approximate XTRIM takes away whole blocks. Larger blocks take less "
-         "memory per entry, and longer for XDEL and for a look at a single entry."},
+     .help = "Maximum size of a block of stream entries, counted as in Redis. 0: no limit. An "
+             "approximate XTRIM removes whole blocks. Larger blocks take less memory per entry, "
+             "but slow down XDEL and lookups of single entries."},
     {.name = "stream-node-max-entries",
      .group = SettingGroup::data,
      .kind = Integer{.field = &V::stream_node_max_entries, .low = 0, .high = kInt64Max},
-     .help = "Entries up to which a stream's block is filled. 0: no limit."},
+     .help = "Maximum number of entries in a stream's block. 0: no limit."},
     {.name = "stream-idmp-duration",
      .group = SettingGroup::data,
      .kind = Integer{.field = &V::stream_idmp_duration_s, .low = 1, .high = 86'400},
@@ -411,15 +393,15 @@ constexpr SettingRow kRows[] = {
      .alias = "lua-time-limit",
      .group = SettingGroup::commands,
      .kind = Integer{.field = &V::busy_reply_threshold_ms, .low = 0, .high = kInt64Max},
-     .help = "Milliseconds after which a running script counts as busy: other clients are answered "
-             "`-BUSY` until it ends, and SCRIPT KILL and SHUTDOWN NOSAVE are taken. 0: never; "
-             "clients then wait as long as it takes."},
+     .help = "Milliseconds after which a running script counts as busy: other clients get "
+             "`-BUSY`, and SCRIPT KILL and SHUTDOWN NOSAVE are accepted. 0: never, so clients "
+             "wait until the script ends."},
     {.name = "busy-failover-delay",
      .group = SettingGroup::commands,
      .flags = not_in_redis,
      .kind = Integer{.field = &V::busy_failover_delay_ms, .low = 0, .high = kInt64Max},
-     .help = "Milliseconds past busy-reply-threshold after which other nodes take over the "
-             "partitions of a node whose script has written and still runs. 0: never."},
+     .help = "Milliseconds past `busy-reply-threshold` after which a node is failed over, if its "
+             "script has written and is still running. 0: never."},
     {.name = "script-memory-limit",
      .group = SettingGroup::commands,
      .flags = not_in_redis,
@@ -442,9 +424,8 @@ constexpr SettingRow kRows[] = {
     {.name = "lazyfree-lazy-user-del",
      .group = SettingGroup::commands,
      .kind = YesNo{&V::lazyfree_lazy_user_del},
-     .help = "Makes DEL do what UNLINK does: the key goes at once, its memory in the "
-             "background. Deleting large values then holds up nobody; the memory comes back "
-             "somewhat later."},
+     .help = "Makes DEL work like UNLINK: the key is removed at once and its memory is freed in "
+             "the background, so deleting a large value blocks no client."},
     {.name = "lazyfree-lazy-user-flush",
      .group = SettingGroup::commands,
      .kind = YesNo{&V::lazyfree_lazy_user_flush},
@@ -452,26 +433,24 @@ constexpr SettingRow kRows[] = {
     {.name = "lazyfree-lazy-eviction",
      .group = SettingGroup::commands,
      .kind = YesNo{&V::lazyfree_lazy_eviction},
-     .help =
-         "Accepted because config files have it; changes nothing: a large value that is evicted "
-         "is always freed in slices."},
+     .help = "Accepted for compatibility, and ignored: large evicted values are always freed "
+             "incrementally."},
     {.name = "lazyfree-lazy-expire",
      .group = SettingGroup::commands,
      .kind = YesNo{&V::lazyfree_lazy_expire},
-     .help =
-         "Accepted because config files have it; changes nothing: a large value that expires is "
-         "always freed in slices."},
+     .help = "Accepted for compatibility, and ignored: large expired values are always freed "
+             "incrementally."},
     {.name = "lazyfree-lazy-server-del",
      .group = SettingGroup::commands,
      .kind = YesNo{&V::lazyfree_lazy_server_del},
-     .help = "Accepted because config files have it; changes nothing: a large value that a command "
-             "replaces is always freed in slices."},
+     .help = "Accepted for compatibility, and ignored: large overwritten values are always freed "
+             "incrementally."},
     {.name = "enable-debug-command",
      .group = SettingGroup::commands,
      .flags = immutable,
      .kind = choice<&V::enable_debug_command>(kAccessLevels),
-     .help = "Who may use DEBUG: nobody, clients of this machine (`local`), everybody. DEBUG can "
-             "stop the server for seconds."},
+     .help = "Which clients may use DEBUG: none, those on this machine (`local`), or all. DEBUG "
+             "can block the server for seconds."},
     {.name = "consistency",
      .group = SettingGroup::commands,
      .flags = multi_word | in_map,
@@ -488,12 +467,12 @@ constexpr SettingRow kRows[] = {
                     .format = &special::format_events,
                     .lines = &special::event_lines,
                     .allowed = "letters of `KEAg$lshzxetmdn`"},
-     .help = "Events of keys that are published as messages. `K`: on `__keyspace@<db>__:<key>`, "
-             "`E`: on `__keyevent@<db>__:<event>`; at least one of them is needed. Which events: "
-             "`g` generic ones (DEL, EXPIRE, RENAME ...), `$` of strings, `l` lists, `s` sets, `h` "
-             "hashes, `z` sorted sets, `t` streams, `d` modules, `x` expired keys, `e` evicted "
-             "ones; `A` is all of these; `n` new keys, `m` misses. Empty: none. Each event costs "
-             "about as much as a PUBLISH while somebody is subscribed to anything."},
+     .help = "Keyspace notifications to publish. Empty: none. Choose at least one channel: `K` "
+             "for `__keyspace@<db>__:<key>`, `E` for `__keyevent@<db>__:<event>`. Event classes: "
+             "`g` generic (DEL, EXPIRE, RENAME ...), `$` strings, `l` lists, `s` sets, `h` "
+             "hashes, `z` sorted sets, `t` streams, `d` modules, `x` expired, `e` evicted; `A` is "
+             "all of these; `n` new keys, `m` misses. While any client is subscribed, each event "
+             "costs about as much as a PUBLISH."},
 
     // --- a copy of another server ---
     {.name = "replicaof",
@@ -504,48 +483,47 @@ constexpr SettingRow kRows[] = {
                     .format = &special::format_replicaof,
                     .lines = &special::replicaof_lines,
                     .allowed = "host and port, or `no one`"},
-     .help = "Host and port of a running Redis or Valkey whose data this server copies, and whose "
-             "changes it follows, until REPLICAOF NO ONE. What was here before is replaced. "
-             "REPLICAOF changes it; in a cluster only that does."},
+     .help = "Host and port of a Redis or Valkey server to replicate from, until REPLICAOF NO "
+             "ONE. Existing data is replaced. The command REPLICAOF changes it; a cluster accepts "
+             "only the command."},
     {.name = "masterauth",
      .group = SettingGroup::data,
      .flags = sensitive,
      .kind = Text{.field = &V::masterauth},
-     .help = "Password for the server that `replicaof` names. Empty: none."},
+     .help = "Password for the `replicaof` source. Empty: none."},
     {.name = "masteruser",
      .group = SettingGroup::data,
      .kind = Text{.field = &V::masteruser},
-     .help = "User for the same, if it isn't the default one."},
+     .help = "User name for the `replicaof` source. Empty: the default user."},
     {.name = "replica-read-only",
      .alias = "slave-read-only",
      .group = SettingGroup::data,
      .kind = YesNo{&V::replica_read_only},
-     .help = "Refuses clients' writes while the data is copied from another server. Without it "
-             "they are taken, and lost where that server changes the same keys."},
+     .help = "Refuses writes from clients while REPLICAOF runs. With `no` they are accepted, but "
+             "the source may overwrite them."},
 
     // --- cluster ---
     {.name = "cluster-port",
      .group = SettingGroup::cluster,
      .flags = immutable,
      .kind = Integer{.field = &V::cluster_port, .low = 0, .high = 65535},
-     .help = "TCP port for the other nodes of a cluster. A node that has this port and no `seed` "
-             "founds a cluster. 0: a member takes the port of its last start, a node with a `seed` "
-             "takes `port` plus 10000, and any other node runs alone."},
+     .help = "TCP port for the cluster bus. A node with this port and no `seed` creates a new "
+             "cluster. With 0, a member reuses its previous port, a node with a `seed` uses "
+             "`port` plus 10000, and any other node is standalone."},
     {.name = "cluster-name",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable,
      .kind = Text{.field = &V::cluster_name, .rule = Text::Rule::name},
-     .help = "Name of the cluster that is founded, or joined: nodes of another one are refused. So "
-             "a wrong `seed` mixes no two clusters. Empty: `quoris`, or the one of the last "
-             "start."},
+     .help = "Name of the cluster to create or join. Nodes with another name are refused, so a "
+             "wrong `seed` cannot mix two clusters. Empty: the previous name, or else `quoris`."},
     {.name = "cluster-secret",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable | sensitive,
      .kind = Text{.field = &V::cluster_secret, .rule = Text::Rule::line},
-     .help = "What all nodes of the cluster know and nobody else: each proves it to the other and "
-             "never sends it. Empty: anybody who reaches the cluster port may join. A flag is seen "
-             "by everybody on the machine (`ps`); the config file or `QUORIS_CLUSTER_SECRET` "
-             "isn't. The data directory keeps it for the next start."},
+     .help = "Shared secret with which nodes authenticate each other; it is never sent. Empty: "
+             "anyone who can reach the cluster port may join. Flags are visible in `ps`, so "
+             "prefer the config file or `QUORIS_CLUSTER_SECRET`. The secret is saved in the data "
+             "directory."},
     {.name = "seed",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable | multi_word | adds_up,
@@ -553,64 +531,62 @@ constexpr SettingRow kRows[] = {
                     .format = &special::format_seeds,
                     .lines = &special::seed_lines,
                     .allowed = "up to 64 of `host:port` or `[IPv6 address]:port`"},
-     .help = "Cluster ports of nodes whose cluster is to be joined, one is enough; a member knows "
-             "the others by itself. One that isn't up yet is tried until it is. Several are given "
-             "one behind the other, or with the flag repeated."},
+     .help = "Cluster addresses of nodes in the cluster to join. One is enough, and a node that "
+             "has joined needs none. A seed that is down is retried until it is up. For several "
+             "seeds, list them or repeat the flag."},
     {.name = "announce-host",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable,
      .kind = Text{.field = &V::announce_host, .rule = Text::Rule::host},
-     .help = "Name or address by which nodes and clients reach this node. Empty: the address that "
-             "the others see. To be given where that is not the right one, behind address "
-             "translation or in containers."},
+     .help = "Name or address at which nodes and clients reach this node. Empty: the address that "
+             "other nodes see. Set it behind NAT or in containers."},
     {.name = "rack",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable | in_map,
      .kind = Text{.field = &V::rack, .rule = Text::Rule::name},
-     .help = "This node's failure domain: a rack, a room, a zone. Replicas of a partition go to "
-             "different racks where possible. Once the node has joined, "
-             "CONFIG SET on it changes it, and replicas move."},
+     .help = "This node's failure domain, such as a rack or an availability zone. Replicas of a "
+             "partition go to different racks where possible. After the node has joined, CONFIG "
+             "SET on it changes the rack and starts rebalancing."},
     {.name = "weight",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable | in_map,
      .kind = Integer{.field = &V::weight, .low = 0, .high = topology::kWeightMax},
-     .help = "Share of the data that this node takes: one of weight 2 holds twice as much as one "
-             "of weight 1. Once the node has joined, CONFIG SET on it changes it, and replicas "
-             "move. 0: 1, or what the node has."},
+     .help = "This node's share of the data: weight 2 holds twice as much as weight 1. After the "
+             "node has joined, CONFIG SET on it changes the weight and starts rebalancing. 0: the "
+             "current weight, or else 1."},
     {.name = "replication-factor",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable | in_map,
      .kind =
          Integer{
              .field = &V::replication_factor, .low = 0, .high = topology::kReplicationFactorMax},
-     .help = "Replicas of each key that the cluster keeps as soon as it has as many nodes; set by "
-             "the founder. CONFIG SET on any node changes it, and replicas are added or dropped. "
-             "More replicas survive more failures, and cost memory and traffic for each write. 0: "
-             "3, or what the cluster has."},
+     .help = "Number of replicas of each key, once the cluster has that many nodes. The first "
+             "node sets it, and CONFIG SET on any node changes it. More replicas tolerate more "
+             "failures, but cost memory and write traffic. 0: the current factor, or else 3."},
     {.name = "partitions",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable,
      .kind = Custom{.parse = &special::parse_partitions,
                     .format = &special::format_partitions,
                     .allowed = "0, or a power of two up to 16384"},
-     .help = "Parts in which the cluster's data is placed and moved; fixed when it is founded. "
-             "More spread it more evenly over many nodes, and make the cluster map larger. 0: 512, "
-             "or what the cluster has."},
+     .help = "Number of partitions, the units of placement and rebalancing; fixed when the "
+             "cluster is created. More partitions spread data more evenly over many nodes, but "
+             "enlarge the cluster map. 0: the current number, or else 512."},
     {.name = "bootstrap-expect",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,
      .kind = Integer{.field = &V::bootstrap_expect, .low = 0, .high = topology::kNodeNumberMax},
      .help = "Number of members that must hold their replicas before a new cluster serves data. "
-             "Until then commands on data get `-LOADING`; afterwards it has no effect. The "
-             "founder's value counts, and CONFIG SET changes it. 0 or 1: the founder alone."},
+             "Until then data commands get `-LOADING`; afterwards it has no effect. The first "
+             "node sets it, and CONFIG SET changes it. 0 or 1: the first node is enough."},
     {.name = "min-replicas-to-write",
      .alias = "min-slaves-to-write",
      .group = SettingGroup::cluster,
      .flags = in_map,
      .kind = Integer{.field = &V::min_replicas_to_write, .low = 0, .high = INT32_MAX},
-     .help = "Refuses writes with `-NOREPLICAS` while fewer replicas of their keys, not counting "
-             "the primary, are reachable and in sync. It holds at every consistency level. A node "
-             "outside a cluster has no replicas. 0: off."},
+     .help = "Refuses writes with `-NOREPLICAS` unless this many replicas, not counting the "
+             "primary, are reachable and in sync. Applies at every consistency level. A "
+             "standalone node has no replicas. 0: off."},
     {.name = "min-replicas-max-lag",
      .alias = "min-slaves-max-lag",
      .group = SettingGroup::cluster,
@@ -622,44 +598,41 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable,
      .kind = choice<&V::enable_fault_command>(kAccessLevels),
-     .help =
-         "Who may use FAULT: nobody, clients of this machine (`local`), everybody. FAULT makes "
-         "the links to other nodes drop, delay and double what they carry, and damages values."},
+     .help = "Which clients may use FAULT: none, those on this machine (`local`), or all. FAULT "
+             "drops, delays and duplicates messages between nodes, and corrupts values."},
     {.name = "cluster-client-mode",
      .group = SettingGroup::cluster,
      .kind = choice<&V::cluster_client_mode>(kClientModes),
-     .help = "What clients of this node expect of a cluster. `any`: any node answers for all keys. "
-             "`slots`: clients that route by themselves, as they do with Redis Cluster: they are "
-             "sent to the owner of a key (`-MOVED`), commands without keys are about this node's "
-             "part, and commands on several keys need them in one slot. `single`: like `any`, but "
-             "the node describes itself as a standalone Redis."},
+     .help = "How this node presents the cluster to clients. `any`: it answers for all keys. "
+             "`slots`: as in Redis Cluster, clients are redirected with `-MOVED`, commands "
+             "without keys cover only this node's share, and the keys of a command must be in one "
+             "slot. `single`: like `any`, but the node describes itself as a standalone Redis."},
     {.name = "close-on-uncertain",
      .group = SettingGroup::cluster,
      .flags = not_in_redis,
      .kind = YesNo{&V::close_on_uncertain},
-     .help = "Closes a client's connection where the answer would be `-UNCERTAIN`, as a Redis that "
-             "dies does. Most libraries connect again then, and those that repeat commands after a "
-             "lost connection do so here: a write may be done twice. `no`: the client gets the "
-             "error."},
+     .help = "Closes the client's connection instead of replying `-UNCERTAIN`, which looks like a "
+             "crashed Redis. Most libraries then reconnect. If they also retry, a write may run "
+             "twice."},
     {.name = "repl-backlog-size",
      .group = SettingGroup::cluster,
      .kind = MemorySize{.field = &V::repl_backlog_size, .low = 1, .high = kUint64Max},
-     .help = "Size of the replication backlog, on top of `maxmemory`. A replica that comes back "
-             "gets the changes that it missed from there. One that missed more needs a resync, "
-             "which takes longer and costs both nodes time."},
+     .help = "Size of the replication backlog, on top of `maxmemory`. A returning replica catches "
+             "up from the backlog. If it has missed more, it needs a resync, which is slower and "
+             "costs both nodes CPU time."},
     {.name = "replication-buffer-limit",
      .group = SettingGroup::cluster,
      .flags = not_in_redis,
      .kind = MemorySize{.field = &V::replication_buffer_limit, .low = kMiB, .high = kUint64Max},
-     .help = "Memory for the changes that one other node has not taken yet, on top of "
-             "`maxmemory`. A replica that falls further behind needs a resync. Requests wait while "
-             "replies and unacknowledged writes take more than a part of this limit."},
+     .help = "Limit per peer on changes that the peer has not yet received, on top of "
+             "`maxmemory`. A replica that falls further behind needs a resync. Requests are "
+             "throttled while replies and unacknowledged writes exceed a fraction of this limit."},
     {.name = "repair-interval",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,
      .kind = Integer{.field = &V::repair_interval_s, .low = 0, .high = 86'400},
-     .help = "Seconds between anti-entropy checks of each replica. One that differs from its "
-             "primary is repaired, and that is logged. A check costs a few bytes for each "
+     .help = "Seconds between anti-entropy checks of each replica. A replica that differs from "
+             "its primary is repaired, and the repair is logged. A check costs a few bytes per "
              "partition. A scrub also rereads and compares the values in memory, for a few "
              "milliseconds a second. 0: never."},
     {.name = "rebalance-rate",
@@ -667,16 +640,15 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,
      .kind = Integer{.field = &V::moves_per_second, .low = 0, .high = int64_t{topology::kSlots}},
-     .help =
-         "Partitions that may begin to move in a second, in the whole cluster, when nodes join or "
-         "leave or a setting changes the placement. Fewer: clients notice less, and it takes "
-         "longer. 0: as many as can, in slices of a millisecond between the commands of clients."},
+     .help = "Maximum number of partition moves started per second in the whole cluster. A lower "
+             "rate disturbs clients less, but takes longer. 0: no limit; rebalancing still runs "
+             "in slices of a millisecond between commands."},
 
     // --- monitoring ---
     {.name = "latency-monitor-threshold",
      .group = SettingGroup::monitoring,
      .kind = Integer{.field = &V::latency_monitor_threshold_ms, .low = 0, .high = kInt64Max},
-     .help = "Milliseconds from which on an event is kept for LATENCY. 0: none is."},
+     .help = "Minimum duration in milliseconds of the events that LATENCY records. 0: off."},
     {.name = "latency-tracking",
      .group = SettingGroup::monitoring,
      .kind = YesNo{&V::latency_tracking},
@@ -696,14 +668,13 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::process,
      .flags = not_in_redis | immutable,
      .kind = Text{.field = &V::node_id, .rule = Text::Rule::name},
-     .help = "Name of this node in NODES, for as long as its data directory lives. Empty: one is "
-             "drawn for a new directory."},
+     .help = "Name of this node in NODES, fixed for the life of its data directory. Empty: a new "
+             "directory gets a random name."},
     {.name = "loglevel",
      .group = SettingGroup::process,
      .flags = on_edge,
      .kind = choice<&V::loglevel>(kLogLevels),
-     .help = "Least severe lines that are logged. State changes are logged, never single "
-             "commands."},
+     .help = "Minimum severity of log lines. State changes are logged, never single commands."},
     {.name = "log-debug",
      .group = SettingGroup::process,
      .flags = multi_word | on_edge,
@@ -712,49 +683,48 @@ constexpr SettingRow kRows[] = {
                     .lines = &special::log_topic_lines,
                     .allowed = "`network`, `expiry`, `replication`, `gossip`, `repair`, `raft`, "
                                "with commas between them"},
-     .help = "Topics to follow closely in the log, whatever `loglevel` says. Empty: none. For "
-             "looking into one part for a while; they can be talkative."},
+     .help = "Topics to log in detail, regardless of `loglevel`. Empty: none. Meant for "
+             "debugging: the output can be large."},
     {.name = "logfile",
      .group = SettingGroup::process,
      .flags = immutable,
      .kind = Text{.field = &V::logfile, .rule = Text::Rule::path},
-     .help =
-         "File to log to; its directory must be there. Empty: standard output. When the file is "
-         "renamed or removed, the next line goes to a new one; SIGHUP makes it at once."},
+     .help = "Log file; its directory must exist. Empty: standard output. If the file is renamed "
+             "or removed, a new one is created for the next line, or at once on SIGHUP."},
     {.name = "syslog-enabled",
      .group = SettingGroup::process,
      .flags = immutable,
      .kind = YesNo{&V::syslog_enabled},
-     .help = "Sends the log's lines to the system's logger (syslog) as well."},
+     .help = "Also sends the log to syslog."},
     {.name = "syslog-ident",
      .group = SettingGroup::process,
      .flags = immutable,
      .kind = Text{.field = &V::syslog_ident, .rule = Text::Rule::line},
-     .help = "The name under which they stand there."},
+     .help = "Program name in syslog."},
     {.name = "syslog-facility",
      .group = SettingGroup::process,
      .flags = immutable,
      .kind = choice<&V::syslog_facility>(kSyslogFacilities),
-     .help = "The part of the system that they count to, by which the logger sorts."},
+     .help = "The syslog facility of the log lines."},
     {.name = "pidfile",
      .group = SettingGroup::process,
      .flags = immutable,
      .kind = Text{.field = &V::pidfile, .rule = Text::Rule::path},
-     .help = "File that holds the process id while the server runs. Empty: none. One that can't be "
-             "written is a warning."},
+     .help = "File that holds the process id while the server runs. Empty: none. Failure to write "
+             "it is only a warning."},
     {.name = "hz",
      .group = SettingGroup::process,
      .kind =
          Integer{.field = &V::hz, .low = 0, .high = kInt32Max, .clamp_low = 1, .clamp_high = 500},
-     .help = "How many times a second clients are looked after (a share of them each time, all of "
-             "them within a second), rates are sampled and the memory peak is taken. Higher: "
-             "smoother, and more CPU while idle. Expiry paces itself by what there is to do."},
+     .help = "Runs per second of the background task that checks clients (each once a second) and "
+             "samples rates and peak memory. Higher values spread the work more evenly, but use "
+             "more CPU when idle. Expiry does not depend on it."},
     {.name = "disable-thp",
      .group = SettingGroup::process,
      .flags = immutable,
      .kind = YesNo{&V::disable_thp},
-     .help = "Keeps the system from giving this process transparent huge pages. With them, where "
-             "they are `always` on, memory that was freed stays with the process."},
+     .help = "Disables transparent huge pages for this process. Where they are set to `always`, "
+             "they keep freed memory from returning to the system."},
     {.name = "daemonize",
      .group = SettingGroup::process,
      .flags = immutable | last_counts,
@@ -767,10 +737,9 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::process,
      .flags = immutable,
      .kind = choice<&V::supervised>(kSupervised),
-     .help = "Whether systemd is told when the server has loaded its data, that it lives, and when "
-             "it stops, as a unit of `Type=notify` wants it. `auto`: if it asks for that "
-             "(`$NOTIFY_SOCKET`). "
-             "`upstart` is accepted and counts as `no`."},
+     .help = "Whether to send systemd the readiness, watchdog and stop notifications of a "
+             "`Type=notify` unit. `auto`: if `$NOTIFY_SOCKET` is set. `upstart` is accepted and "
+             "means `no`."},
 };
 
 }  // namespace
