@@ -581,7 +581,8 @@ inline constexpr std::string_view kDebugInTransaction =
 inline constexpr std::string_view kSequencedTooLarge =
     "ERR nothing was done: this transaction across partitions exceeds transaction-size-limit";
 inline constexpr std::string_view kSequencedUnstable =
-    "ERR nothing was done: this script across partitions uses other keys each time it runs";
+    "ERR nothing was done: this script across partitions keeps finding new keys; pass them in "
+    "KEYS, or use fewer keys per call";
 inline constexpr std::string_view kSequencerUnconfirmed =
     "TRYAGAIN not all nodes have confirmed support for transactions across partitions";
 inline constexpr std::string_view kSequencedKilled =
