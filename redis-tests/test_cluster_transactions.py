@@ -215,7 +215,7 @@ class ThreeNodes(SharedCluster):
                     "redis.register_function('restless', function() runs = runs + 1 "
                     "return redis.call('GET', 'restless:' .. runs) end)")
         failed, done = client.pipeline([("FCALL", "restless", 0), ("MSETNX", self.a, 1, self.b, 1)])
-        self.assertRegex(failed.raw, b"^-ERR nothing was done.*other keys each time")
+        self.assertRegex(failed.raw, b"^-ERR nothing was done.*keeps finding new keys")
         self.assertEqual(done.plain(), 1)
 
     def test_a_script_at_the_sequencer_is_killed_from_another_node(self):
