@@ -112,7 +112,9 @@ class CollectionWords:
     def score(self):
         if self.chance(50):
             return b"%d" % self.rng.randint(-5, 20)
-        return self.pick(SCORES if self.chance(85) else BAD_SCORES)
+        score = self.pick(SCORES if self.chance(85) else BAD_SCORES)
+        # Only the large encoding keeps -0, and in Redis SORT converts a sorted set to it.
+        return b"0" if self.sorts and score == b"-0" else score
 
     def count_word(self):
         return b"%d" % self.rng.randint(-12, 12) if self.chance(85) else self.integer()
