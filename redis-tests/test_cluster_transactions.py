@@ -2,6 +2,7 @@
 scripts that find their keys, refusals, and what a transaction causes on other nodes."""
 
 import contextlib
+import hashlib
 import itertools
 import threading
 import unittest
@@ -208,6 +209,16 @@ class ThreeNodes(SharedCluster):
             script = (f"redis.call('{command}', KEYS[1] or ARGV[1]) "
                       "return redis.call('REPAIR', 'NOW')")
             self.assertEqual(self.client.call("EVAL", script, declared, key), 0)
+
+    def test_evalsha_finds_a_script_that_its_transaction_loads(self):
+        for keys in ((), (self.a,), (self.b,), (self.a, self.b)):
+            script = f"return #KEYS -- {next(self.names)}"
+            sha1 = hashlib.sha1(script.encode()).hexdigest()
+            run = ("EVALSHA", sha1, len(keys), *keys)
+            broken, loaded, result = run_multi(self.client, ("SCRIPT", "LOAD", "not Lua"),
+                                               ("SCRIPT", "LOAD", script), run).value
+            self.assertEqual((loaded.plain(), result.plain()), (sha1.encode(), len(keys)))
+            self.assertRegex(broken.raw, b"^-ERR Error compiling")
 
     def test_a_function_that_never_repeats_its_keys_fails_alone(self):
         client = self.connect(self.sequencer)  # other nodes get a library a moment later

@@ -165,23 +165,35 @@ class ExecPlan final : public Plan {
     }
   }
 
+  // SCRIPT LOAD runs after the data commands, too late for an EVALSHA among them. So its script is
+  // cached ahead of time. SCRIPT LOAD itself reports a script that does not compile.
+  void preload(const std::vector<std::string_view>& bodies) {
+    for (const std::string_view body : bodies) {
+      static_cast<void>(exec_.scripts().engine().load(body, true));
+    }
+  }
+
   // Encodes the queued data commands that ACL rules still allow. Returns true if any may write.
   bool add_commands(RemoteRequestWriter& content, Attachments& scripts) {
     bool may_write = false;
     size_t next_position = 0;
     DbIndex db = session_.db;
+    std::vector<std::string_view> loaded;  // the scripts of SCRIPT LOAD since the last EVALSHA
     transaction_.for_each([&](const command::Command& command, auto arguments) {
       const size_t position = next_position++;
       const std::optional<DbIndex> selected = selected_by(runtime_, session_, command, arguments);
-      if (!is_about_data(command) && !selected) return;
+      const bool is_load = command.full_name == "script|load";
+      if (!is_about_data(command) && !selected && !is_load) return;
       std::string error =
           exec_.rights().refusal(session_, Rights::Way::in_exec, command, arguments);
       if (!error.empty()) {
         refused_.emplace(position, std::move(error));
         return;
       }
+      if (is_load) return loaded.push_back(arguments[2]);
       db = selected.value_or(db);
       if (selected) return;
+      if (command.spec->name.starts_with("EVALSHA")) preload(std::exchange(loaded, {}));
       if (db != encoded_db_) select(content, db);
       content.words(arguments);
       exec_.scripts().attach(command, arguments, scripts);
