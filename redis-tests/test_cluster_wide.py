@@ -96,6 +96,30 @@ class ThreeNodes(Clients):
         local = [line for line in shown_until(plain, '^"STRLEN"') if line.startswith('"SET"')]
         self.assertEqual(local, [f'"SET" "{self.keys[0]}" "a\\nb"'])
 
+    def monitored(self, commands):
+        """What MONITOR CLUSTER shows when one client sends the commands."""
+        monitor = self.connect(self.first)
+        monitor.call("MONITOR", "CLUSTER")
+        self.connect(self.second).pipeline(commands)
+        for node in self.nodes:
+            node.call("ECHO", node.name)
+        return shown_until(monitor, *(f'"ECHO" "{node.name}"' for node in self.nodes))
+
+    def test_monitor_shows_each_exec_once(self):
+        self.cluster.wait_takes_transactions()
+        for keys in ([], self.keys[:1], self.keys[1:2], self.keys):
+            shown = self.monitored([("MULTI",), *(("INCR", key) for key in keys), ("EXEC",)])
+            self.assertEqual([line for line in shown if line in ('"MULTI"', '"EXEC"')],
+                             ['"MULTI"', '"EXEC"'])
+
+    def test_monitor_shows_a_command_on_all_keys_once_per_node(self):
+        self.cluster.wait_takes_transactions()
+        for words in (("FLUSHDB",), ("SWAPDB", 0, 1), ("KEYS", "*"), ("DBSIZE",)):
+            shown = [line.split()[0] for line in self.monitored([words])]
+            self.assertEqual(shown.count(f'"{words[0]}"'), len(self.nodes), words)
+        shown = self.monitored([("MULTI",), ("FLUSHDB",), ("EXEC",)])
+        self.assertEqual(shown.count('"FLUSHDB"'), 1)
+
     def test_redis_cli_monitors_the_cluster(self):
         with subprocess.Popen([os.path.join(PEERS, "redis-cli"), "-p", str(self.first.port),
                                "MONITOR", "CLUSTER"], stdout=subprocess.PIPE, text=True) as cli:

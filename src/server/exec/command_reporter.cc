@@ -79,6 +79,7 @@ void CommandReporter::report_to_logs(const FinishedCommand& command,
 
 void CommandReporter::report_to_monitors(const Caller& caller,
                                          std::span<const std::string_view> arguments) {
+  if (!connections_.clients().has_monitors()) return;
   const int64_t time_us = runtime_.now_us();
   const DbIndex db = caller.is_in_partition ? runtime_.layout().number_of(caller.db) : caller.db;
   if (held_ == nullptr) {

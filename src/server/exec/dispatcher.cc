@@ -7,6 +7,7 @@
 
 #include "base/planted.h"
 #include "base/units.h"
+#include "cluster/member/member.h"
 #include "command/errors.h"
 #include "command/valkey_errors.h"
 #include "server/connection/backpressure.h"
@@ -121,6 +122,22 @@ bool has_write(Session& session, const command::Command& command) {
   const bool runs_queue = session.in_multi() && is_exec(command);
   const uint32_t flags = runs_queue ? session.transaction()->flags_of_all : command.spec->flags;
   return (flags & command::write) != 0;
+}
+
+// A command such as FLUSHDB runs once per partition. Returns true for each of these parts except
+// that of the first partition that this node leads, so that MONITOR shows the command once.
+bool is_repeated_part(const Runtime& runtime, const Caller& caller,
+                      const command::CommandSpec& spec) {
+  if (spec.split != command::Split::all_partitions || !caller.is_in_partition || caller.in_exec() ||
+      !caller.databases.empty()) {
+    return false;
+  }
+  const auto& partitions = runtime.cluster()->map().partitions;
+  const size_t own = raw(runtime.layout().partition_of(caller.db));
+  for (size_t earlier = 0; earlier < std::min(own, partitions.size()); ++earlier) {
+    if (partitions[earlier].primary.node == runtime.cluster()->number()) return true;
+  }
+  return false;
 }
 
 // Returns true for PUBLISH, SPUBLISH, and an EXEC that contains one of them.
@@ -665,7 +682,8 @@ void Dispatcher::call(Caller& caller, const command::Command& command,
     note_duration(caller, command, arguments, took, reply_bytes);
   }
   constexpr uint32_t kNotShown = command::skip_monitor | command::admin;
-  if (was_monitored && connections_.clients().has_monitors() && !spec.has(kNotShown)) {
+  if (was_monitored && connections_.clients().has_monitors() && !spec.has(kNotShown) &&
+      (exec_.sequenced() != nullptr || !is_repeated_part(runtime_, caller, spec))) {
     reporter_.report_to_monitors(caller, redacted(arguments));
   }
   if (took > kStaleAfterNs && !caller.in_exec()) runtime_.refresh_time();

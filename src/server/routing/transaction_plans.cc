@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <map>
 #include <utility>
+#include <variant>
+#include <vector>
 
 #include "base/field_codec.h"
 #include "server/connection/session.h"
@@ -123,6 +125,18 @@ class ExecPlan final : public Plan {
   }
 
   Step next(const PlanContext& /*context*/, Responses responses) override {
+    Step result = finish(responses);
+    if (std::holds_alternative<step::Reply>(result)) {
+      constexpr std::string_view kExec = "EXEC";
+      exec_.dispatcher().reporter().report_to_monitors(session_, {&kExec, 1});
+    }
+    return result;
+  }
+
+ private:
+  using Watched = std::vector<const WatchedKey*>;
+
+  Step finish(Responses responses) {
     if (responses.empty()) return run_local_commands();
     FieldReader reader(responses.front().reply);
     if (responses.front().outcome != member::Outcome::done || !reader.get(answer_)) {
@@ -134,9 +148,6 @@ class ExecPlan final : public Plan {
     for (const std::string& one : answer_.replies) reply.bytes += one;
     return reply;
   }
-
- private:
-  using Watched = std::vector<const WatchedKey*>;
 
   static void add_keys(RemoteRequestWriter& content, const Watched& keys) {
     content.number(keys.size());

@@ -201,8 +201,7 @@ uint32_t Scripts::flags_with_script(const command::CommandSpec& spec,
 }
 
 void Scripts::run(Caller& caller, command::DataContext& context, const command::ScriptCall& call) {
-  if (connections_.clients().has_monitors())
-    exec_.dispatcher().reporter().report_to_monitors(caller, context.arguments());
+  exec_.dispatcher().reporter().report_to_monitors(caller, context.arguments());
   if (call.is_function) return run_function(caller, context, call);
   if (call.by_sha1 && context.argument(1).size() != kSha1Size) {
     return context.reply().error(errors::kNoScript);
