@@ -343,6 +343,12 @@ class ThreeNodes(Clients):
         self.assertEqual(*(re.findall(fields, client.call("INFO")) for client in (ours, theirs)))
         self.assertEqual(*(client.call("HELLO", 3)[b"mode"] for client in (ours, theirs)))
 
+    def test_single_runs_scripts_with_the_flag_no_cluster(self):
+        script = "#!lua flags=no-cluster\nreturn redis.call('INCR', KEYS[1])"
+        self.assertIn("'no-cluster' flag", self.second.reply("EVAL", script, 1, self.keys[0]))
+        self.configure("cluster-client-mode", "single")
+        self.assertEqual([self.second.ask("EVAL", script, 1, key) for key in self.keys], [1] * 3)
+
     def test_single_keeps_the_administration_of_quoris(self):
         self.configure("cluster-client-mode", "single")
         self.assertIs(self.cluster.primary_of(self.keys[2]), self.third)
