@@ -294,6 +294,13 @@ class ThreeNodes(Clients):
                                  f"^-ERR .*{reason}")
         self.assertEqual(values_of(self.nodes, "timeout"), ["0"] * 3)
 
+    def test_config_help_lists_the_actions(self):
+        lines = self.first.ask("CLUSTER", "CONFIG", "help")
+        self.assertEqual([line.split()[0] for line in lines[1::2]], ["GET", "SET", "UNSET", "HELP"])
+        for action in ("GET", "SET", "UNSET"):
+            self.assertIn("wrong number of arguments for 'cluster|config'",
+                          self.first.reply("CLUSTER", "CONFIG", action))
+
     def test_config_names_the_nodes_that_fail(self):
         self.addCleanup(self.first.call, "CLUSTER", "CONFIG", "UNSET", "maxclients")
         self.assertRegex(self.first.reply("CLUSTER", "CONFIG", "SET", "maxclients", 2 ** 32 - 1),

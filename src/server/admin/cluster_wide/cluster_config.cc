@@ -13,6 +13,7 @@
 #include "cluster/member/member.h"
 #include "command/args.h"
 #include "command/errors.h"
+#include "command/help.h"
 #include "server/admin/cluster/cluster_commands.h"
 #include "server/admin/cluster_wide/barrier.h"
 #include "server/admin/cluster_wide/members.h"
@@ -177,10 +178,26 @@ void get_cluster_config(NodeContext& context) {
   }
 }
 
+void reply_config_help(NodeContext& context) {
+  static constexpr auto kLines = std::to_array<std::string_view>({
+      "GET <pattern> [<pattern> ...]",
+      "    Lists the matching settings that are set for all nodes.",
+      "SET <name> <value> [<name> <value> ...]",
+      "    Changes settings on all nodes, present and future.",
+      "UNSET <name> [<name> ...]",
+      "    Returns settings to each node's own value.",
+  });
+  command::reply_help(context.reply(), "CLUSTER CONFIG", kLines);
+}
+
 }  // namespace
 
 void handle_cluster_config(NodeContext& context) {
   const std::string_view action = context.argument(2);
+  if (context.count() == kFirstConfigArgument) {
+    if (command::is(action, "HELP")) return reply_config_help(context);
+    return context.reply().error(command::errors::wrong_arity("cluster|config"));
+  }
   const bool is_get = command::is(action, "GET");
   const bool is_unset = command::is(action, "UNSET");
   if (!is_get && !is_unset) redact_secrets(context, kFirstConfigArgument);

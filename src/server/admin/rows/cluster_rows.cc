@@ -194,6 +194,7 @@ constexpr auto kClusterConfigActions = std::to_array<Argument>({
      .arguments = kNameAndValue},
     {.name = "name", .token = "UNSET", .flags = Argument::multiple},
     {.name = "pattern", .token = "GET", .flags = Argument::multiple},
+    word("help", "HELP"),
 });
 
 constexpr auto kClusterConfigArguments = std::to_array<Argument>(
@@ -333,7 +334,7 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .summary = "Cancels pending topology changes: LEAVE, weights, racks, replication factor.",
      .node_handler = &handle_cluster_cancel},
     {.name = "CONFIG",
-     .arity = -4,
+     .arity = -3,
      .flags = kChanges | noscript | no_multi,
      .group = CommandGroup::cluster,
      .since = "0.2.0",
