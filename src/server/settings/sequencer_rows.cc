@@ -18,9 +18,11 @@ constexpr SettingRow kTransactionSettingRows[] = {
      .group = SettingGroup::cluster,
      .flags = not_in_redis,
      .kind = MemorySize{.field = &V::transaction_size_limit, .low = kMiB, .high = 400 * kMiB},
-     .help = "Maximum bytes that a transaction across partitions may write, or fetch from other "
-             "nodes. A larger transaction fails and has no effect. Also the size of the "
-             "sequencer's cache of fetched values."},
+     .help =
+         "Maximum bytes that a transaction across partitions may write, or fetch from other "
+         "nodes, at most `400mb`. A fetched value counts in full, however little of it is used. "
+         "A larger transaction fails and has no effect. Also the size of the "
+         "sequencer's cache of fetched values."},
 };
 
 }  // namespace
