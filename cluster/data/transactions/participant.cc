@@ -244,6 +244,7 @@ void Participant::tend_waiting_requests() {
   const bool was_busy_here = std::exchange(busy_us_, busy.busy_us()) != busy.busy_us();
   if (!was_busy_here && !busy.is_any_busy()) return;
   if (!context_.is_current(entry->primary) && !busy.is_busy(entry->primary.node)) return;
+  if (!PendingNotices::is_progress_possible(context_)) return;
   noticed_us_ = now_us;
   queue_.report_pending();
 }

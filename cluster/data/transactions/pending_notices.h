@@ -10,6 +10,7 @@
 
 #include "base/planted.h"
 #include "cluster/data/context.h"
+#include "cluster/data/progress.h"
 
 namespace quoris::data {
 
@@ -19,6 +20,16 @@ class PendingNotices {
   static constexpr uint64_t kIntervalUs = 500'000;
 
   explicit PendingNotices(Context& context) : context_(context) {}
+
+  // Returns false if the sequencer's partition seems to have lost its quorum. Requests must then
+  // time out, even while long commands run elsewhere.
+  [[nodiscard]] static bool is_progress_possible(const Context& context) {
+    const topology::Partition* const entry = context.entry(kSequencerPartition);
+    return entry != nullptr && is_majority(entry->replicas, [&](NodeNumber node) {
+             return node == context.self() || context.peers().is_linked(node) ||
+                    context.busy().is_busy(node);
+           });
+  }
 
   // Ignores requests without RetryInfo, whose node may run release 0.1.0.
   void send(NodeNumber to, const Request& request) {

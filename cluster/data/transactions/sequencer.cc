@@ -205,6 +205,7 @@ void Sequencer::report_pending() {
   const uint64_t runs = context_.transaction_stats().batches + context_.transaction_stats().reruns;
   if (std::exchange(runs_, runs) == runs && !context_.busy().is_any_busy()) return;
   if (!context_.transactions().is_supported()) return;
+  if (!PendingNotices::is_progress_possible(context_)) return;
   noticed_us_ = now_us;
   const auto has_failed = [this](PartitionIndex partition) {
     return !sender_.is_available(partition) && context_.paused_us(partition) == 0;
