@@ -40,6 +40,11 @@ class LongScripts final : public Scenario {
     for (const std::string_view point : {data::kLateWritePoint, data::kNoResultsPoint}) {
       if (QUORIS_LIMIT(point, false, true)) failed_us_ = 0;
     }
+    // So do these two together: the retry after a lost answer finds its result dropped.
+    if (QUORIS_LIMIT(data::kLostAnswerPoint, false, true) &&
+        QUORIS_LIMIT("data: the result table is full", false, true)) {
+      failed_us_ = 0;
+    }
     world().queue().schedule(kFormedUs, [this] {
       for (ScriptedClient& client : clients_) write(client);
       run_script_later();
