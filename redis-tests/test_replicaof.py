@@ -258,6 +258,21 @@ class ReplicaofClusterTest(MovingTest, ClusterTest):
         writer.stop()
         self.check_all_is_taken(source, keeper, databases=2)
 
+    def test_messages_of_transactions_keep_their_order(self):
+        source = self.source()
+        cluster = self.cluster(3, "--partitions", "16")
+        cluster.wait_settled()
+        keeper = cluster.nodes[1]
+        self.follow(keeper, source)
+        with keeper.client() as subscriber, source.client() as client:
+            subscriber.call("SUBSCRIBE", "news")
+            for n in range(0, 60, 3):
+                client.pipeline([("MULTI",), ("INCR", "a"), ("INCR", "b"), ("PUBLISH", "news", n),
+                                 ("EXEC",), ("MULTI",), ("INCR", f"n:{n}"),
+                                 ("PUBLISH", "news", n + 1), ("EXEC",), ("PUBLISH", "news", n + 2)])
+            messages = [int(subscriber.read_push().plain()[2]) for _ in range(60)]
+        self.assertEqual(messages, list(range(60)))
+
     def test_transactions_that_the_sequencer_cannot_run(self):
         """A MULTI is split. A single command waits until the limit is raised."""
         source = self.source()

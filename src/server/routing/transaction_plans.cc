@@ -33,12 +33,11 @@ std::optional<DbIndex> selected_by(const Runtime& runtime, const Session& sessio
 
 // Returns true if the session's next commands need not wait for its EXEC. The REPLICAOF link would
 // fall behind its source with one transaction per round trip, and its stamps keep the order.
+// Messages have no stamps: they are published here after the EXEC, so later ones must wait for it.
 bool is_exec_pipelined(Runtime& runtime, Session& session) {
   if (!session.is_source || runtime.upstream().link == nullptr) return false;
-  return std::ranges::all_of(session.transaction()->queue, [](const QueuedCommand& one) {
-    return is_about_data(*one.command) ||
-           one.command->spec->channels == command::ChannelUse::publish;
-  });
+  return std::ranges::all_of(session.transaction()->queue,
+                             [](const QueuedCommand& one) { return is_about_data(*one.command); });
 }
 
 class WatchPlan final : public Plan {
