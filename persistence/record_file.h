@@ -11,11 +11,12 @@
 #include <vector>
 
 #include "base/disk.h"
+#include "store/data_format.h"
 
 namespace quoris::persistence {
 
 // The highest format version of such a file that this release reads.
-inline constexpr uint64_t kRecordFormatMax = 4;
+inline constexpr uint64_t kRecordFormatMax = static_cast<uint64_t>(store::kNewestFormat);
 
 struct Record {
   std::vector<std::pair<std::string, std::string>> fields;
