@@ -34,7 +34,10 @@ uint64_t hash_of_entry(const void* item, uint64_t seed) {
 uint32_t due_of_entry(const void* item) {
   const auto& entry = *static_cast<const Entry*>(item);
   const uint32_t due = due_unit(entry.expire_at_ms());
-  if (entry.type() == Type::stream) return std::min(due, earliest_iid_due(entry));
+  // The sequencer's placeholder for a listed stream has no value.
+  if (entry.type() == Type::stream && entry.is_large()) {
+    return std::min(due, earliest_iid_due(entry));
+  }
   return entry.has_field_times() ? std::min(due, earliest_field_due(entry)) : due;
 }
 
