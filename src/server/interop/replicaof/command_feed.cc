@@ -22,8 +22,13 @@ using command::is;
 // A transaction above this goes in parts, for the node limits what one may hold.
 constexpr size_t kTransactionMax = size_t{64} << 20;
 
-// A fault point splits parcels with more commands than this, as if they were too large.
-constexpr uint32_t kShortParcelCommands = 4;
+// Fault point: every other holder splits all but the shortest transactions, as if they were too
+// large. The next holder then replays them whole.
+bool is_split_by_fault(const Parcel& parcel, uint64_t generation) {
+  constexpr uint32_t kShortParcelCommands = 4;
+  return parcel.commands > kShortParcelCommands && generation % 2 == 0 &&
+         QUORIS_LIMIT("server: a transaction of the source is split", false, true);
+}
 
 void add_words(Parcel& parcel, std::initializer_list<std::string_view> words) {
   parcel.add({words.begin(), words.size()});
@@ -202,8 +207,7 @@ Parcel CommandFeed::close() {
   // A parcel leaves its client where it was.
   if (transaction_db_ != parcel.db) add_words(parcel, {"SELECT", std::to_string(raw(parcel.db))});
   if (lies_apart_ &&
-      (!can_sequence_ || (parcel.commands > kShortParcelCommands &&
-                          QUORIS_FAULT_POINT("server: a transaction of the source is split")))) {
+      (!can_sequence_ || is_split_by_fault(parcel, runtime_.upstream().generation()))) {
     parcel.split();
   }
   return parcel;
