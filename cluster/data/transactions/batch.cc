@@ -57,11 +57,12 @@ bool is_aborted_by_fault(BatchId id, const Transactions& requests) {
 }
 
 // Fault point: a batch with a late write stands still, so that the cancellation finds it there.
+// Such a write reaches the sequencer only in the periods in which admission does not hold it.
 bool is_held_by_fault(const Context& context, const Transactions& requests) {
   const auto is_late = [](const Transaction& one) {
     return !one.is_cancelled && is_late_write(one.request.id, one.request.is_read);
   };
-  return FaultPoints::installed != nullptr && holds_late_writes(context.now_us()) &&
+  return FaultPoints::installed != nullptr && !holds_late_writes(context.now_us()) &&
          std::ranges::any_of(requests, is_late);
 }
 
