@@ -39,6 +39,8 @@ class Exporting(BankTest):
     def check_file(self, acknowledged, fillers=FILLERS):
         redis = self.server(start_oracle, "--dir", self.folder)
         with redis.client() as client:
+            wait_until(lambda: b"\nloading:0" in client.call("INFO", "persistence"),
+                       "the file is loaded", DEADLINE_S)
             self.assertEqual(len(client.call("KEYS", "filler:*")), fillers)
         self.check_books(redis, acknowledged)
         redis.kill()
@@ -143,6 +145,24 @@ class ThreeNodes(Exporting):
             acknowledged = list(bank.acknowledged)
             subprocess.run(self.export_command(others[1]), check=True, capture_output=True)
         self.check_file(acknowledged, LARGE_VALUES)
+
+    def test_quoris_export_starts_again_after_a_failover(self):
+        cluster = self.bank_cluster(3, factor=3)
+        exporting, failing, _ = cluster.nodes
+        fill(exporting, LARGE_VALUES, LARGE_VALUE)
+        # Each large value is a page, so reading the failing node's share takes seconds.
+        exporting.call("FAULT", "DELAY", 100, "TO", failing.name)
+        part = self.path + ".part"
+        with subprocess.Popen(self.export_command(exporting), stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True) as export:
+            wait_until(lambda: os.path.exists(part) and os.path.getsize(part) > 0,
+                       "the export begins", DEADLINE_S)
+            failing.kill()
+            said = export.communicate(timeout=DEADLINE_S)[0]
+        self.assertEqual(export.returncode, 0, said)
+        self.assertIn("starting again", said)
+        self.assertIn(f"exported {LARGE_VALUES} keys", said)
+        self.check_file([], LARGE_VALUES)
 
 
 class FiveNodes(Exporting):
