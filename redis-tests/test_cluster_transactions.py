@@ -374,6 +374,18 @@ class FiveNodes(SharedCluster):
         self.assertLess(self.counter("borrowed_bytes") - fetched, 300 * moves)
         self.assertEqual(self.client.call("LLEN", source), length - moves - 1)
 
+    def test_a_script_gets_many_remote_keys_if_it_declares_them_or_reads_them_first(self):
+        jobs = [f"job:{number}" for number in range(2000)]
+        self.client.pipeline([("HSET", job, "owner", "ann") for job in jobs])
+        declared = ("for _, job in ipairs(KEYS) do "
+                    "redis.call('INCR', 'jobs:' .. redis.call('HGET', job, 'owner')) end")
+        read_first = ("local owners = {} for i, job in ipairs(ARGV) do "
+                      "owners[i] = redis.call('HGET', job, 'owner') end "
+                      "for i = 1, #ARGV do redis.call('INCR', 'jobs:' .. owners[i]) end")
+        self.assertIsNone(self.client.call("EVAL", declared, len(jobs), *jobs))
+        self.assertIsNone(self.client.call("EVAL", read_first, 0, *jobs))
+        self.assertEqual(self.values("jobs:ann"), [str(2 * len(jobs))])
+
     def test_a_value_over_the_size_limit_is_not_fetched(self):
         source = self.remote_list(200_000)
         self.configure("transaction-size-limit", MIB)
