@@ -11,6 +11,7 @@ from cluster import JOIN_S, ClusterTest
 from harness import start_quoris
 from stored_data import BESIDE, USERS_FILE, found_beside, unpack
 from test_restart import contents
+from test_stream_producers import ADDS, IDS
 
 
 class StoredData(ClusterTest):
@@ -48,6 +49,14 @@ class StoredData(ClusterTest):
 
     def test_a_node_alone_of_format_3(self):
         self.check_alone("format3-alone", "--aclfile", USERS_FILE)
+
+    def test_a_node_alone_of_format_5(self):
+        folder, wanted = self.unpacked("format5-alone")
+        server = start_quoris("--dir", os.path.join(folder, "data"), "--appendonly", "yes")
+        self.addCleanup(server.stop)
+        with server.client() as client:
+            self.check_same(client, wanted)
+            self.assertEqual([client.call(*words) for words in ADDS], IDS)
 
     def check_alone(self, name, *arguments):
         folder, wanted = self.unpacked(name)
