@@ -56,6 +56,7 @@ class StoredData(ClusterTest):
         self.addCleanup(server.stop)
         with server.client() as client:
             self.check_same(client, wanted)
+            client.call("SELECT", 0)
             self.assertEqual([client.call(*words) for words in ADDS], IDS)
 
     def check_alone(self, name, *arguments):
