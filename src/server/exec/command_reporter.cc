@@ -1,13 +1,29 @@
 #include "server/exec/command_reporter.h"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
+#include "cluster/member/member.h"
 #include "server/connection/connections.h"
 #include "server/connection/monitor_line.h"
 #include "server/runtime/caller.h"
 
 namespace quoris::server {
+
+bool is_repeated_part(const Runtime& runtime, const Caller& caller,
+                      const command::CommandSpec& spec) {
+  if (spec.split != command::Split::all_partitions || !caller.is_in_partition || caller.in_exec() ||
+      !caller.databases.empty()) {
+    return false;
+  }
+  const auto& partitions = runtime.cluster()->map().partitions;
+  const size_t own = raw(runtime.layout().partition_of(caller.db));
+  for (size_t earlier = 0; earlier < std::min(own, partitions.size()); ++earlier) {
+    if (partitions[earlier].primary.node == runtime.cluster()->number()) return true;
+  }
+  return false;
+}
 
 namespace {
 

@@ -35,6 +35,11 @@ inline void record_latency(Runtime& runtime, uint32_t command, uint64_t nanoseco
   stats.latency->record(nanoseconds);
 }
 
+// A command such as FLUSHDB runs once per partition. Returns true for each of these parts except
+// that of the first partition that this node leads, so that MONITOR shows the command once.
+[[nodiscard]] bool is_repeated_part(const Runtime& runtime, const Caller& caller,
+                                    const command::CommandSpec& spec);
+
 class CommandReporter {
  public:
   CommandReporter(Runtime& runtime, Connections& connections)

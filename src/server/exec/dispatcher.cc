@@ -7,7 +7,6 @@
 
 #include "base/planted.h"
 #include "base/units.h"
-#include "cluster/member/member.h"
 #include "command/errors.h"
 #include "command/valkey_errors.h"
 #include "server/connection/backpressure.h"
@@ -18,6 +17,7 @@
 #include "server/exec/link_gate.h"
 #include "server/exec/min_replicas.h"
 #include "server/exec/node_context.h"
+#include "server/exec/unknown_command.h"
 #include "server/exec/watching.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
@@ -40,26 +40,9 @@ bool is_traced_exec(const command::CommandTable& table, const Session& session,
   return inner != nullptr && is_exec(*inner);
 }
 
-// As much of an argument as an error shows: like a C string, it ends at a NUL.
-std::string_view shown_part(std::string_view argument, size_t size_max) {
-  return argument.substr(0, std::min(size_max, argument.find('\0')));
-}
-
 // Web pages make browsers send these to any port; a database must not act on what follows.
 bool is_http(std::string_view name) {
   return equals_ignoring_case(name, "POST") || equals_ignoring_case(name, "Host:");
-}
-
-// "'a' 'b' " for the unknown-command error: at most 128 bytes of them.
-constexpr size_t kShownMax = 128;
-
-std::string first_arguments(std::span<const std::string_view> arguments) {
-  std::string shown;
-  for (const std::string_view argument : arguments.subspan(1)) {
-    if (shown.size() >= kShownMax) break;
-    shown += fmt::format("'{}' ", shown_part(argument, kShownMax - shown.size()));
-  }
-  return shown;
 }
 
 // What a command that may wait is run with for the first time.
@@ -124,22 +107,6 @@ bool has_write(Session& session, const command::Command& command) {
   return (flags & command::write) != 0;
 }
 
-// A command such as FLUSHDB runs once per partition. Returns true for each of these parts except
-// that of the first partition that this node leads, so that MONITOR shows the command once.
-bool is_repeated_part(const Runtime& runtime, const Caller& caller,
-                      const command::CommandSpec& spec) {
-  if (spec.split != command::Split::all_partitions || !caller.is_in_partition || caller.in_exec() ||
-      !caller.databases.empty()) {
-    return false;
-  }
-  const auto& partitions = runtime.cluster()->map().partitions;
-  const size_t own = raw(runtime.layout().partition_of(caller.db));
-  for (size_t earlier = 0; earlier < std::min(own, partitions.size()); ++earlier) {
-    if (partitions[earlier].primary.node == runtime.cluster()->number()) return true;
-  }
-  return false;
-}
-
 // Returns true for PUBLISH, SPUBLISH, and an EXEC that contains one of them.
 bool publishes_now(Session& session, const command::Command& command) {
   const auto publishes = [](const command::Command* one) {
@@ -184,11 +151,6 @@ class ReplyBehindMessages {
 };
 
 }  // namespace
-
-std::string unknown_command_error(std::span<const std::string_view> arguments) {
-  return fmt::format("ERR unknown command '{}', with args beginning with: {}",
-                     shown_part(arguments[0], kShownMax), first_arguments(arguments));
-}
 
 uint64_t Dispatcher::read_clock() {
   clock_ns_ = runtime_.env().clock.monotonic_ns();
@@ -433,9 +395,7 @@ bool Dispatcher::refused(const Planned& planned, resp::ReplyWriter& reply) {
     return true;
   }
   if (command->is_container() && arguments.size() > 1) {
-    reject(session, nullptr, reply,
-           fmt::format("ERR unknown subcommand '{}'. Try {} HELP.",
-                       shown_part(arguments[1], kShownMax), to_upper(arguments[0])));
+    reject(session, nullptr, reply, unknown_subcommand_error(arguments));
     return true;
   }
   if (!command->arity_fits(arguments.size())) {

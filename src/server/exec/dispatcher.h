@@ -195,7 +195,4 @@ class Dispatcher {
   std::vector<std::string_view> renamed_;  // of in_own_name()
 };
 
-// Returns Redis's error for a request whose command does not exist.
-[[nodiscard]] std::string unknown_command_error(std::span<const std::string_view> arguments);
-
 }  // namespace quoris::server

@@ -13,6 +13,7 @@
 #include "server/admin/sentinel/master_queries.h"
 #include "server/admin/sentinel/sentinel_replies.h"
 #include "server/exec/node_context.h"
+#include "server/exec/unknown_command.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {

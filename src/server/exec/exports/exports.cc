@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "cluster/member/replication.h"
-#include "command/errors.h"
+#include "command/export_errors.h"
 #include "rdb/keyspace_snapshot.h"
 #include "server/exec/link_gate.h"
 #include "server/runtime/runtime.h"

@@ -1,4 +1,4 @@
-// Exports: the snapshots that this node holds for running exports, as a primary or as a single node.
+// Exports: the snapshots that a primary or a single node holds for running exports.
 //
 // A single node counts as one partition with all databases. A snapshot is valid only in the epoch
 // in which it began. While none exists, the store has no observer and writes pay nothing.

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "cluster/member/member.h"
-#include "command/errors.h"
+#include "command/export_errors.h"
 #include "rdb/payload.h"
 #include "resp/refusals.h"
 #include "server/interop/replicaof/parcel.h"

@@ -6,7 +6,7 @@
 #include "base/field_codec.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
-#include "command/errors.h"
+#include "command/export_errors.h"
 #include "server/connection/session.h"
 #include "server/exec/exports/exports.h"
 #include "server/routing/remote_request.h"
