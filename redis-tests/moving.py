@@ -71,6 +71,9 @@ def change_across_slots(rng, keys):
 
     if rng.randrange(500) == 0:
         yield from [("MULTI",), ("INCR", key("n")), ("FLUSHDB",), ("INCR", key("n")), ("EXEC",)]
+    if rng.randrange(200) == 0:  # rare, because the link waits for each of these
+        yield from [("MULTI",), ("INCR", key("n")), ("RPOPLPUSH", key("l"), key("l")),
+                    ("PUBLISH", "news", value), ("EXEC",)]
     if rng.randrange(200) == 0:
         yield "SORT", key("set"), "BY", "n:*", "GET", "n:*", "STORE", key("sorted")
     yield from rng.choice((
@@ -78,8 +81,7 @@ def change_across_slots(rng, keys):
         lambda: [("INCR", key("n")), ("RENAME", key("n"), key("n"))],
         lambda: [("LMOVE", key("l"), key("l"), "LEFT", "RIGHT")],
         lambda: [("SUNIONSTORE", key("set"), key("set"), key("set")), ("SPOP", key("set"))],
-        lambda: [("MULTI",), ("INCR", key("n")), ("RPOPLPUSH", key("l"), key("l")),
-                 ("PUBLISH", "news", value), ("EXEC",)],
+        lambda: [("MULTI",), ("INCR", key("n")), ("RPOPLPUSH", key("l"), key("l")), ("EXEC",)],
         lambda: [("EVAL", ADD_BY_SCRIPT, 2, key("n"), key("l"), value)],
         lambda: [("COPY", key("l"), key("l"), "DB", 1, "REPLACE"), ("DEL", key("l"), key("n"))],
         lambda: [("PEXPIRE", key("n"), 5_000_000), ("MSETNX", key("n"), 1, key("n"), 2)],
