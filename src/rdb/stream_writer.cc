@@ -144,7 +144,7 @@ void append_group(std::string& out, const StreamGroup& group, ValueType type) {
   append_length(out, group.consumers().size());
   for (const auto& [name, consumer] : group.consumers()) {
     append_name(out, name);
-    append_little(out, static_cast<uint64_t>(consumer.last_attempt_ms()), sizeof(int64_t));
+    append_little(out, static_cast<uint64_t>(consumer.seen_ms), sizeof(int64_t));
     if (type >= ValueType::stream_3) {
       append_little(out, static_cast<uint64_t>(consumer.active_ms), sizeof consumer.active_ms);
     }
