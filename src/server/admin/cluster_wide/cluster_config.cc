@@ -194,14 +194,14 @@ void reply_config_help(NodeContext& context) {
 
 void handle_cluster_config(NodeContext& context) {
   const std::string_view action = context.argument(2);
-  if (context.count() == kFirstConfigArgument) {
-    if (command::is(action, "HELP")) return reply_config_help(context);
-    return context.reply().error(command::errors::wrong_arity("cluster|config"));
-  }
   const bool is_get = command::is(action, "GET");
   const bool is_unset = command::is(action, "UNSET");
   if (!is_get && !is_unset) redact_secrets(context, kFirstConfigArgument);
   if (as_member(context) == nullptr) return;
+  if (context.count() == kFirstConfigArgument) {
+    if (command::is(action, "HELP")) return reply_config_help(context);
+    return context.reply().error(command::errors::wrong_arity("cluster|config"));
+  }
   if (!is_get && !is_unset && !command::is(action, "SET")) {
     return context.reply().error(command::errors::bad_subcommand_call("CONFIG", "CLUSTER"));
   }
