@@ -427,7 +427,7 @@ TEST_CASE("members: levels and outcomes that there are not make no sense", "[dat
       .where = bench.where(), .id = 1, .attempt = 1, .write = Level{9}, .content = "SET a x"};
   CHECK_FALSE(bench.say(kSecond, request));
   CHECK_FALSE(
-      bench.say(kSecond, Answer{.id = 1, .attempt = 1, .outcome = Outcome{9}, .reply = {}}));
+      bench.say(kSecond, Answer{.id = 1, .attempt = 1, .outcome = Outcome{99}, .reply = {}}));
 }
 
 TEST_CASE("members: a list of leaves that there are not ends a walk like an empty one", "[data]") {
