@@ -334,8 +334,9 @@ class Words(CollectionWords, ValueWords):
         return self.pick([
             Command([b"CLIENT", b"ID"], "shape"), Command([b"CLIENT", b"INFO"], "client"),
             Command([b"CLIENT", b"LIST", b"ID", ("id", other)], "client"),
-            Command([b"CLIENT", b"LIST", *self.some([b"TYPE", self.pick([b"normal", b"master",
-                                                                         b"x"])])], "loose"),
+            # One filter at most: Quoris takes several, as Valkey does, and Redis refuses them.
+            Command([b"CLIENT", b"LIST",
+                     *self.some([b"TYPE", self.pick([b"normal", b"master", b"x"])])[:2]], "loose"),
             Command([b"CLIENT", b"GETNAME"]), Command([b"CLIENT", b"GETREDIR"]),
             Command([b"CLIENT", b"SETNAME",
                      self.pick([b"me", b"", b"a b", b"\xc3\xa9", b"n" * 99])]),
