@@ -88,6 +88,15 @@ class Redis8Test(unittest.TestCase):
             self.skipTest("no redis-server 8.8: run scripts/peers others")
         return self.stopped_later(peer.start(*arguments))
 
+    def restart_from_log_and_snapshot(self, server, is_loaded):
+        for _ in ("from the log", "from the snapshot"):
+            server.kill()
+            server.start()
+            wait_until(is_loaded, "the data is loaded")
+            with server.client() as client:
+                client.call("BGSAVE")
+                wait_until(lambda client=client: saves_nothing(client), "it is saved")
+
     def check_order_of_release(self, server):
         """STREAM_WRITES release entry 6 before entry 4."""
         with server.client() as client:
@@ -160,13 +169,7 @@ class OneNode(Redis8Test):
         server = self.stopped_later(start_quoris("--appendonly", "yes", "--appendfsync", "always"))
         write(server)
         wanted = state_of(server)
-        for _ in ("from the log", "from the snapshot"):
-            server.kill()
-            server.start()
-            wait_until(lambda: state_of(server) == wanted, "the data is loaded")
-            with server.client() as client:
-                client.call("BGSAVE")
-                wait_until(lambda client=client: saves_nothing(client), "it is saved")
+        self.restart_from_log_and_snapshot(server, lambda: state_of(server) == wanted)
         with server.client() as client:
             client.call("RESTORE", "s", 0, client.call("DUMP", "s"), "REPLACE")
         self.assertEqual(state_of(server), wanted)

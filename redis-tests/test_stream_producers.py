@@ -11,7 +11,7 @@ from cluster import KNOWN_S, RETURN_S, ClusterTest
 from harness import QUORIS, quoris_is_oracle, start_quoris, wait_until
 from peer_data import flat_pairs
 from test_redis_8 import Redis8Test
-from test_restart import IDMP_FIELDS, saves_nothing
+from test_restart import IDMP_FIELDS
 
 FUTURE_MS = 9_000_000_000_000  # of entry IDs whose iids do not expire
 ADDS = [("XADD", "s", *option, "*", "f", "v", "n", 7) for option in (
@@ -80,13 +80,7 @@ class OneNode(ProducersTest):
     def test_log_and_snapshot(self):
         server = self.stopped_later(start_quoris("--appendonly", "yes", "--appendfsync", "always"))
         wanted = self.filled(server)
-        for _ in ("from the log", "from the snapshot"):
-            server.kill()
-            server.start()
-            wait_until(lambda: state_of(server) == wanted, "the data is loaded")
-            with server.client() as client:
-                client.call("BGSAVE")
-                wait_until(lambda client=client: saves_nothing(client), "it is saved")
+        self.restart_from_log_and_snapshot(server, lambda: state_of(server) == wanted)
         self.check_duplicates(server)
         self.check_expiry(server)
 
