@@ -128,7 +128,10 @@ NodeNumber CarelessOperator::number_of(size_t node) {
   Known& known = known_[node];
   if (known.keyspace != machine.keyspace()) known = {.keyspace = machine.keyspace()};
   const control::Control* control = machine.control();
-  if (control != nullptr && control->is_member()) known.number = control->number();
+  // A node that was removed before it had stored its admission joins again under a new number.
+  if (control != nullptr && control->is_member() && control->number() != known.number) {
+    known = {.keyspace = machine.keyspace(), .number = control->number()};
+  }
   return known.number;
 }
 
@@ -153,8 +156,8 @@ void CarelessOperator::follow(size_t node, const topology::ClusterMap& map) {
     on_departure_(node, departs);
   }
   if (member != nullptr || std::exchange(known_[node].is_dismissed, true)) return;
-  world_.queue().schedule(kFindOutUs, [&machine, keyspace = machine.keyspace()] {
-    if (machine.keyspace() == keyspace) machine.retire();
+  world_.queue().schedule(kFindOutUs, [this, node, number] {
+    if (number_of(node) == number) world_.machine(node).retire();
   });
 }
 
