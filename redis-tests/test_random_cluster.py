@@ -14,10 +14,23 @@ from harness import need_oracle, start_oracle
 from random_commands import SessionMaker, Words
 from test_random import Difference, Play
 
-# Settings and replicas belong to a node, SWAPDB is refused in a transaction, and SCAN ends only
+# Settings and replicas belong to a node, SWAPDB is atomic only per partition, and SCAN ends only
 # after it has visited each partition.
 LEFT_OUT = {b"CONFIG", b"WAIT", b"SWAPDB", b"SCAN"}
 INT64_MIN = b"-9223372036854775808"
+
+
+def replace_queued_hellos(steps):
+    """In a cluster a queued HELLO runs after the data commands (docs/compatibility.md)."""
+    in_multi = set()
+    for step in steps:
+        for command in step.commands:
+            if command.name == b"MULTI":
+                in_multi.add(step.connection)
+            elif command.name in (b"EXEC", b"DISCARD") and len(command.words) == 1:
+                in_multi.discard(step.connection)
+            elif command.name == b"HELLO" and step.connection in in_multi:
+                command.words, command.how = [b"PING"], "exact"
 
 
 class ClusterWords(Words):
@@ -93,6 +106,7 @@ class ClusterSessions(test_random.Sessions):
     def make_session(self, seed, steps):
         session = ClusterSessionMaker(seed, steps).session
         session.monitor = False
+        replace_queued_hellos(session.steps)
         return session
 
 
