@@ -81,7 +81,8 @@ class Bootstrap final : public Scenario {
   // The operator has let nodes leave, so that the expected number cannot be reached any more.
   void lower_expectation() {
     const topology::ClusterMap* const map = newest_map(world());
-    if (is_finished() || (map != nullptr && !topology::is_forming(*map))) return;
+    // It goes on after the workloads have ended, because their final reads need a formed cluster.
+    if (map == nullptr ? is_finished() : !topology::is_forming(*map)) return;
     size_t staying = 0;
     for (size_t i = 0; i < world().nodes(); ++i) {
       if (world().machine(i).is_deployed() && !world().machine(i).is_leaving()) ++staying;
