@@ -108,6 +108,7 @@ void CommandBatches::execute() {
     }
     session.last_active_ms = runtime_.now_ms();
     const uint64_t began_ns = dispatcher.clock_ns();
+    running_ = &session;
     if (!dispatcher.execute(planned)) {
       if (session.is_waiting()) {
         session.progress.planned = session.progress.executed;
@@ -120,6 +121,7 @@ void CommandBatches::execute() {
     ++session.progress.executed;
     if (!session.out().empty()) replies.mark(session);
   }
+  running_ = nullptr;
   replies.flush_early();
 }
 

@@ -31,8 +31,8 @@ class CommandBatches {
   // Runs the commands of a turn.
   void run();
 
-  // Answers clients that have sent something since a script began to hold the loop. REQUIRES: a
-  // command runs.
+  // Answers other clients while a script holds the loop, except those whose earlier replies can't
+  // leave before the turn ends. REQUIRES: a command runs.
   void serve_while_busy();
 
  private:
@@ -54,6 +54,7 @@ class CommandBatches {
   Exec& exec_;
   std::vector<Session*>& ready_;  // Clients::ready()
   size_t position_ = 0;           // in ready_: what stands before it has had its share of the turn
+  const Session* running_ = nullptr;  // the session whose command runs, within execute()
   std::vector<Planned> batch_;
   std::vector<const Planned*> local_;  // the commands of the batch whose key is on this node
 };

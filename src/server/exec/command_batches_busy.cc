@@ -1,20 +1,21 @@
 // CommandBatches: what clients are told while a script holds the loop.
+#include <utility>
+
 #include "server/connection/connections.h"
 #include "server/exec/command_batches.h"
 #include "server/exec/exec.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/durability.h"
 
 namespace quoris::server {
 
 namespace {
 
-// The session may be the one whose script runs. Others that look like it just wait for the end.
-bool may_run_script(const Session& session) {
-  using command::CommandGroup;
-  if (session.last_command == nullptr) return false;
-  const CommandGroup group = session.last_command->spec->group;
-  return group == CommandGroup::scripting || group == CommandGroup::transactions ||
-         session.last_command->has(command::may_replicate);
+// The session's replies show a write of this turn, or may: the log and the replicas get that write
+// only when the turn ends.
+bool awaits_end_of_turn(Session& session) {
+  return session.awaited() == Durability::kThisTurn ||
+         (session.progress.is_ready && session.output().queue);
 }
 
 }  // namespace
@@ -23,12 +24,12 @@ void CommandBatches::serve_while_busy() {
   runtime_.edge().accept_now();
   for (Session* const session : connections_.clients().all()) {
     if (session->closing() || session->is_waiting() || session->is_source) continue;
-    // Behind what has run in this turn everything waits, as those replies do.
+    if (session == running_ || awaits_end_of_turn(*session)) continue;
     const bool is_in_turn = session->progress.is_ready;
-    const bool has_run = session->progress.executed > 0 || !session->out().empty();
-    if (is_in_turn && (has_run || may_run_script(*session))) continue;
+    const size_t executed = std::exchange(session->progress.executed, 0);
+    if (executed > 0) session->reader().drop(executed);
     if (session->reader().commands().empty()) session->stream().read_now();
-    if (session->reader().commands().empty()) continue;
+    if (executed == 0 && session->reader().commands().empty()) continue;
     answer_while_busy(*session);
     session->progress = Progress();
     if (is_in_turn) {

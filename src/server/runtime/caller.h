@@ -87,8 +87,11 @@ class Caller {
   // The reply of the command that ran last waits for the log. Forgets it.
   [[nodiscard]] bool take_reply_awaits() { return std::exchange(reply_awaits_, false); }
 
-  // Returns the position that the reply waits for, and forgets it. Durability::kThisTurn stands for
-  // the end of the turn in which the command ran.
+  // The position that the reply waits for. Durability::kThisTurn stands for the end of the turn in
+  // which the command ran.
+  [[nodiscard]] Position awaited() const { return awaits_; }
+
+  // The same, and forgets it.
   [[nodiscard]] Position take_awaited() { return std::exchange(awaits_, Position{0}); }
 
  private:
