@@ -12,7 +12,8 @@ import itertools
 import random
 
 from load import info
-from harness import start_oracle, start_quoris  # load.py has set the path
+from bench_peers import start_peer
+from harness import start_quoris  # load.py has set the path
 
 BATCH = 200
 VALUE = "v" * 200
@@ -78,7 +79,7 @@ def main():
     parser.add_argument("--policies", default=",".join(POLICIES))
     parser.add_argument("--seed", type=int, default=1)
     options = parser.parse_args()
-    ours, theirs = start_quoris(), start_oracle()
+    ours, theirs = start_quoris(), start_peer()
     print("| policy | hits, % | redis | difference | keys kept | redis |\n"
           "| --- | --- | --- | --- | --- | --- |")
     for policy in options.policies.split(","):

@@ -9,7 +9,7 @@ import time
 
 from load import key_name, pipelined, row
 from harness import QUORIS, Server, need_quoris  # load.py has set the path
-from peers import newest
+from bench_peers import bench_peers
 
 NO_PERSISTENCE = ("--appendonly", "no", "--save", "")
 DECAY_S = 11  # jemalloc returns free pages within ten seconds
@@ -47,7 +47,7 @@ def main():
     parser.add_argument("--keys", type=int, default=1_000_000)
     options = parser.parse_args()
     need_quoris()
-    peers = [newest("valkey"), newest("redis")]
+    peers = bench_peers()
     programs = [QUORIS, *(peer.path for peer in peers)]
     row("resident bytes per key", "Quoris", *peers)
     row(*["---"] * (len(programs) + 1))

@@ -21,7 +21,8 @@ import time
 
 from load import (CLIENT_CORE, SERVER_CORE, VALUE, benchmark, benchmark_command, info, key_name,
                   loop_times, median, pin, row, set_keys)
-from harness import START_DEADLINE_S, start_oracle, start_quoris, wait_until
+from bench_peers import start_peer
+from harness import START_DEADLINE_S, start_quoris, wait_until
 
 CLIENTS = 50
 KEYS = 1_000_000
@@ -64,7 +65,7 @@ def log_cost(options):
     row("server", "-P", "no log", "everysec", "the log", "at most")
     row(*["---"] * 6)
     pairs = [("quoris", [started(start_quoris, *NO_DATA), started(start_quoris, *EVERYSEC)]),
-             ("redis-server", [started(start_oracle, *NO_DATA), started(start_oracle, *EVERYSEC)])]
+             ("redis-server", [started(start_peer, *NO_DATA), started(start_peer, *EVERYSEC)])]
     for _, servers in pairs:
         for server in servers:
             set_keys(server.port, KEYS)
@@ -103,7 +104,7 @@ def log_size(_options):
     for size in (3, SIZE):
         for name, clients, pipeline, requests in loads:
             found = []
-            for start in (start_quoris, start_oracle):
+            for start in (start_quoris, start_peer):
                 server = started(start, *EVERYSEC)
                 before = log_bytes(server)
                 benchmark(server, clients, KEYS, size, pipeline, requests, "-t", "set")
@@ -137,7 +138,7 @@ def always(options):
     print(f"\n`appendfsync always`: SETs of {SIZE} bytes, {CLIENTS} clients.\n")
     row("-P", "req/s", "redis", "ratio", "at least", "p50 ms", "redis", "p99 ms", "redis")
     row(*["---"] * 9)
-    servers = [started(start_quoris, *ALWAYS), started(start_oracle, *ALWAYS)]
+    servers = [started(start_quoris, *ALWAYS), started(start_peer, *ALWAYS)]
     for pipeline, bar in BAR_ALWAYS.items():
         samples = [[], []]
         for _ in range(options.rounds):
@@ -323,7 +324,7 @@ def snapshot(options):
         "longest turn, ms of CPU")
     row(*["---"] * 7)
     kinds = [("quoris", start_quoris, EVERYSEC),
-             ("redis-server", start_oracle,
+             ("redis-server", start_peer,
               (*EVERYSEC, "--bgsave_cpulist", str(CLIENT_CORE)))]
     for name, start, arguments in kinds:
         is_ours = name == "quoris"
@@ -377,7 +378,7 @@ def restart(options):
     row(*["---"] * 7)
     for what, arguments in (("a snapshot", NO_DATA), ("the log", EVERYSEC)):
         servers, sizes = [], []
-        for start in (start_quoris, start_oracle):
+        for start in (start_quoris, start_peer):
             server = start(*arguments)
             set_keys(server.port, options.keys)
             if what == "a snapshot":

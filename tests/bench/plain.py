@@ -10,7 +10,8 @@ import re
 import subprocess
 
 from load import CLIENT_CORE, PEERS, SERVER_CORE, pin, row
-from harness import start_oracle, start_quoris  # load.py has set the path
+from bench_peers import start_peer
+from harness import start_quoris  # load.py has set the path
 
 LINE = re.compile(r"(\S+).*: ([\d.]+) requests per second, p50=([\d.]+) msec")
 
@@ -32,7 +33,7 @@ def main():
     parser.add_argument("--pipelines", default="1,16,64")
     parser.add_argument("--requests", type=int, default=200_000, help="per test")
     options = parser.parse_args()
-    servers = [start_quoris(), start_oracle()]
+    servers = [start_quoris(), start_peer()]
     for server in servers:
         pin(server.pid, SERVER_CORE)
     for pipeline in (int(text) for text in options.pipelines.split(",")):

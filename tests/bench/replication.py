@@ -19,7 +19,8 @@ import time
 
 from load import cpu_ns, row
 from cluster import Cluster  # load.py has set the path
-from harness import start_oracle, start_quoris, wait_until
+from bench_peers import start_peer
+from harness import start_quoris, wait_until
 from replicated import PATIENCE_S, Rounds, is_settled, started
 from resp import Client, Closed
 import namespaces
@@ -57,7 +58,7 @@ def tag_of(cluster, node):
 class Peers:
     """redis-server, or the server that `start` starts, with two replicas."""
 
-    def __init__(self, fsync, start=start_oracle):
+    def __init__(self, fsync, start=start_peer):
         options = ("--appendonly", "yes", "--appendfsync", fsync)
         self.servers = [start(*options)]
         self.port = self.servers[0].port

@@ -1,29 +1,29 @@
-"""Speed of one node beside redis-server, as tables: CPU per request, requests per second, latency.
+"""Speed of one node beside Redis and Valkey: CPU per request, requests per second, latency.
 
-Run by `scripts/bench speed`; not a test. Both servers run at once, each pinned to the first core;
-redis-benchmark, on the second, drives them in turn (A B A B), so that what disturbs the machine
-disturbs both. The figure to look at is the server's CPU time per request (all threads, from the
+Run by `scripts/bench speed`; not a test. All servers run at once, each pinned to the first core;
+redis-benchmark, on the second, drives them in turn (A B C A B C), so that what disturbs the machine
+disturbs all. The figure to look at is the server's CPU time per request (all threads, from the
 scheduler's own accounting): where redis-benchmark is the bottleneck, it is still true.
 """
 
 import argparse
 import collections
-import math
 import os
 import statistics
 import time
 
 from load import SERVER_CORE, benchmark, info, median, pin, row
-from harness import (  # load.py has set the path
-    ORACLE, QUORIS, ROOT, Server, need_oracle, need_quoris)
-from targets import BARS, KEYS, TARGETS, Target, fill_stream
+from bench_peers import bench_peers
+from harness import QUORIS, ROOT, Server, need_quoris  # load.py has set the path
+from targets import COMMON, KEYS, TARGETS, Target, fill_stream
 from tls_server import Certificates, TlsServer
 
 CLIENTS = 50
 # Of a cell, by pipeline depth.
 REQUESTS = collections.defaultdict(lambda: 1_000_000, {1: 100_000, 16: 500_000})
-# CPU per request without pipelining, against redis-server's, at most; BARS has the others.
-BAR_UNPIPELINED_CELL, BAR_UNPIPELINED_MEAN, BAR_P99 = 1.10, 1.02, 1.15
+# Largest ratios to the better peer: the mean of CPU per request by pipeline depth, and p99.
+MEAN_GOALS = {1: 1.02, 16: 0.60, 64: 0.45}
+P99_GOAL = 1.15
 
 
 def measure(server, target, pipeline, size, requests):
@@ -31,10 +31,10 @@ def measure(server, target, pipeline, size, requests):
                      *target.arguments)
 
 
-def started(peer, certificates):
-    """Both servers; they speak TLS where there are certificates."""
+def started(programs, certificates):
+    """The servers; they speak TLS where there are certificates."""
     servers = [Server(program) if certificates is None else
-               TlsServer(certificates, "--port", "0", binary=program) for program in (QUORIS, peer)]
+               TlsServer(certificates, "--port", "0", binary=program) for program in programs]
     for server in servers:
         pin(server.pid, SERVER_CORE)
         server.flags = certificates.cli_flags() if certificates else []
@@ -44,47 +44,38 @@ def started(peer, certificates):
 
 
 class Cell:
-    """One target at one pipeline depth: medians over the rounds."""
+    """One target at one pipeline depth. `samples` has the rounds of Quoris, then of each peer."""
 
-    def __init__(self, target, pipeline, ours, theirs):
-        self.target, self.pipeline = target, pipeline
-        self.ours, self.theirs = ours, theirs
+    def __init__(self, target, pipeline, samples):
+        self.target, self.pipeline, self.samples = target, pipeline, samples
 
     def ratio(self, what):
+        """Against the peer with the lower figure."""
+        ours, *peers = self.samples
         # Of the rounds' pairs, so that a disturbance hits one pair and not the median.
-        pairs = zip(self.ours, self.theirs)
-        return statistics.median(getattr(a, what) / max(getattr(b, what), 1e-9) for a, b in pairs)
+        return max(statistics.median(getattr(a, what) / max(getattr(b, what), 1e-9)
+                                     for a, b in zip(ours, theirs)) for theirs in peers)
 
-    def bar(self):
-        if self.pipeline == 1:
-            return BAR_UNPIPELINED_CELL
-        return BARS.get((self.target.name, self.pipeline))
+    def medians(self, what, form):
+        return " / ".join(format(median(rounds, what), form) for rounds in self.samples)
 
     def row(self):
-        bar = self.bar()
-        cpu = self.ratio("cpu_us")
-        verdict = "" if bar is None else f"{bar:.2f}" + ("" if cpu <= bar else " missed")
-        print(f"| {self.target.name} | {self.pipeline} "
-              f"| {median(self.ours, 'cpu_us'):.3f} | {median(self.theirs, 'cpu_us'):.3f} "
-              f"| {cpu:.2f} | {verdict} "
-              f"| {median(self.ours, 'rate'):,.0f} | {median(self.theirs, 'rate'):,.0f} "
-              f"| {self.ratio('rate'):.2f} | {median(self.ours, 'p50'):.3f} "
-              f"| {median(self.ours, 'p99'):.3f} | {median(self.theirs, 'p99'):.3f} "
-              f"| {self.ratio('p99'):.2f} |", flush=True)
+        row(self.target.name, self.pipeline, self.medians("cpu_us", ".2f"),
+            f"{self.ratio('cpu_us'):.2f}", self.medians("rate", ",.0f"), self.medians("p50", ".2f"),
+            self.medians("p99", ".2f"))
 
 
 HEAD = """
-Values of {size} bytes; medians of {rounds} rounds.
+Values of {size} bytes; medians of {rounds} rounds. Each cell has {names}.
 
-| command | -P | CPU us | redis | ratio | at most | req/s | redis | ratio | p50 ms | p99 ms \
-| redis | ratio |
-| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |"""
+| command | -P | CPU us | ratio to the better peer | req/s | p50 ms | p99 ms |
+| --- | --- | --- | --- | --- | --- | --- |"""
 
 
 def run_cell(servers, target, pipeline, size, options):
     requests = options.requests or REQUESTS[pipeline]
     value = "x" * size
-    samples = [[], []]
+    samples = [[] for _ in servers]
     for _ in range(options.rounds):
         left = []
         for server, kept in zip(servers, samples):
@@ -93,8 +84,8 @@ def run_cell(servers, target, pipeline, size, options):
                     target.fill(client, requests, value)
                 kept.append(measure(server, target, pipeline, size, requests))
                 left.append(target.check(client, requests))
-        assert left[0] == left[1], f"{target.name}: the servers differ afterwards: {left}"
-    return Cell(target, pipeline, *samples)
+        assert left.count(left[0]) == len(left), f"{target.name}: the servers differ: {left}"
+    return Cell(target, pipeline, samples)
 
 
 def null_row(pipeline, options):
@@ -106,9 +97,9 @@ def null_row(pipeline, options):
     requests = options.requests or REQUESTS[pipeline]
     samples = [measure(server, Target("null", ["-t", "get"]), pipeline, 3, requests)
                for _ in range(options.rounds)]
-    print(f"| (null server) | {pipeline} | {median(samples, 'cpu_us'):.3f} | | | "
-          f"| {median(samples, 'rate'):,.0f} | | | {median(samples, 'p50'):.3f} "
-          f"| {median(samples, 'p99'):.3f} | | |", flush=True)
+    alone = Cell(None, pipeline, [samples])
+    row("(null server)", pipeline, alone.medians("cpu_us", ".2f"), "",
+        alone.medians("rate", ",.0f"), alone.medians("p50", ".2f"), alone.medians("p99", ".2f"))
     server.kill()
 
 
@@ -138,25 +129,22 @@ def print_stream_bytes(servers):
             before = memory_at_rest(client)
             fill_stream(client, count)
             bytes_each.append((int(info(client, "used_memory")) - before) / count)
-    ours, theirs = bytes_each
-    print()
-    row("bytes per entry of a stream", "quoris", "redis", "ratio")
-    row("---", "---", "---", "---")
-    row(f"{count:,} entries of two fields", f"{ours:.1f}", f"{theirs:.1f}", f"{ours / theirs:.2f}")
+    print(f"\nBytes per entry of a stream with {count:,} entries of two fields: "
+          + " / ".join(f"{size:.1f}" for size in bytes_each))
 
 
 def summary(cells):
-    unpipelined = [cell.ratio("cpu_us") for cell in cells if cell.pipeline == 1]
-    if unpipelined:
-        mean = math.exp(statistics.fmean(map(math.log, unpipelined)))
-        print(f"\nGeometric mean of the CPU ratios at -P 1: {mean:.3f} "
-              f"(at most {BAR_UNPIPELINED_MEAN})")
+    print()
+    for pipeline in sorted({cell.pipeline for cell in cells}):
+        ratios = [cell.ratio("cpu_us") for cell in cells
+                  if cell.pipeline == pipeline and cell.target.name in COMMON]
+        if ratios:
+            goal = f" (at most {MEAN_GOALS[pipeline]})" if pipeline in MEAN_GOALS else ""
+            print(f"Geometric mean of {len(ratios)} CPU ratios at -P {pipeline}: "
+                  f"{statistics.geometric_mean(ratios):.2f}{goal}")
     worst = max(cells, key=lambda cell: cell.ratio("p99"))
     print(f"Largest ratio of p99: {worst.ratio('p99'):.2f}, {worst.target.name} at -P "
-          f"{worst.pipeline} (at most {BAR_P99})")
-    missed = [f"{cell.target.name} -P {cell.pipeline}" for cell in cells
-              if cell.bar() is not None and cell.ratio("cpu_us") > cell.bar()]
-    print("Bars missed: " + (", ".join(missed) if missed else "none"))
+          f"{worst.pipeline} (at most {P99_GOAL})")
 
 
 def main():
@@ -166,12 +154,13 @@ def main():
     parser.add_argument("--targets", default="", help="comma-separated, all by default")
     parser.add_argument("--pipelines", default="1,16,64")
     parser.add_argument("--sizes", default="3,128", help="of values, bytes")
-    parser.add_argument("--beside", metavar="PROGRAM", default=ORACLE,
-                        help="in redis-server's place: an earlier Quoris, say")
-    parser.add_argument("--tls", action="store_true", help="both servers speak TLS")
+    parser.add_argument("--beside", metavar="PROGRAM", action="append",
+                        help="instead of the peers: an earlier Quoris, say (may be repeated)")
+    parser.add_argument("--tls", action="store_true", help="all servers speak TLS")
     options = parser.parse_args()
     need_quoris()
-    need_oracle()
+    programs = [QUORIS, *(options.beside or (peer.path for peer in bench_peers()))]
+    names = " / ".join(["Quoris", *(options.beside or map(str, bench_peers()))])
     certificates = Certificates() if options.tls else None
     if certificates:
         for name in ("server", "client"):
@@ -180,8 +169,8 @@ def main():
     targets = [target for target in TARGETS if not wanted or target.name in wanted]
     pipelines = [int(text) for text in options.pipelines.split(",")]
     for size in (int(text) for text in options.sizes.split(",")):
-        servers = started(options.beside, certificates)
-        print(HEAD.format(size=size, rounds=options.rounds), flush=True)
+        servers = started(programs, certificates)
+        print(HEAD.format(size=size, rounds=options.rounds, names=names), flush=True)
         for pipeline in pipelines if certificates is None else []:
             null_row(pipeline, options)
         cells = []

@@ -1,4 +1,4 @@
-"""What `scripts/bench speed` measures: requests, what they begin with, and what they may cost."""
+"""What `scripts/bench speed` measures: requests, and the data that they begin with."""
 
 from load import in_tens, key_name, pipelined
 
@@ -9,7 +9,7 @@ class Target:
     """What redis-benchmark sends: one of its own tests, or a command.
 
     `fill(client, requests, value)` makes what the cell begins with; `check(client, requests)` looks
-    at what it left behind: the same for both servers, or the cell is void.
+    at what it left behind: the same for all servers, or the cell is void.
     """
 
     def __init__(self, name, arguments, fill=None, check=None):
@@ -119,13 +119,5 @@ TARGETS = [
            check_with("EXISTS", "visitors")),
 ]
 
-# CPU per request against redis-server's, at most; -P 1 has a bar of its own.
-BARS = {
-    ("GET", 16): 0.60, ("GET", 64): 0.40, ("SET", 16): 0.60, ("SET", 64): 0.45,
-    ("INCR", 16): 0.65, ("INCR", 64): 0.50, ("MSET", 16): 0.40, ("MSET", 64): 0.40,
-    ("HSET", 64): 0.70, ("SADD", 64): 0.70, ("ZADD", 64): 0.70,
-    **{(name, 16): 0.80 for name in ("XADD", "XREADGROUP", "BITCOUNT", "PFADD")},
-    # Both run the same Lua, and the same arithmetic.
-    **{(name, 16): 1.00 for name in ("EVAL", "GEOSEARCH")},
-    **{(name, 64): 1.0 for name in ("LPUSH", "RPOP", "SPOP", "ZPOPMIN", "LRANGE_100")},
-}
+# The commands whose CPU ratios make the geometric mean.
+COMMON = [target.name for target in TARGETS[:13]]
