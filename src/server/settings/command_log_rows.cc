@@ -11,8 +11,8 @@ constexpr SettingRow kCommandLogSettingRows[] = {
      .alias = "commandlog-execution-slower-than",
      .group = SettingGroup::monitoring,
      .kind = Integer{.field = &V::slowlog_log_slower_than_us, .low = -1, .high = INT64_MAX},
-     .help = "Microseconds above which a command enters the slow log. 0: every command; -1: none. "
-             "An entry keeps at most 32 arguments of 128 bytes each."},
+     .help = "Commands that run longer than this many microseconds enter the slow log. 0: every "
+             "command; -1: none. An entry keeps at most 32 arguments of 128 bytes each."},
     {.name = "slowlog-max-len",
      .alias = "commandlog-slow-execution-max-len",
      .group = SettingGroup::monitoring,
@@ -21,7 +21,7 @@ constexpr SettingRow kCommandLogSettingRows[] = {
     {.name = "commandlog-request-larger-than",
      .group = SettingGroup::monitoring,
      .kind = Integer{.field = &V::commandlog_request_larger_than, .low = -1, .high = INT64_MAX},
-     .help = "Size in bytes from which a request enters the `large-request` log of COMMANDLOG. "
+     .help = "Requests of at least this many bytes enter the `large-request` log of COMMANDLOG. "
              "0: every request; -1: none."},
     {.name = "commandlog-large-request-max-len",
      .group = SettingGroup::monitoring,
@@ -30,8 +30,8 @@ constexpr SettingRow kCommandLogSettingRows[] = {
     {.name = "commandlog-reply-larger-than",
      .group = SettingGroup::monitoring,
      .kind = Integer{.field = &V::commandlog_reply_larger_than, .low = -1, .high = INT64_MAX},
-     .help = "Size in bytes from which a reply enters the `large-reply` log of COMMANDLOG. "
-             "0: every reply; -1: none."},
+     .help = "Replies of at least this many bytes enter the `large-reply` log of COMMANDLOG. 0: "
+             "every reply; -1: none."},
     {.name = "commandlog-large-reply-max-len",
      .group = SettingGroup::monitoring,
      .kind = Integer{.field = &V::commandlog_large_reply_max_len, .low = 0, .high = INT64_MAX},

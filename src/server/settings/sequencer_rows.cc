@@ -11,18 +11,18 @@ constexpr SettingRow kTransactionSettingRows[] = {
      .group = SettingGroup::cluster,
      .flags = not_in_redis,
      .kind = YesNo{&V::atomic_multi_key_commands},
-     .help = "`yes`: MGET, MSET, DEL, EXISTS, KEYS, DBSIZE, FLUSHDB and their like run as "
+     .help = "`yes`: MGET, MSET, DEL, EXISTS, KEYS, DBSIZE, FLUSHDB and similar commands run as "
              "transactions across partitions. They are then atomic, but no longer scale with the "
              "number of nodes. Set it on all nodes, with `CLUSTER CONFIG SET`."},
     {.name = "transaction-size-limit",
      .group = SettingGroup::cluster,
      .flags = not_in_redis,
      .kind = MemorySize{.field = &V::transaction_size_limit, .low = kMiB, .high = 400 * kMiB},
-     .help =
-         "Maximum bytes that a transaction across partitions may write, or fetch from other "
-         "nodes, at most `400mb`. A fetched value counts in full, however little of it is used. "
-         "A larger transaction fails and has no effect. Also the size of the "
-         "sequencer's cache of fetched values."},
+     .help = "Maximum bytes that a transaction across partitions may write, or fetch from other "
+             "nodes. The highest setting is `400mb`. A fetched value counts in full, however "
+             "little of it is used. A larger transaction fails and has no effect. The node that "
+             "runs these transactions (the sequencer) also caches fetched values up to this "
+             "size."},
 };
 
 }  // namespace

@@ -142,9 +142,9 @@ constexpr SettingRow kRows[] = {
                     .format = &special::format_renamed,
                     .lines = &special::renamed_lines,
                     .allowed = "a command and its other name"},
-     .help = "Renames or disables a command: `rename-command FLUSHALL \"\"`. Scripts must use the "
-             "new name, so set it alike on all nodes. ACL rules use the original name, and are "
-             "the better way to restrict a command."},
+     .help = "Renames or disables a command: `rename-command FLUSHALL \"\"`. Scripts must use "
+             "the new name, so use the same renames on all nodes. ACL rules use the original "
+             "name, and are the better way to restrict a command."},
 
     // --- limits ---
     {.name = "maxclients",
@@ -160,10 +160,11 @@ constexpr SettingRow kRows[] = {
      .help = "Memory limit for data and clients. 0: no limit. Above it, commands that may need "
              "memory evict keys by `maxmemory-policy` or fail with `-OOM`; reads and deletes "
              "still work. Leave headroom for fragmentation and for pending disk writes (at most "
-             "256 MB). In a cluster, set the same limit on all nodes: replicas count too, and a "
-             "full node makes their primaries evict or refuse writes. A cluster counts only keys "
-             "and scripts; buffers are extra, limited by `repl-backlog-size`, "
-             "`replication-buffer-limit`, `client-output-buffer-limit` and `maxmemory-clients`."},
+             "256 MB). In a cluster, set the same limit on all nodes: a node's replicas count "
+             "against its limit, and when it is full, the primaries of those replicas evict keys "
+             "or refuse writes. In a cluster only keys and scripts count; buffers take extra "
+             "memory, limited by `repl-backlog-size`, `replication-buffer-limit`, "
+             "`client-output-buffer-limit` and `maxmemory-clients`."},
     {.name = "rate-limit-node",
      .group = SettingGroup::limits,
      .kind = Integer{.field = &V::rate_limit_node, .low = 0, .high = kInt32Max},
@@ -212,7 +213,7 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::limits,
      .kind = Integer{.field = &V::maxmemory_eviction_tenacity, .low = 0, .high = 100},
      .help = "How long eviction may delay one command, from 0 (not at all) to 100 (until memory "
-             "is below the limit); 10 is half a millisecond. The rest is evicted in the "
+             "is below the limit); 10 is half a millisecond. Eviction then continues in the "
              "background."},
     {.name = "activedefrag",
      .group = SettingGroup::limits,
@@ -222,11 +223,13 @@ constexpr SettingRow kRows[] = {
     {.name = "active-defrag-ignore-bytes",
      .group = SettingGroup::limits,
      .kind = MemorySize{.field = &V::active_defrag_ignore_bytes, .low = 1, .high = kUint64Max},
-     .help = "Fragmentation in bytes up to which defragmentation does not run."},
+     .help = "Defragmentation runs only if fragmentation wastes more than this many bytes, and "
+             "also exceeds `active-defrag-threshold-lower`."},
     {.name = "active-defrag-threshold-lower",
      .group = SettingGroup::limits,
      .kind = Integer{.field = &V::active_defrag_threshold_lower, .low = 0, .high = 1000},
-     .help = "Fragmentation, in percent of used memory, up to which defragmentation does not run."},
+     .help = "Defragmentation runs only if fragmentation wastes more than this percentage of "
+             "used memory, and also exceeds `active-defrag-ignore-bytes`."},
     {.name = "active-defrag-cycle-max",
      .group = SettingGroup::limits,
      .kind = Integer{.field = &V::active_defrag_cycle_max, .low = 1, .high = 99},
@@ -237,8 +240,8 @@ constexpr SettingRow kRows[] = {
                         .low = kMiB,
                         .high = static_cast<uint64_t>(kInt64Max)},
      .help = "Limit per client on incomplete requests and commands queued in MULTI. A client "
-             "above it is disconnected, so it also limits the size of a request. At worst, "
-             "clients can use this value times `maxclients`."},
+             "above it is disconnected, so it also limits the size of a request. At worst, all "
+             "clients together use `maxclients` times this much memory."},
     {.name = "client-output-buffer-limit",
      .group = SettingGroup::limits,
      .flags = multi_word | adds_up,
@@ -311,14 +314,15 @@ constexpr SettingRow kRows[] = {
     {.name = "auto-aof-rewrite-min-size",
      .group = SettingGroup::data,
      .kind = MemorySize{.field = &V::auto_aof_rewrite_min_size, .low = 0, .high = kUint64Max},
-     .help = "`auto-aof-rewrite-percentage` applies only once the log has grown by half this size "
-             "since the last snapshot. It is half because the logs of two snapshots are kept."},
+     .help = "`auto-aof-rewrite-percentage` triggers no snapshot until the log has grown by half "
+             "this size since the last one. Quoris keeps the logs of the last two snapshots, so "
+             "the two halves take as much disk space as Redis's one log."},
     {.name = "lfu-log-factor",
      .group = SettingGroup::data,
      .kind = Integer{.field = &V::lfu_log_factor, .low = 0, .high = kInt32Max},
-     .help = "How slowly the LFU counter grows: an access counts with probability 1 / ((counter - "
-             "5) * factor + 1), up to 255. Larger values distinguish hot keys better, smaller "
-             "values cold keys."},
+     .help = "How slowly the LFU counter grows: an access counts with probability 1 / ((counter "
+             "- 5) * factor + 1), up to 255. A larger factor distinguishes better among hot "
+             "keys, a smaller one among cold keys."},
     {.name = "lfu-decay-time",
      .group = SettingGroup::data,
      .kind = Integer{.field = &V::lfu_decay_time, .low = 0, .high = kInt32Max},
@@ -382,11 +386,13 @@ constexpr SettingRow kRows[] = {
     {.name = "stream-idmp-duration",
      .group = SettingGroup::data,
      .kind = Integer{.field = &V::stream_idmp_duration_s, .low = 1, .high = 86'400},
-     .help = "Seconds for which a stream tracks an ID of `XADD IDMP`, unless XCFGSET sets it."},
+     .help = "Seconds for which a stream remembers an idempotency ID of `XADD IDMP`. XCFGSET "
+             "overrides it per stream."},
     {.name = "stream-idmp-maxsize",
      .group = SettingGroup::data,
      .kind = Integer{.field = &V::stream_idmp_maxsize, .low = 1, .high = 10'000},
-     .help = "IDs of `XADD IDMP` that a stream tracks per producer, unless XCFGSET sets it."},
+     .help = "Maximum number of idempotency IDs of `XADD IDMP` that a stream remembers per "
+             "producer. XCFGSET overrides it per stream."},
 
     // --- commands ---
     {.name = "busy-reply-threshold",
@@ -400,8 +406,8 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::commands,
      .flags = not_in_redis,
      .kind = Integer{.field = &V::busy_failover_delay_ms, .low = 0, .high = kInt64Max},
-     .help = "Milliseconds past `busy-reply-threshold` after which a node is failed over, if its "
-             "script has written and is still running. 0: never."},
+     .help = "If a script that has written is still running this many milliseconds after "
+             "`busy-reply-threshold`, its node is failed over. 0: never."},
     {.name = "script-memory-limit",
      .group = SettingGroup::commands,
      .flags = not_in_redis,
@@ -484,8 +490,8 @@ constexpr SettingRow kRows[] = {
                     .lines = &special::replicaof_lines,
                     .allowed = "host and port, or `no one`"},
      .help = "Host and port of a Redis or Valkey server to replicate from, until REPLICAOF NO "
-             "ONE. Existing data is replaced. The command REPLICAOF changes it; a cluster accepts "
-             "only the command."},
+             "ONE. Existing data is replaced. The command REPLICAOF changes the source at run "
+             "time. In a cluster, use that command instead of this setting."},
     {.name = "masterauth",
      .group = SettingGroup::data,
      .flags = sensitive,
@@ -515,7 +521,8 @@ constexpr SettingRow kRows[] = {
      .flags = not_in_redis | immutable,
      .kind = Text{.field = &V::cluster_name, .rule = Text::Rule::name},
      .help = "Name of the cluster to create or join. Nodes with another name are refused, so a "
-             "wrong `seed` cannot mix two clusters. Empty: the previous name, or else `quoris`."},
+             "wrong `seed` cannot mix two clusters. Empty: a member keeps its stored name, and a "
+             "new node uses `quoris`."},
     {.name = "cluster-secret",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable | sensitive,
@@ -545,15 +552,16 @@ constexpr SettingRow kRows[] = {
      .flags = not_in_redis | immutable | in_map,
      .kind = Text{.field = &V::rack, .rule = Text::Rule::name},
      .help = "This node's failure domain, such as a rack or an availability zone. Replicas of a "
-             "partition go to different racks where possible. After the node has joined, CONFIG "
-             "SET on it changes the rack and starts rebalancing."},
+             "partition go to different racks where possible. To change the rack of a member, "
+             "send CONFIG SET to that node, which starts rebalancing."},
     {.name = "weight",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable | in_map,
      .kind = Integer{.field = &V::weight, .low = 0, .high = topology::kWeightMax},
-     .help = "This node's share of the data: weight 2 holds twice as much as weight 1. After the "
-             "node has joined, CONFIG SET on it changes the weight and starts rebalancing. 0: the "
-             "current weight, or else 1."},
+     .help = "This node's relative share of the data: a node with weight 2 holds twice as much "
+             "as a node with weight 1. To change the weight of a member, send CONFIG SET to that "
+             "node, which starts rebalancing. 0: a member keeps its weight, and a new node gets "
+             "1."},
     {.name = "replication-factor",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable | in_map,
@@ -562,7 +570,8 @@ constexpr SettingRow kRows[] = {
              .field = &V::replication_factor, .low = 0, .high = topology::kReplicationFactorMax},
      .help = "Number of replicas of each key, once the cluster has that many nodes. The first "
              "node sets it, and CONFIG SET on any node changes it. More replicas tolerate more "
-             "failures, but cost memory and write traffic. 0: the current factor, or else 3."},
+             "failures, but cost memory and write traffic. 0: an existing cluster keeps its "
+             "factor, and a new one gets 3."},
     {.name = "partitions",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable,
@@ -571,14 +580,15 @@ constexpr SettingRow kRows[] = {
                     .allowed = "0, or a power of two up to 16384"},
      .help = "Number of partitions, the units of placement and rebalancing; fixed when the "
              "cluster is created. More partitions spread data more evenly over many nodes, but "
-             "enlarge the cluster map. 0: the current number, or else 512."},
+             "enlarge the cluster map. 0: an existing cluster keeps its number, and a new one "
+             "gets 512."},
     {.name = "bootstrap-expect",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,
      .kind = Integer{.field = &V::bootstrap_expect, .low = 0, .high = topology::kNodeNumberMax},
      .help = "Number of members that must hold their replicas before a new cluster serves data. "
-             "Until then data commands get `-LOADING`; afterwards it has no effect. The first "
-             "node sets it, and CONFIG SET changes it. 0 or 1: the first node is enough."},
+             "Until then data commands get `-LOADING`; afterwards the setting has no effect. The "
+             "first node sets it, and CONFIG SET changes it. 0 or 1: the first node is enough."},
     {.name = "min-replicas-to-write",
      .alias = "min-slaves-to-write",
      .group = SettingGroup::cluster,
@@ -611,30 +621,31 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::cluster,
      .flags = not_in_redis,
      .kind = YesNo{&V::close_on_uncertain},
-     .help = "Closes the client's connection instead of replying `-UNCERTAIN`, which looks like a "
-             "crashed Redis. Most libraries then reconnect. If they also retry, a write may run "
-             "twice."},
+     .help = "Closes the client's connection instead of replying `-UNCERTAIN`. To the client, "
+             "this looks like a Redis crash. Most libraries then reconnect. If they also retry, "
+             "a write may run twice."},
     {.name = "repl-backlog-size",
      .group = SettingGroup::cluster,
      .kind = MemorySize{.field = &V::repl_backlog_size, .low = 1, .high = kUint64Max},
-     .help = "Size of the replication backlog, on top of `maxmemory`. A returning replica catches "
-             "up from the backlog. If it has missed more, it needs a resync, which is slower and "
-             "costs both nodes CPU time."},
+     .help = "Size of the replication backlog, in addition to `maxmemory`. A returning replica "
+             "catches up from the backlog. If it has missed more than the backlog holds, it "
+             "needs a resync, which is slower and costs both nodes CPU time."},
     {.name = "replication-buffer-limit",
      .group = SettingGroup::cluster,
      .flags = not_in_redis,
      .kind = MemorySize{.field = &V::replication_buffer_limit, .low = kMiB, .high = kUint64Max},
-     .help = "Limit per peer on changes that the peer has not yet received, on top of "
-             "`maxmemory`. A replica that falls further behind needs a resync. Requests are "
-             "throttled while replies and unacknowledged writes exceed a fraction of this limit."},
+     .help = "Memory limit, per peer node, for changes that the peer has not yet received. This "
+             "memory is in addition to `maxmemory`. A replica that falls further behind needs a "
+             "resync. Requests are throttled while replies and unacknowledged writes exceed a "
+             "fraction of this limit."},
     {.name = "repair-interval",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,
      .kind = Integer{.field = &V::repair_interval_s, .low = 0, .high = 86'400},
      .help = "Seconds between anti-entropy checks of each replica. A replica that differs from "
              "its primary is repaired, and the repair is logged. A check costs a few bytes per "
-             "partition. A scrub also rereads and compares the values in memory, for a few "
-             "milliseconds a second. 0: never."},
+             "partition. A background scrub also rereads and compares the values in memory, "
+             "which takes a few milliseconds per second. 0: never."},
     {.name = "rebalance-rate",
      .alias = "moves-per-second",
      .group = SettingGroup::cluster,
@@ -716,23 +727,23 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::process,
      .kind =
          Integer{.field = &V::hz, .low = 0, .high = kInt32Max, .clamp_low = 1, .clamp_high = 500},
-     .help = "Runs per second of the background task that checks clients (each once a second) and "
-             "samples rates and peak memory. Higher values spread the work more evenly, but use "
-             "more CPU when idle. Expiry does not depend on it."},
+     .help = "How many times per second the background task runs. The task samples rates and "
+             "peak memory, and checks each client once a second. Higher values spread the work "
+             "more evenly, but use more CPU when idle. Expiry does not depend on it."},
     {.name = "disable-thp",
      .group = SettingGroup::process,
      .flags = immutable,
      .kind = YesNo{&V::disable_thp},
-     .help = "Disables transparent huge pages for this process. Where they are set to `always`, "
-             "they keep freed memory from returning to the system."},
+     .help = "Disables transparent huge pages for this process. If the kernel's setting is "
+             "`always`, huge pages keep freed memory from returning to the system."},
     {.name = "daemonize",
      .group = SettingGroup::process,
      .flags = immutable | last_counts,
      .kind =
          Custom{
              .parse = &special::parse_daemonize, .format = &special::format_no, .allowed = "`no`"},
-     .help = "Accepted for start scripts; the server stays in the foreground. Start it as a "
-             "service, or with `&`."},
+     .help = "Accepted for compatibility with init scripts; the server stays in the foreground. "
+             "Start it as a service, or with `&`."},
     {.name = "supervised",
      .group = SettingGroup::process,
      .flags = immutable,
