@@ -177,6 +177,7 @@ Entry& Writer::set_expiry(const HashedKey& key, Entry& entry, int64_t expire_at_
 
 bool Writer::remove(const HashedKey& key) {
   Entry* entry = find_live(key);
+  observe(entry);
   if (entry == nullptr) return false;
   tell_of_end(entry);
   emit({.kind = MutationKind::remove,

@@ -385,6 +385,13 @@ TEST_CASE("writer: what is met in another database counts as observed", "[writer
   CHECK(writer.observed().absence);
 }
 
+TEST_CASE("writer: the delete of an absent key observes its absence", "[writer]") {
+  Fixture at;
+  Writer writer = at.writer();
+  CHECK_FALSE(writer.remove(at.key("k")));
+  CHECK(writer.observed().absence);
+}
+
 TEST_CASE("writer: nobody has to listen", "[writer]") {
   Store store(1, kSecret, NodeNumber{0});
   KeyspaceStats stats;

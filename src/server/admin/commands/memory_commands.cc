@@ -165,12 +165,10 @@ void handle_memory_usage(command::DataContext& context) {
     return context.reply().error(options.error());
   }
   const store::Keyspace& keyspace = context.keyspace();
-  // This lookup has no side effects, but lets a transaction across partitions fetch the key.
-  static_cast<void>(context.writer().watched_version(context.key(2)));
-  const store::Entry* entry = context.keyspace().find(context.key(2));
-  if (entry == nullptr || entry->is_expired(context.now_ms())) {
-    return context.reply().null();
-  }
+  using enum store::LookupFlags;
+  const store::Entry* entry =
+      context.writer().find_for_read(context.key(2), no_touch | no_stats | no_event);
+  if (entry == nullptr) return context.reply().null();
   // Its own allocation, and its share of the table.
   const size_t share = keyspace.table_memory() / std::max<size_t>(keyspace.table_slots(), 1);
   context.reply().integer(static_cast<int64_t>(entry->memory() + share));
