@@ -61,3 +61,23 @@ class SameTurn(unittest.TestCase):
         self.assertTrue(self.other.silent())
         self.kill_script(operator)
         self.assertEqual(self.other.read().raw, b":1\r\n")
+
+    def test_a_reply_that_shows_an_unlogged_delete_waits_for_the_log(self):
+        for words in (["DEL", "k"], ["SET", "k", "v", "PXAT", 1], ["MEMORY", "USAGE", "k"]):
+            with self.subTest(words):
+                first, operator = self.connect(), self.connect()
+                first.call("SET", "k", "v")
+                self.send_in_one_turn((first, ["DEL", "k"]), (self.other, words),
+                                      (self.caller, ENDLESS))
+                for _ in range(2):  # the second reply comes after all clients were looked at
+                    self.assertRegex(operator.raw("PING"), b"^-BUSY")
+                is_silent = self.other.silent()
+                self.kill_script(operator)
+                self.assertFalse(self.other.read().is_error)
+                self.assertTrue(is_silent)
+
+    def test_reply_skip_mutes_only_one_refusal(self):
+        self.send_in_one_turn((self.other, ["CLIENT", "REPLY", "SKIP"]), (self.caller, ENDLESS))
+        self.other.send("SET", "k", "v")
+        self.assertRegex(self.other.raw("PING"), b"^-BUSY")
+        self.kill_script(self.other)

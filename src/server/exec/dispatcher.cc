@@ -150,6 +150,12 @@ class ReplyBehindMessages {
   size_t begin_;  // of the reply, in the output
 };
 
+// CLIENT REPLY SKIP mutes its own reply and the next one.
+void advance_reply_skip(Session& session) {
+  if (session.reply_mode == ReplyMode::skip_this) session.reply_mode = ReplyMode::on;
+  if (session.reply_mode == ReplyMode::skip_next) session.reply_mode = ReplyMode::skip_this;
+}
+
 }  // namespace
 
 uint64_t Dispatcher::read_clock() {
@@ -277,8 +283,7 @@ bool Dispatcher::run(const Planned& planned) {
     if (session.reply_mode == ReplyMode::on) session.out().splice(std::move(discarded_));
     discarded_.clear();
   }
-  if (session.reply_mode == ReplyMode::skip_this) session.reply_mode = ReplyMode::on;
-  if (session.reply_mode == ReplyMode::skip_next) session.reply_mode = ReplyMode::skip_this;
+  advance_reply_skip(session);
   if (!session.authenticated) [[unlikely]]
     connections_.replies().check_limit(session);
   return true;
@@ -326,6 +331,7 @@ void Dispatcher::execute_while_busy(const Planned& planned) {
   } else {
     call(session, *command, planned.arguments, planned.key, reply);
   }
+  advance_reply_skip(session);
   redacted_.clear();  // the script's command goes on
   reporter_.hold_in(held);
 }
