@@ -91,16 +91,18 @@ class Owing(ClusterTest):
         alone, other = cluster.nodes[2], cluster.nodes[0]
         cluster.cut_off(alone)
         levels = ("ANY", "ONE", "QUORUM", "STRONG")
-        for level in (*levels, "kept"):
+        for level in (*levels, "expired", "kept"):
             self.assertEqual(alone.ask("CONSISTENCY", "ANY", "SET", level, "late"), "OK")
         for level in levels:
             cluster.wait(lambda level=level: other.reply("CONSISTENCY", level, "DEL", level) ==
                          ":0\r\n", "the others go on", 5.0)
+        cluster.wait(lambda: other.reply("SET", "expired", "x", "PXAT", "1") == "+OK\r\n",
+                     "the others go on", 5.0)
         self.assertEqual(alone.ask("FAULT", "CLEAR"), "OK")
         cluster.wait(lambda: owed(alone) == 0, "nothing is owed any more", GIVEN_S)
         cluster.wait(lambda: other.reply("GET", "kept") == "$4\r\nlate\r\n", "it has come",
                      RETURN_S)
-        for level in levels:
+        for level in (*levels, "expired"):
             cluster.wait(lambda level=level: other.reply("GET", level) == "$-1\r\n",
                          f"{level} stays deleted", RETURN_S)
 

@@ -17,6 +17,14 @@ namespace quoris::command {
   return false;
 }
 
+// Deletes a key regardless of its value. Returns false if it is absent; a cluster then still gets a
+// tombstone, so that an older hint does not bring the key back.
+inline bool delete_key(DataContext& context, const store::HashedKey& key) {
+  if (context.writer().remove(key)) return true;
+  if (context.settings().is_partition) context.writer().remove_absent(key);
+  return false;
+}
+
 // Repeats a find_for_read() of this command without counting it. The keyspace itself may still hold
 // a key that has expired, or a hash whose fields all have.
 [[nodiscard]] inline const store::Entry* find_again(DataContext& context,

@@ -5,6 +5,7 @@
 #include "command/args.h"
 #include "command/keys/databases.h"
 #include "command/keys/key_batch.h"
+#include "command/value_access.h"
 
 namespace quoris::command {
 namespace {
@@ -33,11 +34,7 @@ Parsed<CopyOptions> parse_copy_options(DataContext& context) {
 void remove_keys(DataContext& context) {
   int64_t removed = 0;
   for_each_key(context, 1, 1, [&](size_t, const store::HashedKey& key) {
-    if (!context.writer().remove(key)) {
-      // What was written before at ANY, and comes later, is not to bring the key back.
-      if (context.settings().is_partition) context.writer().remove_absent(key);
-      return true;
-    }
+    if (!delete_key(context, key)) return true;
     ++removed;
     context.notify(store::EventClass::generic, "del", key.bytes);
     return true;

@@ -112,7 +112,7 @@ void notify_set(DataContext& context, const store::HashedKey& key, const Assignm
 // a moment.
 void assign_expired(DataContext& context, const store::HashedKey& key,
                     const Assignment& assignment) {
-  if (!context.writer().remove(key)) {
+  if (!delete_key(context, key)) {
     context.writer().count_change();
     context.notify(store::EventClass::new_key, "new", key.bytes);
   }
