@@ -280,6 +280,20 @@ class OneNode(BrowserTest):
         self.assertIn("out of range", self.enter(page, "SET astray v", database="99"))
         self.assertEqual(self.client.call("EXISTS", "astray"), 0)
 
+    def test_a_database_and_a_level_chosen_in_a_transaction_persist(self):
+        page = self.open("cli")
+        for lines, database, level in (
+                (("SELECT 3", "CONSISTENCY one", "EXEC"), 3, "ONE"),
+                (("SELECT 4", "SELECT 99", "CONSISTENCY none", "EXEC"), 4, "ONE"),
+                (("SELECT 5", "DISCARD"), 4, "ONE"),
+                (("SELECT 5", "CONSISTENCY ALL", "NOSUCHCOMMAND", "EXEC"), 4, "ONE"),
+                (("SELECT 6", "TRACE EXEC"), 6, "ONE")):
+            self.client.call("FLUSHALL")
+            for line in ("MULTI", *lines, "SET where 1"):
+                self.enter(page, line)
+            self.assertIn(f"db{database}:keys=1,".encode(), self.client.call("INFO", "keyspace"))
+            self.assertEqual(page.run("$('cli-level').value"), level, lines)
+
     def test_both_have_the_rights_of_the_user(self):
         self.client.call("ACL", "SETUSER", "ann", "on", ">secret", "~ann:*", "+@read", "+incr")
         self.client.call("CONFIG", "SET", "requirepass", "other")  # else no login is asked for

@@ -17,6 +17,9 @@ const terminal = {
   last: Promise.resolve(), // lines run one after the other
 };
 
+/** @param {Bytes | number} word */
+const upperCase = (word) => String(word).toUpperCase();
+
 /**
  * A reply in the notation of redis-cli.
  * @param {any} value
@@ -88,6 +91,26 @@ async function runTyped(commands) {
 }
 
 /**
+ * The form's field that a command sets, if it selects the database or the level.
+ * @param {Command} words
+ */
+function fieldSetBy(words) {
+  const name = upperCase(words[0]);
+  if (words.length !== 2) return null;
+  if (name === "SELECT") return $("cli-database");
+  return name === "CONSISTENCY" ? $("cli-level") : null;
+}
+
+/**
+ * Applies a successful command's database or level to the lines that follow.
+ * @param {Command} words
+ */
+function keepSetting(words) {
+  const field = fieldSetBy(words);
+  if (field) field.value = upperCase(words[1]);
+}
+
+/**
  * @param {Command[]} queued
  * @param {Command} words
  * @param {string} name
@@ -95,12 +118,18 @@ async function runTyped(commands) {
 async function continueTransaction(queued, words, name) {
   if (name === "MULTI") throw new Error("ERR MULTI calls can not be nested");
   queued.push(words);
-  if (name !== "EXEC" && name !== "DISCARD") return "QUEUED";
+  const isTraced = name === "TRACE" && upperCase(words[1]) === "EXEC";
+  if (name !== "EXEC" && name !== "DISCARD" && !isTraced) return "QUEUED";
   terminal.transaction = null;
   if (name === "DISCARD") return "OK";
   // If the user may not run MULTI, the queued commands would run one by one.
   await runTyped([["MULTI"]]);
-  return replyText(await runTyped(queued), name);
+  const result = await runTyped(queued);
+  const results = isTraced ? result[0] : result;
+  queued.slice(1, -1).forEach((command, index) => {
+    if (results?.[index] === "OK") keepSetting(command);
+  });
+  return replyText(result, name);
 }
 
 /**
@@ -108,25 +137,20 @@ async function continueTransaction(queued, words, name) {
  * @param {Command} words
  */
 async function execute(words) {
-  const name = String(words[0]).toUpperCase();
+  const name = upperCase(words[0]);
   if (name === "AUTH") throw new Error("The console uses the login of the browser.");
   if (name === "WATCH") throw new Error("WATCH needs a connection of the Redis protocol.");
+  if (name === "CONSISTENCY" && /^(READ|WRITE)$/i.test(String(words[1]))) {
+    throw new Error("The console has one level for reads and writes: use CONSISTENCY level.");
+  }
   if (terminal.transaction) return continueTransaction(terminal.transaction, words, name);
   if (name === "MULTI" && words.length === 1) {
     terminal.transaction = [words];
     return "OK";
   }
-  if (name === "SELECT" && words.length === 2) {
+  if (fieldSetBy(words)) {
     await query(words, {});
-    $("cli-database").value = words[1];
-    return "OK";
-  }
-  if (name === "CONSISTENCY" && /^(READ|WRITE)$/i.test(String(words[1]))) {
-    throw new Error("The console has one level for reads and writes: use CONSISTENCY level.");
-  }
-  if (name === "CONSISTENCY" && words.length === 2) {
-    await query(words, {});
-    $("cli-level").value = String(words[1]).toUpperCase();
+    keepSetting(words);
     return "OK";
   }
   return replyText(await runTyped([words]), name);
