@@ -205,6 +205,13 @@ class OneNode(BrowserTest):
         self.wait_for(page, *{"keys": ("#key-list", "No keys"), "cli": ("#terminal", "Run")}[view])
         return page
 
+    def open_as_ann(self, *rules):
+        self.client.call("ACL", "SETUSER", "ann", "reset", "on", ">secret", "~ann:*", *rules)
+        self.client.call("CONFIG", "SET", "requirepass", "other")  # else no login is asked for
+        self.addCleanup(self.client.call, "CONFIG", "SET", "requirepass", "")
+        # The browser remembers a login by host, so the other tests use another name.
+        return self.open("keys", "ann:secret@localhost")
+
     def open_key(self, page, pattern, caption):
         self.submit(page, "keys", pattern=pattern)
         self.wait_for(page, "#key-list .caption", "Keys 1–1")
@@ -294,12 +301,23 @@ class OneNode(BrowserTest):
             self.assertIn(f"db{database}:keys=1,".encode(), self.client.call("INFO", "keyspace"))
             self.assertEqual(page.run("$('cli-level').value"), level, lines)
 
+    def test_each_documented_rule_permits_its_part(self):
+        page = self.open_as_ann("+@read")
+        self.wait_for(page, "#headline", "This user may not see the node's status.")
+        self.assertEqual(page.text("#live"), "status not permitted")
+        self.submit(page, "keys", database="1")
+        self.wait_for(page, "#key-list .caption", "NOPERM")
+        self.client.call("ACL", "SETUSER", "ann", "+status", "+select", "+consistency")
+        self.submit(page, "keys")
+        self.wait_for(page, "#key-list .caption", "No keys")
+        page.run("location.hash = '#cli'")
+        self.wait_for(page, "#terminal", "Command")
+        self.assertEqual(self.enter(page, "GET ann:1", database="1", level="ONE"), "(nil)")
+        self.wait_for(page, "#headline", "is up.")
+        self.assertEqual(page.text("#live"), "live")
+
     def test_both_have_the_rights_of_the_user(self):
-        self.client.call("ACL", "SETUSER", "ann", "on", ">secret", "~ann:*", "+@read", "+incr")
-        self.client.call("CONFIG", "SET", "requirepass", "other")  # else no login is asked for
-        self.addCleanup(self.client.call, "CONFIG", "SET", "requirepass", "")
-        # The browser remembers a login by host, so the other tests use another name.
-        page = self.open("keys", "ann:secret@localhost")
+        page = self.open_as_ann("+@read", "+incr")
         self.client.call("MSET", "ann:1", "mine", "bob:1", "hidden")
         self.open_key(page, "ann:*", "Bytes 1–4 of 4")
         self.open_key(page, "bob:*", "NOPERM")

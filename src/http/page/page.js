@@ -50,13 +50,18 @@ function pagesElsewhere() {
     });
 }
 
+/** The node answers, but the user lacks permission for STATUS. */
+const isForbidden = () => known.refusal.startsWith("NOPERM ");
+
+const FORBIDDEN = "This user may not see the node's status. The overview needs the rule +status.";
+
 function showSilence() {
   const node = known.status ? visible(known.status.node, 40) : "The node";
   const since = new Date(known.heard_ms).toLocaleTimeString();
   let why = `${node} doesn't answer. It is down, or the way to it is.`;
   if (simulation) why = silenceOf(simulation);
   if (known.refusal) why = `${node} tells nothing: ${known.refusal}`;
-  const findings = [bad(why)];
+  const findings = [isForbidden() ? note(FORBIDDEN) : bad(why)];
   if (known.status) {
     findings.push(note(`All below is as it was at ${since}. The page goes on by itself.`));
   }
@@ -82,7 +87,7 @@ function showAge() {
   const isKnown = known.heard_ms > 0;
   document.body.dataset.live = !isKnown ? "never" : isLate ? "old" : "yes";
   const age = age_ms < OLD_MS ? "live" : `${seconds(Math.floor(age_ms / 1000))} old`;
-  put($("live-text"), isKnown ? age : "connecting");
+  put($("live-text"), isForbidden() ? "status not permitted" : isKnown ? age : "connecting");
   if (isLate || known.refusal || known.isSilent) showSilence();
   else $("elsewhere").hidden = true;
 }
@@ -333,7 +338,7 @@ function listen() {
   mine.onerror = async () => {
     const isRefused = mine.readyState === EventSource.CLOSED;
     mine.close();
-    if (isRefused) known.refusal = await askWhyNot();
+    known.refusal = isRefused ? await askWhyNot() : "";
     if (mine === source) setTimeout(() => mine === source && listen(), RETRY_MS);
   };
 }
