@@ -269,6 +269,20 @@ class OneNode(BrowserTest):
         self.assertEqual(page.run("document.images.length"), 0)
         self.assertLessEqual(page.run("document.documentElement.scrollWidth - innerWidth"), 0)
 
+    def test_a_pattern_takes_the_escapes_that_keys_are_shown_with(self):
+        page = self.open("keys")
+        for key in (b"k:\xff\x00", "line\nfeed", r"line\nfeed", "é\u202e", "a*", "ab"):
+            self.client.call("SET", key, "v")
+        for pattern, shown in (
+                (r"k:\xff\x00", r"k:\xff\x00"), (r"k:\xff*", r"k:\xff\x00"),
+                (r"k:[\x80-\xff]?", r"k:\xff\x00"), (r"line\nfeed", r"line\nfeed"),
+                (r"line\\nfeed", r"line\\nfeed"), (r"é\xe2\x80\xae", r"é\xe2\x80\xae"),
+                (r"a\*", "a*"), (r"a\x2a", "a*")):
+            with self.subTest(pattern):
+                self.submit(page, "keys", pattern=pattern)
+                self.wait_for(page, "#key-list .caption", "Keys 1–1")
+                self.assertEqual(page.text("#key-rows button"), shown)
+
     def test_the_command_line_reads_and_writes_as_redis_cli_does(self):
         page = self.open("cli")
         for line, reply in (

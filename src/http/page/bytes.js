@@ -13,6 +13,8 @@ const NON_ASCII = new RegExp(
   "g",
 );
 
+const ESCAPE = /\\x[\da-fA-F]{2}|\\./g;
+
 /** @type {Record<string, string>} */
 const UNESCAPED = { n: "\n", r: "\r", t: "\t", b: "\b", a: "\x07" };
 
@@ -69,6 +71,33 @@ function escaped(value, most, { quoted = false, multiline = false } = {}) {
 }
 
 /**
+ * @param {string} binary
+ * @returns {Bytes}
+ */
+const bytesOfBinary = (binary) => (/[\x80-\xff]/.test(binary) ? { base64: btoa(binary) } : binary);
+
+/**
+ * The byte that an escape stands for.
+ * @param {string} escape `\xff`, or a backslash and one character
+ */
+const unescapedByte = (escape) =>
+  escape.length > 2
+    ? String.fromCharCode(parseInt(escape.slice(2), 16))
+    : UNESCAPED[escape[1]] || escape[1];
+
+/**
+ * A typed glob pattern, with the escapes that escaped() writes. An escaped byte is never a
+ * wildcard.
+ * @param {string} pattern
+ */
+const globOf = (pattern) =>
+  bytesOfBinary(
+    binaryOfText(pattern).replace(ESCAPE, (escape) =>
+      unescapedByte(escape).replace(/[-*?[\]^\\]/, "\\$&"),
+    ),
+  );
+
+/**
  * Splits a line into words as redis-cli does. Throws an Error if the quotes are unbalanced.
  * @param {string} line
  * @returns {Bytes[]}
@@ -81,10 +110,8 @@ function splitWords(line) {
     const match = word.exec(binary);
     if (!match) throw new Error("Unbalanced quotes, or no space after a closing quote.");
     const [, bare, doubleQuoted = "", singleQuoted = ""] = match;
-    const unescaped = doubleQuoted.replace(/\\x([\da-fA-F]{2})|\\(.)/g, (_, hex, character) =>
-      hex ? String.fromCharCode(parseInt(hex, 16)) : UNESCAPED[character] || character,
-    );
+    const unescaped = doubleQuoted.replace(ESCAPE, unescapedByte);
     words.push(bare + unescaped + singleQuoted.replace(/\\'/g, "'"));
   }
-  return words.map((each) => (/[\x80-\xff]/.test(each) ? { base64: btoa(each) } : each));
+  return words.map(bytesOfBinary);
 }

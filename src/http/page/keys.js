@@ -232,7 +232,7 @@ function showKeys(keys, replies, connection) {
 
 function listKeys() {
   const connection = { database: $("keys-database").value };
-  const options = ["MATCH", $("keys-pattern").value || "*", "COUNT", SCAN_COUNT];
+  const options = ["MATCH", globOf($("keys-pattern").value || "*"), "COUNT", SCAN_COUNT];
   if ($("keys-type").value) options.push("TYPE", $("keys-type").value);
   $("key-value").hidden = true;
   keyPager.open({
