@@ -286,15 +286,20 @@ class OneNode(BrowserTest):
     def test_the_command_line_reads_and_writes_as_redis_cli_does(self):
         page = self.open("cli")
         for line, reply in (
-                (r"""SET 'a \'b' "\xff\n<b>é\"" """, "OK"),
+                (r"""SET 'a \'b' "\xff\n<b>é\"" """, '"OK"'),
                 (r"""GET "a 'b" """, r'"\xff\n<b>é\""'),
                 ("GET none", "(nil)"),
-                ("HSET h base64 aGk=", "(integer) 1"),
+                ("HSET h base64 aGk=", "1"),
+                ("ZADD z 1 a inf b", "2"), ("ZMSCORE z a b", "1) 1\n2) inf"),
+                ("INCRBY big 9223372036854775807", "9223372036854775807"),
+                ("MSET s OK i 12", '"OK"'), ("GET s", '"OK"'), ("GET i", '"12"'),
+                ("client tracking on",
+                 "(error) CLIENT TRACKING needs a connection of the Redis protocol."),
                 ("HGETALL h", '1# "base64" => "aGk="'),
                 ("SELECT 99", "(error) ERR DB index is out of range"),
                 ('GET "a', "(error) Unbalanced quotes, or no space after a closing quote."),
                 ("SELECT 2", "OK"), ("MULTI", "OK"), ("INCR n", "QUEUED"), ("KEYS *", "QUEUED"),
-                ("EXEC", '1) (integer) 1\n2) 1) "n"')):
+                ("EXEC", '1) 1\n2) 1) "n"')):
             self.assertEqual(self.enter(page, line), reply, line)
         self.assertEqual(self.client.call("GET", "a 'b"), b'\xff\n<b>\xc3\xa9"')
         self.assertIn("\ndb2:keys=1,", self.enter(page, "INFO keyspace"))
@@ -378,7 +383,7 @@ class ThreeNodes(BrowserTest):
         self.wait_for(page, "#event-rows", "partitions of n3 got a new primary.")
         page.run("location.hash = '#cli'")
         self.wait_for(page, "#terminal", "Consistency level")
-        self.assertEqual(self.enter(page, "SET a b", level="QUORUM"), "OK")
+        self.assertEqual(self.enter(page, "SET a b", level="QUORUM"), '"OK"')
         self.assertIn("(error) UNAVAILABLE", self.enter(page, "SET a b", level="ALL"))
         page.run("location.hash = '#keys'")
         self.wait_for(page, "#key-list .caption", "Keys 1–2")

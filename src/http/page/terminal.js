@@ -10,6 +10,9 @@ const REPLY_BYTES_MAX = 64 * 1024; // of one string
 /** Commands whose multi-line text is a report for people, which is shown without quotes. */
 const REPORTS = new Set(["CLIENT", "CLUSTER", "INFO", "LATENCY", "LOLWUT", "MEMORY", "METRICS"]);
 
+/** Commands that the API accepts to no effect, or refuses without naming the subcommand. */
+const STATEFUL = new Set(["CLIENT REPLY", "CLIENT TRACKING", "SCRIPT DEBUG", "WATCH"]);
+
 const terminal = {
   typed: /** @type {string[]} */ ([]),
   recalled: 0, // index into `typed`
@@ -21,16 +24,26 @@ const terminal = {
 const upperCase = (word) => String(word).toUpperCase();
 
 /**
- * A reply in the notation of redis-cli.
+ * True for a JSON number, and for the strings that the API sends where JSON has no exact number.
+ * @param {unknown} value
+ */
+const mayBeNumber = (value) =>
+  typeof value === "number" ||
+  (typeof value === "string" &&
+    /^(-?inf|nan|-?[1-9]\d{15,18})$/.test(value) &&
+    !Number.isSafeInteger(Number(value)));
+
+/**
+ * A reply in the layout of redis-cli. JSON doesn't tell an integer from a double, or a status from
+ * a bulk string, so numbers have no label and all other text is quoted.
  * @param {any} value
  * @returns {Generator<string>}
  */
 function* replyLines(value) {
   if (value === null) yield "(nil)";
   else if (typeof value === "boolean") yield `(${value})`;
-  else if (typeof value === "number") {
-    yield `(${Number.isInteger(value) ? "integer" : "double"}) ${value}`;
-  } else if (typeof value === "string" || isBinary(value)) {
+  else if (mayBeNumber(value)) yield String(value);
+  else if (typeof value === "string" || isBinary(value)) {
     yield escaped(value, REPLY_BYTES_MAX, { quoted: true });
   } else if (value.error && value.error.code) yield `(error) ${errorText(value.error)}`;
   else yield* aggregateLines(value);
@@ -59,7 +72,6 @@ function* aggregateLines(aggregate) {
  * @param {string} name of the command, in upper case
  */
 function replyText(result, name) {
-  if (result === "OK" || result === "PONG") return result;
   if (REPORTS.has(name) && typeof result === "string" && result.includes("\n")) {
     return escaped(result.replace(/\r\n/g, "\n").trimEnd(), REPLY_BYTES_MAX, { multiline: true });
   }
@@ -139,7 +151,8 @@ async function continueTransaction(queued, words, name) {
 async function execute(words) {
   const name = upperCase(words[0]);
   if (name === "AUTH") throw new Error("The console uses the login of the browser.");
-  if (name === "WATCH") throw new Error("WATCH needs a connection of the Redis protocol.");
+  const stateful = [name, `${name} ${upperCase(words[1])}`].find((each) => STATEFUL.has(each));
+  if (stateful) throw new Error(`${stateful} needs a connection of the Redis protocol.`);
   if (name === "CONSISTENCY" && /^(READ|WRITE)$/i.test(String(words[1]))) {
     throw new Error("The console has one level for reads and writes: use CONSISTENCY level.");
   }
