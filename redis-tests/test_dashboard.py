@@ -259,6 +259,21 @@ class OneNode(BrowserTest):
                 self.assertEqual(sorted(map(int, items)), [59] if is_string else list(range(60)))
         self.assertEqual(page.complaints(), [])
 
+    def test_a_page_of_a_string_ends_between_characters(self):
+        page = self.open("keys")
+        self.client.call("SET", "text", "a" + "é" * 3000)
+        self.open_key(page, "text", "Bytes 1–4,095 of 6,001")
+        shown = page.text("#value-rows")
+        self.turn(page, "#key-value", "last", "Bytes 4,096–6,001 of 6,001")
+        self.assertEqual(shown + page.text("#value-rows"), "a" + "é" * 3000)
+
+    def test_a_distant_expiry_leaves_room_for_the_keys(self):
+        page = self.open("keys")
+        self.client.call("SET", "k" * 1000, "v", "PXAT", 9 * 10**18)
+        self.submit(page, "keys")
+        self.wait_for(page, "#key-rows", "285 M y")
+        self.assertGreater(page.run("$('key-rows').querySelector('th').offsetWidth"), 140)
+
     def test_markup_and_binary_bytes_stay_text(self):
         page = self.open("keys")
         self.client.call("HSET", MARKUP.encode() + b"\xff\x00", b"\xc3", MARKUP + "é\u202e\\n")

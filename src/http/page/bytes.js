@@ -34,6 +34,26 @@ const textOfBinary = (binary) =>
 const hexEscapes = (binary) =>
   Array.from(binary, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, "0")}`).join("");
 
+/** @param {Bytes} value */
+const binaryOf = (value) => (typeof value === "string" ? binaryOfText(value) : atob(value.base64));
+
+/** The most bytes that follow the first byte of a UTF-8 character. */
+const CONTINUATION_BYTES = 3;
+
+/**
+ * The first `most` bytes, or fewer if that would split a UTF-8 character.
+ * @param {string} binary
+ * @param {number} most
+ */
+function truncated(binary, most) {
+  const from = Math.max(most - CONTINUATION_BYTES, 0);
+  for (const match of binary.slice(from, most + CONTINUATION_BYTES).matchAll(NON_ASCII)) {
+    const start = from + (match.index || 0);
+    if (start < most && start + match[0].length > most) return binary.slice(0, start);
+  }
+  return binary.slice(0, most);
+}
+
 /**
  * True for {"base64": ...} as the API sends it. A hash with only a field of that name has the same
  * shape, but the API never uses base64 for UTF-8.
@@ -57,7 +77,7 @@ function isBinary(value) {
 function escaped(value, most, { quoted = false, multiline = false } = {}) {
   const isText = typeof value === "string";
   const whole = isText ? value : atob(value.base64);
-  const start = (isText ? binaryOfText(whole.slice(0, most)) : whole).slice(0, most);
+  const start = truncated(isText ? binaryOfText(whole.slice(0, most)) : whole, most);
   const text = start
     .replace(quoted ? /[\\"]/g : /\\/g, "\\$&")
     .replace(NON_ASCII, (part) => (part.length > 1 ? textOfBinary(part) : hexEscapes(part)))

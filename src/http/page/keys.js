@@ -48,12 +48,16 @@ const VALUE_TYPES = {
     unit: "Bytes",
     columns: ["Value"],
     async load(read, key, cursor) {
-      const end = cursor + PAGE_BYTES;
-      const part = await read(["GETRANGE", key, cursor || 0, end - 1]);
-      const hasMore = (await read(["STRLEN", key])) > end;
-      return { items: part === "" ? [] : [part], cursor: hasMore ? end : null };
+      const from = cursor || 0;
+      const last = from + PAGE_BYTES + CONTINUATION_BYTES - 1;
+      const fetched = binaryOf(await read(["GETRANGE", key, from, last]));
+      const binary = truncated(fetched, PAGE_BYTES);
+      return {
+        items: binary === "" ? [] : [{ from, binary }],
+        cursor: binary.length < fetched.length ? from + binary.length : null,
+      };
     },
-    cells: (part) => [escaped(part, PAGE_BYTES, { multiline: true })],
+    cells: ({ binary }) => [escaped(bytesOfBinary(binary), PAGE_BYTES, { multiline: true })],
   },
   hash: {
     length: "HLEN",
@@ -174,8 +178,9 @@ function valueListing(key, typeName, connection) {
     load: (cursor) => type.load(read, key, cursor),
     async prepare(items, first) {
       const length = await read([type.length, key]);
-      const from = isString ? first * PAGE_BYTES : first;
-      const shown = isString ? Math.max(Math.min(PAGE_BYTES, length - from), 0) : items.length;
+      const part = isString && items[0];
+      const from = part ? part.from : first;
+      const shown = part ? part.binary.length : items.length;
       return () => {
         $("value-head").replaceChildren(tableRow("th", type.columns));
         $("value-rows").replaceChildren(

@@ -60,7 +60,9 @@ function time(us) {
   if (us < 60_000_000) return scaled(us, 1000, [" µs", " ms", " s"]);
   const minutes = us / 60_000_000;
   if (minutes < 120) return `${Math.round(minutes)} min`;
-  return minutes < 48 * 60 ? `${Math.round(minutes / 60)} h` : `${Math.round(minutes / 1440)} d`;
+  if (minutes < 48 * 60) return `${Math.round(minutes / 60)} h`;
+  const days = minutes / 1440;
+  return days < 1000 ? `${Math.round(days)} d` : `${count(days / 365.25)} y`;
 }
 
 /** @param {number | null | undefined} seconds */
