@@ -37,6 +37,10 @@ class SameTurn(unittest.TestCase):
             client.send(*words)
         self.server.process.send_signal(signal.SIGCONT)
 
+    def await_busy(self, operator):
+        for _ in range(2):  # the second refusal comes after all clients have been looked at
+            wait_until(lambda: operator.raw("PING").startswith(b"-BUSY"), "the script is busy")
+
     def kill_script(self, client):
         self.assertEqual(client.call("SCRIPT", "KILL"), b"OK")
         self.assertRegex(self.caller.read().raw, b"^-ERR Script killed")
@@ -57,7 +61,7 @@ class SameTurn(unittest.TestCase):
     def test_a_write_from_before_the_script_is_answered_only_once_it_is_logged(self):
         operator = self.connect()
         self.send_in_one_turn((self.other, ["INCR", "n"]), (self.caller, ENDLESS))
-        self.assertRegex(operator.raw("PING"), b"^-BUSY")
+        self.await_busy(operator)
         self.assertTrue(self.other.silent())
         self.kill_script(operator)
         self.assertEqual(self.other.read().raw, b":1\r\n")
@@ -69,15 +73,16 @@ class SameTurn(unittest.TestCase):
                 first.call("SET", "k", "v")
                 self.send_in_one_turn((first, ["DEL", "k"]), (self.other, words),
                                       (self.caller, ENDLESS))
-                for _ in range(2):  # the second reply comes after all clients were looked at
-                    self.assertRegex(operator.raw("PING"), b"^-BUSY")
+                self.await_busy(operator)
                 is_silent = self.other.silent()
                 self.kill_script(operator)
                 self.assertFalse(self.other.read().is_error)
                 self.assertTrue(is_silent)
 
     def test_reply_skip_mutes_only_one_refusal(self):
+        operator = self.connect()
         self.send_in_one_turn((self.other, ["CLIENT", "REPLY", "SKIP"]), (self.caller, ENDLESS))
+        self.await_busy(operator)
         self.other.send("SET", "k", "v")
         self.assertRegex(self.other.raw("PING"), b"^-BUSY")
         self.kill_script(self.other)
