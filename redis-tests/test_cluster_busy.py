@@ -64,8 +64,10 @@ class Busy(ThreeNodes):
         self.limit(300)
         key, untouched = self.new_key(), self.new_key()
         self.assertRegex(self.third.reply("SCRIPT", "KILL"), "^-NOTBUSY")
-        # The INCR reaches the primary right behind the script, and is withdrawn.
+        # The INCR is withdrawn. If the primary had read it along with the script, it would run.
+        idle_s = self.busy.cpu_s()
         caller = self.begin("EVAL", ENDLESS, 1, key)
+        self.three.wait(lambda: self.busy.cpu_s() > idle_s + 0.05, "the script runs", DOWN_S)
         caller.send("INCR", key)
         self.wait_busy()
         self.assertRegex(self.third.reply("INCR", untouched), "^-BUSY .* SCRIPT KILL")
