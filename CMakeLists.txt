@@ -13,6 +13,7 @@ option(QUORIS_FUZZERS "Build the libFuzzer targets (clang only)" OFF)
 set(QUORIS_SANITIZE "" CACHE STRING "Sanitizers: address,undefined or thread")
 # With sanitizers -Og compiles in about half the time of -O1, and the code runs more slowly.
 set(QUORIS_OG_MODULES "" CACHE STRING "Modules that take longer to compile than to test: built -Og")
+set(QUORIS_PROFILE "" CACHE STRING "Step of profile-guided optimisation: generate or use")
 
 include(QuorisTargets)
 
@@ -93,6 +94,9 @@ target_link_libraries(quoris PRIVATE quoris_node quoris_http quoris_sim quoris_r
 target_link_options(quoris PRIVATE LINKER:-z,relro,-z,now)
 
 include(QuorisInstall)
+if(QUORIS_PROFILE)
+  include(QuorisProfile)
+endif()
 
 # The floor for benchmarks: the edge without a server behind it.
 add_executable(quoris_null_server EXCLUDE_FROM_ALL tests/bench/null_server.cc)
