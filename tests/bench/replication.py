@@ -89,7 +89,7 @@ def compare(what, measure, other, options):
 
 
 def requests(options):
-    seconds = int(options.seconds or 3)
+    seconds = options.seconds or 3
     row("rounds of 50 connections", "three nodes", "the other", "rate", "rounds per CPU")
     row(*["---"] * 5)
     for fsync in ("everysec", "always"):
@@ -124,7 +124,7 @@ def requests(options):
 
 def strong(options):
     """GET at STRONG on its primary, beside one node that stands for itself."""
-    seconds = int(options.seconds or 3)
+    seconds = options.seconds or 3
     cluster, alone = Cluster("--consistency", "STRONG"), start_quoris()
     try:
         started(cluster, 3)
