@@ -12,6 +12,7 @@ upkeep.py, what a cluster costs that lives on:
 """
 
 import argparse
+import math
 import multiprocessing
 import random
 import statistics
@@ -89,7 +90,7 @@ def compare(what, measure, other, options):
 
 
 def requests(options):
-    seconds = options.seconds or 3
+    seconds = math.ceil(options.seconds or 3)  # quoris_rounds takes whole seconds
     row("rounds of 50 connections", "three nodes", "the other", "rate", "rounds per CPU")
     row(*["---"] * 5)
     for fsync in ("everysec", "always"):
@@ -124,7 +125,7 @@ def requests(options):
 
 def strong(options):
     """GET at STRONG on its primary, beside one node that stands for itself."""
-    seconds = options.seconds or 3
+    seconds = math.ceil(options.seconds or 3)  # quoris_rounds takes whole seconds
     cluster, alone = Cluster("--consistency", "STRONG"), start_quoris()
     try:
         started(cluster, 3)
