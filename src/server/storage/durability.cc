@@ -93,8 +93,9 @@ void Durability::fail_start(const Error& error) {
                            ? "the data is sound, but the disk is too full for the node to start"
                            : "the data cannot be read, and nothing was changed",
                        error.message);
-  // is_loading() stays: nothing is served.
   runtime_.stop_now(EXIT_FAILURE);
+  // The loop still finishes its turn, in which a write would be answered without a log or replicas.
+  runtime_.enter(StopPhase::sealed);
 }
 
 void Durability::report_torn_tail(const Recovery::Report& report) {
