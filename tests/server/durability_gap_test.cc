@@ -411,4 +411,16 @@ TEST_CASE("gap: versions never go back across a restart", "[server]") {
   CHECK(machine.node().storage().store().versions().last() >= before);
 }
 
+TEST_CASE("durability: a start that fails after loading serves no client", "[durability]") {
+  DurableMachine machine;
+  REQUIRE(machine.start());
+  machine.kill();
+  machine.disk().fail(sim::SimDisk::Operation::rename, {});
+  REQUIRE_FALSE(machine.start());
+  REQUIRE_FALSE(machine.node().storage().durability().is_loading());
+  // The loop still finishes its turn before the process ends.
+  CHECK(machine.node().runtime().is_sealed());
+  CHECK(machine.connect().handler == nullptr);
+}
+
 }  // namespace quoris::server::durability_gap_test
