@@ -70,11 +70,19 @@ void Losses::on_turn(Machine& machine) {
   watch_start(machine);
   if (world().now_us() < next_look_us_ || !world().shares_data()) return;
   next_look_us_ = world().now_us() + kRecoveredLookUs;
-  if (power_cuts_.empty() && torn_.empty() && !has_broken_start_) return;
+  if (power_cuts_.empty() && incomplete_.empty() && !has_broken_start_) return;
   if (newest_map(world()) == nullptr || !copies_in_disorder(world()).empty()) return;
   power_cuts_.clear();
-  torn_.clear();
+  incomplete_.clear();
   has_broken_start_ = false;
+  recovered_in_.clear();
+  for (const topology::Partition& entry : newest_map(world())->partitions) {
+    recovered_in_.push_back(entry.epoch);
+  }
+}
+
+bool Losses::is_before_recovery(PartitionIndex partition, Epoch epoch) const {
+  return raw(partition) < recovered_in_.size() && epoch < recovered_in_[raw(partition)];
 }
 
 void Losses::on_process(Machine& machine, ProcessEvent event) {
@@ -84,7 +92,7 @@ void Losses::on_process(Machine& machine, ProcessEvent event) {
   if (event == ProcessEvent::ready) {
     start.log_end = machine.node()->storage().durability().end_of_turn();
     const auto* const report = machine.node()->storage().durability().recovered();
-    if (report != nullptr && report->log.torn_bytes > 0) torn_.insert(machine.index());
+    if (report != nullptr && report->log.torn_bytes > 0) incomplete_.insert(machine.index());
   }
   const bool is_crash = event == ProcessEvent::killed || event == ProcessEvent::power_cut;
   if (is_crash && now_us < start.until_us) has_broken_start_ = true;
@@ -101,6 +109,9 @@ void Losses::on_fault(const FaultEvent& fault) {
 }
 
 void Losses::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view line) {
+  if (has_damage_ && line.find("replica differs from the primary's") != std::string_view::npos) {
+    incomplete_.insert(machine.index());
+  }
   const std::optional<PartitionIndex> partition = partition_taken_in_doubt(line);
   // A second founder speaks of its own cluster, which has acknowledged nothing.
   if (!world().shares_data() || !partition || machine.is_second_founder()) return;
@@ -114,7 +125,8 @@ void Losses::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view 
                  std::ranges::min(power_cuts_, {}, &PowerCut::lost_since_us).lost_since_us);
   }
   if (options_.disks_fail || has_broken_start_) return;
-  if (torn_.size() + discarded > replicas.size() / 2) return;
+  if (is_before_recovery(*partition, entry.epoch)) return;
+  if (incomplete_.size() + discarded > replicas.size() / 2) return;
   complain(fmt::format("{} us: {} announces a loss that no fault explains: {}", world().now_us(),
                        machine.name(), line));
 }

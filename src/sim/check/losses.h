@@ -5,8 +5,9 @@
 //  - Power cuts under `appendfsync everysec` (the last two seconds) or `no` (everything).
 //  - The operator has discarded the data of replicas, by emptying a disk or by a forced REMOVE.
 //    A primary that was removed while cut off answers until it notices. Those writes are lost too.
-// An announcement that nothing explains is a complaint. Failing disks, a crash during a start and
-// torn logs can leave a primary in doubt: they explain the announcement, but excuse no loss.
+// An announcement that nothing explains is a complaint. Failing disks, a crash during a start, torn
+// logs and damaged values can leave a primary in doubt: they explain the announcement, but excuse
+// no loss. The same holds for a deposed primary that ends its takeover after the cluster recovered.
 #pragma once
 
 #include <cstdint>
@@ -61,6 +62,9 @@ class Losses final : public Checker {
   // Called when the primary of `entry` sends a reply.
   void note_reply(PartitionIndex partition, const topology::Partition& entry);
 
+  // Called when a scenario has damaged a value in memory. Replicas then drop the keys that differ.
+  void note_damage() { has_damage_ = true; }
+
   // Counts an excuse that a checker has made by itself.
   void count_excuse() { ++excuses_; }
 
@@ -81,6 +85,7 @@ class Losses final : public Checker {
   void on_discarded(NodeNumber node) override { discarded_.insert(node); }
 
   void watch_start(Machine& machine);
+  [[nodiscard]] bool is_before_recovery(PartitionIndex partition, Epoch epoch) const;
   void allow(PartitionIndex partition, Epoch epoch, uint64_t since_us);
 
   struct PowerCut {
@@ -98,9 +103,12 @@ class Losses final : public Checker {
   std::set<NodeNumber> discarded_;
   // Since all replicas were last in sync and their logs fsynced.
   std::vector<PowerCut> power_cuts_;
-  std::set<size_t> torn_;           // machines whose start has cut a torn end off the log
+  std::set<size_t> incomplete_;     // machines that have cut a torn log or dropped damaged keys
   bool has_broken_start_ = false;   // a process crashed before its start was fsynced
   std::map<size_t, Start> starts_;  // by machine
+  // By partition: its epoch when the cluster last recovered from the faults above.
+  std::vector<Epoch> recovered_in_;
+  bool has_damage_ = false;
   bool is_at_rest_ = false;
   uint64_t next_look_us_ = 0;
   uint64_t excuses_ = 0;

@@ -119,6 +119,7 @@ class DamagedValuesScenario final : public ClientScenario {
       return false;
     }
     QUORIS_REACHED("sim: a value is damaged");
+    context().losses.note_damage();
     round.damaged = {machine->index()};
     round.is_excused = entry.replicas.size() < kOutvotingReplicasMin;
     round.epoch = entry.epoch;

@@ -14,11 +14,11 @@ namespace {
 struct LossesBench {
   static constexpr PartitionIndex kPartition{0};
 
-  LossesBench() {
+  explicit LossesBench(bool is_discarded = true) {
     world.start();
     run_a_second();
     entry = newest_map(world)->partitions.at(0);
-    observer.on_discarded(entry.primary.node);
+    if (is_discarded) observer.on_discarded(entry.primary.node);
   }
 
   void run_a_second() { world.queue().run_until(world.now_us() + kUsPerSecond); }
@@ -40,6 +40,20 @@ TEST_CASE("losses: what a second founder announces is about another cluster", "[
   bench.announce_loss();
   CHECK(bench.losses.of(LossesBench::kPartition).empty());
   CHECK(bench.losses.complaints().empty());
+}
+
+TEST_CASE("losses: dropped keys explain an announcement only after damage", "[sim]") {
+  const bool has_damage = GENERATE(false, true);
+  const bool has_dropped = GENERATE(false, true);
+  LossesBench bench(false);
+  if (has_damage) bench.losses.note_damage();
+  if (has_dropped) {
+    bench.observer.on_node_log(bench.world.machine(0), LogLevel::warning,
+                               "Partition 0: this node's replica differs from the primary's");
+  }
+  bench.announce_loss();
+  CHECK(bench.losses.complaints().empty() == (has_damage && has_dropped));
+  CHECK(bench.losses.of(LossesBench::kPartition).empty());
 }
 
 TEST_CASE("losses: one lasts while a discarded primary of an earlier epoch answers", "[sim]") {
