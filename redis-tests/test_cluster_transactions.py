@@ -148,6 +148,14 @@ class ThreeNodes(SharedCluster):
                          list(range(count + 1, 2 * count + 1)))
         self.assertEqual(self.third.ask("LRANGE", self.b, 0, -1), list(map(str, range(2 * count))))
 
+    def test_a_script_that_waits_behind_its_first_redirect_is_not_overtaken(self):
+        """The declared key is at another node, so the redirect arrives after the pipeline."""
+        declared, target = self.b, self.a
+        push = ("EVAL", PUSH + " -- waits", 1, declared, target)
+        self.client.pipeline([(*push, 0), ("LMOVE", declared, target, "LEFT", "LEFT"),
+                              (*push, 1), ("RPUSH", target, 2)])
+        self.assertEqual(self.third.ask("LRANGE", target, 0, -1), ["0", "1", "2"])
+
     def test_script_flush_hides_the_script_from_evalsha_wherever_it_has_run(self):
         for keys in ((), (self.a,), (self.b,), (self.a, self.b)):
             script = f"return 1 -- {keys}"

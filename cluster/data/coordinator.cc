@@ -214,6 +214,7 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
       // A lost write may rerun unless a later request has completed at QUORUM or above.
       const bool may_redo = !command.is_read && request.id > request.lane->confirmed;
       if (is_passed(request) && !may_redo) request.may_run = false;
+      request.may_be_seen = request.is_in_doubt && request.may_run && is_passed(request);
       info.lookup = Lookup{.in_place = request.in_place,
                            .first_epoch = request.first_epoch,
                            .may_run = request.may_run};
@@ -289,6 +290,10 @@ void Coordinator::on_answer(Answer&& answer) {
   if (answer.outcome == Outcome::unknown) return end(*request, Outcome::refused);
   if (answer.outcome == Outcome::done && !request->waits_in_place()) {
     if (is_answer_lost(*request)) return retry(*request);
+    // An error such as -OOM would deny a write that the client has already read.
+    if (request->may_be_seen && answer.reply.starts_with('-')) {
+      return end(*request, Outcome::uncertain);
+    }
     uint64_t& oldest = completed_.try_emplace(request->executor.node, answer.id).first->second;
     oldest = std::min(oldest, answer.id);
     const auto unsettled = unsettled_.find(request->command.partition);
@@ -377,8 +382,9 @@ void Coordinator::retry(OpenRequest& request) {
   }
   // The request may be an endless script that has blocked its primary and caused the failover. A
   // retry would block the next primary too.
-  const bool is_endless = (request.met_blocked_executor && !command.is_read) ||
-                          request.executor_busy_us > request.sent_us + command.timeout_us;
+  const bool is_endless =
+      command.runs_script && ((request.met_blocked_executor && !command.is_read) ||
+                              request.executor_busy_us > request.sent_us + command.timeout_us);
   const bool is_unsafe =
       !command.is_read && !request.is_recorded && !QUORIS_PLANTED("data: a write is sent twice");
   // A request of a closed connection is not retried: it might pop an element that nobody receives.

@@ -35,6 +35,7 @@ struct OpenRequest {
   bool is_parked = false;     // a redirected script, which holds back the rest of its lane
   bool was_lost = false;      // some attempt got no answer and may have run
   bool may_run = true;        // false if a retry may only fetch an earlier attempt's result
+  bool may_be_seen = false;   // a later read at ONE may have seen the change of a lost attempt
   bool is_abandoned = false;  // its connection has closed
   topology::Primary awaited;  // the primary at the last tick
   uint8_t failovers = 0;      // how many failovers have extended the deadline

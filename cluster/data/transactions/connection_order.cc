@@ -39,10 +39,14 @@ bool ConnectionOrder::delays(uint64_t connection) const {
   return unsettled != unsettled_.end() && unsettled->second.partitions.contains(sequencer());
 }
 
-void ConnectionOrder::submit(Command&& command, Ended&& ended) {
-  const uint64_t connection = command.connection;
+void ConnectionOrder::choose_route(Command& command) const {
   if (command.script != 0 && is_redirected(command.script)) command.partition = sequencer();
   if (command.partition == sequencer()) command.timeout_us = member::kTransactionUs;
+}
+
+void ConnectionOrder::submit(Command&& command, Ended&& ended) {
+  const uint64_t connection = command.connection;
+  choose_route(command);
   if (command.script != 0 || command.partition == sequencer()) QUORIS_REACHED(kSequencerUsed);
   const bool waits = command.partition != sequencer()
                          ? delays(connection)
@@ -124,6 +128,8 @@ bool ConnectionOrder::step(uint64_t id, Connection& connection) {
   if (!awaited.empty()) return false;
   const bool is_parked = !connection.parked.empty();
   if (!is_parked && connection.held.empty()) return false;
+  // Another call of the same script may have been redirected while this one waited.
+  if (!is_parked) choose_route(connection.held.front().command);
   const uint64_t parked = is_parked ? *connection.parked.begin() : kAfterAllRequests;
   const bool is_transaction = is_parked || connection.held.front().command.partition == sequencer();
   const bool has_failed = std::exchange(connection.has_probe_failed, false);

@@ -74,6 +74,8 @@ class ConnectionOrder {
     return member::sequencer_of(context_.partitions());
   }
 
+  // Addresses the command to the sequencer if its script has been redirected before.
+  void choose_route(Command& command) const;
   // Returns the open requests, with ids below `before`, that a request of this kind must follow.
   [[nodiscard]] std::vector<uint64_t> predecessors(uint64_t connection, bool is_transaction,
                                                    uint64_t before) const;

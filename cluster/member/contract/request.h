@@ -54,6 +54,7 @@ struct Command {
   std::vector<PartitionIndex> batched = {};
   // Identifies the scripts of a command that its primary may redirect to the sequencer; else 0.
   uint64_t script = 0;
+  bool runs_script = false;  // the command is a script or a MULTI with one, so it may never end
 };
 
 // Receives a command's outcome. The event loop calls this callback later, never during submit().

@@ -75,7 +75,7 @@ void Driver::submit(Session& session, Request&& request, Callback callback) {
     if (shared_.tracer().is_between()) ended = shared_.tracer().sent(command, std::move(ended));
     ended = track(session, request.counted, began_ns, std::move(ended));
   }
-  if (request.runs_script) prepare_script(session, command, ended);
+  if (command.runs_script) prepare_script(session, command, ended);
   shared_.replication().requests().submit(std::move(command), std::move(ended));
 }
 
@@ -127,6 +127,11 @@ void Driver::forward(Session& session, Request&& request) {
   });
 }
 
+void Driver::forward_and_wait(Session& session, Request&& request) {
+  forward(session, std::move(request));
+  connections_.replies().hold(session);
+}
+
 void Driver::settle(Session& session, Request&& request, const member::LocalRun& run,
                     ByteChain&& reply, uint64_t began_ns) {
   const SlotId slot = connections_.replies().open_slot(session);
@@ -138,7 +143,7 @@ void Driver::settle(Session& session, Request&& request, const member::LocalRun&
   };
   request.command.connection = raw(session.id());
   member::Ended ended = track(session, request.counted, began_ns, release);
-  if (request.runs_script) prepare_script(session, request.command, ended);
+  if (request.command.runs_script) prepare_script(session, request.command, ended);
   shared_.replication().requests().settle_later(std::move(request.command), run, std::move(ended));
 }
 

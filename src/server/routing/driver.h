@@ -37,6 +37,9 @@ class Driver {
   // Sends one request and uses its response as the reply. Most commands need no more than this.
   void forward(Session& session, Request&& request);
 
+  // The same, but the connection's next command waits for the reply.
+  void forward_and_wait(Session& session, Request&& request);
+
   // Holds back the reply of a command that ran on this node until its consistency level is met.
   // `request` is sent to the new primary if a failover happens first.
   void settle(Session& session, Request&& request, const member::LocalRun& run, ByteChain&& reply,

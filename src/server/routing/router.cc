@@ -382,6 +382,12 @@ void Router::forward(Session& session, PartitionIndex partition, const command::
       offer(*keys);
     }
   }
+  // While a member's release is unknown, a script without keys starts in partition 0. It will most
+  // likely be redirected, and later commands must not overtake it.
+  if (request.command.script != 0 && partition == PartitionIndex{0} &&
+      !runtime_.cluster_databases().is_available()) [[unlikely]] {
+    return driver_.forward_and_wait(session, std::move(request));
+  }
   driver_.forward(session, std::move(request));
 }
 
@@ -405,7 +411,7 @@ Request Router::request_of(const Session& session, PartitionIndex partition,
       session.consistency, partition, !command.may_change_data(),
       encode_command(session, arguments, needs_rules(command) ? session.bound_by : nullptr));
   exec_.scripts().attach(command, arguments, request.command.attachments);
-  request.runs_script = command.spec->group == command::CommandGroup::scripting;
+  request.command.runs_script = command.spec->group == command::CommandGroup::scripting;
   if (partition != sequencer())
     request.allow_redirect(redirectable_script(session, command, arguments));
   return request;

@@ -114,7 +114,7 @@ class ExecPlan final : public Plan {
     session_.unwatch();
     Request request = Request::of(context.levels, partition_, is_read, content.take());
     request.command.attachments = std::move(scripts);
-    request.runs_script = script_ != 0;
+    request.command.runs_script = script_ != 0;
     if (may_redirect_) request.allow_redirect(script_);
     // A transaction that both reads and writes must satisfy the stricter of the two levels.
     if (!is_read && (transaction_.flags_of_all & command::readonly) != 0) {

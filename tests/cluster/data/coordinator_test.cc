@@ -417,6 +417,22 @@ TEST_CASE("coordinator: a lost write that a read at ONE has seen runs again", "[
   CHECK(desk.ends == Ends{"SET a 1: uncertain"});
 }
 
+TEST_CASE("coordinator: an error can't deny a lost write that a read has seen", "[data]") {
+  const bool is_read = GENERATE(false, true);
+  Failover desk;
+  desk.ask("SET a 1");
+  if (is_read) {
+    desk.coordinator.submit(
+        {.connection = 1, .read = Level::one, .is_read = true, .content = "GET"},
+        [](Outcome /*outcome*/, std::string&& /*reply*/) {});
+    desk.answer(1, Outcome::done);
+  }
+  desk.lose_primary();
+  const Request& retry = desk.sent.back();
+  desk.coordinator.on_answer({.id = retry.id, .attempt = retry.attempt, .reply = "-OOM"});
+  CHECK(desk.ends == Ends{is_read ? "SET a 1: uncertain" : "SET a 1: done-OOM"});
+}
+
 TEST_CASE("coordinator: a pending notice restarts the timeouts of its lane", "[data]") {
   Desk desk;
   desk.last_left = 2;
@@ -446,6 +462,21 @@ TEST_CASE("coordinator: a request is retried if its busy primary dies", "[data]"
   for (int tick = 0; tick < 100; ++tick, desk.now += 25'000) desk.coordinator.tick();
   CHECK(desk.ends.empty());
   CHECK(desk.sent.size() == 2);
+}
+
+TEST_CASE("coordinator: after a long busy period everything but a script is retried", "[data]") {
+  const bool runs_script = GENERATE(false, true);
+  Failover desk;
+  std::optional<Outcome> ended;
+  desk.coordinator.submit({.connection = 1, .content = "write", .runs_script = runs_script},
+                          [&](Outcome outcome, std::string&& /*reply*/) { ended = outcome; });
+  desk.busy = NodeNumber{1};
+  desk.now += member::kRequestUs + 1;
+  desk.held_us = member::kRequestUs;  // keeps the timeout from passing
+  desk.coordinator.tick();
+  desk.lose_primary();
+  CHECK(desk.sent.size() == (runs_script ? 1 : 2));
+  CHECK(ended == (runs_script ? std::optional(Outcome::uncertain) : std::nullopt));
 }
 
 TEST_CASE("coordinator: the write of a closed connection is not retried", "[data]") {
