@@ -118,6 +118,24 @@ class Busy(ThreeNodes):
             self.assertEqual(node.call("CONSISTENCY", "ONE", "GET", key), b"old")
 
 
+class FailoverAtDefaults(ThreeNodes):
+    def test_writes_in_flight_behind_an_endless_script_run_once(self):
+        """The replicas have the INCR, but the script begins before their acknowledgements arrive.
+        The failover comes 15 s later, which is as long as a replica keeps an idle result."""
+        key, script_key = self.new_key(), self.new_key()
+        for node in (self.other, self.third):
+            node.call("FAULT", "DELAY", 150, 0, "TO", self.busy.name)
+        script = self.busy.client()
+        self.addCleanup(script.close)
+        caller = self.begin("INCR", key)
+        self.three.wait(lambda: script.call("CONSISTENCY", "ONE", "GET", key), "it has run", DOWN_S,
+                        between_s=0.005)
+        script.send("EVAL", SLOW, 1, script_key, 1_000)
+        self.assertEqual(caller.read(60).raw, b":1\r\n")
+        self.assertEqual(self.third.call("GET", key), b"1")
+        self.busy.kill()
+
+
 class Failover(ThreeNodes):
     def test_an_endless_script_that_has_written_is_failed_over_and_never_seen(self):
         self.limit(100, 1_000)

@@ -21,6 +21,10 @@ bool BusyWatch::is_busy(NodeNumber node) const {
          member->state != topology::MemberState::stale;
 }
 
+bool BusyWatch::runs_script(NodeNumber node) const {
+  return is_any_busy() && parts_.busy->runs_script(node);
+}
+
 uint64_t BusyWatch::paused_us(const topology::Partition& entry, bool is_reachable) const {
   if (is_busy(entry.primary.node)) return tick_us_;
   const auto is_awaited = [this](NodeNumber node) { return is_busy(node); };

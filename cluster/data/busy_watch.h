@@ -32,6 +32,8 @@ class BusyWatch {
   [[nodiscard]] bool is_any_busy() const;
   // Returns true if the node is running a long command and has not lost its partitions.
   [[nodiscard]] bool is_busy(NodeNumber node) const;
+  // Returns true if the node's long command is a script.
+  [[nodiscard]] bool runs_script(NodeNumber node) const;
   // Returns how much to extend request timeouts: the time since the last tick if the partition
   // needs a busy node, otherwise 0. `is_reachable` says whether its primary can be reached.
   [[nodiscard]] uint64_t paused_us(const topology::Partition& entry, bool is_reachable) const;

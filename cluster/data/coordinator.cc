@@ -229,7 +229,7 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
   request.executor = entry.primary;
   request.sent_us = now_us;
   request.outdated_us = request.not_before_us = 0;
-  request.executor_busy_us = 0;
+  request.executor_busy_us = request.suspected_us = 0;
   request.met_blocked_executor = request.awaits_link = false;
   set_sent(request, true);
   request.position = delegate_.send(entry.primary.node, message);
@@ -245,6 +245,10 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
   const bool is_excluded = outcome == Outcome::overtaken && !is_passed(request);
   if (outcome == Outcome::overtaken) outcome = Outcome::refused;
   if (outcome != Outcome::done && request.is_in_doubt && !is_excluded) outcome = Outcome::uncertain;
+  // An error such as -OOM would deny a write that the client may have read already.
+  if (request.may_be_seen && (outcome != Outcome::done || reply.starts_with('-'))) {
+    outcome = Outcome::uncertain;
+  }
   // A read has no effect, so it is never uncertain.
   if (command.is_read && outcome == Outcome::uncertain) outcome = Outcome::refused;
   if (outcome == Outcome::done || outcome == Outcome::uncertain) note_executed(request);
@@ -284,16 +288,15 @@ void Coordinator::on_answer(Answer&& answer) {
   QUORIS_INVARIANT(request->lane->last->epoch <= request->epoch);
   if (answer.outcome == Outcome::pending) return restart_timeouts(*request->lane);
   if (answer.outcome == Outcome::refused) return on_refused(*request);
-  if (request->is_given_up && is_batched(*request)) return end(*request, Outcome::refused);
+  // A read that was given up may have seen a later hint of its connection.
+  if (request->is_given_up && request->command.is_read && !request->waits_in_place()) {
+    return end(*request, Outcome::refused);
+  }
   if (answer.outcome == Outcome::uncertain) return on_uncertain(*request);
   if (answer.outcome == Outcome::redirected) return park(*request);
   if (answer.outcome == Outcome::unknown) return end(*request, Outcome::refused);
   if (answer.outcome == Outcome::done && !request->waits_in_place()) {
     if (is_answer_lost(*request)) return retry(*request);
-    // An error such as -OOM would deny a write that the client has already read.
-    if (request->may_be_seen && answer.reply.starts_with('-')) {
-      return end(*request, Outcome::uncertain);
-    }
     uint64_t& oldest = completed_.try_emplace(request->executor.node, answer.id).first->second;
     oldest = std::min(oldest, answer.id);
     const auto unsettled = unsettled_.find(request->command.partition);
@@ -380,11 +383,11 @@ void Coordinator::retry(OpenRequest& request) {
     request.is_in_doubt = true;
     request.lane->written = std::max(request.lane->written, request.id);
   }
-  // The request may be an endless script that has blocked its primary and caused the failover. A
+  // The request may be the long command that has blocked its primary and caused the failover. A
   // retry would block the next primary too.
   const bool is_endless =
-      command.runs_script && ((request.met_blocked_executor && !command.is_read) ||
-                              request.executor_busy_us > request.sent_us + command.timeout_us);
+      (request.met_blocked_executor && command.runs_script && !command.is_read) ||
+      request.suspected_us > request.sent_us + command.timeout_us;
   const bool is_unsafe =
       !command.is_read && !request.is_recorded && !QUORIS_PLANTED("data: a write is sent twice");
   // A request of a closed connection is not retried: it might pop an element that nobody receives.
@@ -411,7 +414,12 @@ bool Coordinator::take_back(OpenRequest& request) {
 bool Coordinator::is_lost(OpenRequest& request, const topology::Partition& entry,
                           uint64_t working_us) {
   if (!request.is_sent) return false;
-  if (delegate_.is_busy(request.executor.node)) request.executor_busy_us = delegate_.now_us();
+  if (delegate_.is_busy(request.executor.node)) {
+    request.executor_busy_us = delegate_.now_us();
+    if (request.command.runs_script || !delegate_.runs_script(request.executor.node)) {
+      request.suspected_us = request.executor_busy_us;
+    }
+  }
   if (entry.epoch == request.epoch || entry.primary == request.executor) {
     if (delegate_.is_blocked(request.command.partition, Level::one))
       request.met_blocked_executor = true;
@@ -651,7 +659,7 @@ void Coordinator::ask_replicas(Lane& lane) {
 void Coordinator::on_replica_read_reply(NodeNumber from, ReplicaReadReply answer) {
   QUORIS_PEER_INVARIANT(answer.position.synced == answer.where.epoch);
   OpenRequest* const request = lanes_.find(answer.id);
-  if (request == nullptr || request->agreement == nullptr) return;
+  if (request == nullptr || request->agreement == nullptr || request->is_given_up) return;
   if (request->previous != nullptr || !may_agree(*request->lane)) return;
   const PartitionIndex partition = request->command.partition;
   const topology::Partition* entry = delegate_.entry(partition);

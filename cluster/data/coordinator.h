@@ -41,6 +41,7 @@ class Coordinator {
     [[nodiscard]] virtual const topology::Partition* entry(PartitionIndex partition) const = 0;
     [[nodiscard]] virtual bool is_current(const topology::Primary& primary) const = 0;
     [[nodiscard]] virtual bool is_busy(NodeNumber node) const = 0;
+    [[nodiscard]] virtual bool runs_script(NodeNumber node) const = 0;
     [[nodiscard]] virtual bool is_blocked(PartitionIndex partition, Level level) const = 0;
 
     // Returns true if nothing has arrived from the partition's primary for a while.

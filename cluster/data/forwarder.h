@@ -34,6 +34,10 @@ class Forwarder final : public Coordinator::Delegate {
     return context_.busy().is_busy(node);
   }
 
+  [[nodiscard]] bool runs_script(NodeNumber node) const override {
+    return context_.busy().runs_script(node);
+  }
+
   [[nodiscard]] bool is_blocked(PartitionIndex partition, Level level) const override {
     return context_.is_blocked(partition, level);
   }

@@ -50,6 +50,7 @@ struct OpenRequest {
   uint64_t position = 0;  // the attempt's position in the send queue, for take_back()
   uint64_t sent_us = 0;
   uint64_t executor_busy_us = 0;  // when the primary was last seen busy; 0 if never
+  uint64_t suspected_us = 0;      // the same, unless it was running another request's script
   uint64_t outdated_us = 0;       // when a tick first saw a newer epoch; 0 if none has
 
   // --- time

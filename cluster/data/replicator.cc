@@ -399,7 +399,10 @@ void Replicator::tick() {
   const bool is_new_second = ++ticks_ % kTicksOfSecond == 0;
   awaiting_ = 0;
   for (uint16_t i = 0; i < count(); ++i) {
-    if (is_new_second) partitions_[i]->replica().results().age();
+    // Requests don't time out while their primary is busy, so their results must stay too.
+    if (is_new_second && !context_.busy().is_busy(partitions_[i]->entry().primary.node)) {
+      partitions_[i]->replica().results().age();
+    }
     if (partitions_[i]->is_at_rest()) continue;
     awaiting_ += partitions_[i]->replica().awaiting();
     partitions_[i]->tick();

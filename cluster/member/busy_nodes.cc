@@ -123,6 +123,11 @@ Activity BusyNodes::activity_of(NodeNumber node) const {
   return found->second.running.script.is_past_threshold ? Activity::blocked : Activity::busy;
 }
 
+bool BusyNodes::runs_script(NodeNumber node) const {
+  const auto found = busy_.find(node);
+  return found != busy_.end() && found->second.running.script.number != 0;
+}
+
 void BusyNodes::withdraw(NodeNumber primary, const Withdrawal& withdrawal) {
   send_busy_message(links_, primary, WithdrawRequest{.withdrawal = withdrawal});
   links_.flush();

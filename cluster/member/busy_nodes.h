@@ -81,6 +81,7 @@ class BusyNodes final : public BusyPeers {
   [[nodiscard]] bool is_any_busy() const override { return !busy_.empty(); }
 
   [[nodiscard]] Activity activity_of(NodeNumber node) const override;
+  [[nodiscard]] bool runs_script(NodeNumber node) const override;
   void withdraw(NodeNumber primary, const Withdrawal& withdrawal) override;
 
   // --- the bus ----------------------------------------------------------------------------------

@@ -55,6 +55,8 @@ class BusyPeers {
   // Returns false if all other nodes are Activity::normal.
   [[nodiscard]] virtual bool is_any_busy() const = 0;
   [[nodiscard]] virtual Activity activity_of(NodeNumber node) const = 0;
+  // Returns true if the node is busy with a script, and false for any other command.
+  [[nodiscard]] virtual bool runs_script(NodeNumber node) const = 0;
   // Asks a blocked primary to cancel its unread requests. The message is sent once and may be lost.
   virtual void withdraw(NodeNumber primary, const Withdrawal& withdrawal) = 0;
 };

@@ -43,6 +43,8 @@ struct Desk : Coordinator::Delegate {
 
   [[nodiscard]] bool is_busy(NodeNumber node) const override { return node == busy; }
 
+  [[nodiscard]] bool runs_script(NodeNumber /*node*/) const override { return is_in_script; }
+
   [[nodiscard]] bool is_blocked(PartitionIndex /*partition*/, Level /*level*/) const override {
     return false;
   }
@@ -91,6 +93,7 @@ struct Desk : Coordinator::Delegate {
   uint64_t now = 1'000;
   uint64_t held_us = 0;  // by long commands on this node
   NodeNumber busy{0};
+  bool is_in_script = false;
   bool is_quiet = false;
   std::optional<bool> has_result_tables = false;  // as in release 0.1.0
   std::vector<uint64_t> cancelled;
@@ -464,9 +467,11 @@ TEST_CASE("coordinator: a request is retried if its busy primary dies", "[data]"
   CHECK(desk.sent.size() == 2);
 }
 
-TEST_CASE("coordinator: after a long busy period everything but a script is retried", "[data]") {
+TEST_CASE("coordinator: a request that may be the long command is not retried", "[data]") {
   const bool runs_script = GENERATE(false, true);
   Failover desk;
+  desk.is_in_script = GENERATE(false, true);
+  const bool is_suspect = runs_script || !desk.is_in_script;
   std::optional<Outcome> ended;
   desk.coordinator.submit({.connection = 1, .content = "write", .runs_script = runs_script},
                           [&](Outcome outcome, std::string&& /*reply*/) { ended = outcome; });
@@ -475,8 +480,16 @@ TEST_CASE("coordinator: after a long busy period everything but a script is retr
   desk.held_us = member::kRequestUs;  // keeps the timeout from passing
   desk.coordinator.tick();
   desk.lose_primary();
-  CHECK(desk.sent.size() == (runs_script ? 1 : 2));
-  CHECK(ended == (runs_script ? std::optional(Outcome::uncertain) : std::nullopt));
+  CHECK(desk.sent.size() == (is_suspect ? 1 : 2));
+  CHECK(ended == (is_suspect ? std::optional(Outcome::uncertain) : std::nullopt));
+}
+
+TEST_CASE("coordinator: a read that was given up ignores its answer", "[data]") {
+  Failover desk;
+  desk.ask("GET a", true);
+  desk.coordinator.give_up_reads(PartitionIndex{0}, 1);
+  desk.answer(0, Outcome::done);
+  CHECK(desk.ends == Ends{"GET a: refused"});
 }
 
 TEST_CASE("coordinator: the write of a closed connection is not retried", "[data]") {
