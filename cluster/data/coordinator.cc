@@ -248,6 +248,7 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
   // An error such as -OOM would deny a write that the client may have read already.
   if (request.may_be_seen && (outcome != Outcome::done || reply.starts_with('-'))) {
     outcome = Outcome::uncertain;
+    reply.clear();
   }
   // A read has no effect, so it is never uncertain.
   if (command.is_read && outcome == Outcome::uncertain) outcome = Outcome::refused;
