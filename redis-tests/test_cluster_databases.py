@@ -183,6 +183,30 @@ class FirstSwap(ClusterTest):
         self.assertEqual((zero.call("DBSIZE"), one.call("DBSIZE")), (0, KEYS))
 
 
+class Unconfirmed(ClusterTest):
+    def test_a_transaction_that_needs_another_database_is_refused_as_a_whole(self):
+        cluster = start_cluster(self.cluster(0, "--partitions", "8"))
+        *living, absent = cluster.nodes
+        living[0].call("SET", "{t}a", "1")
+        absent.kill()
+        for node in living:  # after a restart a node doesn't know the absent member's release
+            node.terminate()
+            node.begin()
+        cluster.wait(lambda: all(node.call("GET", "{t}a") == b"1" for node in living),
+                     "the key is readable", 2 * JOIN_S)
+
+        def run(*command):
+            with living[0].client() as client:
+                for words in (("MULTI",), command, ("DEL", "{t}a")):
+                    client.call(*words)
+                return client.ask("EXEC").raw
+
+        for command in (("COPY", "{t}a", "{t}b", "DB", 1), ("MOVE", "{t}a", 1)):
+            self.assertRegex(run(*command), b"^-TRYAGAIN")
+            self.assertEqual(living[0].call("GET", "{t}a"), b"1")
+        self.assertEqual(run("COPY", "{t}a", "{t}b", "DB", 0), b"*2\r\n:1\r\n:1\r\n")
+
+
 class Faults(Restoring):
     def setUp(self):
         self.nodes = start_cluster(self.cluster(0, "--partitions", "8", "--repl-backlog-size", "1"))
