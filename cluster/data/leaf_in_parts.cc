@@ -1,6 +1,7 @@
 #include "cluster/data/leaf_in_parts.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace quoris::data {
@@ -44,9 +45,10 @@ bool LeafInParts::fill(const Sizes& sizes, LeafValues& values) {
   const ReplicaStore::LeafDifference differing =
       replica_store_.difference(partition_, bits_, there_);
   // A key's removal must precede the first part of the value that replaces it.
-  for (const uint64_t key : differing.removed) {
-    if (removed_.insert(key).second) values.removed.push_back(key);
-  }
+  std::ranges::copy(differing.removed, std::back_inserter(values.removed));
+  // A removed key may return with the same version, from a hint. It must then be sent.
+  std::erase_if(there_.keys,
+                [&](uint64_t key) { return std::ranges::binary_search(differing.removed, key); });
   elements_ = 0;
   std::vector<ReplicaStore::Stored> short_ones;
   bool is_through = true;

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <cstddef>
-#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -58,8 +57,7 @@ class LeafInParts {
   ReplicaStore& replica_store_;
   PartitionIndex partition_;
   unsigned bits_;
-  KeysOfLeaf there_;
-  std::set<uint64_t> removed_;  // the receiver's keys whose removal was sent
+  KeysOfLeaf there_;  // the receiver's keys, without those whose removal was sent
   std::vector<store::ValueParts> values_;
   std::string batch_;  // the encoded writes of the next message
   EncodedWrites writes_;

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/data/leaf_in_parts.h"
 #include "persistence/mutation_codec.h"
 #include "store/elements.h"
 #include "store/packed.h"
@@ -204,6 +205,41 @@ TEST_CASE("large values: they come in parts while they are changed", "[data]") {
   CHECK(ends.messages > 20);
   CHECK(ends.longest < 3 * kPart);
   CHECK(described(ends.receiver, "gone") == "-");
+}
+
+// A hint keeps its version, so a key can reach the primary exactly as the receiver once had it.
+TEST_CASE("large values: a key that returns after its removal was sent is sent again", "[data]") {
+  constexpr PartitionIndex kPartition{0};
+  Bench sender;
+  Bench receiver;
+  store::Outbox outbox;  // without listeners: only the stores take part
+  ReplicaStore source(sender.store, outbox, 1);
+  ReplicaStore target(receiver.store, outbox, 1);
+  const auto apply = [&](ReplicaStore& replica_store, const std::string& batch) {
+    replica_store.begin();
+    REQUIRE(replica_store.apply(kPartition, batch));
+    replica_store.end();
+  };
+  lead(sender);
+  add(sender, Kind::string, 0, kElements);
+  const std::string hint = receiver.put("hinted", "value");
+  apply(target, hint);
+
+  LeafInParts leaf(source, kPartition, 0, target.keys_of(kPartition, 0, 0));
+  size_t removals = 0;
+  for (bool is_complete = false; !is_complete;) {
+    LeafValues values;
+    is_complete = leaf.fill({.bytes = kPart, .value = kPart}, values);
+    apply(target, target.removal_of(kPartition, Covered(0), 0, 1, values.removed));
+    apply(target, values.batch);
+    removals += values.removed.size();
+    if (values.removed.empty()) continue;
+    REQUIRE_FALSE(is_complete);
+    apply(source, hint);
+  }
+  CHECK(removals == 1);
+  CHECK(receiver.value_of("hinted") == "value");
+  CHECK(target.digest(kPartition) == source.digest(kPartition));
 }
 
 TEST_CASE("large values: when the giver dies, another one begins anew", "[data]") {
