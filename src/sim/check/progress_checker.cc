@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/fault_point.h"
+#include "cluster/bus/bus_options.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
 
@@ -11,7 +14,7 @@ namespace quoris::sim {
 // Shared data may be on any node, and a newcomer waits until a majority lets it in, which takes a
 // good clock. Where there is no cluster yet nobody serves.
 bool ProgressChecker::is_excused(const Operation& operation) {
-  const uint64_t from_us = operation.invoked_us;
+  uint64_t from_us = operation.invoked_us;
   const uint64_t to_us = operation.ended_us;
   if (world().is_cluster() && operation.outcome == Outcome::refused && to_us < kFoundingUs) {
     return true;
@@ -26,6 +29,10 @@ bool ProgressChecker::is_excused(const Operation& operation) {
   if (has_failed && may_wait_for_resync && from_us < all_in_sync_from_us_) return true;
   if (disturbances_.of_node(operation.node, from_us, to_us)) return true;
   const bool is_newcomer = world().is_cluster() && operation.error == "LOADING";
+  // A wiped node is refused until its former self is declared down, and then backs off once.
+  if (is_newcomer && !world().machine(operation.node).is_first_of_its_name()) {
+    from_us -= std::min(from_us, bus::BusOptions().refused_backoff_us);
+  }
   if (!world().shares_data() && !is_newcomer) return false;
   if (disturbances_.of_network(from_us, to_us)) return true;
   // TCP's back-off can outlast the grace period of a network fault.

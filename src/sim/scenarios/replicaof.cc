@@ -393,12 +393,15 @@ class Replicaof final : public Scenario {
     }
   }
 
+  // The link applies cross-slot commands one at a time, so on a slow network it can be far behind.
+  // A try counts only if no value has changed since the last one. The run limits the total time.
   void await_catch_up(int tries_left) {
     is_catching_up_ = true;
     std::vector<Words> reads;
     reads.reserve(source_.keys.size());
     for (const auto& [key, value] : source_.keys) reads.push_back({"GET", key});
     reader_.send(reads, [this, tries_left](const Replies& replies) {
+      const bool has_advanced = note_values(replies);
       auto reply = replies.begin();
       for (const auto& [key, value] : source_.keys) {
         const Reply& got = *reply++;
@@ -409,10 +412,19 @@ class Replicaof final : public Scenario {
           break;
         }
         reader_.reconnect();
-        return reader_.after(kRetryUs, [this, tries_left] { await_catch_up(tries_left - 1); });
+        const int left = tries_left - (has_advanced ? 0 : 1);
+        return reader_.after(kRetryUs, [this, left] { await_catch_up(left); });
       }
       is_catching_up_ = false;
     });
+  }
+
+  // Returns true if the values differ from those of the previous call.
+  bool note_values(const Replies& replies) {
+    std::vector<std::string> values;
+    values.reserve(replies.size());
+    for (const Reply& reply : replies) values.push_back(reply.value.text);
+    return std::exchange(last_values_, values) != values;
   }
 
   SimRng rng_;
@@ -424,6 +436,7 @@ class Replicaof final : public Scenario {
   bool may_follow_again_ = false;
   bool is_quiet_ = false;
   bool is_catching_up_ = false;
+  std::vector<std::string> last_values_;  // as read by the last try of await_catch_up()
   uint32_t cross_slot_permille_ = 0;
   size_t baton_ = 0;
   uint64_t steps_ = 0;
