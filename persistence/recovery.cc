@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/planted.h"
 #include "persistence/cut_tail.h"
 #include "persistence/paths.h"
 
@@ -195,7 +196,8 @@ Status Recovery::replay_chunk(const LogChunk& chunk) {
       }
       ++i;
       if (is_left_out(mutation) || (options_.is_ignored && options_.is_ignored(mutation))) continue;
-      const Outcome outcome = imposed ? replay_->impose(mutation) : replay_->replay(mutation);
+      const Outcome outcome = imposed || is_flush_of_replica(mutation) ? replay_->impose(mutation)
+                                                                       : replay_->replay(mutation);
       if (Status noted = note_outcome(outcome, chunk, mutation); !noted) return noted;
     }
   }
@@ -223,6 +225,12 @@ bool Recovery::is_imposed(std::span<const store::Mutation> batch) const {
   return options_.imposing && std::ranges::any_of(batch, [this](const store::Mutation& mutation) {
            return mutation.db == *options_.imposing;
          });
+}
+
+// A replica's flushes have versions from several clocks, so a later one may have a lower version.
+bool Recovery::is_flush_of_replica(const store::Mutation& mutation) const {
+  return mutation.kind == store::MutationKind::flush && options_.imposing &&
+         !QUORIS_PLANTED("data: recovery skips a flush with a lower version");
 }
 
 Status Recovery::note_outcome(Outcome outcome, const LogChunk& chunk,

@@ -10,7 +10,7 @@
 // emits them.
 //
 // Where the store holds copies of what other nodes have, one database (Options::imposing) says
-// where they stand: a batch that changes it counts as it stands.
+// where they stand: a batch that changes it counts as it stands, and so does every flush.
 //
 // Invariant: what is in the store at the end is what the log's end says, or there is an error.
 // REQUIRES: the store is empty and has the directory's hash secret (another one only costs time),
@@ -114,6 +114,7 @@ class Recovery {
   void end_snapshot();
   [[nodiscard]] bool is_left_out(const store::Mutation& mutation);
   [[nodiscard]] Status tidy_log();
+  [[nodiscard]] bool is_flush_of_replica(const store::Mutation& mutation) const;
   [[nodiscard]] bool is_imposed(std::span<const store::Mutation> batch) const;
   [[nodiscard]] Status note_outcome(store::Replay::Outcome outcome, const LogChunk& chunk,
                                     const store::Mutation& mutation);

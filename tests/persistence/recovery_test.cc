@@ -319,6 +319,29 @@ TEST_CASE("recovery: a batch that touches the imposing database counts as it sta
   CHECK(node.batches == (has_snapshot ? std::vector<size_t>{3, 1} : std::vector<size_t>{2, 3, 1}));
 }
 
+// A resync clears a replica with a version from the replica's clock, which may be ahead.
+TEST_CASE("recovery: a replica replays a flush whose version is below an earlier one",
+          "[persistence]") {
+  const bool has_snapshot = GENERATE(false, true);
+  CAPTURE(has_snapshot);
+  const auto change = [](store::MutationKind kind, std::string_view key, uint64_t version) {
+    return std::array{store::Mutation{
+        .kind = kind, .db = kDb, .version = store::Version{version}, .key = key, .value = key}};
+  };
+  Node node;
+  node.take(change(store::MutationKind::flush, "", 90));
+  node.take(change(store::MutationKind::put_string, "flushed", 40));
+  if (has_snapshot) node.snapshot(true);
+  node.take(change(store::MutationKind::flush, "", 50));
+  node.take(change(store::MutationKind::put_string, "kept", 60));
+  node.stop();
+  node.imposing = DbIndex{2};
+  Contents contents;
+  REQUIRE(node.recover(&contents));
+  CHECK(contents.size() == 1);
+  CHECK(contents == node.states.back().second);
+}
+
 TEST_CASE("recovery: batches that the snapshot includes are shown, too", "[persistence]") {
   Node node;
   for (size_t i = 0; i < 12; ++i) node.turn();
