@@ -89,6 +89,19 @@ TEST_CASE("client scenarios: each reports a planted bug", "[sim]") {
   CHECK(is_found);
 }
 
+TEST_CASE("client scenarios: a flush that recovery skips is reported", "[sim]") {
+  if (!kHasPlantedBugs) return;
+  SimOptions options = small_cluster_with("flushes", {"--faults", "kill", "--partitions", "1"});
+  options.plant = "data: recovery skips a flush with a lower version";
+  uint64_t seed = 1;
+  while (seed <= 20 && run_simulation(options, seed).passed()) ++seed;
+  REQUIRE(seed <= 20);
+  options.plant.clear();
+  const SimReport report = run_simulation(options, seed);
+  INFO(complaints_of(report));
+  CHECK(report.passed());
+}
+
 TEST_CASE("client scenarios: a batched read that skips a partition's quorum is reported", "[sim]") {
   if (!kHasPlantedBugs) return;
   const SimOptions options =

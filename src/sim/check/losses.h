@@ -59,6 +59,12 @@ class Losses final : public Checker {
   // The allowed losses of a partition so far, oldest first.
   [[nodiscard]] std::span<const Loss> of(PartitionIndex partition) const;
 
+  // True if the operator has wiped the node, or removed it by force.
+  [[nodiscard]] bool is_discarded(NodeNumber node) const { return discarded_.contains(node); }
+
+  // Called when a partition has left replicas that were all discarded. REMOVE has announced that.
+  void note_all_discarded(PartitionIndex partition, Epoch epoch) { allow(partition, epoch, 0); }
+
   // Called when the primary of `entry` sends a reply.
   void note_reply(PartitionIndex partition, const topology::Partition& entry);
 

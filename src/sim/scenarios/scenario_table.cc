@@ -14,6 +14,7 @@ extern const ScenarioRow kBootstrapScenario;
 extern const ScenarioRow kDamagedValuesScenario;
 extern const ScenarioRow kEvictionScenario;
 extern const ScenarioRow kFailoverScenario;
+extern const ScenarioRow kFlushesScenario;
 extern const ScenarioRow kIdempotentProducersScenario;
 extern const ScenarioRow kLongScriptsScenario;
 extern const ScenarioRow kMinReplicasScenario;
@@ -52,6 +53,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kDamagedValuesScenario,         //
       &kEvictionScenario,              //
       &kFailoverScenario,              //
+      &kFlushesScenario,               //
       &kIdempotentProducersScenario,   //
       &kLongScriptsScenario,           //
       &kMinReplicasScenario,           //
