@@ -338,7 +338,8 @@ TEST_CASE("recovery: a replica replays a flush whose version is below an earlier
   node.imposing = DbIndex{2};
   Contents contents;
   REQUIRE(node.recover(&contents));
-  CHECK(contents.size() == 1);
+  CHECK_FALSE(contents.contains("0:flushed"));
+  CHECK(contents.contains("0:kept"));
   CHECK(contents == node.states.back().second);
 }
 
