@@ -120,8 +120,12 @@ void Losses::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view 
   const auto discarded = static_cast<size_t>(std::ranges::count_if(
       replicas, [this](NodeNumber node) { return discarded_.contains(node); }));
   // A replica that drops damaged values holds no position until its resync ends.
-  const size_t damaged = has_damage_ && discarded > 0 ? incomplete_.size() : 0;
-  if (discarded + damaged > replicas.size() / 2) return allow(*partition, entry.epoch, 0);
+  const auto gone = static_cast<size_t>(std::ranges::count_if(replicas, [&](NodeNumber node) {
+    const Machine* const holder = machine_of(world(), node);
+    return discarded_.contains(node) ||
+           (has_damage_ && holder != nullptr && incomplete_.contains(holder->index()));
+  }));
+  if (discarded > 0 && gone > replicas.size() / 2) return allow(*partition, entry.epoch, 0);
   if (!power_cuts_.empty()) {
     return allow(*partition, entry.epoch,
                  std::ranges::min(power_cuts_, {}, &PowerCut::lost_since_us).lost_since_us);

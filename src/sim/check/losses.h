@@ -1,10 +1,11 @@
 // Losses: the losses of acknowledged data that the docs allow, and a count of the excuses made.
 //
-// A loss is allowed only if a primary announces it when it takes over, and only if one of these
-// explains it:
+// A loss is allowed only if it is announced, by a primary that takes over or by the REMOVE that
+// gives up all replicas, and only if one of these explains it:
 //  - Power cuts under `appendfsync everysec` (the last two seconds) or `no` (everything).
 //  - The operator has discarded the data of replicas, by emptying a disk or by a forced REMOVE.
 //    A primary that was removed while cut off answers until it notices. Those writes are lost too.
+//    Beside a discarded replica, one that has dropped damaged values counts as discarded.
 // An announcement that nothing explains is a complaint. Failing disks, a crash during a start, torn
 // logs and damaged values can leave a primary in doubt: they explain the announcement, but excuse
 // no loss. The same holds for a deposed primary that ends its takeover after the cluster recovered.

@@ -226,10 +226,16 @@ void ReplicationChecker::check_majority(PartitionIndex index, const topology::Pa
   if (!state.promised) return;
   if (is_on_majority(index, entry.replicas, *state.promised)) return;
   // A move ends without the data if all replicas were given up (docs/protocol.md, "Moves", rule 5).
-  const bool has_survived = std::ranges::any_of(state.replicas, [&](const auto& replica) {
-    return replica.second.reached >= *state.promised && !losses_.is_discarded(replica.first);
-  });
-  if (!has_survived) return losses_.note_all_discarded(index, entry.epoch);
+  size_t holders = 0;
+  size_t discarded = 0;
+  for (const auto& [node, replica] : state.replicas) {
+    if (replica.reached < *state.promised) continue;
+    ++holders;
+    if (losses_.is_discarded(node)) ++discarded;
+  }
+  if (entry.epoch > state.promised->synced && holders > 0 && discarded == holders) {
+    return losses_.note_all_discarded(index, entry.epoch);
+  }
   complain_of(index, fmt::format("{} is acknowledged, but no majority of epoch {} has logged it",
                                  position_text(*state.promised), raw(entry.epoch)));
 }
