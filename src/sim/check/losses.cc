@@ -34,11 +34,11 @@ bool Losses::excuses(std::string_view key, std::optional<uint64_t> acknowledged_
 }
 
 bool Losses::excuses(PartitionIndex partition, std::optional<uint64_t> acknowledged_us) {
-  // A reply that left before the loss may reach its client after it.
+  // A reply that left before `until_us` may reach its client later.
   constexpr uint64_t kReplyLateUs = 5'000'000;
   const bool is_excused = std::ranges::any_of(of(partition), [&](const Loss& loss) {
     return !acknowledged_us ||
-           (*acknowledged_us >= loss.since_us && *acknowledged_us <= loss.at_us + kReplyLateUs);
+           (*acknowledged_us >= loss.since_us && *acknowledged_us <= loss.until_us + kReplyLateUs);
   });
   if (is_excused) ++excuses_;
   return is_excused;

@@ -33,7 +33,7 @@ class Losses final : public Checker {
     bool disks_fail = false;
   };
 
-  // Writes that were acknowledged from `since_us` to `at_us` may be gone after `at_us`.
+  // Writes that were acknowledged from `since_us` to `until_us` may be gone after `at_us`.
   struct Loss {
     uint64_t since_us = 0;
     uint64_t at_us = 0;

@@ -77,5 +77,17 @@ TEST_CASE("losses: one lasts while a discarded primary of an earlier epoch answe
   CHECK(loss.until_us == bench.world.now_us());
 }
 
+TEST_CASE("losses: a write is excused for as long as the discarded primary answers", "[sim]") {
+  LossesBench bench;
+  bench.announce_loss();
+  for (int i = 0; i < 6; ++i) bench.run_a_second();
+  CHECK_FALSE(bench.losses.excuses(LossesBench::kPartition, bench.world.now_us()));
+
+  topology::Partition earlier = bench.entry;
+  earlier.epoch = Epoch{raw(earlier.epoch) - 1};
+  bench.losses.note_reply(LossesBench::kPartition, earlier);
+  CHECK(bench.losses.excuses(LossesBench::kPartition, bench.world.now_us()));
+}
+
 }  // namespace
 }  // namespace quoris::sim
