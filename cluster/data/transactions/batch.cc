@@ -57,7 +57,7 @@ bool is_aborted_by_fault(BatchId id, const Transactions& requests) {
 }
 
 // Fault point: a batch with a late write stands still, so that the cancellation finds it there.
-// Such a write reaches the sequencer only in the periods in which admission does not hold it.
+// It does so only in every other period, because the cancellation may never arrive.
 bool is_held_by_fault(const Context& context, const Transactions& requests) {
   const auto is_late = [](const Transaction& one) {
     return !one.is_cancelled && is_late_write(one.request.id, one.request.is_read);

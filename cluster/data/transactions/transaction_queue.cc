@@ -1,5 +1,7 @@
 #include "cluster/data/transactions/transaction_queue.h"
 
+#include <algorithm>
+
 #include "base/fault_point.h"
 #include "base/planted.h"
 
@@ -26,6 +28,9 @@ void TransactionQueue::add(Transaction&& transaction) {
 }
 
 void TransactionQueue::put_back(Transactions& transactions) {
+  if (std::ranges::any_of(transactions, &Transaction::is_cancelled)) {
+    QUORIS_REACHED("data: a cancelled transaction leaves its batch");
+  }
   if (!QUORIS_PLANTED("transactions: a cancellation during a batch is forgotten")) {
     transactions.remove_if([](const Transaction& one) { return one.is_cancelled; });
   }
