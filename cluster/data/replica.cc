@@ -64,8 +64,6 @@ void Replica::restore(const ReplicaState& state, bool is_truncated) {
 
 // Resumes an installation that a restart has interrupted.
 void Replica::go_on_installing(bool is_truncated) {
-  QUORIS_REACHED("data: a start continues the installation of a resync");
-  is_late_ = true;
   ReplicaState target = installation_->target();
   // If the replica acknowledged changes beyond the resync's position, mark it as truncated.
   if (state_.claim > target.position) {
@@ -76,6 +74,12 @@ void Replica::go_on_installing(bool is_truncated) {
     target.lose(Completeness::truncated,
                 {.synced = target.position.synced, .count = kMaxPosition.count});
   }
+  resume_installation(target);
+}
+
+void Replica::resume_installation(const ReplicaState& target) {
+  QUORIS_REACHED("data: a start continues the installation of a resync");
+  is_late_ = true;
   installation_->promise(target, context_.now_ms());
   context_.scheduler().note_work(index_);
 }
@@ -84,8 +88,10 @@ void Replica::forget() {
   state_ = ReplicaState();
   state_.claim = kMaxPosition;
   installation_ = Installation::find(context_.replica_store(), index_);
-  if (installation_ != nullptr) give_up_installation();
   persist_state();
+  if (installation_ == nullptr) return;
+  // Finish it: a value may span batches, and its first part already has the version of the whole.
+  resume_installation(state_);
 }
 
 void Replica::persist_state(bool drops_parts) {

@@ -210,6 +210,7 @@ class Replica {
   void leave_resync();
   void give_up_installation();
   void go_on_installing(bool is_truncated);
+  void resume_installation(const ReplicaState& target);
   void arrive();
   [[nodiscard]] bool install(const InSync& message);
 

@@ -256,5 +256,21 @@ TEST_CASE("walk: what is promised goes in by slices, in the next epoch as well",
   }
 }
 
+TEST_CASE("resync: a replica that has lost its position still finishes an installation", "[data]") {
+  Bench bench(1, kBytes, kBytes, kSmall);
+  static_cast<void>(bring(bench, false));
+  bench.room_left = kBytes << 10;
+  while (!bench.replica().is_installing()) {
+    bench.replicator->run();
+    bench.outbox.end_turn();
+  }
+  REQUIRE(bench.value_of("b") != "new");
+  bench.replicator->restore({}, false, true);
+  bench.pass(50);
+  CHECK(bench.value_of("a") + bench.value_of("b") + bench.value_of("c") == "newnew-");
+  CHECK(bench.replica().state() == ReplicaState{.position = {}, .claim = kMaxPosition, .past = {}});
+  CHECK_FALSE(bench.replica().is_in_sync());
+}
+
 }  // namespace
 }  // namespace quoris::data::testing
