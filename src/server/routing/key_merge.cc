@@ -161,6 +161,8 @@ void KeyMerge::end() {
   has_ended_ = true;
   // Without a log, save again: keys may have arrived from other nodes since the last snapshot.
   if (storage_.durability().directory() != nullptr && !runtime_.values().appendonly) save({});
+  // A restart replays old cluster maps, in which a merge ends that this process had no part in.
+  if (!has_begun_) return;
   const uint64_t took_ns = runtime_.env().clock.monotonic_ns() - began_ns_;
   runtime_.log().write(
       LogLevel::notice,
