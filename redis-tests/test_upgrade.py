@@ -1,12 +1,14 @@
 """Keys that nodes had of their own become a cluster's: those of a node that ran alone and founds
 one, and those of members that were founded before clusters kept their data together."""
 
+import glob
 import os
 import shutil
+import subprocess
 import tempfile
 
 from cluster import JOIN_S, ClusterTest
-from harness import start_quoris
+from harness import QUORIS, start_quoris
 from stored_data import unpack
 from test_restart import contents
 
@@ -90,6 +92,31 @@ class Upgrade(ClusterTest):
         founder.begin()
         self.wait_served(cluster, [founder])
         self.check_same(founder, wanted)
+
+    def test_a_founder_with_a_repaired_log_trusts_its_replicas_after_a_crash(self):
+        cluster = self.cluster()
+        founder = cluster.add("--appendfsync", "always")
+        alone = start_quoris("--dir", founder.data, "--appendonly", "yes",
+                             "--appendfsync", "always")
+        self.addCleanup(alone.stop)
+        with alone.client() as client:
+            for i in range(50):
+                client.call("SET", f"key:{i}", f"value {i}")
+        alone.kill()
+        (path,) = glob.glob(os.path.join(founder.data, "log-*"))
+        with open(path, "r+b") as file:
+            file.seek(file.read().index(b"value 20"))
+            file.write(b"VALUE")
+        subprocess.run([QUORIS, "check", "--repair", founder.data], check=True, capture_output=True)
+        founder.begin()
+        self.wait_served(cluster, [founder])
+        cluster.wait(lambda: founder.info("persistence").get("aof_rewrites") == "1",
+                     "the repaired log is rewritten", JOIN_S)
+        founder.kill()
+        founder.begin()
+        self.wait_served(cluster, [founder])
+        cluster.wait(lambda: founder.reply("DBSIZE") == ":49\r\n", "it serves its keys", JOIN_S)
+        self.assertNotIn("may be lost", founder.output())
 
     def test_a_node_with_keys_can_not_join(self):
         cluster = self.cluster(1)

@@ -57,6 +57,7 @@ void Saving::begin_with(const Manifest& manifest, const persistence::Recovery::R
   manifest_.snapshots.erase(manifest_.snapshots.begin(), used);
   figures_.last_save_s = runtime_.now_us() / 1'000'000;
   figures_.last_bytes = report.snapshot_bytes;
+  follows_repair_ = report.log.follows_repair;
 }
 
 Status Saving::set_log_end(std::optional<persistence::LogPosition> end) {
@@ -299,13 +300,19 @@ void Saving::tick() {
   if (runtime_.env().clock.monotonic_ns() < retry_at_ns_) return;
   // Nothing else might ask for one for as long as writes are refused because the last one failed.
   if (!refusal().empty()) return begin(Kind::snapshot, {});
-  if (is_due_by_gap() || is_due_by_log()) return begin(Kind::rewrite, {});
+  if (is_due_by_gap() || is_due_by_repair() || is_due_by_log()) return begin(Kind::rewrite, {});
   if (is_due_by_save_points()) begin(Kind::snapshot, {});
 }
 
 // What is appended counts only when there is a snapshot behind the gap: the one that was begun when
 // `appendonly` was set has failed, or was being published as that happened.
 bool Saving::is_due_by_gap() const { return runtime_.values().appendonly && manifest_.log_end; }
+
+// A member that reads a repaired log distrusts its replicas' positions. Without a snapshot past the
+// repair, every later start would do so too.
+bool Saving::is_due_by_repair() const {
+  return follows_repair_ && figures_.saves == 0 && runtime_.cluster() != nullptr;
+}
 
 bool Saving::is_due_by_save_points() const {
   const int64_t since_s = runtime_.now_us() / 1'000'000 - figures_.last_save_s;

@@ -129,6 +129,7 @@ class Saving {
   [[nodiscard]] bool is_due_by_save_points() const;
   [[nodiscard]] bool is_due_by_log() const;
   [[nodiscard]] bool is_due_by_gap() const;
+  [[nodiscard]] bool is_due_by_repair() const;
 
   Runtime& runtime_;
   Storage& storage_;
@@ -143,6 +144,7 @@ class Saving {
   bool was_empty_ = false;                       // there was no data when the walk that runs began
   bool has_begun_ = false;                       // the walk
   bool publishing_ = false;
+  bool follows_repair_ = false;  // the log that was loaded has been repaired
   bool waits_for_log_ = false;   // the one before it is being closed
   uint64_t changes_before_ = 0;  // of the walk that runs
   uint64_t retry_at_ns_ = 0;     // none is begun by itself before
