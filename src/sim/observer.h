@@ -82,6 +82,9 @@ class Observer {
   // The operator asks for REMOVE of this machine's member, with or without FORCE.
   virtual void on_removal(Machine& /*machine*/) {}
 
+  // The operator asks for REMOVE of a member whose machine is retired.
+  virtual void on_retired_removal(NodeNumber /*node*/) {}
+
   // The operator has knowingly given up a member's data (a forced REMOVE).
   virtual void on_discarded(NodeNumber /*node*/) {}
 

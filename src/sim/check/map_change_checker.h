@@ -36,6 +36,8 @@ class MapChangeChecker final : public Checker {
   void on_turn(Machine& machine) override;
   void on_removal(Machine& machine) override;
 
+  void on_retired_removal(NodeNumber node) override { removed_.insert(node); }
+
   void note_number(Machine& machine);
   void replay_change(Replay& replay, LogIndex index, const topology::MapChange& change);
   void check_members(Replay& replay, const std::vector<topology::Member>& before,

@@ -157,7 +157,9 @@ void CarelessOperator::follow(size_t node, const topology::ClusterMap& map) {
   }
   if (member != nullptr || std::exchange(known_[node].is_dismissed, true)) return;
   world_.queue().schedule(kFindOutUs, [this, node, number] {
-    if (number_of(node) == number) world_.machine(node).retire();
+    if (number_of(node) != number) return;
+    retired_[world_.machine(node).node_name()] = number;
+    world_.machine(node).retire();
   });
 }
 
@@ -166,6 +168,13 @@ void CarelessOperator::clean_up(const topology::ClusterMap& map) {
   if (topology::are_moves_paused(map)) tell_leader({"CLUSTER", "MOVES", "RESUME"});
   const Machine* leader = leader_of(world_);
   if (leader == nullptr) return;
+  // A removed node that had not stored its admission may have been admitted again as it retired.
+  for (const auto& [name, removed] : retired_) {
+    const topology::Member* const again = map.find_name(name);
+    if (again == nullptr || again->number == removed) continue;
+    for (Observer* observer : world_.observers()) observer->on_retired_removal(again->number);
+    tell_leader({"CLUSTER", "REMOVE", word_of(again->number)});
+  }
   // All seeds of a newcomer may have left.
   for (size_t node = 0; node < world_.nodes(); ++node) {
     const control::Control* control = world_.machine(node).control();

@@ -9,8 +9,10 @@
 
 #include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "sim/clients/scripted_client.h"
@@ -23,7 +25,7 @@ class CarelessOperator {
   // Called when a machine begins to depart (true), and when it stays after all (false).
   using OnDeparture = std::function<void(size_t node, bool departs)>;
 
-  // No command is begun or repeated after `until_us`, except to resume moves and let nodes in.
+  // No command is begun or repeated after `until_us`, except those that bring the cluster to rest.
   CarelessOperator(World& world, uint64_t until_us, OnDeparture on_departure);
 
   // `node` is the index of a machine. Both repeat the command for a few seconds until it succeeds.
@@ -69,6 +71,8 @@ class CarelessOperator {
   size_t open_forces_ = 0;        // that may still take effect
   LogIndex seen_{0};              // the version of the newest map so far
   uint64_t clean_up_us_ = 0;
+  // The nodes that the operator has switched off: their numbers by name.
+  std::map<std::string, NodeNumber> retired_;
 };
 
 }  // namespace quoris::sim
