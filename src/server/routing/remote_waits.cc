@@ -286,6 +286,7 @@ void RemoteWaits::on_response(SessionId id, uint64_t ticket, member::Outcome out
                                answer.reply.starts_with("-WRONGTYPE") &&
                                !std::exchange(wait.has_met_other_type, true);
     if (!wait.is_poll && !needs_one_key) return serve(id, std::move(answer.reply));
+    if (wait.is_poll && !session.blocked().interruption) return on_poll_found(id);
     wait.note_filled(wait.asked);
   } else if (outcome == member::Outcome::done && !wait.is_poll && retries_at_sequencer(wait)) {
     wait.note_poll(wait.asked);
@@ -298,6 +299,14 @@ void RemoteWaits::on_response(SessionId id, uint64_t ticket, member::Outcome out
     return connections_.clients().unblock(session, *reason);
   }
   retry(id);
+}
+
+// The elements go to the head of the queue, which need not be the client that has polled.
+void RemoteWaits::on_poll_found(SessionId id) {
+  const std::string key = waits_.at(id).asked;
+  const QueueId queue = waits_.at(id).queue;
+  wake_queue(key, queue);
+  if (waits_.all().contains(id)) retry(id);
 }
 
 void RemoteWaits::serve(SessionId id, std::string&& reply) {

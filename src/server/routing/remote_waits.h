@@ -123,6 +123,7 @@ class RemoteWaits final : public store::KeyWaiters {
   [[nodiscard]] bool spans_partitions(const Wait& wait) const;
   // Returns true if the wait's retries run at the sequencer.
   [[nodiscard]] bool retries_at_sequencer(const Wait& wait) const;
+  void on_poll_found(SessionId id);
   void serve(SessionId id, std::string&& reply);
   void forget(SessionId id);
   void end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason);

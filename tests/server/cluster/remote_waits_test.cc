@@ -54,4 +54,34 @@ TEST_CASE("remote waits: timeout, CLIENT UNBLOCK and disconnect lose no element"
   CHECK(clients.blocked_count() == 0);
 }
 
+TEST_CASE("remote waits: a client's poll doesn't put it ahead of an earlier client", "[server]") {
+  ThreeMembers members;
+  DurableMachine& machine = members.machine(0);
+  Clients& clients = machine.node().connections().clients();
+  const std::string key = members.key_led_by(1);
+  const std::string other = members.key_led_by(2);
+  DurableMachine::Client pusher = members.machine(1).connect();
+  // The push meets the third client's polls at each of their steps.
+  for (int delay_ms = 0; delay_ms < 4; ++delay_ms) {
+    CAPTURE(delay_ms);
+    DurableMachine::Client first = machine.connect();
+    DurableMachine::Client second = machine.connect();
+    for (DurableMachine::Client* const client : {&first, &second}) {
+      REQUIRE(machine.at_once(*client, {"BLPOP", key, "0"}).empty());
+      members.run(100);
+    }
+    DurableMachine::Client third = machine.connect();
+    REQUIRE(machine.at_once(third, {"BLPOP", other, key, "0"}).empty());
+    const Session& session = *clients.all().back();
+    for (int ms = 0; ms < 100 && !session.is_blocked(); ++ms) members.run(1);
+    REQUIRE(session.is_blocked());
+    members.run(delay_ms);
+    static_cast<void>(members.machine(1).at_once(pusher, {"RPUSH", key, "1st", "2nd", "3rd"}));
+    members.run(100);
+    CHECK(first.received().ends_with("1st\r\n"));
+    CHECK(second.received().ends_with("2nd\r\n"));
+    CHECK(third.received().ends_with("3rd\r\n"));
+  }
+}
+
 }  // namespace quoris::server
