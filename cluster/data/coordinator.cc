@@ -343,6 +343,13 @@ void Coordinator::park(OpenRequest& request) {
   delegate_.on_parked(request);
 }
 
+bool Coordinator::has_sent_successor(uint64_t id) {
+  // Search from the end, because refusals arrive in order.
+  const OpenRequest* later = lanes_.find(id)->lane->last;
+  while (later->id > id && !later->is_sent) later = later->previous;
+  return later->id > id;
+}
+
 void Coordinator::redirect(uint64_t id) {
   Command copy = lanes_.find(id)->command;
   copy.partition = sequencer_;
@@ -528,7 +535,10 @@ void Coordinator::tick() {
   lanes_.for_each([&](OpenRequest& request) {
     if (request.is_parked) parked.insert(request.lane);
     if (request.waits_in_place() || request.is_parked) return;
-    if (parked.contains(request.lane)) request.due_us = working_us + request.command.timeout_us;
+    // A sent request keeps its deadline, because the parked one waits for its outcome.
+    if (parked.contains(request.lane) && !request.is_sent) {
+      request.due_us = working_us + request.command.timeout_us;
+    }
     if (request.previous == nullptr) ask_replicas(*request.lane);
     const topology::Partition* entry = delegate_.entry(request.command.partition);
     if (entry != nullptr) extend(request, *entry, working_us);

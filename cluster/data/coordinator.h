@@ -149,6 +149,8 @@ class Coordinator {
     return unsettled_.contains(partition);
   }
 
+  // Returns true if a request behind this one in its lane still awaits the primary's answer.
+  [[nodiscard]] bool has_sent_successor(uint64_t id);
   // Submits a copy of a parked request to the sequencer. The request ends together with the copy.
   void redirect(uint64_t id);
   void end_parked(uint64_t id, Outcome outcome, std::string&& reply);

@@ -131,6 +131,13 @@ bool ConnectionOrder::step(uint64_t id, Connection& connection) {
   // Another call of the same script may have been redirected while this one waited.
   if (!is_parked) choose_route(connection.held.front().command);
   const uint64_t parked = is_parked ? *connection.parked.begin() : kAfterAllRequests;
+  // The primary refuses the lane's later requests only while it believes that the script is open.
+  // One that is still in flight when the script ends could run, or be refused, out of order.
+  if (is_parked && coordinator_->has_sent_successor(parked) &&
+      !QUORIS_PLANTED("transactions: a redirect doesn't wait for requests in flight")) {
+    QUORIS_REACHED("data: a redirect waits for a request in flight");
+    return false;
+  }
   const bool is_transaction = is_parked || connection.held.front().command.partition == sequencer();
   const bool has_failed = std::exchange(connection.has_probe_failed, false);
   if (!has_failed) {
