@@ -1,8 +1,10 @@
 // Clients that wait for a key whose primary is another node.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 #include <string>
+#include <vector>
 
 #include "base/units.h"
 #include "cluster/member/member.h"
@@ -14,9 +16,9 @@ namespace quoris::sim {
 namespace {
 
 struct WaitBench {
-  WaitBench()
+  explicit WaitBench(size_t nodes = 3)
       : world({.seed = 1,
-               .nodes = 3,
+               .nodes = nodes,
                .is_cluster = true,
                .shares_data = true,
                .settings = {{"protected-mode", "no"}, {"save", ""}}}) {
@@ -39,16 +41,25 @@ struct WaitBench {
     return client.received;
   }
 
+  NodeNumber number_of(size_t machine) { return world.machine(machine).member()->number(); }
+
+  const topology::Partition& partition_of(const std::string& key) {
+    const auto& partitions = world.machine(0).member()->map().partitions;
+    return partitions[raw(
+        topology::partition_of(topology::slot_of(key), static_cast<uint32_t>(partitions.size())))];
+  }
+
+  template <class Predicate>
+  std::string find_key(const Predicate& is_wanted) {
+    for (int number = 0;; ++number) {
+      std::string key = std::to_string(number);
+      if (is_wanted(partition_of(key))) return key;
+    }
+  }
+
   // A key whose primary is the second node.
   std::string far_key() {
-    const member::Member& primary = *world.machine(1).member();
-    const auto& partitions = primary.map().partitions;
-    for (int number = 0;; ++number) {
-      const std::string key = std::to_string(number);
-      const PartitionIndex partition =
-          topology::partition_of(topology::slot_of(key), static_cast<uint32_t>(partitions.size()));
-      if (partitions[raw(partition)].primary.node == primary.number()) return key;
-    }
+    return find_key([&](const auto& partition) { return partition.primary.node == number_of(1); });
   }
 
   World world;
@@ -160,6 +171,59 @@ TEST_CASE("waits: one at ALL that lacks a copy holds up nobody behind it", "[sim
   bench.run(kUsPerSecond);
   CHECK(got(bench.second, "a"));
   CHECK(bench.waiter.received.empty());
+}
+
+TEST_CASE("waits: a client that needs a partition without a quorum starves nobody", "[sim]") {
+  const bool stops_sequencer = GENERATE(false, true);
+  CAPTURE(stops_sequencer);
+  WaitBench bench(5);
+  // The empty key is in the sequencer's partition.
+  const auto sequencer_replicas = bench.partition_of("").replicas;
+  std::vector<size_t> victims;
+  size_t survivor = 0;
+  for (size_t machine = 0; machine < 5; ++machine) {
+    const bool is_replica = topology::contains(sequencer_replicas, bench.number_of(machine));
+    if (is_replica == stops_sequencer && victims.size() < 2) {
+      victims.push_back(machine);
+    } else {
+      survivor = machine;
+    }
+  }
+  for (Asker* client : {&bench.waiter, &bench.beside, &bench.second, &bench.third}) {
+    client->connect(survivor);
+  }
+  bench.run(10 * kUsPerMs);
+  const auto key_losing = [&](ptrdiff_t replicas) {
+    return bench.find_key([&](const topology::Partition& partition) {
+      return replicas == std::ranges::count_if(victims, [&](size_t machine) {
+               return topology::contains(partition.replicas, bench.number_of(machine));
+             });
+    });
+  };
+  const std::string key = key_losing(0);
+  const std::string other = key_losing(stops_sequencer ? 1 : 2);
+  REQUIRE(bench.ask(bench.waiter, fmt::format("BLPOP {} {} 0", key, other)).empty());
+  bench.run(kUsPerSecond);
+  for (const size_t machine : victims) bench.world.machine(machine).pause();
+  bench.run(6 * kUsPerSecond);
+
+  REQUIRE(bench.ask(bench.second, "BLPOP " + key + " 0").empty());
+  bench.ask(bench.beside, "RPUSH " + key + " a");
+  bench.run(10 * kUsPerSecond);
+  CHECK(got(bench.second, "a"));
+
+  // Only the first element waits for the first client's retry to fail.
+  REQUIRE(bench.ask(bench.third, "BLPOP " + key + " 0").empty());
+  bench.ask(bench.beside, "RPUSH " + key + " b");
+  CHECK(got(bench.third, "b"));
+
+  for (const size_t machine : victims) bench.world.machine(machine).resume();
+  bench.run(10 * kUsPerSecond);
+  CAPTURE(bench.waiter.received);
+  CHECK(bench.waiter.received.empty());
+  bench.ask(bench.beside, "RPUSH " + key + " c");
+  bench.run(100 * kUsPerMs);
+  CHECK(got(bench.waiter, "c"));
 }
 
 TEST_CASE("waits: a client that waits outlives a primary that falls silent", "[sim]") {

@@ -160,7 +160,8 @@ void RemoteWaits::poll(bool claims_only) {
       Wait& wait = waits_.at(id);
       if (wait.queue.claim.empty() ? claims_only : runtime_.is_paused()) continue;
       if (connections_.clients().find(id)->is_leaving()) continue;
-      if (!wait.is_reader() && !polled.insert(wait.queue).second) continue;
+      if (polled.contains(wait.queue)) continue;
+      if (!wait.is_reader() && !wait.is_stalled) polled.insert(wait.queue);
       wait.note_poll(key.name);
       polling.emplace(ticket, id);
     }
@@ -178,7 +179,8 @@ void RemoteWaits::Wait::note_poll(std::string_view key) {
   if (std::ranges::find(to_poll, key) == to_poll.end()) to_poll.emplace_back(key);
 }
 
-// Wakes the queue's first client. If it has a request in flight, it retries after the response.
+// Wakes the queue's first client that is not stalled, and the stalled ones before it. A client that
+// has a request in flight retries after the response.
 void RemoteWaits::wake_queue(std::string_view key, const QueueId& queue, uint64_t after) {
   while (const auto next =
              waits_.index().next({.db = queue.database, .name = key, .type = queue.type}, after)) {
@@ -187,7 +189,9 @@ void RemoteWaits::wake_queue(std::string_view key, const QueueId& queue, uint64_
     if (wait.queue != queue) continue;
     if (!wait.may_take() && connections_.clients().find(next->session)->is_leaving()) continue;
     wait.note_filled(key);
-    return retry(next->session);
+    const bool is_stalled = wait.is_stalled;
+    retry(next->session);
+    if (!is_stalled) return;
   }
 }
 
@@ -291,14 +295,24 @@ void RemoteWaits::on_response(SessionId id, uint64_t ticket, member::Outcome out
   } else if (outcome == member::Outcome::done && !wait.is_poll && retries_at_sequencer(wait)) {
     wait.note_poll(wait.asked);
   }
-  if (outcome == member::Outcome::unavailable && !wait.is_reader()) {
-    // This client's consistency level can't be met, but the clients behind it may use a lower one.
-    wake_queue(wait.asked, wait.queue, ticket);
-  }
+  if (!wait.is_poll && !wait.is_reader()) update_stalled(wait, outcome);
   if (const auto reason = session.blocked().interruption) {
     return connections_.clients().unblock(session, *reason);
   }
   retry(id);
+}
+
+// A retry can fail where those of the clients behind it would succeed: they may use a lower
+// consistency level, or need neither the sequencer nor this client's other keys.
+void RemoteWaits::update_stalled(Wait& wait, member::Outcome outcome) {
+  if (outcome == member::Outcome::done) {
+    wait.is_stalled = false;
+    return;
+  }
+  if (outcome != member::Outcome::unavailable && !retries_at_sequencer(wait)) return;
+  if (std::exchange(wait.is_stalled, true)) return;
+  wake_queue(wait.asked, wait.queue, wait.ticket);
+  for (const std::string& key : wait.filled) wake_queue(key, wait.queue, wait.ticket);
 }
 
 // The elements go to the head of the queue, which need not be the client that has polled.

@@ -5,7 +5,8 @@
 //
 // Clients that would take the same elements form a queue. Only its head retries, so they are served
 // in the order of their arrival at this node. If a client times out while its retry is in flight,
-// it waits for the response: an element that was taken for it would be lost otherwise.
+// it waits for the response: an element that was taken for it would be lost otherwise. A client
+// whose retry has failed is *stalled* until a retry is answered: the next client retries beside it.
 //
 // A notification can be lost with a link or a primary, so each queue also polls its key. A poll
 // takes nothing, so it cannot end as uncertain. Consumers of a stream poll by running their
@@ -96,6 +97,7 @@ class RemoteWaits final : public store::KeyWaiters {
     std::deque<std::string> to_poll{};  // keys to poll once `filled` is empty
     bool is_in_flight = false;
     bool is_poll = false;  // the latest request only polls
+    bool is_stalled = false;
     // A retry with all keys has met a key of another type, so further retries name only one key.
     bool has_met_other_type = false;
     std::string asked{};  // the key of the latest request
@@ -123,6 +125,7 @@ class RemoteWaits final : public store::KeyWaiters {
   [[nodiscard]] bool spans_partitions(const Wait& wait) const;
   // Returns true if the wait's retries run at the sequencer.
   [[nodiscard]] bool retries_at_sequencer(const Wait& wait) const;
+  void update_stalled(Wait& wait, member::Outcome outcome);
   void on_poll_found(SessionId id);
   void serve(SessionId id, std::string&& reply);
   void forget(SessionId id);
