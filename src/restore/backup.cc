@@ -96,6 +96,7 @@ Status Backup::find_cluster() {
   cluster_id_ = map->id;
   cluster_name_ = map->name;
   partitions_ = static_cast<uint16_t>(map->partitions.size());
+  sequencer_partition_ = map->partitions[raw(data::kSequencerPartition)];
   return ok();
 }
 
@@ -148,6 +149,8 @@ Status Backup::find_copies() {
   bytes_ = report->snapshot_bytes + report->log_bytes;
   replicas_ = scanner.replica_states();
   history_ = scanner.finish();
+  history_.map_epoch = sequencer_partition_.epoch;
+  history_.map_replicas = sequencer_partition_.replicas.size();
   hints_.reset();
   beside_ = std::move(beside);
   if (partitions_ > 0) {

@@ -18,6 +18,7 @@
 #include "cluster/data/hint_store.h"
 #include "cluster/data/replica_state.h"
 #include "cluster/data/tombstones.h"
+#include "cluster/topology/cluster_map.h"
 #include "persistence/identity.h"
 #include "persistence/manifest.h"
 #include "persistence/recovery.h"
@@ -106,6 +107,7 @@ class Backup {
   LogIndex map_version_{0};
   std::vector<std::string> libraries_;
   uint16_t partitions_ = 0;
+  topology::Partition sequencer_partition_;
   std::vector<data::ReplicaState> replicas_;
   TransactionHistory history_{0};
   uint64_t bytes_ = 0;

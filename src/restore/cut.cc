@@ -55,6 +55,23 @@ std::optional<size_t> source_to_roll_back(const Directories& directories, size_t
   return source;
 }
 
+// Returns true if no batch from before this epoch of the sequencer's partition can have committed
+// since. An epoch that has not reached a quorum may be followed by one that has an older stream.
+bool is_final(const Directories& directories, Epoch epoch) {
+  bool has_successor = false;
+  size_t replicas = 0;
+  size_t entered = 0;
+  for (size_t i = 0; i < directories.states.size(); ++i) {
+    const data::ReplicaState& state = directories.states[i][kSequencer];
+    has_successor = has_successor || directories.histories[i]->map_epoch > epoch;
+    replicas = std::max(replicas, directories.histories[i]->map_replicas);
+    if (state.completeness != data::Completeness::partial && state.position.synced == epoch) {
+      ++entered;
+    }
+  }
+  return !has_successor || 2 * entered > replicas;
+}
+
 }  // namespace
 
 Cut newest_cut(const Directories& directories, const Choice& choice) {
@@ -75,11 +92,12 @@ std::optional<Cut> consistent_cut(const Directories& directories, const Choice& 
     return chosen_history(directories, choice, partition).replicas[partition];
   };
   Cut cut = newest_cut(directories, choice);
-  // No batch of an earlier epoch can still commit. A partition that has applied one whose commit
-  // record a power cut took must not lose all its later writes for that.
+  // A partition that has applied a batch of an earlier epoch, whose commit record a power cut took,
+  // must not lose all its later writes for that.
   const Epoch epoch =
       directories.states[cut.sources[kSequencer].value_or(0)][kSequencer].position.synced;
-  cut.last = std::max(sequencer.newest_commit, data::batch_id(epoch, 0));
+  cut.last = sequencer.newest_commit;
+  if (is_final(directories, epoch)) cut.last = std::max(cut.last, data::batch_id(epoch, 0));
   for (BatchId before = kAllBatches; before != cut.last;) {
     before = cut.last;
     for (size_t i = 0; i < cut.sources.size(); ++i) {

@@ -36,6 +36,10 @@ struct TransactionHistory {
   std::vector<std::vector<BatchId>> commits;  // the batches of each partition, ascending
   BatchId commits_from{0};                    // `commits` lacks earlier batches
   BatchId newest_commit{0};
+
+  // --- the sequencer's partition in the directory's cluster map
+  Epoch map_epoch{0};
+  size_t map_replicas = 0;
 };
 
 // Returns the record that `mutation` writes, if it writes a partition's record.

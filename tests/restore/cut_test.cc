@@ -90,6 +90,23 @@ TEST_CASE("cut: no batch of an epoch that the sequencer has left is rolled back"
   CHECK(backup.cut().rolled_back == 0);
 }
 
+TEST_CASE("cut: a batch may have committed after an epoch without a quorum", "[restore]") {
+  ThreeDirectories backup;
+  backup.states[0][0].position.synced = Epoch{2};
+  backup.replica(1).prepared = BatchId{4};
+  // This directory was copied later, when epoch 3 had found the commit record on another replica.
+  backup.replica(2).applied = batch_ids({1, 3, 4});
+  backup.histories[2].map_epoch = Epoch{3};
+  backup.histories[2].map_replicas = 3;
+  CHECK(backup.cut().last == BatchId{3});
+  CHECK(backup.cut().rolled_back == 1);
+
+  backup.states[1][0].position.synced = Epoch{2};
+  CHECK(backup.cut().rolled_back == 1);  // a partial replica doesn't count
+  backup.states[1][0] = backup.states[0][0];
+  CHECK(backup.cut().rolled_back == 0);
+}
+
 TEST_CASE("cut: a replica is not rolled back into its snapshot", "[restore]") {
   ThreeDirectories backup;
   backup.replica(2) = {.floor = BatchId{4}};
