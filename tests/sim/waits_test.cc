@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <catch2/catch.hpp>
+#include <deque>
 #include <string>
 #include <vector>
 
@@ -173,6 +174,32 @@ TEST_CASE("waits: one at ALL that lacks a copy holds up nobody behind it", "[sim
   CHECK(bench.waiter.received.empty());
 }
 
+TEST_CASE("waits: a queue of clients that can't be served costs one retry each per poll", "[sim]") {
+  constexpr uint64_t kClients = 50;
+  WaitBench bench;
+  const std::string key = bench.far_key();
+  std::deque<Asker> crowd;
+  while (crowd.size() < kClients) {
+    crowd.emplace_back(bench.world, fmt::format("10.9.1.{}", crowd.size()))
+        .ask(0, "CONSISTENCY ALL\r\nBLPOP " + key + " 0");
+  }
+  bench.run(kUsPerSecond);
+  bench.world.machine(2).pause();
+  bench.run(3 * kUsPerSecond);
+  bench.ask(bench.beside, "RPUSH " + key + " a");
+  bench.run(2 * kUsPerSecond);
+  const auto refusals = [&] {
+    const std::string info = bench.ask(bench.beside, "INFO consistency");
+    const size_t at = info.find("refused=", info.find("consistency_writes_all:"));
+    return std::stoull(info.substr(info.find('=', at) + 1));
+  };
+  const uint64_t before = refusals();
+  bench.run(10 * kUsPerSecond);
+  const uint64_t retries = refusals() - before;
+  CHECK(retries >= 9 * kClients);
+  CHECK(retries <= 11 * kClients);
+}
+
 TEST_CASE("waits: a client that needs a partition without a quorum starves nobody", "[sim]") {
   const bool stops_sequencer = GENERATE(false, true);
   CAPTURE(stops_sequencer);
@@ -202,7 +229,13 @@ TEST_CASE("waits: a client that needs a partition without a quorum starves nobod
   };
   const std::string key = key_losing(0);
   const std::string other = key_losing(stops_sequencer ? 1 : 2);
-  REQUIRE(bench.ask(bench.waiter, fmt::format("BLPOP {} {} 0", key, other)).empty());
+  const std::string pop_either = fmt::format("BLPOP {} {} 0", key, other);
+  REQUIRE(bench.ask(bench.waiter, pop_either).empty());
+  std::deque<Asker> crowd;
+  while (crowd.size() < 5) {
+    crowd.emplace_back(bench.world, fmt::format("10.9.1.{}", crowd.size()))
+        .ask(survivor, pop_either);
+  }
   bench.run(kUsPerSecond);
   for (const size_t machine : victims) bench.world.machine(machine).pause();
   bench.run(6 * kUsPerSecond);

@@ -151,20 +151,30 @@ void RemoteWaits::schedule_claims() {
   }));
 }
 
-// Polls the awaited keys of all clients blocked in XREAD, and of the head of every other queue.
+// Polls the awaited keys of all clients blocked in XREAD, and of one client in every other queue:
+// the first that is not stalled, if there is one. A stream's poll wakes nobody else, so its stalled
+// consumers poll for themselves.
 void RemoteWaits::poll(bool claims_only) {
   WaitIndex::Queue polling;
   for (const auto& [key, waiters] : waits_.index().queues()) {
-    std::set<QueueId> polled;
-    for (const auto& [ticket, id] : waiters) {
+    const auto add_poll = [&, name = key.name](SessionId id) {
       Wait& wait = waits_.at(id);
+      wait.note_poll(name);
+      polling.emplace(wait.ticket, id);
+    };
+    std::map<QueueId, SessionId> pollers;
+    for (const auto& [ticket, id] : waiters) {
+      const Wait& wait = waits_.at(id);
       if (wait.queue.claim.empty() ? claims_only : runtime_.is_paused()) continue;
       if (connections_.clients().find(id)->is_leaving()) continue;
-      if (polled.contains(wait.queue)) continue;
-      if (!wait.is_reader() && !wait.is_stalled) polled.insert(wait.queue);
-      wait.note_poll(key.name);
-      polling.emplace(ticket, id);
+      if (wait.is_reader() || (wait.is_stalled && wait.type == store::Type::stream)) {
+        add_poll(id);
+        continue;
+      }
+      SessionId& poller = pollers.try_emplace(wait.queue, id).first->second;
+      if (waits_.at(poller).is_stalled) poller = id;
     }
+    for (const auto& [queue, id] : pollers) add_poll(id);
   }
   for (const auto& [ticket, id] : polling) retry(id);
 }
@@ -311,8 +321,20 @@ void RemoteWaits::update_stalled(Wait& wait, member::Outcome outcome) {
   }
   if (outcome != member::Outcome::unavailable && !retries_at_sequencer(wait)) return;
   if (std::exchange(wait.is_stalled, true)) return;
+  if (retries_at_sequencer(wait)) stall_transactions_behind(wait);
   wake_queue(wait.asked, wait.queue, wait.ticket);
   for (const std::string& key : wait.filled) wake_queue(key, wait.queue, wait.ticket);
+}
+
+// Each failure at the sequencer takes seconds, so the clients that may share it retry together.
+void RemoteWaits::stall_transactions_behind(const Wait& failed) {
+  const WaitKeyView key{.db = failed.db, .name = failed.asked, .type = failed.type};
+  for (uint64_t after = failed.ticket; const auto next = waits_.index().next(key, after);) {
+    after = next->ticket;
+    Wait& wait = waits_.at(next->session);
+    if (!wait.is_stalled && !retries_at_sequencer(wait)) return;
+    wait.is_stalled = true;
+  }
 }
 
 // The elements go to the head of the queue, which need not be the client that has polled.

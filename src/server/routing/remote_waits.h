@@ -126,6 +126,7 @@ class RemoteWaits final : public store::KeyWaiters {
   // Returns true if the wait's retries run at the sequencer.
   [[nodiscard]] bool retries_at_sequencer(const Wait& wait) const;
   void update_stalled(Wait& wait, member::Outcome outcome);
+  void stall_transactions_behind(const Wait& failed);
   void on_poll_found(SessionId id);
   void serve(SessionId id, std::string&& reply);
   void forget(SessionId id);
