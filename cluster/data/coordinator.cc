@@ -360,6 +360,7 @@ void Coordinator::redirect(uint64_t id) {
 }
 
 void Coordinator::end_parked(uint64_t id, Outcome outcome, std::string&& reply) {
+  QUORIS_INVARIANT(!has_sent_successor(id));
   OpenRequest& request = *lanes_.find(id);
   for (OpenRequest* later = request.next; later != nullptr; later = later->next) {
     later->not_before_us = 0;

@@ -36,6 +36,10 @@ void RequestQueue::admit(NodeNumber from, const Request& request, bool is_hint) 
   // delayed hint. This is safe, because the client had no pending request in this partition.
   const bool is_urgent = is_hint && !QUORIS_PLANTED("data: a hint waits like a request");
   if (is_open_ && is_urgent) return runner_.run_hint(from, request);
+  if (runner_.has_redirects() && QUORIS_FAULT_POINT("data: a request waits behind a redirect")) {
+    held_up_.insert(from);
+    waits_for_room_ = true;
+  }
   if (is_open_ && !held_up_.contains(from)) {
     if (!gate_.has_room() || QUORIS_FAULT_POINT("data: the primary is overloaded")) {
       return context_.refuse(from, request);

@@ -40,6 +40,8 @@ class RequestRunner {
   // Sends the coordinator an empty answer to `id` once the run has met its consistency level.
   void await(const LocalRun& run, uint64_t id);
 
+  [[nodiscard]] bool has_redirects() const { return !redirected_.empty(); }
+
   // Forgets the redirects of a node that has restarted.
   void on_restart(NodeNumber node);
 
