@@ -22,6 +22,7 @@ NODES = int(os.environ.get("HISTORY_NODES", "3"))
 SEED = int(os.environ.get("HISTORY_SEED", "1"))
 
 ANSWERS_S = 10.0
+REPLICAS = 3
 PROBES = [f"probe{number}" for number in range(300)]  # in nearly half of all partitions
 
 
@@ -133,6 +134,7 @@ class UnderFaults(ClusterTest):
             node = cluster.sequencer() if is_sequencer else draw.choice(cluster.nodes)
             self.befall(cluster, clients, fault, node, draw)
         self.wait_for_answers(cluster, clients, self.KINDS)
+        cluster.wait(lambda: has_all_replicas(cluster.up[0]), "all replicas exist", JOIN_S)
         clients.stop()
 
     def start_cluster(self):
@@ -149,15 +151,18 @@ class UnderFaults(ClusterTest):
 
     def befall(self, cluster, clients, fault, node, draw):
         """Ends the fault when the others do all the work, and returns when all nodes agree."""
-        self.note(f"{fault.__name__} begins")
+        tolerates_a_failure = has_all_replicas(node)
+        self.note(f"{fault.__name__} begins{'' if tolerates_a_failure else ', replicas lacking'}")
         gone, heal = fault(cluster, node, draw)
         self.note(f"{fault.__name__} of {[each.name for each in gone]}")
         others = cluster.others(*gone)
-        if len(gone) == 1:
+        keeps_all_quorums = len(gone) <= (1 if tolerates_a_failure else 0)
+        if gone and keeps_all_quorums:
             cluster.wait(lambda: all(map(has_probes, others)),
                          f"others serve each key: {fault.__name__}", DOWN_S + FAILOVER_S)
-        if others and len(gone) > 1 and self.NEEDS_ALL_PARTITIONS:
-            time.sleep(faults.OUTAGE_S)  # partitions with two replicas among them have no quorum
+        if others and not keeps_all_quorums and (self.NEEDS_ALL_PARTITIONS
+                                                 or not tolerates_a_failure):
+            time.sleep(faults.OUTAGE_S)  # the clients need partitions that may have no quorum
         elif others:
             self.wait_for_answers(cluster, clients, self.KINDS_DURING_A_FAULT)
         heal()
@@ -222,6 +227,12 @@ class Bank(UnderFaults):
                          RETURN_S)
         except AssertionError as error:
             raise AssertionError(f"{cluster.transaction_leftovers()}: {error}") from None
+
+
+def has_all_replicas(node):
+    """False for a while after one of three nodes was replaced: some partitions then still have two
+    replicas, and need both. Replicas are created in waves, so none may be moving at that moment."""
+    return node.ask("CLUSTER", "PLAN")["replication-factor"] == REPLICAS
 
 
 def has_probes(node):
