@@ -179,10 +179,12 @@ void Takeover::choose_the_rest(size_t lacking) {
                        replica_.state().claim != Position() || gone > entry_.replicas.size() / 2;
   if (is_lost && lacking > entry_.replicas.size() / 2) {
     ++context_.stats().losses;
-    context_.log(
-        fmt::format("Partition {}: acknowledged writes may be lost; continuing with the most "
-                    "up-to-date remaining replica",
-                    raw(index_)));
+    const bool is_partial =
+        choice.best == NodeNumber{0} && context_.replica_store().size(index_) > 0;
+    context_.log(fmt::format(
+        "Partition {}: acknowledged writes may be lost; continuing with {}", raw(index_),
+        is_partial ? "a partial replica, which may hold only some keys of a transaction"
+                   : "the most up-to-date remaining replica"));
   }
   if (choice.best != NodeNumber{0}) return take(choice);
   // No replica has ever had data, or all data is gone.

@@ -51,6 +51,14 @@ bool Losses::excuses_period(PartitionIndex partition, uint64_t from_us, uint64_t
   });
 }
 
+bool Losses::excuses_tear(PartitionIndex partition, uint64_t since_us) {
+  const bool is_excused = std::ranges::any_of(of(partition), [since_us](const Loss& loss) {
+    return loss.is_partial && loss.at_us >= since_us;
+  });
+  if (is_excused) ++excuses_;
+  return is_excused;
+}
+
 std::span<const Losses::Loss> Losses::of(PartitionIndex partition) const {
   const auto found = losses_.find(partition);
   return found == losses_.end() ? std::span<const Loss>() : found->second;
@@ -125,7 +133,10 @@ void Losses::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view 
     return discarded_.contains(node) ||
            (has_damage_ && holder != nullptr && incomplete_.contains(holder->index()));
   }));
-  if (discarded > 0 && gone > replicas.size() / 2) return allow(*partition, entry.epoch, 0);
+  if (discarded > 0 && gone > replicas.size() / 2) {
+    const bool is_partial = line.find("a partial replica") != std::string_view::npos;
+    return allow(*partition, entry.epoch, 0, is_partial);
+  }
   if (!power_cuts_.empty()) {
     return allow(*partition, entry.epoch,
                  std::ranges::min(power_cuts_, {}, &PowerCut::lost_since_us).lost_since_us);
@@ -137,12 +148,15 @@ void Losses::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view 
                        machine.name(), line));
 }
 
-void Losses::allow(PartitionIndex partition, Epoch epoch, uint64_t since_us) {
+void Losses::allow(PartitionIndex partition, Epoch epoch, uint64_t since_us, bool is_partial) {
   if (is_at_rest_) return;
   ++allowed_;
   const uint64_t now_us = world().now_us();
-  losses_[partition].push_back(
-      {.since_us = since_us, .at_us = now_us, .until_us = now_us, .epoch = epoch});
+  losses_[partition].push_back({.since_us = since_us,
+                                .at_us = now_us,
+                                .until_us = now_us,
+                                .epoch = epoch,
+                                .is_partial = is_partial});
 }
 
 void Losses::note_reply(PartitionIndex partition, const topology::Partition& entry) {

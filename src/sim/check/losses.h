@@ -39,6 +39,8 @@ class Losses final : public Checker {
     uint64_t at_us = 0;
     uint64_t until_us = 0;  // the last later reply of a discarded primary, or else `at_us`
     Epoch epoch{0};         // the one that began with the loss
+    // The partition continued from a partial replica, whose keys are of no single moment.
+    bool is_partial = false;
   };
 
   // What a power cut may cost under everysec (docs/durability.md), and a little for timers.
@@ -56,6 +58,9 @@ class Losses final : public Checker {
 
   // The same for any write that was acknowledged in that period.
   [[nodiscard]] bool excuses_period(PartitionIndex partition, uint64_t from_us, uint64_t to_us);
+
+  // True if the partition has continued from a partial replica since then. Counts an excuse.
+  [[nodiscard]] bool excuses_tear(PartitionIndex partition, uint64_t since_us);
 
   // The allowed losses of a partition so far, oldest first.
   [[nodiscard]] std::span<const Loss> of(PartitionIndex partition) const;
@@ -93,7 +98,7 @@ class Losses final : public Checker {
 
   void watch_start(Machine& machine);
   [[nodiscard]] bool is_before_recovery(PartitionIndex partition, Epoch epoch) const;
-  void allow(PartitionIndex partition, Epoch epoch, uint64_t since_us);
+  void allow(PartitionIndex partition, Epoch epoch, uint64_t since_us, bool is_partial = false);
 
   struct PowerCut {
     uint64_t at_us = 0;

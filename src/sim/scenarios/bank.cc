@@ -236,7 +236,7 @@ class BankScenario final : public ClientScenario {
     return &entry.reads[0].content;
   }
 
-  // Returns the journal. A loss excuses nothing here, because it takes whole transfers.
+  // Returns the journal. An ordinary loss excuses nothing here, because it takes whole transfers.
   std::string check_balances(const Bank& bank, const Reply& reply) {
     const std::vector<resp::Value>& values = reply.value.items;
     if (values.size() != kAccounts + 1) {
@@ -252,8 +252,10 @@ class BankScenario final : public ClientScenario {
     }
     for (size_t i = 0; i < kAccounts; ++i) {
       if (parse_int64(values[i + 1].text).value_or(0) == expected[i]) continue;
-      complain(fmt::format("{} is '{}', but the journal adds up to {} ({})", bank.account(i),
-                           values[i + 1].text, expected[i], describe(reply)));
+      complain_unless_partial(
+          bank.journal, bank.history.period,
+          fmt::format("{} is '{}', but the journal adds up to {} ({})", bank.account(i),
+                      values[i + 1].text, expected[i], describe(reply)));
       break;
     }
     return values[0].text;

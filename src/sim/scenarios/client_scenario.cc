@@ -104,6 +104,15 @@ void ClientScenario::complain_unless_lost(std::string_view key, const ActivePeri
   complain(fmt::format("{}: {}", key, violation));
 }
 
+void ClientScenario::complain_unless_partial(std::string_view key, const ActivePeriod& period,
+                                             const std::string& violation) {
+  if (const topology::ClusterMap* const map = newest_map(world())) {
+    const PartitionIndex partition = map->partition_of(topology::slot_of(key));
+    if (context().losses.excuses_tear(partition, period.from_us)) return;
+  }
+  complain(violation);
+}
+
 bool ClientScenario::check_history(std::string_view key, const RecordedHistory& history) {
   if (const std::string violation = history.check_at_most_once(); !violation.empty()) {
     complain(fmt::format("{}: {}", key, violation));

@@ -73,6 +73,11 @@ class ClientScenario : public Scenario {
   void complain_unless_lost(std::string_view key, const ActivePeriod& period,
                             const std::string& violation);
 
+  // The same for half a transaction within the partition of `key`. Only a loss that left nothing
+  // but a partial replica excuses that.
+  void complain_unless_partial(std::string_view key, const ActivePeriod& period,
+                               const std::string& violation);
+
   // Runs both checks of the history. Returns false if it is invalid, excused or not.
   bool check_history(std::string_view key, const RecordedHistory& history);
 

@@ -108,7 +108,8 @@ void TransactionScenario::complain_unless_any_lost(const Words& keys, const Acti
 void TransactionScenario::complain_unless_torn(const Words& keys, const ActivePeriod& period,
                                                const std::string& violation) {
   if (spans_partitions(keys)) return complain_unless_any_lost(keys, period, violation);
-  if (!violation.empty()) complain(fmt::format("{}: {}", fmt::join(keys, " "), violation));
+  if (violation.empty()) return;
+  complain_unless_partial(keys[0], period, fmt::format("{}: {}", fmt::join(keys, " "), violation));
 }
 
 }  // namespace quoris::sim

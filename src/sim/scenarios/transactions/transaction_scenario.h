@@ -67,7 +67,7 @@ class TransactionScenario : public ClientScenario {
   void complain_unless_any_lost(const Words& keys, const ActivePeriod& period,
                                 const std::string& violation);
 
-  // The same for half a transaction, which no loss excuses within one partition.
+  // The same for half a transaction, which an ordinary loss does not excuse within one partition.
   void complain_unless_torn(const Words& keys, const ActivePeriod& period,
                             const std::string& violation);
 
