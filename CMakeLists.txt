@@ -87,11 +87,16 @@ target_link_libraries(quoris_net PUBLIC PkgConfig::libuv spdlog::spdlog PRIVATE 
 
 add_executable(quoris src/main.cc src/program/client_edge.cc src/program/cluster_edge.cc
                       src/program/encryption.cc src/program/http_edge.cc src/program/ports.cc
-                      src/program/server.cc src/program/sim_edge.cc src/program/tcp_port.cc)
-target_link_libraries(quoris PRIVATE quoris_node quoris_http quoris_sim quoris_restore
+                      src/program/server.cc src/program/tcp_port.cc)
+target_link_libraries(quoris PRIVATE quoris_node quoris_http quoris_restore
                                      quoris_importing quoris_net quoris_tls
                                      quoris_options quoris_allocator)
 target_link_options(quoris PRIVATE LINKER:-z,relro,-z,now)
+
+add_executable(quoris-sim src/program/sim_main.cc src/program/sim_edge.cc)
+target_link_libraries(quoris-sim PRIVATE quoris_sim quoris_http quoris_net quoris_options
+                                         quoris_allocator)
+target_link_options(quoris-sim PRIVATE LINKER:-z,relro,-z,now)
 
 include(QuorisInstall)
 if(QUORIS_PROFILE)

@@ -3,7 +3,7 @@
 
 include(GNUInstallDirs)
 
-install(TARGETS quoris RUNTIME)
+install(TARGETS quoris quoris-sim RUNTIME)
 install(PROGRAMS scripts/backup DESTINATION ${CMAKE_INSTALL_BINDIR} RENAME quoris-backup)
 install(CODE "execute_process(COMMAND \"$<TARGET_FILE:quoris>\" docs man
                               OUTPUT_FILE \"${CMAKE_BINARY_DIR}/quoris.1\"

@@ -18,3 +18,4 @@ foreach(module base resp store command net stats runtime storage connection exec
 endforeach()
 target_compile_options(quoris PRIVATE ${profile_flags})
 target_link_options(quoris PRIVATE ${profile_flags})
+target_link_options(quoris-sim PRIVATE ${profile_flags})

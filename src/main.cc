@@ -6,10 +6,10 @@
 // Relative paths in settings are relative to where the process was started.
 #include <unistd.h>
 
-#include <algorithm>
+#include <cerrno>
 #include <cstdio>
 #include <cstdlib>
-#include <exception>
+#include <cstring>
 #include <list>
 #include <memory>
 #include <string>
@@ -28,8 +28,8 @@
 #include "net/uv_rng.h"
 #include "persistence/check.h"
 #include "program/client_edge.h"
+#include "program/entry.h"
 #include "program/server.h"
-#include "program/sim_edge.h"
 #include "restore/restore.h"
 #include "restore/survivor.h"
 #include "server/admin/rows/rows.h"
@@ -40,11 +40,11 @@
 #include "server/settings/settings_page.h"
 #include "server/settings/settings_table.h"
 #include "server/settings/versions.h"
-#include "sim/command.h"
 
 namespace quoris {
 namespace {
 
+using program::print_to;
 using server::CommandLine;
 
 using Assignments = std::vector<server::Assignment>;
@@ -201,15 +201,6 @@ int run_recover(const CommandLine& line) {
   return EXIT_SUCCESS;
 }
 
-// Prints lines that are seen at once.
-auto print_to(std::FILE* file) {
-  return [file](std::string_view text) {
-    std::fwrite(text.data(), 1, text.size(), file);
-    std::fputc('\n', file);
-    std::fflush(file);
-  };
-}
-
 void use_password_of_environment(std::string& given) {
   const char* const password = std::getenv("REDISCLI_AUTH");
   if (given.empty() && password != nullptr) given = password;
@@ -280,17 +271,20 @@ int run_export(const CommandLine& line) {
   return done ? EXIT_SUCCESS : fail(done.error());
 }
 
+// Replaces this process with quoris-sim, which is installed in the same directory.
 int run_sim(const CommandLine& line) {
-  net::UvClock clock;
-  const auto to_output = print_to(stdout);
-  const auto to_errors = print_to(stderr);
-  return sim::run_command(line.rest, {.clock = clock,
-                                      .print = to_output,
-                                      .complain = to_errors,
-                                      .serve = [&](const sim::SimOptions& options) {
-                                        return program::serve_simulation(options, to_output,
-                                                                         to_errors);
-                                      }});
+  const Result<std::string> self = net::real_path("/proc/self/exe");
+  if (!self) return fail(self.error());
+  std::string path = self->substr(0, self->rfind('/')) + "/quoris-sim";
+  std::vector<std::string> words = line.rest;
+  std::vector<char*> arguments{path.data()};
+  for (std::string& word : words) arguments.push_back(word.data());
+  arguments.push_back(nullptr);
+  execv(path.c_str(), arguments.data());
+  constexpr int kNotSimulated = 2;  // 1 would mean that a seed failed
+  complain(fmt::format("cannot run the simulator {}: {}; scripts/build builds it", path,
+                       std::strerror(errno)));
+  return kNotSimulated;
 }
 
 int run_program(const std::vector<std::string>& arguments) {
@@ -340,11 +334,4 @@ int run_program(const std::vector<std::string>& arguments) {
 }  // namespace
 }  // namespace quoris
 
-int main(int argc, char** argv) {
-  try {
-    return quoris::run_program(std::vector<std::string>(argv + std::min(argc, 1), argv + argc));
-  } catch (const std::exception& failure) {
-    std::fprintf(stderr, "quoris: %s\n", failure.what());
-    return EXIT_FAILURE;
-  }
-}
+int main(int argc, char** argv) { return quoris::program::enter(argc, argv, &quoris::run_program); }
