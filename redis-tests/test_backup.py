@@ -3,6 +3,7 @@
 import os
 import shutil
 import subprocess
+import tempfile
 import threading
 import unittest
 
@@ -69,6 +70,41 @@ class Backup(ServerTest):
         self.assertEqual(done.returncode, 1)
         self.assertIn("File too large", done.stderr)
         self.assertFalse(os.path.exists(target))
+
+    def test_an_interrupted_copy_never_passes_as_a_backup(self):
+        self.client.call("SET", "key", "value")
+        for signal, leftovers in (("TERM", 0), ("KILL", 1)):
+            with self.subTest(signal=signal), tempfile.TemporaryDirectory() as folder:
+                stop_at_the_log = (f'cp() {{ [[ $2 == *.qlog ]] && kill -{signal} $$ '
+                                   '|| command cp "$@"; }; export -f cp; exec "$@"')
+                done = subprocess.run(["bash", "-c", stop_at_the_log, "bash", BACKUP,
+                                       self.server.folder, folder + "/copy"], capture_output=True)
+                self.assertNotEqual(done.returncode, 0)
+                self.assertNotIn("copy", os.listdir(folder))
+                self.assertEqual(len(os.listdir(folder)), leftovers)
+                for name in os.listdir(folder):
+                    checked = subprocess.run([QUORIS, "check", os.path.join(folder, name)],
+                                             capture_output=True)
+                    self.assertEqual(checked.returncode, 1)
+
+    def test_without_a_log_it_needs_a_snapshot_and_warns(self):
+        server = start_quoris("--appendonly", "no", "--save", "3600 1")
+        self.addCleanup(server.stop)
+        words = [BACKUP, server.folder, os.path.join(server.folder, "copy")]
+        with server.client() as client:
+            client.call("SET", "key", "value")
+            for status, text in ((1, "not on disk"), (0, "after its last snapshot")):
+                done = subprocess.run(words, capture_output=True, text=True)
+                self.assertEqual(done.returncode, status)
+                self.assertIn(text, done.stderr)
+                client.call("SAVE")
+
+    def test_acl_files_are_copied(self):
+        files = {"empty.acl": "", "people": "user ann on nopass\n", "notes": "no users\n"}
+        for name, text in files.items():
+            with open(os.path.join(self.server.folder, name), "w") as file:
+                file.write(text)
+        self.assertEqual(set(os.listdir(self.copy())) & set(files), {"empty.acl", "people"})
 
     def test_nothing_is_overwritten(self):
         done = subprocess.run([BACKUP, self.server.folder, self.server.folder],

@@ -65,6 +65,26 @@ class WholeTransactions(BankTest):
         self.restore(*copies, *self.to)
         self.check_books(self.target, acknowledged)
 
+    def test_partitions_that_were_given_up_roll_nothing_back(self):
+        cluster = self.bank_cluster(3, factor=1)
+        sequencer = cluster.sequencer()
+        lost, other = cluster.others(sequencer)
+        for number in range(20):
+            sequencer.call("MSETNX", f"left:{number}", 1, f"right:{number}", 1)
+        lost.kill()
+        cluster.wait(lambda: sequencer.reply("CLUSTER", "REMOVE", lost.name, "FORCE")[0] != "-",
+                     "the node is given up", 30)
+        cluster.wait(lambda: sequencer.reply("DBSIZE")[0] == ":", "all partitions are served", 30)
+        for number in range(50):
+            sequencer.call("SET", f"later:{number}", 1)
+        wanted = sequencer.call("DBSIZE")
+        for _ in range(3):  # until snapshots have replaced the log of the takeover
+            said = self.restore(*self.backups(sequencer.data, other.data), *self.to, "--replace")
+            self.assertIn(f"restored {wanted} keys", said)
+            self.assertIn("had lost writes", said)
+            with other.client() as client:
+                save(client)
+
     def test_a_cluster_that_was_killed_in_the_middle_of_a_transaction(self):
         with tempfile.TemporaryDirectory(prefix="quoris-test-") as folder:
             wanted = unpack("format4-transaction", folder)
@@ -121,7 +141,8 @@ class Recover(BankTest):
         self.assertIn("TRANSACTIONS MAY BE TORN", said)
         self.assertIn(f"quoris restore {self.survivor.data}", said)
         target = self.server()
-        self.restore(self.survivor.data, "--to", f"127.0.0.1:{target.port}")
+        said = self.restore(self.survivor.data, "--to", f"127.0.0.1:{target.port}")
+        self.assertIn("come from 1 member,", said)
         with target.client() as client:
             self.assertEqual(client.call("MGET", *self.keys), [b"old", b"old"])
 

@@ -96,7 +96,8 @@ Status Backup::find_cluster() {
   cluster_id_ = map->id;
   cluster_name_ = map->name;
   partitions_ = static_cast<uint16_t>(map->partitions.size());
-  sequencer_partition_ = map->partitions[raw(data::kSequencerPartition)];
+  member_ = (*file)->number;
+  map_partitions_ = map->partitions;
   return ok();
 }
 
@@ -137,7 +138,7 @@ Recovery::Options Backup::recovery_options() const {
 // All but the keys of clients.
 Status Backup::find_copies() {
   std::unique_ptr<store::Store> beside = make_store();
-  HistoryScanner scanner(*beside, partitions_);
+  HistoryScanner scanner(*beside, partitions_, !manifest_.snapshots.empty());
   Recovery::Options options = recovery_options();
   options.on_batch = [&](std::span<const store::Mutation> batch) { scanner.on_batch(batch); };
   options.on_snapshot_end = [&] { scanner.on_snapshot_end(); };
@@ -149,8 +150,8 @@ Status Backup::find_copies() {
   bytes_ = report->snapshot_bytes + report->log_bytes;
   replicas_ = scanner.replica_states();
   history_ = scanner.finish();
-  history_.map_epoch = sequencer_partition_.epoch;
-  history_.map_replicas = sequencer_partition_.replicas.size();
+  history_.member = member_;
+  history_.map = map_partitions_;
   hints_.reset();
   beside_ = std::move(beside);
   if (partitions_ > 0) {

@@ -63,6 +63,9 @@ class Backup {
   // false, and changes nothing, if the directory has no readable older start.
   [[nodiscard]] bool use_older_snapshot();
 
+  // The node ran with `appendonly no`, so writes after its last snapshot are missing.
+  [[nodiscard]] bool is_unlogged() const { return manifest_.log_end.has_value(); }
+
   // Of snapshot and log, as far as they are read.
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
 
@@ -107,7 +110,8 @@ class Backup {
   LogIndex map_version_{0};
   std::vector<std::string> libraries_;
   uint16_t partitions_ = 0;
-  topology::Partition sequencer_partition_;
+  NodeNumber member_{0};
+  std::vector<topology::Partition> map_partitions_;
   std::vector<data::ReplicaState> replicas_;
   TransactionHistory history_{0};
   uint64_t bytes_ = 0;

@@ -1,6 +1,7 @@
 #include "restore/cut.h"
 
 #include <algorithm>
+#include <set>
 
 #include "base/assert.h"
 
@@ -24,14 +25,6 @@ bool has_batch(const ReplicaHistory& replica, BatchId batch) {
          std::ranges::binary_search(replica.applied, batch);
 }
 
-// Returns the highest cut, up to `last`, at which the replica lacks none of its `commits`.
-BatchId highest_cut(const ReplicaHistory& replica, const std::vector<BatchId>& commits,
-                    BatchId last) {
-  auto end = std::ranges::upper_bound(commits, last);
-  while (end != commits.begin() && !has_batch(replica, *--end)) last = BatchId{raw(*end) - 1};
-  return last;
-}
-
 // Returns true if a directory with a usable replica of the partition satisfies `holds`.
 template <class Predicate>
 bool any_replica(const Directories& directories, size_t partition, const Predicate& holds) {
@@ -41,6 +34,63 @@ bool any_replica(const Directories& directories, size_t partition, const Predica
     if (is_usable && holds(i, *directories.histories[i])) return true;
   }
   return false;
+}
+
+// The newest commit record may never have reached a quorum. A batch that was applied has.
+bool is_surely_committed(const Directories& directories, const TransactionHistory& sequencer,
+                         BatchId batch) {
+  const auto has_applied = [batch](const ReplicaHistory& replica) {
+    return replica.floor == batch || std::ranges::binary_search(replica.applied, batch);
+  };
+  return batch < sequencer.newest_commit ||
+         std::ranges::any_of(directories.histories, [&](const TransactionHistory* history) {
+           return std::ranges::any_of(history->replicas, has_applied);
+         });
+}
+
+// Returns true if the partition went on without the batch, so that no later copy would have it.
+// REQUIRES: the newest replica of the partition lacks the batch.
+bool has_lost(const Directories& directories, const TransactionHistory& sequencer, size_t partition,
+              BatchId batch) {
+  const std::optional<store::Version> committed = sequencer.committed_by(batch);
+  const auto is_later = [&](size_t index, const TransactionHistory& history) {
+    const ReplicaHistory& replica = history.replicas[partition];
+    const Epoch epoch = directories.states[index][partition].position.synced;
+    const Epoch sequencer_knew = sequencer.map[partition].epoch;
+    if (replica.newest() > batch || epoch > sequencer_knew) return true;
+    const topology::Partition& entry = history.map[partition];
+    const bool is_primary =
+        entry.primary.node == history.member && epoch == entry.epoch && epoch == sequencer_knew;
+    return committed && (is_primary ? replica.logged_at : replica.synced_at) > *committed;
+  };
+  return any_replica(directories, partition, is_later) &&
+         is_surely_committed(directories, sequencer, batch);
+}
+
+// Lowers the cut until the replica lacks none of its commits, except those that it has lost.
+void lower_cut(const Directories& directories, const Choice& choice, size_t partition, Cut& cut) {
+  const TransactionHistory& sequencer = chosen_history(directories, choice, kSequencer);
+  const ReplicaHistory& replica =
+      chosen_history(directories, choice, partition).replicas[partition];
+  const std::vector<BatchId>& commits = sequencer.commits[partition];
+  auto end = std::ranges::upper_bound(commits, cut.last);
+  while (end != commits.begin() && !has_batch(replica, *--end)) {
+    if (has_lost(directories, sequencer, partition, *end)) {
+      ++cut.with_losses;
+      return;
+    }
+    cut.last = BatchId{raw(*end) - 1};
+  }
+}
+
+int64_t discarded_ms(const Directories& directories, BatchId last) {
+  store::Version first_end{std::numeric_limits<uint64_t>::max()};
+  store::Version cut_at = first_end;
+  for (const TransactionHistory* history : directories.histories) {
+    first_end = std::min(first_end, history->logged_until);
+    cut_at = std::min(cut_at, history->committed_by(BatchId{raw(last) + 1}).value_or(cut_at));
+  }
+  return std::max<int64_t>(0, store::version_ms(first_end) - store::version_ms(cut_at));
 }
 
 // All replicas that have gone past the cut roll back to the same position.
@@ -60,16 +110,17 @@ std::optional<size_t> source_to_roll_back(const Directories& directories, size_t
 bool is_final(const Directories& directories, Epoch epoch) {
   bool has_successor = false;
   size_t replicas = 0;
-  size_t entered = 0;
+  std::set<NodeNumber> entered;  // several directories may be copies of one member
   for (size_t i = 0; i < directories.states.size(); ++i) {
     const data::ReplicaState& state = directories.states[i][kSequencer];
-    has_successor = has_successor || directories.histories[i]->map_epoch > epoch;
-    replicas = std::max(replicas, directories.histories[i]->map_replicas);
+    const TransactionHistory& history = *directories.histories[i];
+    has_successor = has_successor || history.map[kSequencer].epoch > epoch;
+    replicas = std::max(replicas, history.map[kSequencer].replicas.size());
     if (state.completeness != data::Completeness::partial && state.position.synced == epoch) {
-      ++entered;
+      entered.insert(history.member);
     }
   }
-  return !has_successor || 2 * entered > replicas;
+  return !has_successor || 2 * entered.size() > replicas;
 }
 
 }  // namespace
@@ -100,9 +151,8 @@ std::optional<Cut> consistent_cut(const Directories& directories, const Choice& 
   if (is_final(directories, epoch)) cut.last = std::max(cut.last, data::batch_id(epoch, 0));
   for (BatchId before = kAllBatches; before != cut.last;) {
     before = cut.last;
-    for (size_t i = 0; i < cut.sources.size(); ++i) {
-      cut.last = highest_cut(replica_of(i), sequencer.commits[i], cut.last);
-    }
+    cut.with_losses = 0;
+    for (size_t i = 0; i < cut.sources.size(); ++i) lower_cut(directories, choice, i, cut);
     if (cut.last < sequencer.commits_from) return std::nullopt;
   }
   const auto is_recent = [&](size_t /*index*/, const TransactionHistory& history) {
@@ -116,6 +166,7 @@ std::optional<Cut> consistent_cut(const Directories& directories, const Choice& 
     if (!cut.sources[i]) return std::nullopt;
     ++cut.rolled_back;
   }
+  if (cut.rolled_back > 0) cut.discarded_ms = discarded_ms(directories, cut.last);
   return cut;
 }
 

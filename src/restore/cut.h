@@ -9,6 +9,9 @@
 // A transaction that was acknowledged before the first directory was copied has its commit record
 // and its prepare records on quorums. So the newest replicas have them, and the cut includes it.
 // Other acknowledged writes precede every batch that is left out.
+//
+// A partition may also lack a batch because the cluster lost it: in `quoris recover`, REMOVE FORCE
+// or a power cut. The cluster went on without that part, and so does the cut.
 #pragma once
 
 #include <cstddef>
@@ -31,6 +34,10 @@ struct Cut {
   size_t rolled_back = 0;                           // partitions
   // Partitions whose directories may have been copied before the oldest known commit.
   size_t unverified = 0;
+  size_t with_losses = 0;  // partitions that have lost their part of an included batch
+  // How long every directory went on logging after the first batch that is rolled back. Copying
+  // directories at different times explains no more than the replication lag.
+  int64_t discarded_ms = 0;
 };
 
 struct Directories {

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "base/assert.h"
@@ -22,6 +23,8 @@ namespace quoris::restore {
 namespace {
 
 constexpr uint64_t kReportUs = 2'000'000;
+// Above the replication lag of a healthy node, and the lead of a clock that restarts after a crash.
+constexpr int64_t kDiscardedMsMax = 10'000;
 
 class Restorer {
  public:
@@ -63,6 +66,12 @@ class Restorer {
       backups_.push_back(std::move(opened).value());
       const Backup& first = *backups_.front();
       const Backup& backup = *backups_.back();
+      if (backup.is_unlogged()) {
+        print_(
+            fmt::format("WARNING: {} was written with `appendonly no`, and lacks any write after "
+                        "its last snapshot",
+                        directory));
+      }
       if (backups_.size() == 1) continue;
       if (first.cluster_id().empty() || backup.cluster_id() != first.cluster_id()) {
         return Error{Errc::invalid_argument,
@@ -81,6 +90,7 @@ class Restorer {
     }
     if (Status whole = check_whole(choose_replicas(replica_states())); !whole) return whole;
     if (Status found = choose_cut(); !found) return found;
+    warn_of_missing_members();
     for (size_t i = 0; i < backups_.size(); ++i) {
       std::vector<bool> partitions;
       for (const auto& source : cut_.sources) partitions.push_back(source == i);
@@ -124,7 +134,19 @@ class Restorer {
                    "their logs don't reach back to a common point. --newest restores the newest "
                    "replica of each partition, which may hold only a part of a transaction"};
     }
+    if (cut->discarded_ms > kDiscardedMsMax && !options_.is_partial) {
+      return Error{Errc::not_found,
+                   fmt::format("restoring whole transactions would discard the last {} s of writes "
+                               "in {}. Name the directories of more nodes, keep those writes with "
+                               "--newest, or discard them with --partial",
+                               cut->discarded_ms / 1000, counted(cut->rolled_back, "partition"))};
+    }
     cut_ = std::move(*cut);
+    if (cut_.with_losses > 0) {
+      print_(fmt::format(
+          "the cluster had lost writes in {} before this backup; restoring what it kept",
+          counted(cut_.with_losses, "partition")));
+    }
     if (cut_.rolled_back > 0) {
       print_(fmt::format("rolling back {} to the last transaction that the backup holds whole",
                          counted(cut_.rolled_back, "partition")));
@@ -137,6 +159,24 @@ class Restorer {
           counted(cut_.unverified, "partition")));
     }
     return ok();
+  }
+
+  // A write is on a majority of its replicas, so any half of them has it.
+  void warn_of_missing_members() const {
+    std::set<NodeNumber> members;
+    for (const auto& backup : backups_) members.insert(backup->history().member);
+    const Backup& newest = **std::ranges::max_element(backups_, {}, &Backup::map_version);
+    uint64_t uncovered = 0;
+    for (const topology::Partition& partition : newest.history().map) {
+      size_t present = 0;
+      for (const NodeNumber node : partition.replicas) present += members.count(node);
+      if (2 * present < partition.replicas.size()) ++uncovered;
+    }
+    if (uncovered == 0) return;
+    print_(
+        fmt::format("WARNING: these directories come from {}, and hold fewer than half of the "
+                    "replicas of {}. Writes that only other members had are missing",
+                    counted(members.size(), "member"), counted(uncovered, "partition")));
   }
 
   Status check_whole(const Choice& choice) {

@@ -31,6 +31,9 @@ std::vector<std::string> describe_transactions(Disk& disk, const std::string& di
     return {"TRANSACTIONS MAY BE TORN: some partitions have transactions that others lack, and the",
             "log is too short to roll them back."};
   }
+  if (cut->rolled_back == 0 && cut->with_losses > 0) {
+    return {"TRANSACTIONS MAY BE TORN: the cluster had already lost parts of some, and went on."};
+  }
   if (cut->rolled_back == 0 && cut->last >= backup.history().newest_commit) {
     return {"Every transaction across partitions in this node's log is whole or absent. Those that",
             "were under way are finished or dropped when it starts."};

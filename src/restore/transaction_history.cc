@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "base/text.h"
+#include "cluster/data/replica_store.h"
 
 namespace quoris::restore {
 
@@ -13,6 +15,11 @@ std::optional<data::PartitionRecord> partition_record_in(const store::Mutation& 
     return std::nullopt;
   }
   return decode_fields<data::PartitionRecord>(mutation.value);
+}
+
+std::optional<store::Version> TransactionHistory::committed_by(BatchId batch) const {
+  const auto found = std::ranges::lower_bound(sightings, batch, {}, &Sighting::batch);
+  return found == sightings.end() ? std::nullopt : std::optional(found->at);
 }
 
 void HistoryScanner::on_batch(std::span<const store::Mutation> batch) {
@@ -38,6 +45,33 @@ void HistoryScanner::on_batch(std::span<const store::Mutation> batch) {
     on_record(*change.mutation, !change.was_partial && after.passed(change.before) &&
                                     after.position.count == change.before.count + 1);
   }
+  // A replica that catches up logs its state together with an old change, whose time counts.
+  std::optional<store::Version> oldest;
+  for (const store::Mutation& mutation : batch) {
+    oldest = std::min(oldest.value_or(mutation.version), mutation.version);
+    history_.logged_until = std::max(history_.logged_until, mutation.version);
+    if (mutation.db != data::state_db_of(layout_.partitions())) continue;
+    const std::optional<uint64_t> index = parse_uint64(mutation.key);
+    if (index && *index < layout_.partitions())
+      on_state(static_cast<PartitionIndex>(*index), *oldest);
+  }
+}
+
+void HistoryScanner::on_state(PartitionIndex partition, store::Version at) {
+  const data::ReplicaState& state = replica_states()[raw(partition)];
+  const Epoch epoch =
+      state.completeness == data::Completeness::partial ? Epoch{0} : state.position.synced;
+  // The first record behind a snapshot only repeats the state.
+  const Epoch before = std::exchange(synced_epochs_[raw(partition)], epoch)
+                           .value_or(follows_snapshot_ ? epoch : Epoch{0});
+  if (!state.is_complete()) return;
+  TransactionHistory::Replica& replica = history_.replicas[raw(partition)];
+  replica.logged_at = at;
+  if (epoch > before) replica.synced_at = at;
+}
+
+void HistoryScanner::sight(BatchId batch, store::Version at) {
+  if (!history_.committed_by(batch)) history_.sightings.push_back({.batch = batch, .at = at});
 }
 
 void HistoryScanner::on_record(const store::Mutation& mutation, bool is_next) {
@@ -45,19 +79,23 @@ void HistoryScanner::on_record(const store::Mutation& mutation, bool is_next) {
   if (const auto record = partition_record_in(mutation, layout_)) {
     TransactionHistory::Replica& replica = history_.replicas[raw(partition)];
     if (record->applied <= replica.newest()) return;
+    sight(record->applied, mutation.version);
     if (!is_next) return raise_floor(partition, record->applied);
     replica.applied.push_back(record->applied);
   } else if (partition == data::kSequencerPartition) {
     // A resync skips commits, and may take back one that never reached a quorum.
     if (!is_next) forget_commits();
     const auto records = decode_fields<std::vector<data::CommitRecord>>(mutation.value);
-    if (records && mutation.key == data::kCommitRecordsKey) add_commits(*records);
+    if (!records || mutation.key != data::kCommitRecordsKey) return;
+    add_commits(*records);
+    sight(history_.newest_commit, mutation.version);
   }
 }
 
 void HistoryScanner::raise_floor(PartitionIndex partition, BatchId batch) {
   TransactionHistory::Replica& replica = history_.replicas[raw(partition)];
-  replica = {.floor = std::max(batch, replica.newest())};
+  replica.floor = std::max(batch, replica.newest());
+  replica.applied.clear();
 }
 
 void HistoryScanner::add_commits(const std::vector<data::CommitRecord>& records) {

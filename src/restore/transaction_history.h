@@ -11,6 +11,7 @@
 
 #include "cluster/data/replica_state_scanner.h"
 #include "cluster/data/transactions/records.h"
+#include "cluster/topology/cluster_map.h"
 #include "store/outbox.h"
 #include "store/store.h"
 
@@ -23,23 +24,38 @@ struct TransactionHistory {
     BatchId floor{0};                   // batches up to this one can't be rolled back
     std::vector<BatchId> applied = {};  // the later ones, ascending
     BatchId prepared{0};                // the batch of the pending prepare record, or 0
+    // When the replica was last known to be up to date: it entered an epoch, or was resynced.
+    store::Version synced_at = store::kNoVersion;
+    // When its state was last logged. A primary's replica is up to date at all times.
+    store::Version logged_at = store::kNoVersion;
 
     [[nodiscard]] BatchId newest() const { return applied.empty() ? floor : applied.back(); }
   };
 
-  explicit TransactionHistory(uint16_t partitions) : replicas(partitions), commits(partitions) {}
+  struct Sighting {
+    BatchId batch{0};
+    store::Version at = store::kNoVersion;
+  };
+
+  explicit TransactionHistory(uint16_t partitions)
+      : replicas(partitions), commits(partitions), map(partitions) {}
+
+  // Returns a time by which the batch, or a later one, had been committed.
+  [[nodiscard]] std::optional<store::Version> committed_by(BatchId batch) const;
 
   std::vector<Replica> replicas;
-  BatchId newest_seen{0};  // in any record
+  BatchId newest_seen{0};           // in any record
+  std::vector<Sighting> sightings;  // the first record of each committed batch, ascending
+  store::Version logged_until = store::kNoVersion;
 
   // --- from the replica of the sequencer's partition
   std::vector<std::vector<BatchId>> commits;  // the batches of each partition, ascending
   BatchId commits_from{0};                    // `commits` lacks earlier batches
   BatchId newest_commit{0};
 
-  // --- the sequencer's partition in the directory's cluster map
-  Epoch map_epoch{0};
-  size_t map_replicas = 0;
+  // --- from the directory's cluster map
+  NodeNumber member{0};
+  std::vector<topology::Partition> map;
 };
 
 // Returns the record that `mutation` writes, if it writes a partition's record.
@@ -49,11 +65,13 @@ struct TransactionHistory {
 // Follows a persistence::Recovery into `store`, which must load the keyspaces of the records.
 class HistoryScanner {
  public:
-  HistoryScanner(store::Store& store, uint16_t partitions)
+  HistoryScanner(store::Store& store, uint16_t partitions, bool follows_snapshot)
       : layout_(partitions),
         records_(store, unused_outbox_, partitions),
         states_(partitions),
-        history_(partitions) {}
+        history_(partitions),
+        synced_epochs_(partitions),
+        follows_snapshot_(follows_snapshot) {}
 
   void on_batch(std::span<const store::Mutation> batch);
   void on_snapshot_end();
@@ -66,6 +84,8 @@ class HistoryScanner {
  private:
   // `is_next`: the mutation is part of the replica's next change, not of a resync.
   void on_record(const store::Mutation& mutation, bool is_next);
+  void on_state(PartitionIndex partition, store::Version at);
+  void sight(BatchId batch, store::Version at);
   void raise_floor(PartitionIndex partition, BatchId batch);
   void add_commits(const std::vector<data::CommitRecord>& records);
   void forget_commits();
@@ -75,6 +95,9 @@ class HistoryScanner {
   data::Records records_;
   data::ReplicaStateScanner states_;
   TransactionHistory history_;
+  // By partition, as of its last state record; 0 for a partial replica.
+  std::vector<std::optional<Epoch>> synced_epochs_;
+  bool follows_snapshot_;
   BatchId first_commit_{0};
   bool lacks_early_commits_ = false;
 };

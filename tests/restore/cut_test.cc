@@ -14,8 +14,12 @@ std::vector<BatchId> batch_ids(const std::vector<uint64_t>& numbers) {
   return ids;
 }
 
+store::Version at_second(uint64_t second) {
+  return store::Version{second * 1000 << (64 - store::kVersionMsBits)};
+}
+
 // Three partitions, each in its own directory. Batches 1 and 3 write partitions 1 and 2, and batch
-// 2 writes partitions 0 and 1. All are committed and applied.
+// 2 writes partitions 0 and 1. All are committed and applied, batch N at second N.
 struct ThreeDirectories {
   std::vector<std::vector<data::ReplicaState>> states;
   std::vector<TransactionHistory> histories;
@@ -28,6 +32,8 @@ struct ThreeDirectories {
       states[i][i].completeness = data::Completeness::complete;
       states[i][i].position.count = 10;
       replica(i).applied = histories[0].commits[i];
+      histories[0].sightings.push_back({.batch = BatchId{i + 1}, .at = at_second(i + 1)});
+      histories[i].member = static_cast<NodeNumber>(i + 1);
       histories[i].newest_seen = BatchId{3};
     }
   }
@@ -96,8 +102,8 @@ TEST_CASE("cut: a batch may have committed after an epoch without a quorum", "[r
   backup.replica(1).prepared = BatchId{4};
   // This directory was copied later, when epoch 3 had found the commit record on another replica.
   backup.replica(2).applied = batch_ids({1, 3, 4});
-  backup.histories[2].map_epoch = Epoch{3};
-  backup.histories[2].map_replicas = 3;
+  backup.histories[2].map[0].epoch = Epoch{3};
+  backup.histories[2].map[0].replicas.resize(3);
   CHECK(backup.cut().last == BatchId{3});
   CHECK(backup.cut().rolled_back == 1);
 
@@ -105,6 +111,35 @@ TEST_CASE("cut: a batch may have committed after an epoch without a quorum", "[r
   CHECK(backup.cut().rolled_back == 1);  // a partial replica doesn't count
   backup.states[1][0] = backup.states[0][0];
   CHECK(backup.cut().rolled_back == 0);
+  backup.histories[1].member = backup.histories[0].member;
+  CHECK(backup.cut().rolled_back == 1);  // nor does a second copy of one member
+}
+
+TEST_CASE("cut: batches that a partition has lost roll nothing back", "[restore]") {
+  ThreeDirectories backup;
+  backup.replica(2) = {.synced_at = at_second(0), .logged_at = at_second(4)};
+  REQUIRE(backup.cut().rolled_back == 2);  // it looks like a replica that lags
+  SECTION("it entered an epoch after their commits") { backup.replica(2).synced_at = at_second(4); }
+  SECTION("it is the primary") { backup.histories[2].map[2].primary.node = NodeNumber{3}; }
+  SECTION("its epoch is new to the sequencer") { backup.states[2][2].position.synced = Epoch{1}; }
+  CHECK(backup.cut().rolled_back == 0);
+  CHECK(backup.cut().with_losses == 1);
+}
+
+TEST_CASE("cut: a batch after the loss is still whole or absent", "[restore]") {
+  ThreeDirectories backup;
+  backup.replica(2) = {.synced_at = at_second(2)};
+  CHECK(backup.cut().last == BatchId{2});
+  CHECK(backup.cut().with_losses == 1);
+}
+
+TEST_CASE("cut: it measures the writes that it discards from before the first copy", "[restore]") {
+  ThreeDirectories backup;
+  backup.replica(2).applied = batch_ids({1});
+  for (TransactionHistory& history : backup.histories) history.logged_until = at_second(63);
+  CHECK(backup.cut().discarded_ms == 60'000);
+  backup.histories[2].logged_until = at_second(2);
+  CHECK(backup.cut().discarded_ms == 0);
 }
 
 TEST_CASE("cut: a replica is not rolled back into its snapshot", "[restore]") {
