@@ -4,14 +4,11 @@
 
 #include "base/planted.h"
 #include "base/units.h"
+#include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
 
 namespace {
-
-// The minimum interval between two scans of a partition. A shorter interval loses less LRU and LFU
-// information in a crash, but sends the clocks of hot keys more often.
-constexpr uint64_t kBetweenScansUs = 1'000'000;
 
 // The number of keys scanned per 25 ms tick, at about 0.1 us each. A larger budget updates the
 // replicas of a large database sooner, but leaves less time for clients.
@@ -28,7 +25,8 @@ constexpr size_t kSyncedKeyBytesMax = 4'096;
 
 void AccessSync::tick() {
   spent_ = 0;
-  if (store_.access().guides_eviction && context_.now_us() >= planned_us_ + kBetweenScansUs) {
+  if (store_.access().guides_eviction &&
+      context_.now_us() >= planned_us_ + member::timing().access_scan_interval_us) {
     planned_us_ = context_.now_us();
     for (size_t i = 0; i < scans_.size(); ++i) plan(PartitionIndex{static_cast<uint16_t>(i)});
   }

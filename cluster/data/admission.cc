@@ -97,7 +97,8 @@ void Admission::serve_deferred() {
         return unanswered - std::min(before, unanswered);
       },
       now_us);
-  for (const auto& stalled : deferred_.take_stalled(now_us)) {
+  for (const auto& stalled :
+       deferred_.take_stalled(now_us, context_.timeouts().stalled_queue_us())) {
     QUORIS_REACHED("data: a request has waited for room in vain");
     context_.refuse(stalled.from, stalled.request);
   }

@@ -7,16 +7,9 @@
 #include "base/planted.h"
 #include "cluster/data/partition.h"
 #include "cluster/data/watcher.h"
+#include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
-
-namespace {
-
-// A read is refused if its reply has waited for about a second, for example because its map check
-// was lost. The per-partition requests that then repeat the read have the usual, longer timeout.
-constexpr uint64_t kBatchedReadTicksMax = 40;
-
-}  // namespace
 
 bool BatchedReads::can_run(const Request& request) const {
   if (QUORIS_FAULT_POINT("data: a batched read is refused")) return false;
@@ -95,7 +88,7 @@ void BatchedReads::release(uint64_t now_us) {
 
 void BatchedReads::tick() {
   replies_.erase_if([this](Reply& reply) {
-    if (++reply.ticks <= kBatchedReadTicksMax) return false;
+    if (++reply.ticks <= member::ticks_in(member::timing().batched_read_timeout_us)) return false;
     send(reply, Outcome::refused);
     return true;
   });

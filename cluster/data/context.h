@@ -94,6 +94,10 @@ class Context {
 
   void set_transaction_limit(size_t bytes) { parts_.transaction_bytes_max = bytes; }
 
+  [[nodiscard]] member::Timeouts timeouts() const { return timeouts_; }
+
+  void set_timeouts(member::Timeouts timeouts) { timeouts_ = timeouts; }
+
   void log(std::string_view line) const { parts_.log(line); }
 
   // Writes a debug log line if the topic is enabled. A disabled topic costs two comparisons.
@@ -250,6 +254,7 @@ class Context {
 
  private:
   ReplicatorParts parts_;
+  member::Timeouts timeouts_;
   topology::ClusterMap map_;
   bool is_open_ = false;
   mutable std::optional<uint64_t> lease_until_us_;

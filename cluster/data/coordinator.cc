@@ -11,33 +11,12 @@
 #include "cluster/data/request_faults.h"
 #include "cluster/data/slow_moves.h"
 #include "cluster/data/watcher.h"
+#include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
 
 namespace {
 
-// A request is retried once it has waited this long for a replaced, disconnected primary. A lower
-// value causes needless retries when that node is only busy; a higher one delays each failover.
-constexpr uint64_t kSilenceUs = 100'000;
-
-// A request is retried after this long if its replaced primary is silent but still connected. The
-// time exceeds the 100 ms after which a node reports a long command (member/busy_nodes.cc).
-constexpr uint64_t kLinkedSilenceUs = 250'000;
-
-// How long a request waits for a data link that has timed out behind a long command at either end.
-// The time covers the bus's longest reconnect backoff and a handshake.
-constexpr uint64_t kReconnectUs = 2'000'000;
-
-// The replicas are asked for a read that the primary has not answered for this long, and again at
-// this interval. A lower value makes replicas run reads whose primary is only slow.
-constexpr uint64_t kReadPatienceUs = 100'000;
-
-// The delay before a refused request is sent again to the same primary.
-constexpr uint64_t kPauseUs = 20'000;
-
-// A request that sees a new primary has at least this long left: a takeover may have to wait for
-// the old primary's lease. The deadline is extended only kFailoversMax times.
-constexpr uint64_t kFailoverUs = 2'000'000;
 constexpr uint8_t kFailoversMax = 2;
 
 // The floor (the lowest open request id) usually travels with the next request. After a reply of
@@ -85,6 +64,7 @@ Level level_of(const Command& command) { return command.is_read ? command.read :
 // --- requests -----------------------------------------------------------------------------------
 
 void Coordinator::submit(Command&& command, Ended&& ended) {
+  set_timeout(command);
   OpenRequest& request = lanes_.add(std::move(command), std::move(ended));
   const uint64_t now_us = delegate_.now_us();
   request.held_us = delegate_.busy_us();
@@ -97,7 +77,7 @@ void Coordinator::submit(Command&& command, Ended&& ended) {
   const bool is_early =
       QUORIS_FAULT_POINT(kEarlyAgreementPoint) || (entry != nullptr && is_slow_move(*entry));
   // Under fault injection, delay the send so that the replicas can answer before the primary.
-  if (is_early && may_agree(lane)) request.not_before_us = now_us + kPauseUs;
+  if (is_early && may_agree(lane)) request.not_before_us = now_us + member::timing().retry_delay_us;
   pump(lane, now_us);
   // A batched read is never sent later, because its connection's next one could overtake it.
   if (is_batched(request) && !request.is_sent) request.is_given_up = true;
@@ -117,6 +97,7 @@ Coordinator::Order Coordinator::order_of(PartitionIndex partition, uint64_t conn
 // Tracks a command that ran locally. Only a retry starts its deadline; ReplyGate times the rest.
 uint64_t Coordinator::adopt(Command&& command, const InPlaceRun& run, bool has_changed,
                             Ended&& ended) {
+  set_timeout(command);
   OpenRequest& request = lanes_.add(std::move(command), std::move(ended));
   request.in_place = run;
   request.has_changed = has_changed;
@@ -315,7 +296,7 @@ void Coordinator::on_refused(OpenRequest& request) {
   set_sent(request, false);
   const topology::Partition* entry = delegate_.entry(request.command.partition);
   if (entry != nullptr && entry->epoch == request.epoch) {
-    request.not_before_us = delegate_.now_us() + kPauseUs;
+    request.not_before_us = delegate_.now_us() + member::timing().retry_delay_us;
   }
   pump(*request.lane);
 }
@@ -353,7 +334,7 @@ bool Coordinator::has_sent_successor(uint64_t id) {
 void Coordinator::redirect(uint64_t id) {
   Command copy = lanes_.find(id)->command;
   copy.partition = sequencer_;
-  copy.timeout_us = member::kTransactionUs;
+  copy.timeout_us = delegate_.timeouts().transaction_us();
   submit(std::move(copy), [this, id](Outcome outcome, std::string&& reply) {
     end_parked(id, outcome, std::move(reply));
   });
@@ -439,11 +420,12 @@ bool Coordinator::is_lost(OpenRequest& request, const topology::Partition& entry
     request.outdated_us = now_us;
   const bool is_there =
       delegate_.is_current(request.executor) || delegate_.is_busy(request.executor.node);
-  const bool was_busy_here = now_us > working_us + request.held_us + kSilenceUs;
+  const bool was_busy_here =
+      now_us > working_us + request.held_us + member::timing().unlinked_silence_us;
   if (!is_there && (was_busy_here || request.executor_busy_us != 0)) request.awaits_link = true;
-  if (request.awaits_link) return now_us > request.outdated_us + kReconnectUs;
-  if (is_there) return now_us > request.outdated_us + kLinkedSilenceUs;
-  return now_us > request.sent_us + kSilenceUs;
+  if (request.awaits_link) return now_us > request.outdated_us + member::timing().reconnect_wait_us;
+  if (is_there) return now_us > request.outdated_us + member::timing().linked_silence_us;
+  return now_us > request.sent_us + member::timing().unlinked_silence_us;
 }
 
 void Coordinator::lose_all(const std::vector<uint64_t>& ids) {
@@ -497,6 +479,13 @@ bool Coordinator::is_delayed_batch(const OpenRequest& request) const {
          (!request.is_sent || delegate_.is_silent(request.command.partition));
 }
 
+void Coordinator::set_timeout(Command& command) const {
+  if (command.timeout_us != 0) return;
+  const member::Timeouts timeouts = delegate_.timeouts();
+  command.timeout_us =
+      command.partition == sequencer_ ? timeouts.transaction_us() : timeouts.request_us;
+}
+
 void Coordinator::restart_timeouts(Lane& lane) {
   const uint64_t working_us = this->working_us();
   for (OpenRequest* one = lane.first; one != nullptr; one = one->next) {
@@ -521,7 +510,8 @@ void Coordinator::extend(OpenRequest& request, const topology::Partition& entry,
   if (!has_new_primary && !has_new_lock_taker_) return;
   if (request.failovers == kFailoversMax) return;
   ++request.failovers;
-  request.due_us = std::max(request.due_us, std::min(latest_us, working_us + kFailoverUs));
+  request.due_us =
+      std::max(request.due_us, std::min(latest_us, working_us + member::timing().failover_wait_us));
 }
 
 void Coordinator::tick() {
@@ -657,7 +647,8 @@ void Coordinator::ask_replicas(Lane& lane) {
   OpenRequest& request = *lane.first;
   const topology::Partition* entry = delegate_.entry(request.command.partition);
   if (entry == nullptr) return;
-  const uint64_t patience_us = QUORIS_LIMIT(kEarlyAgreementPoint, kReadPatienceUs, 0);
+  const uint64_t patience_us =
+      QUORIS_LIMIT(kEarlyAgreementPoint, member::timing().agreement_read_delay_us, 0);
   if (delegate_.now_us() < request.replicas_asked_us + patience_us && !is_slow_move(*entry)) return;
   request.replicas_asked_us = delegate_.now_us();
   if (request.agreement == nullptr) request.agreement = std::make_unique<Agreement>();

@@ -44,6 +44,8 @@ class Coordinator {
     [[nodiscard]] virtual bool runs_script(NodeNumber node) const = 0;
     [[nodiscard]] virtual bool is_blocked(PartitionIndex partition, Level level) const = 0;
 
+    [[nodiscard]] virtual member::Timeouts timeouts() const { return {}; }
+
     // Returns true if nothing has arrived from the partition's primary for a while.
     [[nodiscard]] virtual bool is_silent(PartitionIndex /*partition*/) const { return false; }
 
@@ -199,6 +201,7 @@ class Coordinator {
   // Returns true if the request is a batched read that is unsent, or whose primary is silent.
   [[nodiscard]] bool is_delayed_batch(const OpenRequest& request) const;
   void restart_timeouts(Lane& lane);
+  void set_timeout(Command& command) const;
   // Extends the deadline after a failover, or while the primary is busy or runs older requests.
   void extend(OpenRequest& request, const topology::Partition& entry, uint64_t working_us);
   // Returns true if the request's primary has been replaced, and has had enough time to answer.

@@ -84,8 +84,9 @@ std::vector<DeferredRequests::Deferred> DeferredRequests::take_if(const Predicat
   });
 }
 
-std::vector<DeferredRequests::Deferred> DeferredRequests::take_stalled(uint64_t now_us) {
-  const auto is_stalled = [now_us](uint64_t moved_us) { return now_us > moved_us + kStallMaxUs; };
+std::vector<DeferredRequests::Deferred> DeferredRequests::take_stalled(uint64_t now_us,
+                                                                       uint64_t stall_us) {
+  const auto is_stalled = [&](uint64_t moved_us) { return now_us > moved_us + stall_us; };
   // This runs in every event loop turn, so check the queues first and skip the scan of requests.
   if (std::ranges::none_of(queues_, is_stalled, [](auto& one) { return one.second.moved_us; })) {
     return {};

@@ -26,10 +26,6 @@ class DeferredRequests {
   // A client may produce this many bytes of replies and changes before the next client is served.
   static constexpr size_t kBytesOfTurn = size_t{256} << 10;
 
-  // The requests of a queue that makes no progress for this long are refused. This is shorter than
-  // the coordinator's timeout, so that the client learns that they did not run.
-  static constexpr uint64_t kStallMaxUs = member::kRequestUs * 4 / 5;
-
   // The size limit of one client's queue. The coordinator stops reading from the client much
   // earlier (server/connection/reply_queue.h), so it is reached only if requests keep timing out.
   static constexpr size_t kQueueBytesMax = size_t{32} << 20;
@@ -59,7 +55,7 @@ class DeferredRequests {
 
   // These remove and return the matching requests, or all requests of the queues that have stalled.
   std::vector<Deferred> take_if(const Predicate& matches);
-  std::vector<Deferred> take_stalled(uint64_t now_us);
+  std::vector<Deferred> take_stalled(uint64_t now_us, uint64_t stall_us);
 
  private:
   using Client = std::pair<NodeNumber, std::string>;

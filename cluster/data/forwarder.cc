@@ -9,16 +9,9 @@
 #include "cluster/data/replica_state.h"
 #include "cluster/data/request_faults.h"
 #include "cluster/data/slow_moves.h"
+#include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
-
-namespace {
-
-// Replicas are asked for a read only if its primary has been silent for this long. A primary that
-// is merely slow answers by itself.
-constexpr uint64_t kReadSilentUs = 80'000;
-
-}  // namespace
 
 topology::Primary Forwarder::lock_taker() const {
   const topology::Partition* const entry = context_.entry(kSequencerPartition);
@@ -29,7 +22,7 @@ topology::Primary Forwarder::lock_taker() const {
 }
 
 bool Forwarder::is_silent(PartitionIndex partition) const {
-  return context_.is_silent(partition, kReadSilentUs);
+  return context_.is_silent(partition, member::timing().read_silence_us);
 }
 
 std::optional<bool> Forwarder::keeps_results(NodeNumber node) const {

@@ -16,6 +16,8 @@ class Forwarder final : public Coordinator::Delegate {
 
   [[nodiscard]] uint64_t now_us() const override { return context_.now_us(); }
 
+  [[nodiscard]] member::Timeouts timeouts() const override { return context_.timeouts(); }
+
   [[nodiscard]] uint64_t busy_us() const override { return context_.busy().busy_us(); }
 
   [[nodiscard]] uint64_t paused_us(PartitionIndex partition) const override {

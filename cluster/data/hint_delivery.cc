@@ -8,18 +8,12 @@
 #include "base/planted.h"
 #include "cluster/data/replica_store.h"
 #include "cluster/data/whole_writes.h"
+#include "cluster/member/contract/timing.h"
 #include "persistence/mutation_codec.h"
 
 namespace quoris::data {
 
 namespace {
-
-// The interval at which nodes announce how old their pending hints can be (their floor). A shorter
-// interval purges tombstones sooner, but costs more messages while keys are being deleted.
-constexpr uint64_t kFloorUs = 1'000'000;
-
-// How long a DEL that was stored as a hint waits for the primary to say whether the key existed.
-constexpr uint64_t kCountPatienceUs = 500'000;
 
 // How long fault injection delays the answer to a hint, unless the hint is resent first.
 constexpr uint64_t kAnswerDelayUs = 3'000'000;
@@ -95,8 +89,9 @@ void HintDelivery::remove(std::string_view key, Ended ended, DbIndex number) {
   store::apply(store_, mutation);
   outbox_.emit(mutation);
   if (!ended) return;
-  awaited_[raw(mutation.version)] = {.until_us = context_.now_us() + kCountPatienceUs,
-                                     .ended = std::move(ended)};
+  awaited_[raw(mutation.version)] = {
+      .until_us = context_.now_us() + member::timing().hinted_delete_wait_us,
+      .ended = std::move(ended)};
 }
 
 bool HintDelivery::send_hint(uint64_t stamp, bool is_first) {
@@ -379,7 +374,7 @@ uint64_t HintDelivery::own_floor() {
 }
 
 void HintDelivery::announce_floors() {
-  if (context_.now_us() < told_us_ + kFloorUs) return;
+  if (context_.now_us() < told_us_ + member::timing().hint_floor_interval_us) return;
   told_us_ = context_.now_us();
   const topology::ClusterMap& map = context_.map();
   const uint64_t own = own_floor();

@@ -2,22 +2,9 @@
 
 #include "base/invariant.h"
 #include "base/planted.h"
+#include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
-
-namespace {
-
-// Every epoch begins with all replicas out of sync. Those with intact data still count for
-// min-replicas-to-write for this long, so that a new epoch refuses no writes. A longer time also
-// counts a failed replica for longer.
-constexpr uint64_t kRejoinUs = 1'000'000;
-
-// A replica that takes longer than this to acknowledge a change is considered stuck, and writes at
-// ALL are refused. With a shorter time a slow fsync causes refusals. With a longer one more writes
-// end as -UNCERTAIN.
-constexpr uint64_t kAcknowledgementMaxUs = 1'000'000;
-
-}  // namespace
 
 Progress::Progress(Context& context, const Replica& replica, const topology::Partition& entry)
     : context_(context), replica_(replica), entry_(entry) {
@@ -149,7 +136,7 @@ bool Progress::are_all_in_sync() const {
 bool Progress::is_stuck(NodeNumber node) const {
   const ReplicaProgress& replica_progress = of(node);
   return replica_progress.acknowledged <= replica_.state().position.count &&
-         context_.now_us() > replica_progress.awaited_since_us + kAcknowledgementMaxUs &&
+         context_.now_us() > replica_progress.awaited_since_us + member::timing().ack_timeout_us &&
          (node == context_.self() || context_.peers().has_room(node));
 }
 
@@ -198,7 +185,8 @@ size_t Progress::good_replicas(uint64_t lag_max_us,
       return *lag == 0 || context_.now_us() <= of(node).awaited_since_us + lag_max_us;
     }
     const bool has_fallen_out = of(node).acknowledged > 0;
-    if (has_fallen_out || context_.now_us() > began_us_ + kRejoinUs) return false;
+    if (has_fallen_out || context_.now_us() > began_us_ + member::timing().rejoin_grace_us)
+      return false;
     const auto position_report = position_reports.find(node);
     return position_report != position_reports.end()
                ? position_report->second.state.is_complete()

@@ -135,7 +135,7 @@ void ReadRepair::tick() {
   if (checks_.empty()) return;
   const uint64_t now_us = context_.busy().working_us();
   for (auto& [id, open] : checks_) {
-    const bool is_overdue = now_us > open.since_us + member::kRequestUs;
+    const bool is_overdue = now_us > open.since_us + context_.timeouts().request_us;
     const auto is_lost = [&](NodeNumber node) {
       return is_overdue || !context_.peers().is_linked(node);
     };

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cluster/data/partition.h"
+#include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
 
@@ -11,12 +12,6 @@ namespace {
 // The most bytes that a node asks to have evicted per round. A smaller limit takes longer to get
 // below `maxmemory`. A larger one evicts too much when several nodes fill up at once.
 constexpr uint64_t kRoundBytesMax = uint64_t{16} << 20;
-
-// The interval between eviction rounds. A longer one saves CPU, but lets memory grow further.
-constexpr uint64_t kBetweenRoundsUs = 1'000;
-
-// The pause after a round that evicted nothing. A new `maxmemory-policy` may wait this long.
-constexpr uint64_t kRestUs = 100'000;
 
 bool has_replica(const topology::Partition& entry, NodeNumber node) {
   return topology::contains(entry.replicas, node) || topology::contains(entry.future, node);
@@ -65,7 +60,7 @@ void RemoteEviction::begin_round(uint64_t excess) {
     all += bytes;
   }
   ++round_;
-  next_round_us_ = context_.now_us() + kBetweenRoundsUs;
+  next_round_us_ = context_.now_us() + member::timing().eviction_interval_us;
   has_evicted_ = false;
   own_share_ = 0;
   if (excess == 0) return;
@@ -107,7 +102,7 @@ void RemoteEviction::on_eviction_reply(NodeNumber from, const EvictionReply& mes
   if (!awaited_.empty() || has_evicted_) return;
   // No other node can evict, so this node evicts what it may, like a standalone server.
   own_share_ = kAll;
-  next_round_us_ = context_.now_us() + kRestUs;
+  next_round_us_ = context_.now_us() + member::timing().eviction_idle_us;
 }
 
 // --- other nodes are full ------------------------------------------------------------------------

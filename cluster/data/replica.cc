@@ -12,18 +12,14 @@
 #include "base/planted.h"
 #include "cluster/data/format_keys.h"
 #include "cluster/data/hint_delivery.h"
+#include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
 
 namespace {
 
-// The delay before a position report is repeated. It doubles each time, up to 1.3 s, because the
-// answer may be large.
-constexpr uint64_t kAskAgainUs = 20'000;
+// The delay between position reports stops doubling after this many.
 constexpr unsigned kTriesMax = 7;
-
-// A resync is abandoned if the sender is silent for this long.
-constexpr uint64_t kResyncPatienceUs = 5'000'000;
 
 // The most bytes of changes that are queued while a resync is installed. Beyond this limit they are
 // dropped and requested again.
@@ -35,11 +31,6 @@ constexpr size_t kChangesAtOnce = 1'000;
 // A replica that fell out of sync because of a slow disk catches up once the log's write buffer has
 // this much room. With a lower threshold, a disk that stays slow would make the replica flap.
 constexpr uint64_t kRoomToReturn = uint64_t{64} << 20;
-
-// After a scrub mismatch, a replica waits this long before dropping its values, in case the primary
-// is the corrupt one and steps down. A shorter wait could drop the majority's correct values. A
-// longer one keeps a corrupt value for longer.
-constexpr uint64_t kMismatchGraceUs = 2'000'000;
 
 // The cost of installing one batch, in key lookups.
 constexpr size_t kLookupsPerBatch = 8'000;
@@ -159,8 +150,9 @@ void Replica::tick(NodeNumber primary) {
   if (is_in_sync_ || installation_ != nullptr || !context_.peers().is_linked(primary)) return;
   if (context_.peers().is_receiving(primary) || context_.log_progress().room() < kRoomToReturn)
     return;
-  const uint64_t patience_us =
-      resync_ != nullptr ? kResyncPatienceUs : kAskAgainUs << (std::max(tries_, 1U) - 1);
+  const uint64_t patience_us = resync_ != nullptr ? member::timing().resync_sender_timeout_us
+                                                  : member::timing().position_retry_us
+                                                        << (std::max(tries_, 1U) - 1);
   if (context_.now_us() > asked_us_ + patience_us) report_position(primary);
 }
 
@@ -495,7 +487,8 @@ void Replica::note_damaged(const std::vector<std::string>& keys) {
 void Replica::resolve_mismatch(NodeNumber primary) {
   if (!mismatch_ || !is_in_sync_ || !deferred_changes_.empty()) return;
   const bool has_grace = mismatch_->since_us != 0;
-  if (has_grace && context_.now_us() < mismatch_->since_us + kMismatchGraceUs) return;
+  if (has_grace && context_.now_us() < mismatch_->since_us + member::timing().mismatch_grace_us)
+    return;
   const ScrubMismatch mismatch = *std::exchange(mismatch_, std::nullopt);
   context_.stats().leaves_differed += mismatch.leaves.size();
   drop_leaves(mismatch.leaves, mismatch.bits);

@@ -10,6 +10,7 @@
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "cluster/data/format_keys.h"
+#include "cluster/member/contract/timing.h"
 #include "persistence/mutation_codec.h"
 
 namespace quoris::data {
@@ -18,8 +19,6 @@ namespace {
 
 // The buffer for encoding changes is freed when it has grown past this.
 constexpr size_t kEncodedKept = size_t{64} << 10;
-
-constexpr uint64_t kTicksOfSecond = 40;
 
 // While answers are handled, the request of the answer this far ahead is prefetched.
 constexpr size_t kAnswersAhead = 3;
@@ -392,16 +391,20 @@ void Replicator::on_own_change(PartitionIndex partition, std::span<const store::
 
 // --- the turn -----------------------------------------------------------------------------------
 
+bool Replicator::is_silent(PartitionIndex partition) const {
+  return context_.is_silent(partition, member::timing().hint_silence_us);
+}
+
 void Replicator::tick() {
   context_.busy().tick();
   context_.refresh_lease();
   context_.scheduler().tick();
-  const bool is_new_second = ++ticks_ % kTicksOfSecond == 0;
+  const bool is_new_second = ++ticks_ % member::ticks_in(1'000'000) == 0;
   awaiting_ = 0;
   for (uint16_t i = 0; i < count(); ++i) {
     // Requests don't time out while their primary is busy, so their results must stay too.
     if (is_new_second && !context_.busy().is_busy(partitions_[i]->entry().primary.node)) {
-      partitions_[i]->replica().results().age();
+      partitions_[i]->replica().results().age(context_.timeouts().idle_result_us());
     }
     if (partitions_[i]->is_at_rest()) continue;
     awaiting_ += partitions_[i]->replica().awaiting();

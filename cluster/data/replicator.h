@@ -35,10 +35,6 @@ class Replicator final : public store::BatchListener {
  public:
   using Parts = ReplicatorParts;
 
-  // Once the primary has been silent this long, writes at ONE are stored as hints. A shorter time
-  // creates hints during brief stalls. A longer one makes clients wait longer in a failure.
-  static constexpr uint64_t kPrimarySilentUs = 500'000;
-
   Replicator(const Parts& parts, uint16_t partitions);
 
   // Restores the replicas from the states that ReplicaStateScanner has read. Call it before the
@@ -103,9 +99,7 @@ class Replicator final : public store::BatchListener {
 
   [[nodiscard]] const Coordinator& coordinator() const { return coordinator_; }
 
-  [[nodiscard]] bool is_silent(PartitionIndex partition) const {
-    return context_.is_silent(partition, kPrimarySilentUs);
-  }
+  [[nodiscard]] bool is_silent(PartitionIndex partition) const;
 
   // --- the other parts --------------------------------------------------------------------------
   [[nodiscard]] const Partition& partition(PartitionIndex index) const { return at(index); }
@@ -139,6 +133,8 @@ class Replicator final : public store::BatchListener {
 
   // --- limits -----------------------------------------------------------------------------------
   void set_buffer_limit(size_t bytes) { context_.set_buffer_limit(bytes); }
+
+  void set_timeouts(member::Timeouts timeouts) { context_.set_timeouts(timeouts); }
 
   void set_transaction_limit(size_t bytes) { context_.set_transaction_limit(bytes); }
 

@@ -7,6 +7,7 @@
 #include "base/planted.h"
 #include "cluster/data/admission.h"
 #include "cluster/data/transactions/pending_notices.h"
+#include "cluster/member/contract/timing.h"
 #include "persistence/mutation_codec.h"
 
 namespace quoris::data {
@@ -17,10 +18,6 @@ namespace {
 // be overtaken by its connection's next command.
 constexpr size_t kQueuedMax = 10'000;
 constexpr size_t kQueuedBytesMax = size_t{16} << 20;
-
-// How long a request at ALL waits for a replica that is out of sync or unreachable. A longer wait
-// refuses fewer writes after a brief outage, but also delays the requests behind them.
-constexpr uint64_t kLackingUs = 250'000;
 
 }  // namespace
 
@@ -120,7 +117,7 @@ void RequestQueue::tick() {
 }
 
 bool RequestQueue::is_replica_given_up() const {
-  return context_.now_us() > lacks_since_us_ + kLackingUs;
+  return context_.now_us() > lacks_since_us_ + member::timing().missing_replica_wait_us;
 }
 
 void RequestQueue::serve_held_up() {

@@ -13,10 +13,6 @@ namespace quoris::data {
 
 namespace {
 
-// A coordinator sends its floor only with a request, so its last results stay behind when it
-// becomes idle. They are dropped after this time, which is far above the timeout of a request.
-constexpr unsigned kIdleSecondsMax = 15;
-
 constexpr size_t kPrefetchedShelvesMax = 3;
 
 constexpr uint64_t kAboveAllIds = std::numeric_limits<uint64_t>::max();
@@ -109,9 +105,11 @@ void ResultTable::drop_below(Shelf& shelf, uint64_t floor) {
   while (!shelf.appended.empty() && shelf.appended.front().id < floor) drop_oldest(shelf);
 }
 
-void ResultTable::age() {
+void ResultTable::age(uint64_t idle_us) {
   for (Shelf& shelf : shelves_) {
-    if (++shelf.idle_seconds == kIdleSecondsMax) drop_below(shelf, kAboveAllIds);
+    if (++shelf.idle_seconds < idle_us / 1'000'000) continue;
+    shelf.idle_seconds = 0;
+    drop_below(shelf, kAboveAllIds);
   }
 }
 

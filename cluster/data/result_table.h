@@ -68,7 +68,7 @@ class ResultTable {
   [[nodiscard]] std::optional<ResultSnapshot> snapshot() const;
   void load(ResultSnapshot snapshot);
   // Called about once a second. Drops the results of coordinators that have become idle.
-  void age();
+  void age(uint64_t idle_us);
 
   // These two steps prefetch the memory that the next request or change will touch.
   void prefetch_shelves() const;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/data/partition.h"
+#include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
 
@@ -13,11 +14,8 @@ namespace {
 constexpr size_t kResyncsPerNodeMax = 4;
 
 // While clients are active, resyncs use only 1/kSlicesOfTurn of their budget at a time and then
-// pause. The pause grows with the number of commands in the last tick. A longer pause delays
-// clients less, but keeps replicas out of sync for longer.
+// pause. The pause grows with the number of commands in the last tick.
 constexpr size_t kSlicesOfTurn = 4;
-constexpr uint64_t kPausePerCommandUs = 250;
-constexpr uint64_t kPauseMaxUs = 10'000;
 
 }  // namespace
 
@@ -76,7 +74,8 @@ void ResyncScheduler::note_resync_work(size_t lookups) {
 }
 
 void ResyncScheduler::tick() {
-  pause_us_ = std::min(std::exchange(commands_, 0) * kPausePerCommandUs, kPauseMaxUs);
+  pause_us_ = std::min(std::exchange(commands_, 0) * member::timing().resync_pause_per_command_us,
+                       member::timing().resync_pause_max_us);
 }
 
 void ResyncScheduler::run(PartitionSet& advanced) {

@@ -7,13 +7,11 @@
 #include "base/invariant.h"
 #include "base/planted.h"
 #include "cluster/data/hint_delivery.h"
+#include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
 
 namespace {
-
-// A resync whose receiver is silent for this long is abandoned.
-constexpr uint64_t kResyncSilenceUs = 5'000'000;
 
 // How many ranges of leaves may be in flight. With more, the sender waits less, but the receiver
 // may have to hash all of them in one event loop turn.
@@ -163,7 +161,7 @@ void ResyncSender::tick() {
     if (!context_.peers().has_room(to)) resync.at_us = context_.now_us();
   }
   std::erase_if(resyncs_, [this](const auto& outgoing) {
-    return context_.now_us() > outgoing.second.at_us + kResyncSilenceUs;
+    return context_.now_us() > outgoing.second.at_us + member::timing().resync_receiver_timeout_us;
   });
 }
 

@@ -9,20 +9,15 @@
 #include "base/fault_point.h"
 #include "base/invariant.h"
 #include "base/planted.h"
+#include "cluster/member/contract/timing.h"
 #include "cluster/topology/departures.h"
 
 namespace quoris::data {
 
 namespace {
 
-// Copying from another replica is abandoned after this long without progress. The timeout doubles
-// with each failure, up to 8 s, because a large value may be in transit.
-constexpr uint64_t kFetchSilenceUs = 250'000;
+// How often the timeout of a fetch doubles.
 constexpr unsigned kFetchDoublings = 5;
-
-// A primary without a result table waits this long for more reports than a majority. A shorter wait
-// makes open writes uncertain if a replica is slow; a longer one stalls if another node is down.
-constexpr uint64_t kResultsWaitUs = 500'000;
 
 // After this many failed fetches a result table is no longer a reason to fetch.
 constexpr unsigned kResultsFetchesMax = 2;
@@ -123,7 +118,7 @@ void Takeover::take_with_results(const Choice& own) {
     return take(others);
   }
   if (may_get_results()) {
-    if (!wait_until_us_) wait_until_us_ = context_.now_us() + kResultsWaitUs;
+    if (!wait_until_us_) wait_until_us_ = context_.now_us() + member::timing().result_table_wait_us;
     if (context_.now_us() < *wait_until_us_) return;
   }
   take(own);
@@ -229,7 +224,8 @@ void Takeover::on_restart(NodeNumber node) {
 
 void Takeover::tick() {
   if (phase_ != Phase::fetching || context_.peers().is_receiving(source_)) return;
-  const uint64_t patience_us = kFetchSilenceUs << std::min(failed_fetches_, kFetchDoublings);
+  const uint64_t patience_us = member::timing().takeover_fetch_timeout_us
+                               << std::min(failed_fetches_, kFetchDoublings);
   if (context_.now_us() <= replica_.heard_us() + patience_us) return;
   QUORIS_REACHED("data: a fetch times out");
   ++failed_fetches_;

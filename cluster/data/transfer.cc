@@ -8,24 +8,13 @@
 #include "base/planted.h"
 #include "cluster/data/slow_moves.h"
 #include "cluster/data/watcher.h"
+#include "cluster/member/contract/timing.h"
 #include "cluster/topology/stranded_moves.h"
 
 namespace quoris::data {
 
-namespace {
-
-// How long requests are paused for a transfer, which needs one Raft commit. A longer pause
-// interrupts fewer requests when the commit is slow, but stalls the partition when it fails.
-constexpr uint64_t kRequestPauseUs = 1'000'000;
-
-// After a failed transfer, requests are served for this long before the next attempt, so that
-// repeated failures don't stall the partition most of the time.
-constexpr uint64_t kBetweenPausesUs = 3'000'000;
-
-}  // namespace
-
 void Transfer::pause() {
-  pause_until_us_ = context_.now_us() + kRequestPauseUs;
+  pause_until_us_ = context_.now_us() + member::timing().transfer_pause_us;
   is_pausing_ = true;
 }
 
@@ -38,7 +27,9 @@ bool Transfer::end_expired_pause() {
 
 void Transfer::hand_over(NodeNumber to) {
   if (is_pausing_) return;
-  if (pause_until_us_ != 0 && context_.now_us() < pause_until_us_ + kBetweenPausesUs) return;
+  if (pause_until_us_ != 0 &&
+      context_.now_us() < pause_until_us_ + member::timing().transfer_retry_us)
+    return;
   // Transferring to an out-of-sync replica would stall the partition until it has caught up.
   if (!progress_.has_in_sync(to)) return;
   pause();

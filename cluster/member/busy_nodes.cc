@@ -8,19 +8,11 @@
 #include "cluster/bus/channel.h"
 #include "cluster/control/control.h"
 #include "cluster/member/busy_messages.h"
+#include "cluster/member/contract/timing.h"
 
 namespace quoris::member {
 
 namespace {
-
-// A node counts as busy once its event loop has been blocked for this long, and repeats its notice
-// at this interval. A shorter time sends notices for ordinary slow commands. A longer one uses up
-// more of a request's timeout before that timeout is paused.
-constexpr uint64_t kBusyNoticeUs = 100'000;
-
-// A busy notice expires after this time. With a shorter time, a late notice makes a busy node look
-// failed. With a longer one, a busy node that dies delays its requests for longer.
-constexpr uint64_t kBusyNoticeLifeUs = 5 * kBusyNoticeUs;
 
 // A busy primary can fail over only with this many replicas, so that the others form a majority.
 constexpr uint8_t kFailoverReplicasMin = 3;
@@ -41,16 +33,17 @@ void BusyNodes::note_turn() {
   if (std::exchange(is_busy_, false)) send_notices();
   if (busy_.empty()) return;
   const uint64_t now = now_us();
-  std::erase_if(busy_,
-                [now](const auto& one) { return now > one.second.at_us + kBusyNoticeLifeUs; });
+  std::erase_if(busy_, [now](const auto& one) {
+    return now > one.second.at_us + timing().busy_notice_ttl_us;
+  });
 }
 
 void BusyNodes::note_breath() {
   const uint64_t now = now_us();
   if (std::exchange(is_turning_, false)) held_since_us_ = counted_us_ = now;
-  if (held_since_us_ == 0 || now < held_since_us_ + kBusyNoticeUs) return;
+  if (held_since_us_ == 0 || now < held_since_us_ + timing().busy_notice_interval_us) return;
   busy_us_ += now - std::exchange(counted_us_, now);
-  if (std::exchange(is_busy_, true) && now < noticed_us_ + kBusyNoticeUs) return;
+  if (std::exchange(is_busy_, true) && now < noticed_us_ + timing().busy_notice_interval_us) return;
   QUORIS_REACHED("member: a node is busy");
   send_notices();
 }

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/member/contract/timing.h"
 #include "cluster/topology/primaries.h"
 
 namespace quoris::member {
@@ -30,7 +31,7 @@ std::optional<topology::SwitchMoves> MoveReports::take_due(const topology::Clust
   std::vector<topology::PrimaryChoice> choices;
   for (auto& [partition, report] : reports_) {
     if (report.due_us > now_us || (report.can_wait && !takes_all)) continue;
-    report.due_us = now_us + kRepeatUs;
+    report.due_us = now_us + timing().move_report_retry_us;
     choices.push_back({.partition = partition, .synced = {}});
   }
   if (choices.empty()) return std::nullopt;
@@ -39,7 +40,7 @@ std::optional<topology::SwitchMoves> MoveReports::take_due(const topology::Clust
   // No proposal is possible if none of the future replicas can be a primary right now.
   if (steps.empty()) return std::nullopt;
   is_under_way_ = true;
-  gathered_us_ = now_us + kGatherUs;
+  gathered_us_ = now_us + timing().move_report_batching_us;
   return topology::SwitchMoves{.steps = std::move(steps)};
 }
 

@@ -23,13 +23,6 @@ namespace quoris::member {
 
 class MoveReports {
  public:
-  // The interval at which a completed move is proposed again. A shorter one ends a move sooner when
-  // it waits for a new primary, but adds Raft entries that change nothing.
-  static constexpr uint64_t kRepeatUs = 100'000;
-
-  // How long reports are collected into one proposal if no request is waiting for them.
-  static constexpr uint64_t kGatherUs = 250'000;
-
   // Reports that all new replicas of the partition are in sync in this epoch. `can_wait` means that
   // no request is waiting for the move to end.
   void add(PartitionIndex partition, Epoch epoch, bool can_wait = false);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/fault_point.h"
+#include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/planner.h"
 #include "cluster/topology/primaries.h"
@@ -13,16 +14,8 @@ namespace quoris::member {
 
 namespace {
 
-// The interval between checks, and the most partitions that one check transfers for balance. A
-// faster pace restores balance sooner, but makes more requests wait at the same time.
-constexpr uint64_t kBetweenUs = 100'000;
+// The most partitions that one check transfers for balance.
 constexpr size_t kForBalanceAtOnce = 128;
-
-// The pause before primaries are rebalanced: a base time plus a time per member. It lets gossip
-// announce a node that declines partitions, and lets a restarted node get ready. With a shorter
-// pause, partitions may go to a node that is stopping or starting, which fails requests.
-constexpr uint64_t kToldUs = 600'000;
-constexpr uint64_t kToldForEachUs = 20'000;
 
 }  // namespace
 
@@ -45,12 +38,13 @@ void PrimaryTransfers::note_map(uint64_t now_us) {
   // Pause balancing after gaining partitions or a member change: a new node can't serve at once.
   const auto is_new = [before](const topology::Member& one) { return one.changed > before; };
   if (!has_more && std::ranges::none_of(map.members, is_new)) return;
-  rests_until_us_ = now_us + kToldUs + map.members.size() * kToldForEachUs;
+  rests_until_us_ = now_us + timing().balance_pause_us +
+                    map.members.size() * timing().balance_pause_per_member_us;
 }
 
 void PrimaryTransfers::check(data::Replicator& replicator, uint64_t now_us) {
   note_map(now_us);
-  if (checked_us_ != 0 && now_us < checked_us_ + kBetweenUs) return;
+  if (checked_us_ != 0 && now_us < checked_us_ + timing().balance_interval_us) return;
   checked_us_ = now_us;
   // Without a leader no new primary can be committed, so draining would only delay requests.
   if (member_.leader() == topology::kNoNode) return;

@@ -5,6 +5,7 @@
 
 #include "base/planted.h"
 #include "cluster/data/replicator.h"
+#include "cluster/member/contract/timing.h"
 #include "cluster/topology/formation.h"
 
 namespace quoris::member {
@@ -40,7 +41,7 @@ void Readiness::update(const topology::ClusterMap& map, NodeNumber self,
     const topology::Partition& partition = map.partitions[i];
     const data::Replica& replica = replicator.partition(static_cast<PartitionIndex>(i)).replica();
     if (!topology::contains(partition.replicas, self) || is_in_place(map, partition, replica)) {
-      good_until_us_[i] = now_us + kGraceUs;
+      good_until_us_[i] = now_us + timing().readiness_grace_us;
     }
   }
   ready_until_us_ = std::ranges::min(good_until_us_);

@@ -20,10 +20,6 @@ namespace quoris::member {
 
 class Readiness {
  public:
-  // How long the node stays ready while a replica is out of sync or the lease is missing. It covers
-  // an election and a takeover. With a longer time, an isolated node keeps its clients for longer.
-  static constexpr uint64_t kGraceUs = 2'000'000;
-
   // Called several times a second while the node has a lease. `replicator` must have applied `map`.
   void update(const topology::ClusterMap& map, NodeNumber self, const data::Replicator& replicator,
               uint64_t now_us);

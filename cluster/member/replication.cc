@@ -14,6 +14,7 @@
 #include "cluster/data/replica_store.h"
 #include "cluster/data/replicator.h"
 #include "cluster/member/busy_nodes.h"
+#include "cluster/member/contract/timing.h"
 #include "cluster/member/data_time.h"
 #include "cluster/member/member.h"
 #include "cluster/member/messages.h"
@@ -25,34 +26,9 @@ namespace quoris::member {
 
 namespace {
 
-// The timer interval for takeovers, resyncs and request timeouts. A shorter one ends a failover
-// sooner, but makes an idle node with many partitions do more work.
-constexpr uint64_t kTickUs = 25'000;
-
 // The number of ticks between status scans of all partitions. Scanning more often shows this node's
 // progress to others sooner, but makes an idle node do more work.
 constexpr uint32_t kTicksBetweenScans = 4;
-
-// How long a stopping node waits for others to take over its partitions. A longer wait completes
-// more transfers when the leader or a disk is slow, but delays shutdown if the leader is down.
-constexpr uint64_t kLeaveUs = 1'000'000;
-
-// How long a failed disk must accept writes before it counts as healthy. A longer time keeps an
-// unreliable disk from moving partitions back and forth, but delays their return.
-constexpr uint64_t kWellUs = 5'000'000;
-
-// After this time without a lease, a node that reaches no majority refuses requests at once. With a
-// shorter time, a brief network partition would fail requests. With a longer one, clients would
-// wait in vain.
-constexpr uint64_t kSilentMaxUs = 1'000'000;
-
-// How long a node that reaches a majority waits for an election before it counts as cut off. This
-// exceeds the request timeout. A deposed primary may accept writes at ONE for this long.
-constexpr uint64_t kElectionMaxUs = 3'000'000;
-
-// The extra time to wait for a lease after a link comes up. The lease arrives over the link to the
-// Raft leader, which may take this long to reconnect (backoff_max_us in bus_options.h).
-constexpr uint64_t kLeaderBackUs = 1'000'000;
 
 // The most bytes of frames that are buffered before begin(); the rest are dropped. A larger buffer
 // costs memory while the node loads its data, but other nodes have less to resend.
@@ -193,6 +169,7 @@ void Replication::start(RecoveredReplicas found) {
     return replicator_->grant_withdrawal(from, withdrawal);
   });
   replicator_->set_transaction_limit(transaction_limit_);
+  replicator_->set_timeouts(timeouts_);
   requests_.emplace(*replicator_);
   remote_eviction_.emplace(replicator_->remote_eviction());
   routes_ = std::make_unique<Routes>(
@@ -230,6 +207,11 @@ void Replication::set_backlog_max(size_t bytes) {
   if (replicator_ != nullptr) replicator_->set_backlog_max(bytes);
 }
 
+void Replication::set_timeouts(Timeouts timeouts) {
+  timeouts_ = timeouts;
+  if (replicator_ != nullptr) replicator_->set_timeouts(timeouts);
+}
+
 void Replication::set_transaction_limit(size_t bytes) {
   transaction_limit_ = bytes;
   if (replicator_ != nullptr) replicator_->set_transaction_limit(bytes);
@@ -257,7 +239,7 @@ bool Replication::can_move_later(PartitionIndex partition) const {
 // Allow time after a majority returns: delayed messages of the old leader can postpone elections.
 bool Replication::awaits_election(uint64_t now_us) {
   if (parts_.member.reaches_majority()) {
-    return now_us <= std::max(leased_us_, no_majority_us_) + kElectionMaxUs;
+    return now_us <= std::max(leased_us_, no_majority_us_) + timing().election_wait_us;
   }
   no_majority_us_ = now_us;
   return false;
@@ -270,11 +252,11 @@ void Replication::tick() {
   const bool is_electing = std::exchange(term_, term) != term;
   const bool is_heard = is_electing || parts_.member.has_lease() || parts_.member.is_held_back();
   if (is_heard || leased_us_ == 0) leased_us_ = now_us;
-  is_silent_ = now_us > leased_us_ + kSilentMaxUs && !awaits_election(now_us);
+  is_silent_ = now_us > leased_us_ + timing().cut_off_after_us && !awaits_election(now_us);
   is_tick_due_ = true;
   has_events_ = true;
   routes_->tick(now_us);
-  static_cast<void>(parts_.env.timers.schedule(kTickUs, [this] { tick(); }));
+  static_cast<void>(parts_.env.timers.schedule(timing().tick_us, [this] { tick(); }));
 }
 
 void Replication::receive() {
@@ -364,7 +346,7 @@ void Replication::leave(std::function<void()> done) {
   QUORIS_ASSERT(replicator_ != nullptr);
   is_leaving_ = true;
   left_ = std::move(done);
-  leave_by_us_ = parts_.env.clock.monotonic_ns() / kNsPerUs + kLeaveUs;
+  leave_by_us_ = parts_.env.clock.monotonic_ns() / kNsPerUs + timing().stop_transfer_wait_us;
   has_events_ = true;
 }
 
@@ -376,7 +358,7 @@ void Replication::stay() {
 
 void Replication::note_disk(bool is_well) {
   if (is_well) return;
-  well_from_us_ = parts_.env.clock.monotonic_ns() / kNsPerUs + kWellUs;
+  well_from_us_ = parts_.env.clock.monotonic_ns() / kNsPerUs + timing().disk_recovery_us;
   if (std::exchange(is_disk_failing_, true)) return;
   has_disk_failed_ = true;
   has_events_ = true;
@@ -472,7 +454,7 @@ bool Replication::keeps_early(NodeNumber from, const data::Frame& frame) {
 void Replication::on_link_up(NodeNumber member, bus::LinkKind link) {
   if (link != bus::LinkKind::data) return;
   // A network partition may have healed, so let requests wait for a lease again.
-  leased_us_ = parts_.env.clock.monotonic_ns() / kNsPerUs + kLeaderBackUs;
+  leased_us_ = parts_.env.clock.monotonic_ns() / kNsPerUs + timing().leader_link_wait_us;
   is_silent_ = false;
   links_.push_back({.member = member, .is_up = true});
   has_events_ = true;

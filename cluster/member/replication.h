@@ -141,6 +141,7 @@ class Replication final : public DataPath, public store::BatchListener {
 
   // Sets `transaction-size-limit`.
   void set_transaction_limit(size_t bytes);
+  void set_timeouts(Timeouts timeouts);
 
   // Returns the interface for evicting keys on behalf of full nodes. REQUIRES: has_begun().
   [[nodiscard]] RemoteEviction& remote_eviction() { return *remote_eviction_; }
@@ -293,6 +294,7 @@ class Replication final : public DataPath, public store::BatchListener {
 
   size_t backlog_bytes_max_ = size_t{64} << 20;
   size_t buffer_limit_ = size_t{64} << 20;
+  Timeouts timeouts_;
   size_t transaction_limit_ = size_t{256} << 20;
   uint64_t anti_entropy_interval_us_ = 0;
 

@@ -3,20 +3,12 @@
 
 #include "base/units.h"
 #include "cluster/data/replicator.h"
+#include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "cluster/member/routes.h"
 
 namespace quoris::member {
-
-namespace {
-
-// Publishers wait this long for a congested link. After that the peer counts as stalled, and
-// messages that don't fit into its queue are dropped. A longer wait lets a frozen node block
-// publishers for longer. A shorter one loses messages sooner on a slow link.
-constexpr uint64_t kCongestedMaxUs = 500'000;
-
-}  // namespace
 
 void Replication::set_buffer_limit(size_t bytes) {
   buffer_limit_ = bytes;
@@ -43,7 +35,7 @@ bool Replication::has_congested_link() {
     }
     const uint64_t now_us = parts_.env.clock.monotonic_ns() / kNsPerUs;
     const uint64_t since_us = congested_since_us_.try_emplace(member.number, now_us).first->second;
-    is_congested = is_congested || now_us < since_us + kCongestedMaxUs;
+    is_congested = is_congested || now_us < since_us + timing().publisher_wait_us;
   }
   return is_congested;
 }

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/field_codec.h"
 #include "cluster/bus/channel_messages.h"
+#include "cluster/member/contract/timing.h"
 
 namespace quoris::member {
 
@@ -67,8 +68,8 @@ void Routes::tick(uint64_t now_us) {
     if (to == self_.number || member.state == topology::MemberState::down) continue;
     if (linked_.contains(to)) continue;
     Route& route = routes_[to];
-    if (route.is_up && now_us > route.heard_us + kSilentUs) close(to, route);
-    if (now_us < route.probed_us + kProbeUs) continue;
+    if (route.is_up && now_us > route.heard_us + timing().route_timeout_us) close(to, route);
+    if (now_us < route.probed_us + timing().route_probe_interval_us) continue;
     if (route.is_up) {
       probe(to, route);
     } else {

@@ -33,12 +33,6 @@ namespace quoris::member {
 
 class Routes {
  public:
-  // The interval at which routes are probed. A shorter one finds a relay sooner after a link
-  // breaks, but sends more probes for a dead member.
-  static constexpr uint64_t kProbeUs = 100'000;
-  // A route is closed if its probes go unanswered for this long. A shorter time finds another relay
-  // sooner, but a busy member may lose its route.
-  static constexpr uint64_t kSilentUs = 1'000'000;
   // The most bytes in flight on one route. A larger window transfers large values faster, but
   // occupies the relay's link for longer at a time.
   static constexpr size_t kWindowBytes = size_t{1} << 20;

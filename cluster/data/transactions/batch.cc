@@ -6,6 +6,7 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/data/request_faults.h"
+#include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
 
@@ -14,32 +15,16 @@ namespace {
 using member::TransactionEvent;
 using member::TransactionFailure;
 
-// A batch is aborted when a step has no answer for this long. The time doubles with each timeout of
-// one of its requests, and grows with the size of the mutations.
-constexpr uint64_t kStepTimeoutUs = 200'000;
+// How the timeout of a step grows with earlier timeouts and with the size of the mutations.
 constexpr unsigned kTimeoutDoublingsMax = 3;
 constexpr size_t kMutationBytesPerUs = 20;
 
-// After a long script the steps have as long as it has run, up to this time, because an abort would
-// repeat it. The time covers reconnecting the data links, which may have timed out meanwhile.
-constexpr uint64_t kLongRunPatienceUs = 2'000'000;
-
-// A run starts no further request after this time or this much output. The rest waits for the next
-// batch, so that the node's other clients get their turn.
-constexpr uint64_t kRunUs = 10'000;
+// A run starts no further request after this much output.
 constexpr size_t kRunBytes = size_t{4} << 20;
 
 // After this many runs a batch commits the requests that are ready instead of locking more. Its
 // time stops advancing, so that keys named after the time stay the same.
 constexpr unsigned kEagerRunsMax = 3;
-
-// If the first request still meets new keys after this time, it goes on in a batch of its own. That
-// releases the keys of the others before the commands that wait for them time out.
-constexpr uint64_t kSharedSearchUs = 250'000;
-
-// A request fails if it still meets new keys after this time. Requests that wait for its locks
-// would time out after 2.5 s.
-constexpr uint64_t kUnstableUs = 2'000'000;
 
 // Returns true if this node's replica of the partition can be expected to have the primary's
 // values.
@@ -149,12 +134,13 @@ void Batch::advance() {
   ++context_.transaction_stats().reruns;
   trace(TransactionEvent::run_undone);
   const uint64_t searched_us = runs_ > kEagerRunsMax ? context_.busy().working_us() - began_us_ : 0;
-  if (requests_.size() > 1 && searched_us > kSharedSearchUs) {
+  if (requests_.size() > 1 && searched_us > member::timing().shared_key_search_us) {
     requests_.front().runs_alone = true;
     phase_ = Phase::failed;
     return;
   }
-  if (searched_us > kUnstableUs) return exceed_limit(TransactionFailure::unstable_keys);
+  if (searched_us > context_.timeouts().key_search_us())
+    return exceed_limit(TransactionFailure::unstable_keys);
   set_aside_unavailable();
   for (const Transaction& transaction : requests_) locks_.add(transaction.needs);
 }
@@ -176,7 +162,7 @@ void Batch::start_timeout(size_t bytes) {
   for (const Transaction& one : requests_) doublings = std::max(doublings, one.timeouts);
   sent_us_ = context_.busy().working_us();
   due_us_ = sent_us_ + bytes / kMutationBytesPerUs +
-            (kStepTimeoutUs << std::min(doublings, kTimeoutDoublingsMax));
+            (member::timing().step_timeout_us << std::min(doublings, kTimeoutDoublingsMax));
 }
 
 bool Batch::request_locks() {
@@ -288,7 +274,7 @@ Batch::Run Batch::run(Workspace& workspace) {
       kept_mutations = outbox.open_batch().size();
     }
     is_spent = runner.was_killed() || outbox.open_bytes() + reply_bytes > kRunBytes ||
-               context_.now_us() > began_us + kRunUs;
+               context_.now_us() > began_us + member::timing().batch_run_us;
     if (is_spent || QUORIS_FAULT_POINT("data: a batch is cut short")) break;
   }
   // Locking more for the speculative requests is cheaper than a batch of their own.
@@ -358,7 +344,7 @@ void Batch::tick() {
   }
   due_us_ += paused_us;
   const uint64_t patience_us =
-      std::min(context_.busy().busy_us() - busy_before_us_, kLongRunPatienceUs);
+      std::min(context_.busy().busy_us() - busy_before_us_, member::timing().long_run_wait_us);
   if (context_.busy().working_us() < sent_us_ + patience_us) return;
   const bool is_overdue = context_.busy().working_us() > due_us_;
   for (const auto& [partition, share] : locks_.shares()) {

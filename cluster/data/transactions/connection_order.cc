@@ -8,6 +8,7 @@
 #include "base/planted.h"
 #include "cluster/data/hint_delivery.h"
 #include "cluster/data/request_faults.h"
+#include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
 
@@ -17,9 +18,6 @@ constexpr uint64_t kAfterAllRequests = std::numeric_limits<uint64_t>::max();
 
 // At this size the set of redirected scripts starts again. Each is then redirected once more.
 constexpr size_t kRedirectedScriptsMax = 10'000;
-
-// A connection's uncertain writes are forgotten after this time, because it may have closed.
-constexpr uint64_t kUnsettledUs = 600'000'000;
 
 }  // namespace
 
@@ -41,7 +39,6 @@ bool ConnectionOrder::delays(uint64_t connection) const {
 
 void ConnectionOrder::choose_route(Command& command) const {
   if (command.script != 0 && is_redirected(command.script)) command.partition = sequencer();
-  if (command.partition == sequencer()) command.timeout_us = member::kTransactionUs;
 }
 
 void ConnectionOrder::submit(Command&& command, Ended&& ended) {
@@ -195,7 +192,7 @@ void ConnectionOrder::prune() {
     Unsettled& unsettled = next->second;
     if (unsettled.noted_us == 0) unsettled.noted_us = now_us;
     std::erase_if(unsettled.partitions, [this](PartitionIndex one) { return !is_unsettled(one); });
-    const bool is_old = now_us > unsettled.noted_us + kUnsettledUs;
+    const bool is_old = now_us > unsettled.noted_us + member::timing().uncertain_write_ttl_us;
     const bool is_over = unsettled.partitions.empty() || (is_old && !has_hints);
     next = is_over ? unsettled_.erase(next) : std::next(next);
   }

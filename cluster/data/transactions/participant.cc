@@ -11,17 +11,11 @@
 #include "cluster/data/transactions/grant.h"
 #include "cluster/data/transactions/pending_notices.h"
 #include "cluster/data/watcher.h"
+#include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
 
 namespace {
-
-// A primary asks the sequencer about a prepare record after this time, and again at this interval.
-constexpr uint64_t kOutcomePatienceUs = 200'000;
-
-// Locks without a prepare record are dropped after this time if requests wait for them. It is well
-// below the timeout of those requests.
-constexpr uint64_t kLockPatienceUs = 1'500'000;
 
 bool locks_nothing(const LockStep& step) { return step.keys.empty() && !step.is_whole; }
 
@@ -238,7 +232,7 @@ void Participant::tend_waiting_requests() {
   if (entry == nullptr || !queue_.waits_for_locks()) return;
   if (context_.is_blocked(kSequencerPartition, Level::one)) return queue_.refuse_as_busy();
   const uint64_t now_us = context_.now_us();
-  if (now_us < noticed_us_ + PendingNotices::kIntervalUs) return;
+  if (now_us < noticed_us_ + member::timing().pending_notice_interval_us) return;
   // Any busy node may be one that the batch waits for.
   const BusyWatch& busy = context_.busy();
   const bool was_busy_here = std::exchange(busy_us_, busy.busy_us()) != busy.busy_us();
@@ -255,8 +249,8 @@ void Participant::tick() {
   tend_waiting_requests();
   const uint64_t now_us = context_.busy().working_us();
   if (is_prepared_) {
-    const uint64_t patience_us =
-        QUORIS_LIMIT("data: a primary asks early for an outcome", kOutcomePatienceUs, 0);
+    const uint64_t patience_us = QUORIS_LIMIT("data: a primary asks early for an outcome",
+                                              member::timing().outcome_query_interval_us, 0);
     if (now_us <= heard_us_ + patience_us) return;
     if (!QUORIS_PLANTED("transactions: a prepare record times out")) return ask_sequencer();
     AbortStep abort;
@@ -265,7 +259,8 @@ void Participant::tick() {
   const topology::Partition* const entry = context_.entry(kSequencerPartition);
   // A long script keeps its locks, or it could never finish.
   if (entry != nullptr && context_.busy().is_busy(entry->primary.node)) heard_us_ = now_us;
-  const bool is_abandoned = queue_.waits_for_locks() && now_us > heard_us_ + kLockPatienceUs;
+  const bool is_abandoned =
+      queue_.waits_for_locks() && now_us > heard_us_ + context_.timeouts().abandoned_lock_us();
   if (is_outdated(locks_.batch()) || is_abandoned || is_broken_ ||
       QUORIS_FAULT_POINT("data: a primary drops its locks")) {
     release();

@@ -16,9 +16,6 @@ namespace quoris::data {
 
 class PendingNotices {
  public:
-  // The time between two rounds. It must be well below member::kRequestUs.
-  static constexpr uint64_t kIntervalUs = 500'000;
-
   explicit PendingNotices(Context& context) : context_(context) {}
 
   // Returns false if the sequencer's partition seems to have lost its quorum. Requests must then

@@ -9,6 +9,7 @@
 #include "cluster/data/admission.h"
 #include "cluster/data/request_faults.h"
 #include "cluster/data/transactions/pending_notices.h"
+#include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
 
@@ -16,13 +17,6 @@ namespace {
 
 using Choice = TransactionQueue::Choice;
 using member::TransactionEvent;
-
-// A request that has waited this long for a partition fails. That is shortly before its coordinator
-// would give up, and spares the client an -UNCERTAIN.
-constexpr uint64_t kSetAsideUs = member::kTransactionUs - 400'000;
-
-// A request waits this long for members that have not told their release yet, as after a start.
-constexpr uint64_t kUnconfirmedUs = 1'000'000;
 
 // A request gets no pending notices after this many aborts, so that it can't be retried for ever.
 constexpr unsigned kExcusedAbortsMax = 8;
@@ -201,7 +195,7 @@ bool Sequencer::needs_any(const Transaction& transaction, const Predicate& match
 
 void Sequencer::report_pending() {
   const uint64_t now_us = context_.now_us();
-  if (now_us < noticed_us_ + PendingNotices::kIntervalUs) return;
+  if (now_us < noticed_us_ + member::timing().pending_notice_interval_us) return;
   const uint64_t runs = context_.transaction_stats().batches + context_.transaction_stats().reruns;
   if (std::exchange(runs_, runs) == runs && !context_.busy().is_any_busy()) return;
   if (!context_.transactions().is_supported()) return;
@@ -232,7 +226,7 @@ Choice Sequencer::choose(Transaction& transaction) {
   }
   const uint64_t waited_us = context_.busy().working_us() - transaction.since_us;
   if (!transaction.failure && !context_.transactions().is_supported()) {
-    if (waited_us < kUnconfirmedUs) return Choice::wait;
+    if (waited_us < member::timing().release_wait_us) return Choice::wait;
     transaction.failure = member::TransactionFailure::unsupported;
   }
   if (transaction.aborts > 0 && waited_us < kLateRerunUs &&
@@ -255,7 +249,7 @@ Choice Sequencer::choose(Transaction& transaction) {
   if (!needs_any(transaction, is_unavailable)) return Choice::run;
   QUORIS_REACHED("data: a transaction waits for a partition");
   transaction.note(context_.transactions(), TransactionEvent::set_aside);
-  if (waited_us < kSetAsideUs) return Choice::wait;
+  if (waited_us < context_.timeouts().set_aside_us()) return Choice::wait;
   refuse(transaction, Outcome::unknown);  // unlike `refused`, this outcome is not retried
   return Choice::drop;
 }

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "cluster/member/contract/timing.h"
+
 namespace quoris::data {
 
 namespace {
@@ -11,10 +13,6 @@ constexpr unsigned kPurposeBits = 3;
 
 // Step ids stay below the ids of hints.
 constexpr uint32_t kSerialMax = (uint32_t{1} << 30) - 1;
-
-// While any partition is silent, a node that has been silent this long is avoided altogether.
-// Otherwise each of its partitions would fail a batch of its own.
-constexpr uint64_t kNodeSilentUs = 100'000;
 
 }  // namespace
 
@@ -67,8 +65,8 @@ bool StepSender::is_due(PartitionIndex partition, const SentStep& step) const {
 
 bool StepSender::is_available(PartitionIndex partition) const {
   if (!can_reach(context_.entry(partition))) return false;
-  return silent_.empty() ||
-         (!silent_.contains(partition) && !context_.is_silent(partition, kNodeSilentUs));
+  return silent_.empty() || (!silent_.contains(partition) &&
+                             !context_.is_silent(partition, member::timing().step_node_silence_us));
 }
 
 void StepSender::ping(BatchId batch) {

@@ -5,6 +5,7 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/data/whole_writes.h"
+#include "cluster/member/contract/timing.h"
 #include "store/apply_parts.h"
 
 namespace quoris::data {
@@ -17,8 +18,6 @@ constexpr size_t kCachedValueBytesMin = 2048;
 // These bound the work of trim(), which runs after each batch.
 constexpr size_t kCachedValuesMax = 1024;
 constexpr size_t kFreedElementsMax = 20'000;
-
-constexpr uint64_t kCacheIdleUs = 60'000'000;
 
 }  // namespace
 
@@ -71,8 +70,8 @@ void ValueCache::trim(size_t bytes_max, uint64_t now_us) {
   std::erase_if(used_us_, [&](const auto& used) {
     store::Keyspace& keyspace = database(used.first.first);
     const store::Entry* const entry = keyspace.find(keyspace.hashed(used.first.second));
-    const bool is_kept =
-        entry != nullptr && entry->memory() >= bytes_min && now_us < used.second + kCacheIdleUs;
+    const bool is_kept = entry != nullptr && entry->memory() >= bytes_min &&
+                         now_us < used.second + member::timing().value_cache_ttl_us;
     if (!is_kept) drop(used.first);
     return !is_kept;
   });

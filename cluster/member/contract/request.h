@@ -27,12 +27,46 @@ enum class Outcome : uint8_t {
   pending = 9,     // the request still waits, and its timeout starts again
 };
 
-// How long a request waits for a primary without progress. This is longer than a failover and
-// shorter than the timeouts of client libraries.
-inline constexpr uint64_t kRequestUs = 2'500'000;
+// The setting `request-timeout`, and the timeouts that follow from it. All other durations of the
+// data path are in timing.h, which also checks how the two relate.
+struct Timeouts {
+  static constexpr uint64_t kMinUs = 1'500'000;
+  // The default is longer than a failover and shorter than the timeouts of client libraries.
+  static constexpr uint64_t kDefaultUs = 2'500'000;
+  static constexpr uint64_t kMaxUs = 30'000'000;
 
-// The same for a transaction across partitions, which may have to wait for any node's failover.
-inline constexpr uint64_t kTransactionUs = 4'500'000;
+  // How long a request waits for a primary without progress.
+  uint64_t request_us = kDefaultUs;
+
+  [[nodiscard]] static constexpr Timeouts from_ms(int64_t ms) {
+    return {static_cast<uint64_t>(ms) * 1'000};
+  }
+
+  // A transaction across partitions waits longer: it may have to wait for any node's failover.
+  [[nodiscard]] constexpr uint64_t transaction_us() const { return request_us + 2'000'000; }
+
+  // The sequencer refuses a transaction that has waited this long for a partition, and a primary
+  // refuses the requests of a queue that has stalled this long. Both do so before the coordinator
+  // gives up, so that the client learns that its request did not run.
+  [[nodiscard]] constexpr uint64_t set_aside_us() const { return transaction_us() - 400'000; }
+
+  [[nodiscard]] constexpr uint64_t stalled_queue_us() const { return request_us * 4 / 5; }
+
+  // A script fails if it still meets new keys after this time, because others wait for its locks.
+  [[nodiscard]] constexpr uint64_t key_search_us() const { return request_us * 4 / 5; }
+
+  // Locks without a prepare record are dropped after this time if requests wait for them.
+  [[nodiscard]] constexpr uint64_t abandoned_lock_us() const {
+    return (request_us < kDefaultUs ? request_us : kDefaultUs) * 3 / 5;
+  }
+
+  // A coordinator sends its floor only with a request, so its last results stay in the result
+  // tables when it becomes idle. They are dropped after this time.
+  [[nodiscard]] constexpr uint64_t idle_result_us() const { return request_us * 6; }
+
+  // How long a node that closes its client connections waits for their last replies.
+  [[nodiscard]] constexpr uint64_t last_reply_us() const { return request_us + 500'000; }
+};
 
 // A client command, addressed to the primary of its keys or to the sequencer.
 struct Command {
@@ -47,7 +81,7 @@ struct Command {
   bool has_keys = false;
   // True for the internal reads of WAIT and similar commands, which may outlive their command.
   bool is_probe = false;
-  uint64_t timeout_us = kRequestUs;
+  uint64_t timeout_us = 0;       // 0: the coordinator applies its Timeouts
   Attachments attachments = {};  // the script bodies that `content` refers to, each once
   // For a read that spans partitions (such as MGET): all of them, `partition` included. They must
   // have the same primary. Such a read is sent at once or not at all, and is never retried.

@@ -18,10 +18,6 @@ namespace {
 // A client that sent half a request and went silent keeps a buffer that just fits from then on.
 constexpr int64_t kShrinkAfterMs = 2'000;
 
-// Clients that are dismissed get their last answers within that time, or none: a request that
-// other nodes have to answer is given up before, with an answer that says so. A stop takes as long
-// only where somebody waits.
-constexpr uint64_t kDismissNs = (member::kRequestUs + 500'000) * kNsPerUs;
 // let_go() refuses new clients for that long: a node that stays after all takes them again.
 constexpr uint64_t kRefuseNs = kNsPerSecond;
 
@@ -40,6 +36,10 @@ constexpr std::string_view kProtected =
     "option. 4) Setup a an authentication password for the default user. NOTE: You only need to "
     "do one of the above things in order for the server to start accepting connections from the "
     "outside.\r\n";
+
+uint64_t last_reply_ns(const Runtime& runtime) {
+  return member::Timeouts::from_ms(runtime.values().request_timeout_ms).last_reply_us() * kNsPerUs;
+}
 
 }  // namespace
 
@@ -270,7 +270,9 @@ void Clients::feed_monitor(Session& session, std::string_view line) {
 
 // --- dismissal -----------------------------------------------------------------------------------
 
-void Clients::dismiss() { dismissed_by_ns_ = runtime_.env().clock.monotonic_ns() + kDismissNs; }
+void Clients::dismiss() {
+  dismissed_by_ns_ = runtime_.env().clock.monotonic_ns() + last_reply_ns(runtime_);
+}
 
 bool Clients::finish_dismissal() {
   QUORIS_ASSERT(is_dismissing());
@@ -294,7 +296,7 @@ bool Clients::close_answered() {
 
 bool Clients::let_go() {
   const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
-  if (now_ns >= refuses_until_ns_) let_go_by_ns_ = now_ns + kDismissNs;
+  if (now_ns >= refuses_until_ns_) let_go_by_ns_ = now_ns + last_reply_ns(runtime_);
   refuses_until_ns_ = now_ns + kRefuseNs;
   return close_answered() && now_ns < let_go_by_ns_;
 }

@@ -194,6 +194,7 @@ void Node::settings_changed() {
     shared_data_->replication().set_backlog_max(now.repl_backlog_size);
     shared_data_->replication().set_buffer_limit(now.replication_buffer_limit);
     shared_data_->replication().set_transaction_limit(now.transaction_size_limit);
+    shared_data_->replication().set_timeouts(member::Timeouts::from_ms(now.request_timeout_ms));
     shared_data_->replication().set_anti_entropy_interval(
         static_cast<uint64_t>(now.repair_interval_s) * kUsPerSecond);
   }

@@ -7,6 +7,7 @@
 
 #include "base/fault_point.h"
 #include "base/units.h"
+#include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "server/connection/connections.h"
@@ -21,9 +22,9 @@ namespace {
 // a node that was frozen gets the whole period to renew its lease.
 constexpr uint64_t kIsolationCheckNs = 100 * kNsPerMs;
 
-// A node is isolated after 3 s without a lease. With a shorter time, an election that needs two
-// rounds would disconnect all subscribers. With a longer one, clients wait longer in vain.
-constexpr uint32_t kChecksUntilIsolated = 30;
+uint32_t checks_until_isolated() {
+  return static_cast<uint32_t>(member::timing().isolated_after_us * kNsPerUs / kIsolationCheckNs);
+}
 
 // Scan the sessions on every fifth check. This also slows subscribers that reconnect at once.
 constexpr uint32_t kChecksPerSweep = 5;
@@ -37,7 +38,7 @@ void Isolation::check() {
   const member::Member& cluster = *runtime_.cluster();
   const bool hears_majority = cluster.has_lease() || cluster.is_held_back();
   checks_without_lease_ =
-      hears_majority ? 0 : std::min(checks_without_lease_ + 1, kChecksUntilIsolated);
+      hears_majority ? 0 : std::min(checks_without_lease_ + 1, checks_until_isolated());
   if (++checks_ % kChecksPerSweep != 0) return;
   std::erase_if(waits_, [this](const auto& wait) {
     return connections_.clients().find(wait.first) == nullptr;
@@ -49,7 +50,7 @@ void Isolation::check() {
 }
 
 bool Isolation::is_isolated() const {
-  if (checks_without_lease_ < kChecksUntilIsolated) return false;
+  if (checks_without_lease_ < checks_until_isolated()) return false;
   // Check the map too: a node that can receive but not send learns there that it was declared down.
   const topology::Member* const self = runtime_.cluster()->map().find(runtime_.cluster()->number());
   return replication_.is_cut_off() || self == nullptr || self->state == topology::MemberState::down;

@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/units.h"
+#include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "cluster/topology/cluster_views.h"
@@ -19,16 +20,7 @@ namespace quoris::server {
 
 namespace {
 
-// The timeout for sending one slice of keys. It is long because a single value may be gigabytes,
-// and a slice that always timed out would be resent forever.
-constexpr uint64_t kSliceTimeoutUs = 120 * kUsPerSecond;
-
 constexpr uint64_t kLogProgressNs = 5 * kNsPerSecond;
-
-// The first and the longest delay before a failed snapshot is retried; the delay doubles each time.
-// Shorter delays burden a full disk and the log. Longer ones resume the merge later.
-constexpr uint64_t kSaveAgainNs = kNsPerSecond / 10;
-constexpr uint64_t kSaveAgainMaxNs = 5 * kNsPerSecond;
 
 // A connection id that no client has.
 constexpr uint64_t kConnection = 0;
@@ -74,7 +66,7 @@ void KeyMerge::send_slice() {
         {.connection = kConnection,
          .partition = share.partition,
          .content = request.take(),
-         .timeout_us = kSliceTimeoutUs},
+         .timeout_us = member::timing().merge_slice_timeout_us},
         [this, keys = std::move(share.keys)](member::Outcome outcome, const std::string& reply) {
           --open_;
           // Keys that were not accepted are sent again with a later slice.
@@ -108,7 +100,8 @@ bool KeyMerge::is_safe() {
   save([this](const Error* error) {
     is_saving_ = false;
     is_saved_ = error == nullptr;
-    save_pause_ns_ = std::clamp(2 * save_pause_ns_, kSaveAgainNs, kSaveAgainMaxNs);
+    save_pause_ns_ = std::clamp(2 * save_pause_ns_, member::timing().merge_save_retry_us * kNsPerUs,
+                                member::timing().merge_save_retry_max_us * kNsPerUs);
     save_at_ns_ = runtime_.env().clock.monotonic_ns() + save_pause_ns_;
   });
   return false;

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/member/contract/timing.h"
 #include "cluster/member/replication.h"
 
 namespace quoris::server {
@@ -25,9 +26,6 @@ class NodeQueries {
   NodeQueries(Runtime& runtime, member::Replication& replication)
       : runtime_(runtime), replication_(replication) {}
 
-  // The default timeout. A longer one includes slow nodes, but waits longer for a dead node.
-  static constexpr uint64_t kAnswerTimeUs = 500'000;
-
   // Returns the members that are not down.
   [[nodiscard]] std::vector<NodeNumber> answering_nodes() const;
 
@@ -37,7 +35,7 @@ class NodeQueries {
   // Sends a query with the given `subject`. `ended` is never called from inside this call.
   void ask(member::Notification::Kind kind, std::string_view subject,
            const std::vector<NodeNumber>& nodes, Ended ended,
-           uint64_t answer_time_us = kAnswerTimeUs);
+           uint64_t answer_time_us = member::timing().node_query_timeout_us);
 
   // --- incoming queries and answers, including this node's own
   void answer(const member::Notification& question, const std::string& answer);

@@ -6,6 +6,7 @@
 
 #include "base/field_codec.h"
 #include "base/planted.h"
+#include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
@@ -13,17 +14,6 @@
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
-
-namespace {
-
-// The interval at which blocked clients poll their keys. A shorter one recovers from a lost
-// notification sooner, but causes more requests during long waits.
-constexpr uint64_t kPollWaitsUs = 1'000'000;
-
-// The polling interval of XREADGROUP with CLAIM. It matches Redis with the default `hz`.
-constexpr uint64_t kRetryClaimsUs = 100'000;
-
-}  // namespace
 
 // --- on the client's node -----------------------------------------------------------------------
 
@@ -133,16 +123,17 @@ void RemoteWaits::fail_all() {
 
 void RemoteWaits::schedule_poll() {
   if (waits_.all().empty() || std::exchange(is_poll_scheduled_, true)) return;
-  static_cast<void>(runtime_.env().timers.schedule(kPollWaitsUs, [this] {
-    is_poll_scheduled_ = false;
-    if (!QUORIS_PLANTED("server: a blocked client relies on notifications")) poll(false);
-    schedule_poll();
-  }));
+  static_cast<void>(
+      runtime_.env().timers.schedule(member::timing().blocked_poll_interval_us, [this] {
+        is_poll_scheduled_ = false;
+        if (!QUORIS_PLANTED("server: a blocked client relies on notifications")) poll(false);
+        schedule_poll();
+      }));
 }
 
 void RemoteWaits::schedule_claims() {
   if (std::exchange(are_claims_scheduled_, true)) return;
-  static_cast<void>(runtime_.env().timers.schedule(kRetryClaimsUs, [this] {
+  static_cast<void>(runtime_.env().timers.schedule(member::timing().claim_poll_interval_us, [this] {
     are_claims_scheduled_ = false;
     const auto claims = [](const auto& each) { return !each.second.queue.claim.empty(); };
     if (std::ranges::none_of(waits_.all(), claims)) return;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/units.h"
+#include "cluster/member/contract/timing.h"
 #include "server/routing/merging.h"
 #include "server/routing/node_queries.h"
 #include "server/routing/remote_request.h"
@@ -63,10 +64,9 @@ class ReplicaWaitPlan final : public Plan {
   // Each round doubles the answer timeout, so that a slow disk is counted eventually. It also
   // doubles the pause between rounds, so that waiting for more replicas than exist costs little.
   static constexpr unsigned kDoublingsMax = 5;
-  static constexpr uint64_t kFirstPauseUs = 10 * kUsPerMs;
 
   [[nodiscard]] Step ask_fsync() const {
-    return step::AskFsync{NodeQueries::kAnswerTimeUs << doublings_};
+    return step::AskFsync{member::timing().node_query_timeout_us << doublings_};
   }
 
   Step count(FsyncTally& tally, Responses responses) {
@@ -76,7 +76,7 @@ class ReplicaWaitPlan final : public Plan {
     if (wait_.is_met_by(known_)) return step::Reply{timeout_reply()};
     is_paused_ = true;
     const unsigned doublings = std::exchange(doublings_, std::min(doublings_ + 1, kDoublingsMax));
-    return step::Pause{kFirstPauseUs << doublings};
+    return step::Pause{member::timing().fsync_poll_interval_us << doublings};
   }
 
   ReplicaWait wait_;
@@ -109,15 +109,13 @@ class ConvergencePlan final : public Plan {
     const bool were_in_sync = left.size() + responses.size() == left_.size();
     left_ = std::move(left);
     if (left_.empty()) return step::Reply{":1\r\n"};
-    return were_in_sync ? probe(context, left_.size()) : step::Pause{kPollUs};
+    return were_in_sync ? probe(context, left_.size())
+                        : step::Pause{member::timing().wait_poll_interval_us};
   }
 
   [[nodiscard]] std::string timeout_reply() const override { return ":0\r\n"; }
 
  private:
-  // The polling interval. A shorter one answers sooner, but sends more probes.
-  static constexpr uint64_t kPollUs = 20'000;
-
   static constexpr const char* kCannotTell =
       "-ERR a primary runs an earlier version of Quoris and can't tell whether its replicas are in "
       "sync\r\n";

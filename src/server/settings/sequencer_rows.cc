@@ -1,4 +1,4 @@
-// Settings of transactions across partitions.
+// Settings of transactions across partitions, and the request timeout.
 #include "server/settings/setting_row.h"
 
 namespace quoris::server {
@@ -14,6 +14,14 @@ constexpr SettingRow kTransactionSettingRows[] = {
      .help = "`yes`: MGET, MSET, DEL, EXISTS, KEYS, DBSIZE, FLUSHDB and similar commands run as "
              "transactions across partitions. They are then atomic, but no longer scale with the "
              "number of nodes. Set it on all nodes, with `CLUSTER CONFIG SET`."},
+    {.name = "request-timeout",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis,
+     .kind = Integer{.field = &V::request_timeout_ms, .low = 1'500, .high = 30'000},
+     .help = "Milliseconds that a command waits without progress for a primary or a quorum before "
+             "it fails. A transaction across partitions waits 2 s longer. Below the default, "
+             "clients may see errors during a failover. Set it on all nodes, with `CLUSTER CONFIG "
+             "SET`, and keep it below the timeout of your clients."},
     {.name = "transaction-size-limit",
      .group = SettingGroup::cluster,
      .flags = not_in_redis,

@@ -127,7 +127,7 @@ TEST_CASE("coordinator: a write that never left the node is not uncertain", "[da
   desk.ask("INCR b");
 
   SECTION("it is refused at its timeout") {
-    desk.now += member::kRequestUs + 1;
+    desk.now += member::Timeouts::kDefaultUs + 1;
     desk.coordinator.tick();
     CHECK(desk.ends == Ends{"INCR a: uncertain", "INCR b: refused"});
   }
@@ -185,7 +185,7 @@ TEST_CASE("coordinator: a request waits while older ones are answered, not newer
   Desk desk;
   for (const char* content : {"a", "b", "c", "d", "e"}) desk.ask(content);
   for (const size_t answered : {0, 1, 3, 4}) {
-    desk.now += member::kRequestUs * 3 / 4;
+    desk.now += member::Timeouts::kDefaultUs * 3 / 4;
     desk.answer(answered, Outcome::done);
     desk.coordinator.tick();
   }
@@ -343,7 +343,7 @@ TEST_CASE("coordinator: without an answer a request ends in time", "[data]") {
   desk.ask("GET a", true);
   desk.reachable = {};
   desk.ask("SET b 1");
-  desk.now += member::kRequestUs + 1'000;
+  desk.now += member::Timeouts::kDefaultUs + 1'000;
   desk.coordinator.tick();
   CHECK(desk.ends == Ends{"INCR a: uncertain", "GET a: refused", "SET b 1: refused"});
   CHECK(desk.coordinator.open() == 0);
@@ -442,13 +442,13 @@ TEST_CASE("coordinator: a pending notice restarts the timeouts of its lane", "[d
   desk.ask("INCR a");
   desk.ask("INCR b");
   for (int round = 0; round < 5; ++round) {
-    desk.now += member::kRequestUs - 1;
+    desk.now += member::Timeouts::kDefaultUs - 1;
     desk.coordinator.tick();
     desk.coordinator.on_answer(
         {.id = desk.sent[0].id, .attempt = 1, .outcome = Outcome::pending, .reply = {}});
   }
   CHECK(desk.ends.empty());
-  desk.now += member::kRequestUs + 1;
+  desk.now += member::Timeouts::kDefaultUs + 1;
   desk.coordinator.tick();
   CHECK(desk.ends == Ends{"INCR a: uncertain", "INCR b: uncertain"});
 }
@@ -476,8 +476,8 @@ TEST_CASE("coordinator: a request that may be the long command is not retried", 
   desk.coordinator.submit({.connection = 1, .content = "write", .runs_script = runs_script},
                           [&](Outcome outcome, std::string&& /*reply*/) { ended = outcome; });
   desk.busy = NodeNumber{1};
-  desk.now += member::kRequestUs + 1;
-  desk.held_us = member::kRequestUs;  // keeps the timeout from passing
+  desk.now += member::Timeouts::kDefaultUs + 1;
+  desk.held_us = member::Timeouts::kDefaultUs;  // keeps the timeout from passing
   desk.coordinator.tick();
   desk.lose_primary();
   CHECK(desk.sent.size() == (is_suspect ? 1 : 2));
@@ -593,7 +593,7 @@ TEST_CASE("coordinator: a request that times out is cancelled", "[data]") {
   testing::tell("data: a request that has timed out is not cancelled", [] {
     Failover desk;
     desk.ask("INCR a");
-    desk.now += member::kRequestUs + 1;
+    desk.now += member::Timeouts::kDefaultUs + 1;
     desk.coordinator.tick();
     return desk.ends == Ends{"INCR a: uncertain"} && desk.cancelled.size() == 1;
   });
@@ -627,7 +627,7 @@ TEST_CASE("coordinator: replicas answer no read until an uncertain write is sett
   testing::tell("data: replicas answer a read after an uncertain write", [] {
     Silent desk;
     desk.ask("INCR a");
-    desk.now += member::kRequestUs;
+    desk.now += member::Timeouts::kDefaultUs;
     desk.wait();
     desk.ask("GET", true);
     desk.wait();

@@ -39,14 +39,14 @@ TEST_CASE("deferred requests: clients take turns by the bytes of their replies",
 }
 
 TEST_CASE("deferred requests: only a queue that has not moved is given up, whole", "[data]") {
-  constexpr uint64_t kLaterUs = DeferredRequests::kStallMaxUs;
+  constexpr uint64_t kLaterUs = 2'000'000;
   Deferring test;
   for (const uint64_t id : {1, 2}) test.add("moving", id);
   test.add("stalled", 3);
   test.add("stalled", 4, kLaterUs);
   CHECK(test.serve(1, kLaterUs) == std::vector<uint64_t>{1});
-  CHECK(test.deferred.take_stalled(kLaterUs).empty());
-  const auto stalled = test.deferred.take_stalled(kLaterUs + 1);
+  CHECK(test.deferred.take_stalled(kLaterUs, kLaterUs).empty());
+  const auto stalled = test.deferred.take_stalled(kLaterUs + 1, kLaterUs);
   REQUIRE(stalled.size() == 2);
   CHECK(stalled[0].request.id == 3);
   CHECK(stalled[1].request.id == 4);

@@ -57,7 +57,7 @@ TEST_CASE("members: a write that can't end is given up like its client gives it 
   lead(bench);
   bench.ask(kSecond, 1, "SET a x", Level::all);
   bench.acknowledge(kSecond, 1);
-  bench.pass(member::kRequestUs / 1'000 + 100);
+  bench.pass(member::Timeouts::kDefaultUs / 1'000 + 100);
   const auto answers = bench.heard<Answer>(kSecond);
   REQUIRE(answers.size() == 1);
   CHECK(answers[0].outcome == Outcome::uncertain);

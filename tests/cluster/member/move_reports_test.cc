@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 #include <map>
 
+#include "cluster/member/contract/timing.h"
 #include "tests/cluster/control/control_world.h"
 #include "tests/cluster/topology/test_cluster.h"
 
@@ -59,7 +60,7 @@ TEST_CASE("move reports: those of one turn are one proposal, and the primaries s
   scene.cluster.must(*switches);
   scene.reports.on_answer();
   CHECK_FALSE(scene.reports.has_new());
-  scene.now_us += 10 * MoveReports::kRepeatUs;
+  scene.now_us += 10 * member::timing().move_report_retry_us;
   CHECK_FALSE(scene.reports.take_due(scene.cluster.map, scene.now_us));
 }
 
@@ -113,14 +114,14 @@ TEST_CASE("move reports: one is repeated, not at once, until the partition's epo
   scene.cluster.set_state(first->steps[0].primary, MemberState::down);
   CHECK_FALSE(scene.reports.has_new());
   CHECK_FALSE(scene.reports.take_due(scene.cluster.map, scene.now_us));
-  scene.now_us += MoveReports::kRepeatUs;
+  scene.now_us += member::timing().move_report_retry_us;
   const auto second = scene.reports.take_due(scene.cluster.map, scene.now_us);
   REQUIRE(second);
   CHECK(second->steps[0].primary != first->steps[0].primary);
   scene.reports.on_answer();
   // Another epoch begins: its primary reports anew, or doesn't.
   scene.cluster.fail_over();
-  scene.now_us += MoveReports::kRepeatUs;
+  scene.now_us += member::timing().move_report_retry_us;
   CHECK_FALSE(scene.reports.take_due(scene.cluster.map, scene.now_us));
 }
 
@@ -146,7 +147,7 @@ TEST_CASE("move reports: those that can wait are gathered, and go with one that 
   CHECK(scene.reports.has_new());
   CHECK(taken() == 3);
   report(4, true);
-  scene.now_us += MoveReports::kGatherUs;
+  scene.now_us += member::timing().move_report_batching_us;
   CHECK(taken() == 5);  // with all that were not carried out yet
 }
 
@@ -159,7 +160,7 @@ TEST_CASE("move reports: one waits while nobody can be primary", "[member]") {
   CHECK_FALSE(scene.reports.take_due(scene.cluster.map, scene.now_us));
   CHECK_FALSE(scene.reports.has_new());
   scene.cluster.set_state(future[1], MemberState::up);
-  scene.now_us += MoveReports::kRepeatUs;
+  scene.now_us += member::timing().move_report_retry_us;
   const auto switches = scene.reports.take_due(scene.cluster.map, scene.now_us);
   REQUIRE(switches);
   CHECK(switches->steps[0].primary == future[1]);

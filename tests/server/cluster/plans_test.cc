@@ -1,6 +1,7 @@
 // The pure plans, driven by hand.
 #include <catch2/catch.hpp>
 
+#include "cluster/member/contract/timing.h"
 #include "server/admin/rows/rows.h"
 #include "server/routing/node_queries.h"
 #include "server/routing/remote_request.h"
@@ -191,7 +192,8 @@ TEST_CASE_METHOD(Planning, "plans: WAITAOF backs off between its rounds", "[serv
   start(plan_replica_wait({.needs_fsync = true, .wanted = {.primaries = 1}}));
   answer(Strings(4, ":0\r\n"));
   for (const uint64_t factor : {1U, 2U, 4U}) {
-    CHECK(std::get<step::AskFsync>(last).timeout_us == NodeQueries::kAnswerTimeUs * factor);
+    CHECK(std::get<step::AskFsync>(last).timeout_us ==
+          member::timing().node_query_timeout_us * factor);
     answer({});
     CHECK(std::get<step::Pause>(last).us == 10'000 * factor);
     answer({});

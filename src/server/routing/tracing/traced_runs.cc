@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/units.h"
+#include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "server/runtime/runtime.h"
@@ -12,12 +13,8 @@ namespace quoris::server {
 
 namespace {
 
-// After the reply, a trace waits for the replicas for one or two periods of this length. A longer
-// period shows slower replicas, but delays the reply of TRACE while a replica is down.
-constexpr uint64_t kPatienceUs = 250'000;
-
-// A run whose reply has not been sent after this many periods of kPatienceUs is ended.
-constexpr unsigned kPatienceMax = 60;
+// A run whose reply has not been sent after this many timer periods is ended.
+constexpr unsigned kPatienceMax = 160;
 
 }  // namespace
 
@@ -44,13 +41,14 @@ uint64_t TracedRuns::begin(NodeNumber requester, uint64_t trace,
 }
 
 void TracedRuns::wait_for(uint64_t number) {
-  static_cast<void>(runtime_.env().timers.schedule(kPatienceUs, [this, number] {
-    const auto run = runs_.find(number);
-    if (run == runs_.end()) return;
-    const bool was_answered = std::exchange(run->second.was_answered, run->second.is_answered);
-    if (was_answered || ++run->second.patience == kPatienceMax) return finish(run);
-    wait_for(number);
-  }));
+  static_cast<void>(
+      runtime_.env().timers.schedule(member::timing().trace_replica_wait_us, [this, number] {
+        const auto run = runs_.find(number);
+        if (run == runs_.end()) return;
+        const bool was_answered = std::exchange(run->second.was_answered, run->second.is_answered);
+        if (was_answered || ++run->second.patience == kPatienceMax) return finish(run);
+        wait_for(number);
+      }));
 }
 
 uint64_t TracedRuns::since(const Run& run) const {

@@ -70,7 +70,7 @@ class TracedRuns {
     bool was_answered = false;  // is_answered as of the previous timer check
     bool is_written = false;
     bool is_synced = false;
-    unsigned patience = 0;  // periods of kPatienceUs that have passed
+    unsigned patience = 0;  // periods of Timing::trace_replica_wait_us that have passed
     uint64_t change = 0;    // the partition's change count after the request
     std::optional<Position> log_end;
     std::vector<NodeNumber> replicas;  // replicas that still lack the change

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/units.h"
+#include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "server/connection/connections.h"
@@ -14,13 +15,6 @@
 #include "server/storage/storage.h"
 
 namespace quoris::server {
-
-namespace {
-
-// How long to wait for reports after the reply. It exceeds a primary's wait (traced_runs.cc).
-constexpr uint64_t kReportTimeUs = 750'000;
-
-}  // namespace
 
 uint64_t Tracer::since(const Trace& trace) const {
   return (runtime_.env().clock.monotonic_ns() - trace.came_ns) / kNsPerUs;
@@ -88,12 +82,13 @@ uint64_t Tracer::hold() {
 
 void Tracer::release(uint64_t number) {
   if (--traces_.at(number).open > 0) return;
-  static_cast<void>(runtime_.env().timers.schedule(kReportTimeUs, [this, number] {
-    const auto late = traces_.find(number);
-    if (late == traces_.end()) return;
-    late->second.is_late = true;
-    answer_if_complete(number);
-  }));
+  static_cast<void>(
+      runtime_.env().timers.schedule(member::timing().trace_report_wait_us, [this, number] {
+        const auto late = traces_.find(number);
+        if (late == traces_.end()) return;
+        late->second.is_late = true;
+        answer_if_complete(number);
+      }));
   answer_if_complete(number);
 }
 
