@@ -117,7 +117,7 @@ spec:
             matchLabels: {app: quoris}
       containers:
         - name: quoris
-          image: quoris:0.2.0
+          image: quoris:0.3.0
           command: [bash, /etc/quoris-start/start]
           env:
             - name: QUORIS_NODE_ID

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/topology/features.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/operator_settings.h"
 
@@ -44,8 +45,12 @@ Notice refuse_older(const bus::PeerFacts& peer, std::string_view because) {
                               peer.node.name, because)};
 }
 
-std::optional<Notice> refuse_first_release(const topology::ClusterMap& map,
+std::optional<Notice> refuse_older_release(const topology::ClusterMap& map,
                                            const bus::PeerFacts& peer) {
+  if (peer.version >= bus::kVersionOfThirdRelease) return std::nullopt;
+  if (map.find_setting(topology::kRenamesSetting) != nullptr) {
+    return refuse_older(peer, "doesn't know data format 6, which the nodes of this cluster hold");
+  }
   if (peer.version >= bus::kVersionAfterFirstRelease) return std::nullopt;
   if (topology::is_forming(map)) {
     return Notice{.reason = Refusal::not_ready,
@@ -90,7 +95,7 @@ std::optional<Notice> Admission::admit(const bus::PeerFacts& peer) {
     return refuse_older(peer, fmt::format("doesn't know {}, which the nodes of this cluster hold",
                                           needed_feature_));
   }
-  if (std::optional<Notice> refusal = refuse_first_release(map, peer)) return refusal;
+  if (std::optional<Notice> refusal = refuse_older_release(map, peer)) return refusal;
   if (const Member* member = peers_.known_map().find_identity(peer.node.identity)) {
     if (peer.node.number != topology::kNoNode && peer.node.number != member->number) {
       return Notice{

@@ -108,6 +108,11 @@ bool Member::reaches_majority() const {
   return static_cast<size_t>(reached) >= configuration.majority();
 }
 
+bool Member::supports(topology::Feature feature) const {
+  return topology::supports(map(), feature) &&
+         !control_->has_seen_member_before(bus::kVersionOfThirdRelease);
+}
+
 std::vector<NodeNumber> Member::members_of_first_release() const {
   return control_->members_before(bus::kVersionAfterFirstRelease);
 }
@@ -124,15 +129,22 @@ bool Member::are_all_upgraded() const {
 }
 
 void Member::note_databases() {
-  note_new_data(databases_, topology::kDatabasesSetting, "numbered databases");
+  note_new_data(databases_, topology::kDatabasesSetting, "numbered databases",
+                bus::kVersionAfterFirstRelease);
 }
 
 void Member::note_producers() {
-  note_new_data(producers_, topology::kProducersSetting, "idempotent producers");
+  note_new_data(producers_, topology::kProducersSetting, "idempotent producers",
+                bus::kVersionAfterFirstRelease);
 }
 
-void Member::note_new_data(NewData& data, std::string_view setting, std::string_view what) {
-  if (!std::exchange(data.is_held, true)) exclude_first_release(what);
+void Member::note_renames() {
+  note_new_data(renames_, topology::kRenamesSetting, "data format 6", bus::kVersionOfThirdRelease);
+}
+
+void Member::note_new_data(NewData& data, std::string_view setting, std::string_view what,
+                           uint16_t bus_version) {
+  if (!std::exchange(data.is_held, true)) control_->need_version(bus_version, what);
   if (data.is_proposing || map().find_setting(setting) != nullptr || !has_lease()) return;
   data.is_proposing = true;
   propose(topology::SetSetting{.name = std::string(setting), .value = "yes"},

@@ -30,6 +30,7 @@
 #include "cluster/member/move_reports.h"
 #include "cluster/member/status.h"
 #include "cluster/topology/cluster_map.h"
+#include "cluster/topology/features.h"
 
 namespace quoris::bus {
 class Bus;
@@ -125,6 +126,8 @@ class Member final : public TurnHandler {
   [[nodiscard]] bool is_held_back() const;
   // Returns true if a majority of the Raft voters, counting this node, answers heartbeats.
   [[nodiscard]] bool reaches_majority() const;
+  // As topology::supports(), but also false once a downgraded member has connected to this node.
+  [[nodiscard]] bool supports(topology::Feature feature) const;
   // Returns the members that run release 0.1.0.
   [[nodiscard]] std::vector<NodeNumber> members_of_first_release() const;
   // Returns true if a member ran release 0.1.0 when it was last connected, even if it is down now.
@@ -142,6 +145,8 @@ class Member final : public TurnHandler {
   void note_databases();
   // The same for streams with idempotent producers.
   void note_producers();
+  // The same for rename mutations, which exclude release 0.2.0 too.
+  void note_renames();
   // Stops admitting nodes of release 0.1.0, because this node holds `what`, which they cannot read.
   void exclude_first_release(std::string_view what);
   // Returns true until this process's first lease, and then if `version` predates that lease's map.
@@ -216,13 +221,14 @@ class Member final : public TurnHandler {
   [[nodiscard]] control::Control& control() { return *control_; }
 
  private:
-  // A kind of data that release 0.1.0 can't read.
+  // A kind of data that older releases can't read.
   struct NewData {
     bool is_held = false;       // by this node
     bool is_proposing = false;  // its setting, to the map
   };
 
-  void note_new_data(NewData& data, std::string_view setting, std::string_view what);
+  void note_new_data(NewData& data, std::string_view setting, std::string_view what,
+                     uint16_t bus_version);
   explicit Member(const Parts& parts, const control::Options& options);
 
   void propose_switches();
@@ -233,6 +239,7 @@ class Member final : public TurnHandler {
   std::unique_ptr<BusyNodes> busy_;
   NewData databases_;
   NewData producers_;
+  NewData renames_;
 
   Clock& clock_;
   MoveReports moves_;

@@ -12,8 +12,9 @@ enum class DataFormat : uint8_t {
   field_times = 3,  // there may be hashes with fields that expire
   databases = 4,    // a cluster member may have changes outside database 0 (partition_layout.h)
   producers = 5,    // there may be streams with idempotent producers (streams/stream_producers.h)
+  renames = 6,      // the log may hold rename mutations
 };
 
-inline constexpr DataFormat kNewestFormat = DataFormat::producers;
+inline constexpr DataFormat kNewestFormat = DataFormat::renames;
 
 }  // namespace quoris::store

@@ -47,6 +47,7 @@ void SharedData::receive(ClusterObserver& observer) {
   replication_.receive();
   if (storage_.store().has_needed(store::DataFormat::databases)) cluster_.note_databases();
   if (storage_.store().has_needed(store::DataFormat::producers)) cluster_.note_producers();
+  if (storage_.store().has_needed(store::DataFormat::renames)) cluster_.note_renames();
   storage_.memory_limit().evict_for_replicas();
   notifier_.receive(observer);
   observer.refresh();

@@ -45,7 +45,7 @@ Status TestNode::start() {
        .log = log_,
        .directory = kDirectory,
        .identity = identity_,
-       .program = "0.1.0",
+       .program = "0.3.0",
        .on_fatal = [this](const std::string& why) { fatal = why; }},
       world_.options, config);
   if (!opened) return opened.error();

@@ -1,0 +1,36 @@
+// The feature gate for rolling upgrades: a feature is on while every member's release has it.
+//
+// The answer comes from the release that each member has announced in the map, so all nodes with
+// the same map agree. Members that are down or joining count. A feature goes off again if a member
+// is downgraded, which is possible until data that needs the newer release has been stored
+// (control/admission.h). Pure.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace quoris::topology {
+
+struct ClusterMap;
+struct Member;
+
+// Not persisted and not sent.
+enum class Feature : uint8_t {
+  node_health,         // reports about the data path, and degraded members in the map
+  host_domains,        // placement keeps the replicas of a partition on different hosts
+  partition_pins,      // partitions pinned to the replicas of the sequencer's partition
+  grant_metadata,      // lock grants that describe keys without their values
+  transaction_window,  // flow control between coordinators and the sequencer
+  rename_mutation,     // store::DataFormat::renames
+};
+
+// Is set, for good, once a member has stored a rename mutation. Releases before 0.3.0 cannot
+// connect from then on.
+inline constexpr std::string_view kRenamesSetting = "rename-mutations";
+
+[[nodiscard]] bool supports(const Member& member, Feature feature);
+
+// False for a map without members. Takes time linear in the number of members.
+[[nodiscard]] bool supports(const ClusterMap& map, Feature feature);
+
+}  // namespace quoris::topology
