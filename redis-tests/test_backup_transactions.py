@@ -91,6 +91,12 @@ class WholeTransactions(BankTest):
             self.restore(*[os.path.join(folder, name) for name in wanted], *self.to)
         self.check_same(self.target, wanted["n1"], range(16))
 
+    def test_two_copies_of_one_member_are_no_quorum(self):
+        with tempfile.TemporaryDirectory(prefix="quoris-test-") as folder:
+            unpack("format4-transaction", folder)
+            copies = self.backups(*[os.path.join(folder, "n1")] * 2)
+        self.assertIn("come from 1 member,", self.restore(*copies, *self.to, "--newest"))
+
 
 class Recover(BankTest):
     """The survivor misses the end of a transaction, because the sequencer can't reach it."""
@@ -141,8 +147,7 @@ class Recover(BankTest):
         self.assertIn("TRANSACTIONS MAY BE TORN", said)
         self.assertIn(f"quoris restore {self.survivor.data}", said)
         target = self.server()
-        said = self.restore(self.survivor.data, "--to", f"127.0.0.1:{target.port}")
-        self.assertIn("come from 1 member,", said)
+        self.restore(self.survivor.data, "--to", f"127.0.0.1:{target.port}")
         with target.client() as client:
             self.assertEqual(client.call("MGET", *self.keys), [b"old", b"old"])
 
