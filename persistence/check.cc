@@ -112,6 +112,19 @@ std::string fault_json(std::string_view kind, const LogFault& fault) {
                      json_string(fault.what), json_string(fault.file), fault.offset, raw(fault.at));
 }
 
+// Passes on the part of the log that a snapshot has replaced, as far as it is readable. Damage there
+// harms no start, so it is not reported.
+Status scan_superseded(Disk& disk, const std::string& directory, const LogConsumer& consume) {
+  const Result<Manifest> manifest = read_manifest(disk, directory);
+  const Result<LogFiles> files = find_log_files(disk, directory);
+  if (!manifest || !files || files->chain.empty()) return ok();
+  const LogPosition first = files->chain.front().head.begin;
+  if (first >= manifest->log_begin) return ok();
+  const Result<LogEnd> end = scan_log(
+      disk, *files, {.from = first, .end = manifest->log_begin, .frame_by_frame = true}, consume);
+  return end ? ok() : Status(end.error());
+}
+
 // `what_to_do`: about damage.
 Result<bool> say_state(Disk& disk, const std::string& directory, const LineSink& out,
                        const CheckOthers& others, std::string_view what_to_do) {
@@ -152,6 +165,7 @@ Result<bool> dump_directory(Disk& disk, const std::string& directory, const Line
     }
     return ok();
   };
+  if (const Status read = scan_superseded(disk, directory, print); !read) return read.error();
   const Result<Survey> survey = survey_directory(disk, directory, print);
   if (!survey) return survey.error();
   for (const DamagedRange& range : survey->damages) out(fault_json("damaged", range.fault));

@@ -99,6 +99,13 @@ class Backup(ServerTest):
                 self.assertIn(text, done.stderr)
                 client.call("SAVE")
 
+    def test_the_dump_shows_a_log_that_a_snapshot_has_replaced(self):
+        for words in (("SET", "flushed", 1), ("FLUSHALL",), ("SAVE",)):
+            self.client.call(*words)
+        dump = subprocess.run([QUORIS, "check", self.copy(), "--dump"], check=True,
+                              capture_output=True, text=True).stdout
+        self.assertEqual(dump.count('"flushed"'), 1)
+
     def test_acl_files_are_copied(self):
         files = {"empty.acl": "", "people": "user ann on nopass\n", "notes": "no users\n"}
         for name, text in files.items():

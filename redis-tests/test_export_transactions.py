@@ -1,13 +1,15 @@
 """An export of a busy node or cluster holds each transaction whole or not at all."""
 
 import os
+import re
 import shutil
 import subprocess
 import tempfile
 import unittest
 
 from bank import Bank, BankTest, DEADLINE_S
-from harness import PEERS, QUORIS, need_oracle, quoris_is_oracle, start_oracle, wait_until
+from harness import (PEERS, QUORIS, need_oracle, quoris_is_oracle, start_oracle, start_quoris,
+                     wait_until)
 
 MARK_SIZE = 40
 FILLERS = 5000
@@ -109,6 +111,23 @@ class OneNode(Exporting):
             for number in range(120):
                 client.call("SET", f"{number}:" + "k" * 2**20, "x")
         self.assertIn(b"fell too far behind", self.read_export(export))
+
+    def test_an_export_fails_before_it_costs_keys_or_exceeds_the_memory(self):
+        count, limit = 3000, 60 * 2**20
+        for flushes in (False, True):
+            with self.subTest(flushes=flushes):
+                node = self.server(start_quoris, "--maxmemory", str(limit))
+                with node.client() as client:
+                    for number in range(count):
+                        client.call("SET", number, "a" * 16000)
+                    export = self.begin_unread_export(node)
+                    if flushes:
+                        client.call("FLUSHALL")
+                    for number in range(count):
+                        client.call("SET", number, "b" * 16000)
+                    peak = re.search(rb"used_memory_peak:(\d+)", client.call("INFO", "memory"))
+                self.assertLess(int(peak[1]), limit * 1.25)
+                self.assertIn(b"fell too far behind", self.read_export(export))
 
     def test_the_number_of_exports_is_limited(self):
         node = self.server()

@@ -125,6 +125,19 @@ class ImportTest(unittest.TestCase):
             file.truncate(whole)
         self.check(self.redis("--appendonly", "yes"))
 
+    def test_a_dump_that_is_newer_than_the_log_makes_a_directory_ambiguous(self):
+        with self.redis().client() as client:
+            client.pipeline([("SET", "dumped", 1), ("SAVE",)])
+        dump = os.path.join(self.directory, "dump.rdb")
+        log = self.file("appendonly.aof", log_of((b"SET", b"logged", b"1")))
+        os.utime(log, (2000, 2000))
+        said = self.imported(self.directory, status=1)
+        self.assertIn(dump, said)
+        self.assertIn(log, said)
+        os.utime(dump, (1000, 1000))
+        self.assertIn("skipping " + dump, self.imported(self.directory))
+        self.assertEqual(self.keys(), [b"logged"])
+
     def test_what_is_not_taken_is_named(self):
         self.file("appendonly.aof", log_of(
             (b"SET", b"string", b"x"), (b"MODULE.ADD", b"tree", b"leaf"),

@@ -239,6 +239,7 @@ int run_import(const CommandLine& line) {
   std::list<net::MappedFile> mapped;
   const importing::Files files{
       .exists = net::exists,
+      .modified_ns = net::modified_ns,
       .read = [&mapped](const std::string& path) -> Result<std::string_view> {
         Result<net::MappedFile> file = net::MappedFile::open(path);
         if (!file) return file.error();

@@ -104,6 +104,8 @@ std::optional<Translation> translate_source_command(std::span<const std::string_
   if (!keeps_producers && (is(words[0], "XCFGSET") || is(words[0], "XIDMPRECORD"))) {
     return Translation{.left_out = rdb::kProducerIds};
   }
+  // Redis propagates this read because it updates a cached count.
+  if (is(words[0], "PFCOUNT")) return Translation{};
   if (is(words[0], "MSETEX")) return translate_msetex(words);
   return std::nullopt;
 }

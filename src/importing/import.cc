@@ -36,14 +36,18 @@ class Importer {
   }
 
   Result<bool> run(const std::string& path) {
-    const Result<std::vector<Input>> inputs = open_inputs(files_, path);
+    const Result<Inputs> inputs = open_inputs(files_, path);
     if (!inputs) return inputs.error();
-    for (const Input& input : *inputs) {
+    if (!inputs->older_dump.empty()) {
+      print_(
+          fmt::format("skipping {}: the append-only file was modified later", inputs->older_dump));
+    }
+    for (const Input& input : inputs->files) {
       total_ += input.bytes.size();
       logs_follow_ |= !rdb::is_file(input.bytes);
     }
     if (const Status ready = filler_.begin(DbIndex{0}); !ready) return ready.error();
-    for (const Input& input : *inputs) {
+    for (const Input& input : inputs->files) {
       print_(fmt::format("reading {}", input.name));
       if (const Status done = read(input); !done) return filler_.after_some(done.error());
     }

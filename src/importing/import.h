@@ -4,8 +4,7 @@
 //                 [--password WORD]
 //
 // FILE: dump.rdb, or an appendonly.aof of Redis before 7. DIR: an appendonlydir, or the directory
-// in which it stands; a dump.rdb beside it is not read then, for Redis doesn't either. Any
-// file may be gzipped.
+// in which it stands; inputs.h says how a dump.rdb beside it counts. Any file may be gzipped.
 //
 // Memory: of a dump.rdb parts of about kPartBytes are held at a time; the keys of a log of commands
 // all at once, for later ones change earlier ones.

@@ -93,7 +93,7 @@ Result<std::vector<Input>> open_manifest(const Files& files, const std::string& 
   return inputs;
 }
 
-// Chooses the file that Redis would load from a directory. Any other path is returned as it is.
+// Chooses a directory's log, or else its dump. Any other path is returned as it is.
 Result<std::string> choose_input(const Files& files, const std::string& path) {
   const std::string logs = path + "/appendonlydir";
   for (const std::string& directory : {path, logs}) {
@@ -110,15 +110,31 @@ Result<std::string> choose_input(const Files& files, const std::string& path) {
   return path;
 }
 
-}  // namespace
-
-Result<std::vector<Input>> open_inputs(const Files& files, const std::string& path) {
-  const Result<std::string> name = choose_input(files, path);
-  if (!name) return name.error();
-  if (has_extension(*name, ".manifest")) return open_manifest(files, *name);
-  Result<Input> input = open_input(files, *name, /*may_be_empty=*/false);
+Result<std::vector<Input>> open_files(const Files& files, const std::string& name) {
+  if (has_extension(name, ".manifest")) return open_manifest(files, name);
+  Result<Input> input = open_input(files, name, /*may_be_empty=*/false);
   if (!input) return input.error();
   return std::vector<Input>{std::move(input).value()};
+}
+
+}  // namespace
+
+Result<Inputs> open_inputs(const Files& files, const std::string& path) {
+  const Result<std::string> name = choose_input(files, path);
+  if (!name) return name.error();
+  Result<std::vector<Input>> opened = open_files(files, *name);
+  if (!opened) return opened.error();
+  Inputs inputs{.files = std::move(opened).value()};
+  const std::optional<std::string> dump = existing_name(files, path + "/dump.rdb");
+  if (!dump || *dump == *name) return inputs;
+  if (files.modified_ns(inputs.files.back().name) <= files.modified_ns(*dump)) {
+    return Error{Errc::invalid_argument,
+                 fmt::format("{} has an append-only file and a dump that is no older. Name the one "
+                             "to import:\n{} if Redis last ran with `appendonly yes`\n{} otherwise",
+                             path, *name, *dump)};
+  }
+  inputs.older_dump = *dump;
+  return inputs;
 }
 
 }  // namespace quoris::importing

@@ -1,6 +1,7 @@
 // Finds and opens the files of an import, and checks that each is a dump or a log of commands.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -16,6 +17,7 @@ using Producer = std::function<Status(const ByteSink&)>;
 // Files as the system has them. Returned bytes stay valid while the process lives.
 struct Files {
   std::function<bool(const std::string& path)> exists;
+  std::function<int64_t(const std::string& path)> modified_ns;
   std::function<Result<std::string_view>(const std::string& path)> read;
   // Keeps what the producer writes, which may be larger than memory.
   std::function<Result<std::string_view>(const Producer&)> spool;
@@ -26,7 +28,13 @@ struct Input {
   std::string_view bytes;  // decompressed
 };
 
-// `path` is a file, a manifest or a directory. Returns the files in the order of loading.
-[[nodiscard]] Result<std::vector<Input>> open_inputs(const Files& files, const std::string& path);
+struct Inputs {
+  std::vector<Input> files;     // in the order of loading
+  std::string older_dump = {};  // a dump that is not read, because the log beside it is newer
+};
+
+// `path` is a file, a manifest or a directory. A directory is refused if it has a log and a dump
+// that is no older: Redis leaves its log behind when `appendonly` is turned off.
+[[nodiscard]] Result<Inputs> open_inputs(const Files& files, const std::string& path);
 
 }  // namespace quoris::importing

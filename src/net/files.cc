@@ -69,6 +69,13 @@ Result<std::vector<std::string>> match_files(const std::string& pattern) {
   return Error{Errc::io, "cannot look for " + pattern};
 }
 
+int64_t modified_ns(const std::string& path) {
+  struct stat state {};
+
+  if (stat(path.c_str(), &state) != 0) return 0;
+  return int64_t{state.st_mtim.tv_sec} * 1'000'000'000 + state.st_mtim.tv_nsec;
+}
+
 bool exists(const std::string& path) {
   struct stat state {};
 

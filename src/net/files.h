@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,6 +27,9 @@ inline constexpr size_t kFileSizeMax = 16UL * 1024 * 1024;
 [[nodiscard]] Result<std::vector<std::string>> match_files(const std::string& pattern);
 
 [[nodiscard]] bool exists(const std::string& path);
+
+// Returns when the file was last written, in nanoseconds since 1970; 0 if that is unknown.
+[[nodiscard]] int64_t modified_ns(const std::string& path);
 
 // A file can stand at `path` as far as directories go; nobody makes those of a mistyped one.
 // Errors: without `path`, as a clause.

@@ -36,8 +36,8 @@ void KeyspaceSnapshot::before_change(const store::HashedKey& key) {
   if (const store::Entry* const entry = store_.db(db_).find(key)) encode(*entry);
 }
 
-void KeyspaceSnapshot::before_replace() {
-  while (!is_scanned_) scan(kEntriesPerScan);
+void KeyspaceSnapshot::before_replace(size_t memory_max) {
+  while (!is_scanned_ && memory_ <= memory_max) scan(kEntriesPerScan);
 }
 
 void KeyspaceSnapshot::scan(size_t count) {

@@ -22,8 +22,9 @@ class KeyspaceSnapshot {
       : store_(store), db_(db), now_ms_(now_ms) {}
 
   void before_change(const store::HashedKey& key);
-  // Encodes all remaining keys.
-  void before_replace();
+  // Encodes all remaining keys. It stops once memory() exceeds the limit, and the snapshot must
+  // then be dropped.
+  void before_replace(size_t memory_max = SIZE_MAX);
 
   // Returns some whole keys for FileWriter::add_encoded(), possibly none. It scans at most
   // `scan_max` entries, and stops early at a full page.

@@ -144,13 +144,10 @@ uint64_t Storage::counted_memory() const {
   if (heap == 0) return store_.memory();
   // Evicting writes more to the log: it would go on until no key is left.
   const uint64_t without_log = heap - std::min<uint64_t>(heap, durability_.memory());
-  if (runtime_.replication() == nullptr) {
-    // An export saves the keys that are evicted, so counting it would have the same effect.
-    const store::ChangeObserver* const exports = store_.change_observer();
-    return without_log -
-           std::min<uint64_t>(without_log, exports == nullptr ? 0 : exports->memory());
-  }
-  if (QUORIS_PLANTED("server: replication buffers count as data")) {
+  // During an export a single node counts like a member, so that the export costs no keys.
+  const bool is_alone = runtime_.replication() == nullptr;
+  if (is_alone && store_.change_observer() == nullptr) return without_log;
+  if (!is_alone && QUORIS_PLANTED("server: replication buffers count as data")) {
     return without_log - std::min<uint64_t>(without_log, runtime_.replication()->memory());
   }
   // In a cluster a buffer on one node would cost keys on all replicas. So this names what counts,

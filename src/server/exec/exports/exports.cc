@@ -20,12 +20,25 @@ namespace {
 constexpr size_t kExportsMax = 8;
 // An export may hold this much more than the node's data took when it began.
 constexpr size_t kExportSpareBytes = size_t{64} << 20;
-// A page takes about a millisecond.
-constexpr size_t kExportPageEntries = 2000;
+// Clients wait while a page is scanned. Smaller pages need more round trips.
+constexpr size_t kExportPageEntries = 400;
+constexpr uint64_t kExportBudgetMin = uint64_t{8} << 20;
 // The sequencer resumes after this time, even if the export's node has died.
 constexpr uint64_t kExportPauseUs = 500'000;
 
 ExportAnswer export_error(std::string_view error) { return {.error = std::string(error)}; }
+
+// Returns how much all exports together may hold, given that they hold `held` now. The manual leaves
+// a quarter of the machine's memory above `maxmemory`, and exports take less than half of that.
+uint64_t export_budget(Runtime& runtime, const Storage& storage, uint64_t held) {
+  uint64_t limit = runtime.values().maxmemory;
+  if (limit == 0) limit = runtime.host().facts().total_memory_bytes / 4 * 3;
+  const uint64_t ceiling = limit + std::min(limit / 8, UINT64_MAX - limit);
+  const uint64_t used = storage.used_memory();
+  const uint64_t least = std::max(limit / 16, kExportBudgetMin);
+  // The allocator rounds a page up by as much as a quarter.
+  return used >= ceiling ? least : std::max(least, held + (ceiling - used) / 4 * 3);
+}
 
 }  // namespace
 
@@ -47,6 +60,12 @@ struct Exports::Export {
   // The last page that was read, and its keyspace. A retry gets the same page again.
   DbIndex last_keyspace{0};
   std::string last_page = {};
+
+  void give_up() {
+    is_too_large = true;
+    parts.clear();
+    memory = 0;
+  }
 };
 
 Exports::Exports(Runtime& runtime, Storage& storage) : runtime_(runtime), storage_(storage) {}
@@ -143,6 +162,10 @@ void Exports::tick() {
   if (exports_.empty()) return;
   std::erase_if(exports_,
                 [this](const Export& one) { return now_us() > one.used_us + kExportIdleUs; });
+  // The data may have grown into the memory that an export had taken.
+  if (const size_t held = memory(); held > export_budget(runtime_, storage_, held)) {
+    std::ranges::max_element(exports_, {}, &Export::memory)->give_up();
+  }
   update_observer();
 }
 
@@ -154,18 +177,22 @@ void Exports::for_each_snapshot(DbIndex db, const Save& save) {
     const auto found = one.parts.find(db);
     if (found == one.parts.end()) continue;
     rdb::KeyspaceSnapshot& snapshot = found->second.snapshot;
+    const size_t held = memory();
+    const size_t budget = export_budget(runtime_, storage_, held);
+    const size_t room = std::min(budget - std::min(budget, held),
+                                 one.memory_max - std::min(one.memory_max, one.memory));
+    const size_t snapshot_max = snapshot.memory() + room;
     one.memory -= snapshot.memory();
-    save(snapshot);
+    save(snapshot, snapshot_max);
     one.memory += snapshot.memory();
-    if (one.memory <= one.memory_max) continue;
-    one.is_too_large = true;
-    one.parts.clear();
-    one.memory = 0;
+    if (snapshot.memory() > snapshot_max) one.give_up();
   }
 }
 
 void Exports::before_change(DbIndex db, const store::HashedKey& key) {
-  for_each_snapshot(db, [&key](rdb::KeyspaceSnapshot& snapshot) { snapshot.before_change(key); });
+  for_each_snapshot(db, [&key](rdb::KeyspaceSnapshot& snapshot, size_t /*memory_max*/) {
+    snapshot.before_change(key);
+  });
 }
 
 void Exports::before_replace(DbIndex db) {
@@ -175,12 +202,14 @@ void Exports::before_replace(DbIndex db) {
       if (const auto part = one.parts.extract(db)) one.memory -= part.mapped().snapshot.memory();
     }
   }
-  for_each_snapshot(db, [](rdb::KeyspaceSnapshot& snapshot) { snapshot.before_replace(); });
+  for_each_snapshot(db, [](rdb::KeyspaceSnapshot& snapshot, size_t memory_max) {
+    snapshot.before_replace(memory_max);
+  });
 }
 
 size_t Exports::memory() const {
   size_t bytes = 0;
-  for (const Export& one : exports_) bytes += one.memory + one.last_page.capacity();
+  for (const Export& one : exports_) bytes += one.memory;
   return bytes;
 }
 

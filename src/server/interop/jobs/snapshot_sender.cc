@@ -15,7 +15,7 @@ namespace quoris::server {
 namespace {
 
 constexpr size_t kMarkBytes = 20;       // as twice as many digits
-constexpr uint64_t kLookUs = 20'000;    // at a client that reads slowly
+constexpr uint64_t kLookUs = 4'000;     // at a client that reads slowly
 constexpr uint64_t kRetryUs = 200'000;  // after a failure
 constexpr uint64_t kFailingUsMax = 30'000'000;
 

@@ -17,7 +17,7 @@ namespace quoris::server {
 
 class SnapshotSender : public Job {
  public:
-  static constexpr size_t kUnreadMax = size_t{8} << 20;
+  static constexpr size_t kUnreadMax = size_t{1} << 20;
 
  protected:
   // REQUIRES: session.takes_unknown_lengths.
