@@ -64,6 +64,8 @@ quoris_library(restore DIR src/restore COLD DEPS base resp store persistence rdb
                                                  control data)
 quoris_library(importing DIR src/importing COLD DEPS base resp store rdb command persistence raft
                                                 topology control data restore)
+quoris_library(tools DIR src/tools COLD DEPS base resp store rdb command persistence raft topology
+                                        control data restore importing)
 quoris_library(http DIR src/http COLD DEPS base resp)
 quoris_library(net DIR src/net DEPS base)
 quoris_library(tls DIR src/tls DEPS base)
@@ -75,6 +77,7 @@ target_link_libraries(quoris_base PUBLIC PkgConfig::xxhash fmt::fmt)
 target_link_libraries(quoris_bus PRIVATE PkgConfig::libcrypto)
 target_link_libraries(quoris_access PRIVATE PkgConfig::libcrypto)
 target_link_libraries(quoris_importing PRIVATE PkgConfig::zlib)
+target_link_libraries(quoris_tools PRIVATE PkgConfig::zstd)
 target_link_libraries(quoris_tls PRIVATE PkgConfig::libssl PkgConfig::libcrypto)
 target_link_libraries(quoris_script PRIVATE PkgConfig::libcrypto quoris_lua)
 target_link_libraries(quoris_http PRIVATE Boost::headers PkgConfig::libcrypto)
@@ -89,7 +92,7 @@ add_executable(quoris src/main.cc src/program/client_edge.cc src/program/cluster
                       src/program/encryption.cc src/program/http_edge.cc src/program/ports.cc
                       src/program/server.cc src/program/tcp_port.cc)
 target_link_libraries(quoris PRIVATE quoris_node quoris_http quoris_restore
-                                     quoris_importing quoris_net quoris_tls
+                                     quoris_importing quoris_tools quoris_net quoris_tls
                                      quoris_options quoris_allocator)
 target_link_options(quoris PRIVATE LINKER:-z,relro,-z,now)
 

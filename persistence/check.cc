@@ -112,7 +112,7 @@ std::string fault_json(std::string_view kind, const LogFault& fault) {
                      json_string(fault.what), json_string(fault.file), fault.offset, raw(fault.at));
 }
 
-// Passes on the part of the log that a snapshot has replaced, as far as it is readable. Damage there
+// Passes on the part of the log that a snapshot has replaced, while it is readable. Damage there
 // harms no start, so it is not reported.
 Status scan_superseded(Disk& disk, const std::string& directory, const LogConsumer& consume) {
   const Result<Manifest> manifest = read_manifest(disk, directory);

@@ -252,6 +252,8 @@ class Outward(TlsTest):
         file = self.certificates.path("dump.rdb")
         export = ("export", "--rdb", file, "--from")
         self.program(*export, f"localhost:{port}")
+        files = [flag for flag in self.certificates.cli_flags() if flag != "--tls"]
+        self.run_quoris(0, "backup", "--from", f"rediss://localhost:{port}", file + ".d", *files)
         at = f"127.0.0.1:{port}"
         self.assertIn("IP address mismatch", self.program(*export, at, status=1))
         self.assertIn("hostname mismatch", self.program(*export, at, "--sni", "other", status=1))

@@ -30,6 +30,7 @@
 #include "program/client_edge.h"
 #include "program/entry.h"
 #include "program/server.h"
+#include "restore/arguments.h"
 #include "restore/restore.h"
 #include "restore/survivor.h"
 #include "server/admin/rows/rows.h"
@@ -40,6 +41,9 @@
 #include "server/settings/settings_page.h"
 #include "server/settings/settings_table.h"
 #include "server/settings/versions.h"
+#include "tools/backup.h"
+#include "tools/load.h"
+#include "tools/status.h"
 
 namespace quoris {
 namespace {
@@ -166,10 +170,37 @@ void print_line(std::string_view text) {
   std::fputc('\n', stdout);
 }
 
+Result<net::MappedFile> map_archive(const std::string& path) {
+  if (path == "-") return net::MappedFile::spool_standard_input();
+  if (net::exists(path)) return net::MappedFile::open(path);
+  return Error{Errc::corrupt,
+               path + " is missing: the backup was interrupted, or is still running"};
+}
+
+int run_check_archive(const CommandLine& line, const std::string& path) {
+  if (line.action != CommandLine::Action::check) {
+    return fail({Errc::invalid_argument, "--dump and --repair need a data directory"}, kNotChecked);
+  }
+  const Result<net::MappedFile> file = map_archive(path);
+  const Status sound =
+      file ? tools::check_archive(file->bytes(), print_line) : Status(file.error());
+  if (!sound && sound.error().code != Errc::corrupt) return fail(sound.error(), kNotChecked);
+  print_line(sound ? "sound" : "DAMAGED: " + sound.error().message);
+  return sound ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
 int run_check(const CommandLine& line) {
+  if (const auto path = tools::find_archive(line.data_dir, net::exists)) {
+    return run_check_archive(line, *path);
+  }
   const auto loop = net::EventLoop::open();
   if (!loop) return fail(loop.error(), kNotChecked);
   net::UvDisk disk(**loop);
+  // A failed backup leaves such a directory, and it must not pass for sound.
+  const auto names = disk.list(line.data_dir);
+  if (names && std::ranges::count(*names, "LOCK") == std::ssize(*names)) {
+    return fail({Errc::not_found, line.data_dir + " holds neither data nor a backup"}, kNotChecked);
+  }
   const auto check_cluster = [&](const persistence::LineSink& out) {
     return control::check_cluster_files(disk, line.data_dir, out);
   };
@@ -206,35 +237,74 @@ void use_password_of_environment(std::string& given) {
   if (given.empty() && password != nullptr) given = password;
 }
 
-int run_restore(const CommandLine& line) {
-  const Result<program::TlsFlags> tls_flags = program::take_tls_flags(line.rest);
-  if (!tls_flags) return fail(tls_flags.error());
-  Result<restore::Options> options = restore::parse_options(tls_flags->rest);
-  if (!options) return fail(options.error());
-  if (options->shows_help) return print(restore::help_text() + std::string(program::kTlsFlagsHelp));
-  use_password_of_environment(options->filler.target.password);
+using Edge = restore::Target::Edge;
+
+// Runs a subcommand that connects to a server. `failure` is the exit status for bad arguments.
+template <class Options>
+int run_client(const CommandLine& line, Result<Options> (*parse)(std::span<const std::string>),
+               std::string (*help)(), int (*body)(Options&, Disk&, const Edge&),
+               int failure = EXIT_FAILURE) {
+  const Result<std::vector<std::string>> words = restore::expand_urls(line.rest);
+  if (!words) return fail(words.error(), failure);
+  const Result<program::TlsFlags> tls_flags = program::take_tls_flags(*words);
+  if (!tls_flags) return fail(tls_flags.error(), failure);
+  Result<Options> options = parse(tls_flags->rest);
+  if (!options) return fail(options.error(), failure);
+  if (options->shows_help) return print(help().append(program::kTlsFlagsHelp));
   const auto loop = net::EventLoop::open();
-  if (!loop) return fail(loop.error());
+  if (!loop) return fail(loop.error(), failure);
   net::UvDisk disk(**loop);
   program::ClientEdge edge(**loop);
-  if (const Status used = edge.use(*tls_flags); !used) return fail(used.error());
-  const Status done = restore::run(disk, edge.edge(), *options, print_to(stdout));
-  return done ? EXIT_SUCCESS : fail(done.error());
+  if (const Status used = edge.use(*tls_flags); !used) return fail(used.error(), failure);
+  return body(*options, disk, edge.edge());
 }
 
-int run_import(const CommandLine& line) {
+int exit_status(const Status& done) { return done ? EXIT_SUCCESS : fail(done.error()); }
+
+int run_backup(tools::BackupOptions& options, Disk& disk, const Edge& edge) {
+  use_password_of_environment(options.source.password);
+  const bool is_streamed = options.directory == "-";
+  if (is_streamed && isatty(STDOUT_FILENO) != 0) {
+    return fail({Errc::invalid_argument, "backup: redirect standard output to a file or a pipe"});
+  }
+  // A backup fits a cluster of any shape, so it has no settings of the topology.
+  std::vector<std::string_view> settings;
+  for (const server::SettingRow& row : server::setting_rows()) {
+    const bool is_topology = row.is_fixed() || row.name == "bootstrap-expect";
+    if (row.has(server::in_map) && !is_topology) settings.push_back(row.name);
+  }
+  const auto output = [](std::string_view bytes) {
+    return net::write_all(STDOUT_FILENO, bytes, "standard output");
+  };
+  return exit_status(tools::run_backup({.disk = disk,
+                                        .edge = edge,
+                                        .standard_output = output,
+                                        .settings = settings,
+                                        .print = print_to(is_streamed ? stderr : stdout)},
+                                       options));
+}
+
+int run_status(tools::StatusOptions& options, Disk& /*disk*/, const Edge& edge) {
+  use_password_of_environment(options.source.password);
+  return raw(tools::run_status(edge, options, print_line));
+}
+
+int run_restore(restore::Options& options, Disk& disk, const Edge& edge) {
+  use_password_of_environment(options.filler.target.password);
+  const auto path = tools::find_archive(options.directories.front(), net::exists);
+  if (!path) return exit_status(restore::run(disk, edge, options, print_to(stdout)));
+  if (options.directories.size() > 1) {
+    return fail({Errc::invalid_argument, "restore: name one backup, or only data directories"});
+  }
+  const Result<net::MappedFile> file = map_archive(*path);
+  if (!file) return fail(file.error());
+  net::UvRng rng;
+  return exit_status(tools::restore_archive(file->bytes(), rng, edge, options, print_to(stdout)));
+}
+
+int run_import(importing::Options& options, Disk& /*disk*/, const Edge& edge) {
   constexpr int kSomeLeftOut = 3;
-  const Result<program::TlsFlags> tls_flags = program::take_tls_flags(line.rest);
-  if (!tls_flags) return fail(tls_flags.error());
-  Result<importing::Options> options = importing::parse_options(tls_flags->rest);
-  if (!options) return fail(options.error());
-  if (options->shows_help)
-    return print(importing::help_text() + std::string(program::kTlsFlagsHelp));
-  use_password_of_environment(options->filler.target.password);
-  const auto loop = net::EventLoop::open();
-  if (!loop) return fail(loop.error());
-  program::ClientEdge edge(**loop);
-  if (const Status used = edge.use(*tls_flags); !used) return fail(used.error());
+  use_password_of_environment(options.filler.target.password);
   net::UvRng rng;
   std::list<net::MappedFile> mapped;
   const importing::Files files{
@@ -250,29 +320,16 @@ int run_import(const CommandLine& line) {
         if (!file) return file.error();
         return mapped.emplace_back(std::move(file).value()).bytes();
       }};
-  const Result<bool> done = importing::run(files, rng, edge.edge(), *options, print_to(stdout));
+  const Result<bool> done = importing::run(files, rng, edge, options, print_to(stdout));
   if (!done) return fail(done.error());
   return *done ? EXIT_SUCCESS : kSomeLeftOut;
 }
 
-int run_export(const CommandLine& line) {
-  const Result<program::TlsFlags> tls_flags = program::take_tls_flags(line.rest);
-  if (!tls_flags) return fail(tls_flags.error());
-  Result<importing::ExportOptions> options = importing::parse_export_options(tls_flags->rest);
-  if (!options) return fail(options.error());
-  if (options->shows_help)
-    return print(importing::export_help_text() + std::string(program::kTlsFlagsHelp));
-  use_password_of_environment(options->password);
-  const auto loop = net::EventLoop::open();
-  if (!loop) return fail(loop.error());
-  net::UvDisk disk(**loop);
-  program::ClientEdge edge(**loop);
-  if (const Status used = edge.use(*tls_flags); !used) return fail(used.error());
-  const Status done = importing::run_export(disk, edge.edge(), *options, print_to(stdout));
-  return done ? EXIT_SUCCESS : fail(done.error());
+int run_export(importing::ExportOptions& options, Disk& disk, const Edge& edge) {
+  use_password_of_environment(options.source.password);
+  return exit_status(importing::run_export(disk, edge, options, print_to(stdout)));
 }
 
-// Replaces this process with quoris-sim, which is installed in the same directory.
 int run_sim(const CommandLine& line) {
   const Result<std::string> self = net::real_path("/proc/self/exe");
   if (!self) return fail(self.error());
@@ -315,11 +372,17 @@ int run_program(const std::vector<std::string>& arguments) {
     case CommandLine::Action::recover_help:
       return print(server::recover_help_text());
     case CommandLine::Action::restore:
-      return run_restore(*line);
+      return run_client(*line, restore::parse_options, restore::help_text, run_restore);
     case CommandLine::Action::import_files:
-      return run_import(*line);
+      return run_client(*line, importing::parse_options, importing::help_text, run_import);
     case CommandLine::Action::export_file:
-      return run_export(*line);
+      return run_client(*line, importing::parse_export_options, importing::export_help_text,
+                        run_export);
+    case CommandLine::Action::backup:
+      return run_client(*line, tools::parse_backup_options, tools::backup_help_text, run_backup);
+    case CommandLine::Action::status:
+      return run_client(*line, tools::parse_status_options, tools::status_help_text, run_status,
+                        raw(tools::Health::unknown));
     case CommandLine::Action::simulate:
       return run_sim(*line);
     case CommandLine::Action::check_config:

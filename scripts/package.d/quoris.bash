@@ -25,7 +25,7 @@ _quoris() {
       if [[ $before == --* ]]; then
         words=$(_quoris_values "${before#--}")
       elif [ "$COMP_CWORD" -eq 1 ]; then
-        words="check check-config docs export import recover restore sim"
+        words="backup check check-config docs export import recover restore sim status"
       elif [ "$before" = docs ]; then
         words="commands man settings"
       fi

@@ -11,15 +11,13 @@
 #include <vector>
 
 #include "base/disk.h"
-#include "importing/import.h"
+#include "importing/download.h"
 
 namespace quoris::importing {
 
 struct ExportOptions {
   std::string path;
-  HostPort from;
-  std::string user;      // empty: the default one
-  std::string password;  // empty: none
+  Source source;
   bool shows_help = false;
 };
 
@@ -27,6 +25,9 @@ struct ExportOptions {
 [[nodiscard]] Result<ExportOptions> parse_export_options(std::span<const std::string> arguments);
 
 [[nodiscard]] std::string export_help_text();
+
+// Writes PATH.part, and renames it once it is whole and durable. A failure leaves no file.
+[[nodiscard]] Status write_whole_file(Disk& disk, const std::string& path, const Producer& produce);
 
 // Tells by `print` how far it is. Errors: what the server says, what the disk refuses.
 [[nodiscard]] Status run_export(Disk& disk, const restore::Target::Edge& edge,

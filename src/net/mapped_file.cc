@@ -34,6 +34,20 @@ Result<MappedFile> MappedFile::spool(const std::function<Status(const Sink&)>& p
   return map(file.get(), name);
 }
 
+Result<MappedFile> MappedFile::spool_standard_input() {
+  return spool([](const Sink& sink) -> Status {
+    std::string block(size_t{64} << 10, '\0');
+    for (;;) {
+      const ssize_t count = ::read(STDIN_FILENO, block.data(), block.size());
+      const int error = errno;
+      if (count == 0) return ok();
+      if (count < 0 && error == EINTR) continue;
+      if (count < 0) return os_error("cannot read standard input", error);
+      if (Status kept = sink({block.data(), static_cast<size_t>(count)}); !kept) return kept;
+    }
+  });
+}
+
 Result<MappedFile> MappedFile::map(int descriptor, const std::string& path) {
   struct stat status {};
 

@@ -18,6 +18,8 @@ class MappedFile {
   using Sink = std::function<Status(std::string_view)>;
   [[nodiscard]] static Result<MappedFile> spool(const std::function<Status(const Sink&)>& produce);
 
+  [[nodiscard]] static Result<MappedFile> spool_standard_input();
+
   MappedFile(MappedFile&& other) noexcept;
   MappedFile& operator=(MappedFile&& other) noexcept;
   MappedFile(const MappedFile&) = delete;

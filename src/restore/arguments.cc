@@ -20,15 +20,20 @@ class LineReader {
     while (at_ < words_.size() && !arguments_.shows_help) {
       if (Status taken = take(words_[at_++]); !taken) return taken.error();
     }
-    if (arguments_.shows_help) return std::move(arguments_);
+    if (arguments_.shows_help || form_.no_paths.empty()) return std::move(arguments_);
     if (arguments_.paths.empty()) return wrong(form_.no_paths);
     if (arguments_.filler.target.addresses.empty()) {
-      return wrong("say where to, as in --to 127.0.0.1:7001");
+      return wrong(fmt::format("say where {}, as in {} 127.0.0.1:7001", address_flag().substr(2),
+                               address_flag()));
     }
     return std::move(arguments_);
   }
 
  private:
+  [[nodiscard]] std::string_view address_flag() const {
+    return form_.is_reader ? "--from" : "--to";
+  }
+
   [[nodiscard]] Error wrong(std::string_view what) const {
     return {Errc::invalid_argument, fmt::format("{}: {}\n{}", form_.command, what, form_.usage)};
   }
@@ -36,14 +41,15 @@ class LineReader {
   Status take(const std::string& word) {
     if (word == "--help" || word == "-h") {
       arguments_.shows_help = true;
-    } else if (word == "--replace") {
+    } else if (word == "--replace" && !form_.is_reader) {
       arguments_.filler.replaces = true;
     } else if (!word.empty() && std::ranges::count(form_.flags, word) > 0) {
       arguments_.flags.insert(word);
-    } else if (word == "--to" || word == "--user" || word == "--password") {
+    } else if (word == address_flag() || word == "--user" || word == "--password") {
       if (at_ == words_.size()) return wrong(word + " wants a value");
       return take_value(word, words_[at_++]);
-    } else if (word.empty() || word.front() == '-' || arguments_.paths.size() == form_.paths_max) {
+    } else if (word.empty() || (word.front() == '-' && word != "-") ||
+               arguments_.paths.size() == form_.paths_max) {
       return wrong(persistence::json_string(word) + " is not expected here");
     } else {
       arguments_.paths.push_back(word);
@@ -53,12 +59,12 @@ class LineReader {
 
   Status take_value(std::string_view flag, const std::string& value) {
     Target::Options& target = arguments_.filler.target;
-    if (flag != "--to") {
+    if (flag != address_flag()) {
       (flag == "--user" ? target.user : target.password) = value;
       return ok();
     }
     Result<HostPort> address = parse_host_port(value);
-    if (!address) return wrong("--to: " + address.error().message);
+    if (!address) return wrong(fmt::format("{}: {}", flag, address.error().message));
     target.addresses.push_back(std::move(address).value());
     return ok();
   }
@@ -78,11 +84,11 @@ Result<Arguments> parse_arguments(std::span<const std::string> words, const Line
 std::string help_for(const LineForm& form, std::string_view about) {
   return fmt::format(
       "{}\n\n{}\n"
-      "  --to HOST:PORT   a node, by its port for clients; more of them stand in for it\n"
-      "  --replace        keys that are there already are replaced; others stay as they are\n"
-      "  --user NAME      as whom to log in; by default the user `default`\n"
-      "  --password WORD  of that user; by default what $REDISCLI_AUTH holds\n",
-      form.usage, about);
+      "  {:<17}a node's client port, or a redis:// or rediss:// URL; repeat for fallbacks\n{}"
+      "  --user NAME      the user to log in as; by default `default`\n"
+      "  --password WORD  that user's password; by default $REDISCLI_AUTH\n",
+      form.usage, about, form.is_reader ? "--from HOST:PORT" : "--to HOST:PORT",
+      form.is_reader ? "" : "  --replace        overwrites existing keys, and keeps the others\n");
 }
 
 }  // namespace quoris::restore

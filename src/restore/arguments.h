@@ -1,4 +1,4 @@
-// The command lines of `quoris restore` and `quoris import`: what both take, read in one place.
+// The command lines of the subcommands that connect to a server.
 #pragma once
 
 #include <array>
@@ -15,13 +15,14 @@
 
 namespace quoris::restore {
 
-// How one of the two differs.
+// How a subcommand differs.
 struct LineForm {
   std::string_view command;   // "restore"
   std::string_view usage;     // a line that an error ends with
-  std::string_view no_paths;  // the error if no path is named
+  std::string_view no_paths;  // the error if no path is named; empty if none is needed
   size_t paths_max = SIZE_MAX;
-  std::array<std::string_view, 2> flags = {};  // further flags, without values
+  std::array<std::string_view, 4> flags = {};  // further flags, without values
+  bool is_reader = false;                      // it takes --from instead of --to and --replace
 };
 
 struct Arguments {
@@ -35,7 +36,11 @@ struct Arguments {
 [[nodiscard]] Result<Arguments> parse_arguments(std::span<const std::string> words,
                                                 const LineForm& form);
 
-// The usage, `about`, and the flags that both take.
+// The usage, `about`, and the flags that all such subcommands take.
 [[nodiscard]] std::string help_for(const LineForm& form, std::string_view about);
+
+// Replaces each redis:// or rediss:// URL by HOST:PORT, and prepends the flags that it implies:
+// --tls, --user and --password. Errors never repeat the URL, because it may hold a password.
+[[nodiscard]] Result<std::vector<std::string>> expand_urls(std::span<const std::string> words);
 
 }  // namespace quoris::restore

@@ -52,7 +52,10 @@ Status Backup::lock() {
   const Result<std::vector<std::string>> names = disk_.list(directory_);
   if (!names) return names.error();
   if (std::ranges::find(*names, persistence::kIdentityName) == names->end()) {
-    return Error{Errc::not_found, directory_ + " is not a data directory of Quoris"};
+    return Error{Errc::not_found,
+                 fmt::format("{0} is not a data directory of Quoris, nor a finished backup. If it "
+                             "holds several directories, pass {0}/*",
+                             directory_)};
   }
   auto lock = disk_.lock(directory_);
   if (lock) {

@@ -14,9 +14,9 @@
 #include "base/units.h"
 #include "cluster/data/hint_store.h"
 #include "cluster/data/whole_writes.h"
-#include "resp/refusals.h"
 #include "restore/backup.h"
 #include "restore/choice.h"
+#include "restore/libraries.h"
 
 namespace quoris::restore {
 
@@ -44,7 +44,7 @@ class Restorer {
       ++jobs_done_;
     }
     print_(filler_.summary("restored"));
-    return load_libraries();
+    return load_libraries(filler_, with_newest_map().libraries(), print_);
   }
 
  private:
@@ -58,7 +58,15 @@ class Restorer {
 
   // --- what there is ----------------------------------------------------------------------------
 
+  [[nodiscard]] const Backup& with_newest_map() const {
+    return **std::ranges::max_element(backups_, {}, &Backup::map_version);
+  }
+
   Status open_all() {
+    if (options_.restores_users || options_.restores_settings) {
+      return Error{Errc::invalid_argument,
+                   "--users and --settings need a backup from `quoris backup`"};
+    }
     for (const std::string& directory : options_.directories) {
       print_(fmt::format("reading {}", directory));
       auto opened = Backup::open(disk_, directory, now_ms());
@@ -165,9 +173,8 @@ class Restorer {
   void warn_of_missing_members() const {
     std::set<NodeNumber> members;
     for (const auto& backup : backups_) members.insert(backup->history().member);
-    const Backup& newest = **std::ranges::max_element(backups_, {}, &Backup::map_version);
     uint64_t uncovered = 0;
-    for (const topology::Partition& partition : newest.history().map) {
+    for (const topology::Partition& partition : with_newest_map().history().map) {
       size_t present = 0;
       for (const NodeNumber node : partition.replicas) present += members.count(node);
       if (2 * present < partition.replicas.size()) ++uncovered;
@@ -253,46 +260,6 @@ class Restorer {
     }
   }
 
-  // --- functions --------------------------------------------------------------------------------
-
-  // Those of the newest map. What is refused is tried again while others are taken: one of these
-  // may have replaced a library that had a function of the same name.
-  Status load_libraries() {
-    const Backup& newest = **std::ranges::max_element(backups_, {}, &Backup::map_version);
-    std::vector<std::string> left = newest.libraries();
-    std::string refusals;
-    for (size_t tried = 0; tried != left.size();) {
-      tried = left.size();
-      refusals.clear();
-      for (std::string& code : std::exchange(left, {})) {
-        const Result<std::string> refusal = load_library(code);
-        if (!refusal) return filler_.after_some(refusal.error());
-        if (refusal->empty()) continue;
-        refusals +=
-            fmt::format("\n{}: {}", quote_for_display(code.substr(0, code.find('\n'))), *refusal);
-        left.push_back(std::move(code));
-      }
-    }
-    if (libraries_loaded_ > 0) print_(libraries_summary(libraries_loaded_));
-    if (left.empty()) return ok();
-    return Error{
-        Errc::invalid_argument,
-        "the keys are restored, but these libraries of functions were refused:" + refusals};
-  }
-
-  // Why it is refused. Empty: the target has a library of its name now.
-  Result<std::string> load_library(std::string_view code) {
-    const Result<resp::Value> reply = filler_.load_library(code);
-    if (!reply) return reply.error();
-    const std::string_view refusal = resp::error_in(*reply);
-    if (refusal.empty()) ++libraries_loaded_;
-    if (!refusal.starts_with("ERR Library ") || !refusal.ends_with(" already exists")) {
-      return std::string(refusal);
-    }
-    print_(fmt::format("{}, and stays as it is", refusal.substr(refusal.find(' ') + 1)));
-    return std::string();
-  }
-
   // --- progress ---------------------------------------------------------------------------------
 
   void report() {
@@ -322,7 +289,6 @@ class Restorer {
   uint64_t keys_of_job_ = 0;
   uint64_t seen_before_job_ = 0;
   uint64_t reported_us_ = 0;
-  uint64_t libraries_loaded_ = 0;
 };
 
 }  // namespace

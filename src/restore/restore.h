@@ -30,6 +30,8 @@ struct Options {
   Filler::Options filler;
   bool is_partial = false;    // what no directory holds is done without
   bool takes_newest = false;  // no partition is rolled back, even if that tears a transaction
+  bool restores_users = false;
+  bool restores_settings = false;
   bool shows_help = false;
 };
 

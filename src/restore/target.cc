@@ -41,7 +41,7 @@ bool refuses_request_only(std::string_view error) {
   return std::ranges::find(kCodes, error.substr(0, error.find(' '))) != kCodes.end();
 }
 
-void write_command(std::initializer_list<std::string_view> words, ByteChain& out) {
+void write_command(std::span<const std::string_view> words, ByteChain& out) {
   resp::ReplyWriter writer(out, resp::Protocol::resp2);
   writer.array(words.size());
   for (const std::string_view word : words) writer.bulk(word);
@@ -94,7 +94,7 @@ void Target::hang_up(const std::string& why) {
 // Returns with a connection, or an error if there is none for too long.
 Status Target::connect() {
   uint64_t pause_us = kPauseUs;
-  while (!is_connected_) {
+  for (size_t tried = 1; !is_connected_; ++tried) {
     if (stream_ == nullptr) {
       stream_ = edge_.transport.connect(options_.addresses[next_address_], *this);
     }
@@ -104,7 +104,9 @@ Status Target::connect() {
     }
     if (is_connected_) break;
     if (rejected_certificates_ >= options_.addresses.size()) return Error{Errc::io, problem_};
-    if (now_us() > succeeded_us_ + kPatienceUs) return give_up();
+    if (tried >= options_.addresses.size() && now_us() > succeeded_us_ + options_.patience_us) {
+      return give_up();
+    }
     sleep_for(pause_us);
     pause_us = std::min(pause_us * 2, kPauseMaxUs);
   }
@@ -155,7 +157,7 @@ void Target::sleep_for(uint64_t delay_us) {
   edge_.sleep();
   if (!is_over) edge_.timers.cancel(timer);
   if (!breach_.empty()) hang_up(std::exchange(breach_, {}));
-  if (is_connected_ && !under_way_.empty() && now_us() > heard_us_ + kSilenceUs) {
+  if (is_connected_ && !under_way_.empty() && now_us() > heard_us_ + options_.silence_us) {
     hang_up("it doesn't answer");
   }
   on_wait_();
@@ -169,14 +171,15 @@ Status Target::wait() {
 }
 
 Status Target::give_up() const {
+  if (options_.patience_us < kPatienceUs) return Error{Errc::io, problem_};
   return Error{Errc::io, fmt::format("nothing was taken for {} s. The last problem: {}",
-                                     kPatienceUs / 1'000'000, problem_)};
+                                     options_.patience_us / 1'000'000, problem_)};
 }
 
 // --- commands of our own ------------------------------------------------------------------------
 
 // An error: the connection was lost.
-Result<Value> Target::ask(std::initializer_list<std::string_view> words) {
+Result<Value> Target::ask(const std::vector<std::string_view>& words) {
   write_command(words, out_);
   under_way_.push_back({});
   while (!under_way_.empty()) {
@@ -187,16 +190,23 @@ Result<Value> Target::ask(std::initializer_list<std::string_view> words) {
   return std::move(answer_);
 }
 
-Result<Value> Target::call(std::initializer_list<std::string_view> words) {
+Result<Value> Target::call(std::span<const std::string_view> words) {
   begin_patience();
   for (uint64_t pause_us = kPauseUs;; pause_us = std::min(pause_us * 2, kPauseMaxUs)) {
     if (Status connected = connect(); !connected) return connected.error();
-    Result<Value> reply = ask(words);
+    Result<Value> reply = ask({words.begin(), words.end()});
     if (reply && !passes(error_in(*reply))) return reply;
     if (reply) problem_ = error_in(*reply);
-    if (now_us() > succeeded_us_ + kPatienceUs) return give_up().error();
+    if (now_us() > succeeded_us_ + options_.patience_us) return give_up().error();
     sleep_for(pause_us);
   }
+}
+
+Result<Value> Target::query(std::initializer_list<std::string_view> words) {
+  Result<Value> reply = call(words);
+  if (!reply || error_in(*reply).empty()) return reply;
+  return Error{Errc::invalid_argument,
+               fmt::format("{}: {}", fmt::join(words, " "), error_in(*reply))};
 }
 
 Status Target::select(DbIndex db) {
@@ -245,7 +255,7 @@ Status Target::settle() {
     }
     if (!refusal_.empty()) return Error{Errc::invalid_argument, refusal_};
     if (again_.empty()) return delete_partial_keys();
-    if (now_us() > succeeded_us_ + kPatienceUs) return give_up();
+    if (now_us() > succeeded_us_ + options_.patience_us) return give_up();
     sleep_for(pause_us);
     if (Status connected = connect(); !connected) return connected;
     for (const store::Entry* entry : std::exchange(again_, {})) send(*entry);

@@ -2,7 +2,7 @@
 //
 // Keys go through one connection, many at a time, and are answered in order. What is refused for a
 // while (a primary that is away, a node that loads) or lost with a connection is written again, at
-// the next address if there are several, until nothing has succeeded for kPatienceUs. Anything else
+// the next address if there are several, until nothing has succeeded for a while. Anything else
 // that is refused ends it with an error that names the key, but see skip_refused_keys().
 //
 // Blocks: each call runs the event loop as long as it waits (Edge::sleep).
@@ -14,6 +14,7 @@
 #include <functional>
 #include <initializer_list>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -53,9 +54,11 @@ class Target final : private ConnectHandler {
   };
 
   struct Options {
-    std::vector<HostPort> addresses;  // at least one
-    std::string user = {};            // empty: the default one
-    std::string password;             // empty: none
+    std::vector<HostPort> addresses;     // at least one
+    std::string user = {};               // empty: the default one
+    std::string password;                // empty: none
+    uint64_t patience_us = kPatienceUs;  // each address is tried at least once
+    uint64_t silence_us = kSilenceUs;
   };
 
   // `on_wait` is called now and then while this waits.
@@ -64,7 +67,17 @@ class Target final : private ConnectHandler {
   Target& operator=(const Target&) = delete;
 
   // The reply, which may be an error of the server's. REQUIRES: all that was put is settled.
-  [[nodiscard]] Result<resp::Value> call(std::initializer_list<std::string_view> words);
+  [[nodiscard]] Result<resp::Value> call(std::span<const std::string_view> words);
+
+  [[nodiscard]] Result<resp::Value> call(std::initializer_list<std::string_view> words) {
+    return call(std::span(words.begin(), words.size()));
+  }
+
+  // Like call(), but an error of the server's is an error too, and names the command.
+  [[nodiscard]] Result<resp::Value> query(std::initializer_list<std::string_view> words);
+
+  // The address that has answered the last call.
+  [[nodiscard]] const HostPort& address() const { return options_.addresses[next_address_]; }
 
   // The database of all that follows. Errors: what the server says. REQUIRES: as call().
   [[nodiscard]] Status select(DbIndex db);
@@ -110,7 +123,7 @@ class Target final : private ConnectHandler {
 
   [[nodiscard]] Status connect();
   [[nodiscard]] Status greet();
-  [[nodiscard]] Result<resp::Value> ask(std::initializer_list<std::string_view> words);
+  [[nodiscard]] Result<resp::Value> ask(const std::vector<std::string_view>& words);
   void hang_up(const std::string& why);
   void send(const store::Entry& entry);
   void flush();

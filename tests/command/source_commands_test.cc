@@ -51,6 +51,10 @@ TEST_CASE("source commands: MSETEX becomes one SET for each key", "[command]") {
   CHECK(translated("MSETEX 1 a 1 KEEPTTL XX") == "SET a 1 KEEPTTL;");
 }
 
+TEST_CASE("source commands: PFCOUNT is dropped, and is no skipped data", "[command]") {
+  CHECK(translated("pfcount visitors").empty());
+}
+
 TEST_CASE("source commands: malformed ones are left to their handlers", "[command]") {
   for (const std::string_view line :
        {"XADD", "XADD s", "XADD s IDMP p", "XTRIM s LIMIT", "MSETEX 2 a 1 b", "MSETEX 0 a 1",

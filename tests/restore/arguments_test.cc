@@ -40,6 +40,23 @@ TEST_CASE("arguments: paths and flags in any order", "[restore]") {
   CHECK(parsed->filler.target.addresses[1].port == 7002);
 }
 
+TEST_CASE("arguments: a URL stands for an address and flags", "[restore]") {
+  using Words = std::vector<std::string>;
+  CHECK(*expand_urls(Words{"--to", "rediss://ann:p%40:s@[::1]/0"}) ==
+        Words{"--user", "ann", "--password", "p@:s", "--tls", "--to", "[::1]:6379"});
+  CHECK(*expand_urls(Words{"redis://:word@h:1/"}) == Words{"--password", "word", "h:1"});
+  CHECK(*expand_urls(Words{"redis://word@h"}) == Words{"--password", "word", "h:6379"});
+  CHECK(*expand_urls(Words{"--password", "redis://x"}) == Words{"--password", "redis://x"});
+  CHECK_FALSE(expand_urls(Words{"redis://a", "rediss://b"}));
+  for (const char* url :
+       {"redis://", "redis://ann:secret", "redis://secret@h/3", "redis://secret%4@h",
+        "redis://secret%zz@h", "redis://h?password=secret"}) {
+    const auto expanded = expand_urls(Words{url});
+    REQUIRE_FALSE(expanded);
+    CHECK(expanded.error().message.find("secret") == std::string::npos);
+  }
+}
+
 TEST_CASE("arguments: help needs nothing else, and comes before later mistakes", "[restore]") {
   const auto parsed = parse({"--help", "--nosuch"}, kOneFile);
   REQUIRE(parsed);

@@ -85,6 +85,13 @@ ROOMS = {
             "data", "restore",
         ],
     ),
+    "tools": (
+        "src/tools",
+        [
+            "base", "resp", "store", "rdb", "command", "persistence", "raft", "topology", "control",
+            "data", "restore", "importing",
+        ],
+    ),
     "net": ("src/net", ["base"]),
     "tls": ("src/tls", ["base"]),
 }

@@ -6,6 +6,7 @@
 #define CXXOPTS_NO_REGEX true
 
 #include <algorithm>
+#include <array>
 #include <cxxopts.hpp>
 #include <optional>
 
@@ -19,6 +20,33 @@ namespace {
 constexpr std::string_view kEnvironmentPrefix = "QUORIS_";
 constexpr size_t kHelpColumns = 100;
 
+struct Subcommand {
+  std::string_view usage;
+  std::string_view summary;
+};
+
+constexpr auto kSubcommands = std::to_array<Subcommand>({
+    {"status [ADDRESS]", "Shows the health of a node or cluster"},
+    {"backup --from ADDRESS DIR", "Backs up a running node or cluster"},
+    {"restore DIR... --to ADDRESS", "Loads a backup into a running node or cluster"},
+    {"check DIR", "Verifies a backup or a data directory"},
+    {"check-config FILE", "Verifies a config file"},
+    {"import FILE --to ADDRESS", "Loads Redis's RDB or append-only files"},
+    {"export --rdb FILE --from ADDRESS", "Writes an RDB file for Redis"},
+    {"recover --new-cluster DIR", "Turns a surviving member into a new cluster"},
+    {"docs commands|settings|man", "Prints a reference page"},
+    {"sim", "Runs a simulated cluster"},
+});
+
+std::string usage_text() {
+  std::string text = fmt::format("{}\n\n", kUsage);
+  for (const Subcommand& each : kSubcommands) {
+    text += fmt::format("  quoris {:<34}{}\n", each.usage, each.summary);
+  }
+  return text +
+         "\nADDRESS is HOST:PORT, or a redis:// or rediss:// URL. See `quoris backup --help`.";
+}
+
 // The first sentence of a row's help, without Markdown's quotes.
 std::string summary(const SettingRow& row) {
   std::string text(row.help.substr(0, row.help.find(". ")));
@@ -31,7 +59,7 @@ cxxopts::Options declare_options() {
   static const SettingValues defaults;
   cxxopts::Options options("quoris", "A key-value database that speaks the Redis protocol.\n");
   options.set_width(kHelpColumns);
-  options.custom_help(std::string(kUsage));
+  options.custom_help(usage_text());
   options.add_options("General")("h,help", "Shows this text")("v,version", "Shows the version")(
       "include", "Reads this file as well, behind the config file", cxxopts::value<std::string>(),
       "value");
@@ -236,7 +264,8 @@ Result<CommandLine> parse_check(std::span<const std::string> arguments) {
       line.action = CommandLine::Action::check_dump;
     } else if (argument == "--repair" && is_plain) {
       line.action = CommandLine::Action::check_repair;
-    } else if (!argument.empty() && argument.front() != '-' && line.data_dir.empty()) {
+    } else if (!argument.empty() && (argument == "-" || argument.front() != '-') &&
+               line.data_dir.empty()) {
       line.data_dir = argument;
     } else {
       return Error{Errc::invalid_argument, fmt::format("check: {} is not expected here\n{}",
@@ -296,6 +325,8 @@ std::optional<CommandLine::Action> other_program(std::span<const std::string> ar
   if (arguments[0] == "restore") return CommandLine::Action::restore;
   if (arguments[0] == "import") return CommandLine::Action::import_files;
   if (arguments[0] == "export") return CommandLine::Action::export_file;
+  if (arguments[0] == "backup") return CommandLine::Action::backup;
+  if (arguments[0] == "status") return CommandLine::Action::status;
   if (arguments[0] == "sim") return CommandLine::Action::simulate;
   return std::nullopt;
 }
@@ -380,7 +411,8 @@ std::string check_help_text() {
   return fmt::format(
       "{}\n\n"
       "Says the state of each file of a data directory and changes nothing. Exit status: 0 sound,\n"
-      "1 damaged, 2 it could not be found out. A cluster's files are looked at, too.\n\n"
+      "1 damaged, 2 it could not be found out. A cluster's files are looked at, too.\n"
+      "DIR may also be a backup from `quoris backup`: its directory, its file, or - for a pipe.\n\n"
       "  --dump    prints the log, one JSON object per mutation\n"
       "  --repair  keeps originals in DIR/damaged-<n> and leaves out what is damaged;\n"
       "            never touches a cluster's files\n",
@@ -401,13 +433,15 @@ std::string_view help_notes() {
          "read\n"
          "as redis.conf (`port 7001`); `-` reads it from standard input. A flag wins over the\n"
          "environment, the environment over the file. All settings: docs/settings.md, or\n"
-         "`quoris docs settings`.\n"
-         "\n`quoris check-config FILE` looks at a config file, `quoris check DIR` at a data\n"
-         "directory. `quoris restore DIR... --to HOST:PORT` writes a backup's keys into a running\n"
-         "server or cluster, `quoris import FILE --to HOST:PORT` those of Redis's files.\n"
-         "`quoris export --rdb FILE --from HOST:PORT` writes such a file.\n"
-         "`quoris recover --new-cluster DIR` makes a cluster of one survivor,\n"
-         "`quoris sim --help` tells of the simulator.\n";
+         "`quoris docs settings`.\n";
+}
+
+std::string subcommands_markdown() {
+  std::string text;
+  for (const Subcommand& each : kSubcommands) {
+    text += fmt::format("- `quoris {}`: {}.\n", each.usage, each.summary);
+  }
+  return text;
 }
 
 std::string help_text() {

@@ -10,6 +10,8 @@
 //                                                      (src/restore reads the options)
 //   quoris import FILE|DIR --to HOST:PORT [option]...  Redis's files into one (src/importing)
 //   quoris export --rdb FILE --from HOST:PORT          the way back (src/importing)
+//   quoris backup --from HOST:PORT DIR                 a backup over the network (src/tools)
+//   quoris status [HOST:PORT]                          a cluster's health (src/tools)
 //   quoris sim [--option value]...                     simulated nodes (src/sim reads the options)
 //   quoris --help | --version
 //
@@ -49,6 +51,8 @@ struct CommandLine {
     restore,
     import_files,
     export_file,
+    backup,
+    status,
     simulate,
   };
 
@@ -58,7 +62,7 @@ struct CommandLine {
   std::vector<std::string> includes;    // --include
   std::vector<Assignment> assignments;  // in the order of the flags
   std::string data_dir;                 // of the checks and of `recover`
-  std::vector<std::string> rest;        // what follows `restore`, `import`, `export`, `sim`
+  std::vector<std::string> rest;        // for a subcommand that reads its own options
 };
 
 // The first word says that it is a check, whatever follows.
@@ -78,6 +82,8 @@ inline constexpr std::string_view kUsage = "[config-file | -] [--name value...].
 // What --help and --version print. The notes are what --help says behind the flags.
 [[nodiscard]] std::string help_text();
 [[nodiscard]] std::string_view help_notes();
+// Lists the subcommands in Markdown.
+[[nodiscard]] std::string subcommands_markdown();
 [[nodiscard]] std::string check_help_text();
 [[nodiscard]] std::string check_config_help_text();
 [[nodiscard]] std::string recover_help_text();

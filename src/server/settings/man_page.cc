@@ -93,7 +93,8 @@ std::string man_page() {
       ".TH QUORIS 1 \"\" \"quoris {}\"\n"
       ".SH NAME\nquoris \\- key\\-value database that speaks the Redis protocol\n"
       ".SH SYNOPSIS\n\\fBquoris\\fR {}.SH DESCRIPTION\n{}.SH SETTINGS\n{}",
-      kQuorisVersion, to_man(kUsage), to_man(help_notes()), to_man(settings_page()));
+      kQuorisVersion, to_man(kUsage), to_man(subcommands_markdown().append(help_notes())),
+      to_man(settings_page()));
 }
 
 }  // namespace quoris::server

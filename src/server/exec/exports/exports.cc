@@ -28,16 +28,14 @@ constexpr uint64_t kExportPauseUs = 500'000;
 
 ExportAnswer export_error(std::string_view error) { return {.error = std::string(error)}; }
 
-// Returns how much all exports together may hold, given that they hold `held` now. The manual leaves
-// a quarter of the machine's memory above `maxmemory`, and exports take less than half of that.
+// Returns how much all exports together may hold, given that they hold `held` now. A node is sized
+// with a third of `maxmemory` to spare, and fragmentation may take most of that.
 uint64_t export_budget(Runtime& runtime, const Storage& storage, uint64_t held) {
   uint64_t limit = runtime.values().maxmemory;
   if (limit == 0) limit = runtime.host().facts().total_memory_bytes / 4 * 3;
-  const uint64_t ceiling = limit + std::min(limit / 8, UINT64_MAX - limit);
   const uint64_t used = storage.used_memory();
-  const uint64_t least = std::max(limit / 16, kExportBudgetMin);
-  // The allocator rounds a page up by as much as a quarter.
-  return used >= ceiling ? least : std::max(least, held + (ceiling - used) / 4 * 3);
+  const uint64_t others = used - std::min(used, held);
+  return std::max(limit / 16 + (limit - std::min(limit, others)) / 3, kExportBudgetMin);
 }
 
 }  // namespace
