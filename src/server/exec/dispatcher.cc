@@ -14,6 +14,7 @@
 #include "server/exec/access_level.h"
 #include "server/exec/exec.h"
 #include "server/exec/expiring_reads.h"
+#include "server/exec/flush_log.h"
 #include "server/exec/link_gate.h"
 #include "server/exec/min_replicas.h"
 #include "server/exec/node_context.h"
@@ -292,6 +293,7 @@ bool Dispatcher::run(const Planned& planned) {
 Routed Dispatcher::route(Session& session, const command::Command& command,
                          std::span<const std::string_view> arguments, PlannedKey key,
                          resp::ReplyWriter& reply) {
+  if (is_flush(command)) log_flush(runtime_, reporter_, session, command);
   CommandRouter* const routing = exec_.routing();
   if (routing == nullptr) [[likely]]
     return Routed::here;
@@ -565,6 +567,7 @@ void Dispatcher::queue(Session& session, const command::Command& command,
                        std::span<const std::string_view> arguments, resp::ReplyWriter& reply) {
   if (Scripts::is_debugged(session, command)) [[unlikely]]
     return reject(session, &command, reply, errors::kNoDebugInMulti);
+  if (is_flush(command)) log_flush(runtime_, reporter_, session, command, "queued in MULTI");
   CommandRouter* const routing = exec_.routing();
   if (routing != nullptr) arguments = in_own_name(command, arguments);
   if (routing != nullptr && routing->lies_apart(session, command, arguments)) {

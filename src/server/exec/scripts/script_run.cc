@@ -11,6 +11,7 @@
 #include "command/errors.h"
 #include "server/connection/session.h"
 #include "server/exec/exec.h"
+#include "server/exec/flush_log.h"
 #include "server/exec/min_replicas.h"
 #include "server/exec/tracking/script_reads.h"
 #include "server/runtime/runtime.h"
@@ -108,6 +109,9 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
     } else if (is_allowed_debug && !is_harmless_debug(arguments[1])) {
       return refuse(command, std::string(errors::kDebugInTransaction));
     }
+  }
+  if (is_flush(*command)) {
+    log_flush(runtime_, exec_.dispatcher().reporter(), caller_, *command, "called in a script");
   }
   session_.protocol = reply.protocol();
   exec_.dispatcher().read_clock();  // the script's own time is not the command's
