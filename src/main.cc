@@ -36,6 +36,7 @@
 #include "server/admin/start_users.h"
 #include "server/settings/command_line.h"
 #include "server/settings/config_file.h"
+#include "server/settings/container_values.h"
 #include "server/settings/man_page.h"
 #include "server/settings/settings_page.h"
 #include "server/settings/settings_table.h"
@@ -87,6 +88,7 @@ Status load_settings(const CommandLine& line, server::Settings& settings) {
     all.push_back(std::move(each));
   }
   all.insert(all.end(), line.assignments.begin(), line.assignments.end());
+  server::resolve_container_values(all, config_files());
   return settings.apply_all(all);
 }
 

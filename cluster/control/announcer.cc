@@ -34,7 +34,7 @@ void Announcer::announce_self() {
   if (self == nullptr || is_announcing_ || context_.now_us() < retry_due_us_) return;
   topology::Addresses wanted = self->addresses;
   if (!self_.host.empty()) wanted.host = self_.host;
-  wanted.client_port = self_.file.client_port;
+  wanted.client_port = self_.file.announced_port();
   wanted.cluster_port = self_.file.cluster_port;
   std::optional<topology::MapChange> change;
   if (self->boot != self_.file.boot) {

@@ -6,7 +6,7 @@ topology::Newcomer Self::as_newcomer() const {
   return {.identity = identity,
           .name = file.name,
           .addresses = {.host = host,
-                        .client_port = file.client_port,
+                        .client_port = file.announced_port(),
                         .cluster_port = file.cluster_port,
                         .announce_host = {}},
           .rack = file.rack,

@@ -33,11 +33,16 @@ struct NodeFile {
   uint8_t weight = 1;
   uint16_t client_port = 0;
   uint16_t cluster_port = 0;
+  uint16_t announce_port = 0;      // not stored; 0: client_port
   uint8_t replication_factor = 0;  // wished for; 0: not said
   uint16_t partitions = 0;         // the same
   std::vector<HostPort> contacts;  // seeds, and members when it was written
 
   [[nodiscard]] bool is_member() const { return number != NodeNumber{0}; }
+
+  [[nodiscard]] uint16_t announced_port() const {
+    return announce_port != 0 ? announce_port : client_port;
+  }
 
   // Ignores a duplicate.
   void add_contact(const HostPort& contact);

@@ -39,7 +39,7 @@ void PeerDirectory::update_bus() {
   local.facts.number = self.number;
   local.facts.boot = self.file.boot;
   local.facts.name = self.file.name;
-  local.facts.client_address = {.host = self.host, .port = self.file.client_port};
+  local.facts.client_address = {.host = self.host, .port = self.file.announced_port()};
   local.facts.cluster_address = {.host = self.host, .port = self.file.cluster_port};
   links_.set_local(std::move(local));
 

@@ -21,8 +21,9 @@ struct StartConfig {
   std::string bind_host;              // the one address that it listens on, if it is only one
   // By which a founder is reached on its own machine. It goes by this until others know better.
   std::string local_host = "127.0.0.1";
-  uint16_t client_port = 0;   // never 0
-  uint16_t cluster_port = 0;  // never 0
+  uint16_t client_port = 0;    // never 0
+  uint16_t cluster_port = 0;   // never 0
+  uint16_t announce_port = 0;  // announced instead of client_port
   std::string rack;
   uint8_t weight = 0;
   uint8_t replication_factor = 0;

@@ -85,6 +85,7 @@ NodeFile apply_flags(NodeFile file, const StartConfig& config, const std::string
   }
   file.client_port = config.client_port;
   file.cluster_port = config.cluster_port;
+  file.announce_port = config.announce_port;
   if (config.partitions != 0) file.partitions = config.partitions;
   for (const HostPort& seed : config.seeds) file.add_contact(seed);
   return file;

@@ -13,7 +13,7 @@ namespace quoris::access {
 
 struct DenialEntry {
   uint64_t count = 1;
-  std::string_view reason;   // "command", "key", "channel", "auth"
+  std::string_view reason;   // "command", "key", "channel", "auth", "tls-cert"
   std::string_view context;  // "toplevel", "multi", "lua"
   std::string object;        // the command, key or channel
   std::string user;

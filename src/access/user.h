@@ -41,6 +41,8 @@ class User {
   // --- logging in --------------------------------------------------------------------------------
   [[nodiscard]] bool may_log_in(std::string_view password) const;
 
+  [[nodiscard]] bool is_enabled() const { return is_on_; }
+
   // Whoever connects is this user already, if it is the default one.
   [[nodiscard]] bool needs_no_login() const { return is_on_ && needs_no_password_; }
 

@@ -11,11 +11,15 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "base/byte_chain.h"
 #include "base/dialog.h"
 
 namespace quoris {
+
+// A kind of name in a certificate: the subject's common name, or a URI in subjectAltName.
+enum class CertificateField : uint8_t { common_name, uri, none };
 
 class Stream {
  public:
@@ -56,6 +60,14 @@ class Stream {
 
   // The peer speaks TLS.
   [[nodiscard]] virtual bool is_encrypted() const { return false; }
+
+  // Returns these names from the peer's certificate. Empty unless the certificate was verified.
+  [[nodiscard]] virtual std::vector<std::string> peer_names(CertificateField /*field*/) const {
+    return {};
+  }
+
+  // True if the commands on this stream are translated from HTTP requests.
+  [[nodiscard]] virtual bool is_http() const { return false; }
 
   // Bytes that have come from the peer and that the handler isn't given as they are: a request of
   // HTTP becomes a command at its end. Tells, as unsent() does, whether the peer makes progress.

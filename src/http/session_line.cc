@@ -72,6 +72,12 @@ class SessionLine::End final : public Stream {
 
   [[nodiscard]] bool is_encrypted() const override { return is_encrypted_; }
 
+  [[nodiscard]] std::vector<std::string> peer_names(CertificateField field) const override {
+    return line_ == nullptr ? std::vector<std::string>() : line_->outside_.peer_names(field);
+  }
+
+  [[nodiscard]] bool is_http() const override { return true; }
+
   [[nodiscard]] uint64_t unseen() const override { return line_ == nullptr ? 0 : line_->unseen_; }
 
   [[nodiscard]] bool says_own_names() const override {

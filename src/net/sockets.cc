@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <grp.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -92,6 +93,16 @@ Status remove_stale_socket(const std::string& path) {
   return ok();
 }
 
+Status set_socket_group(const UnixListenOptions& options) {
+  if (options.group.empty()) return ok();
+  const group* const found = getgrnam(options.group.c_str());
+  if (found == nullptr) {
+    return Error{Errc::invalid_argument, "unixsocketgroup: there is no group " + options.group};
+  }
+  if (chown(options.path.c_str(), static_cast<uid_t>(-1), found->gr_gid) == 0) return ok();
+  return os_error("cannot set the group of " + options.path, errno);
+}
+
 }  // namespace
 
 Status set_keepalive(int socket, int keepalive_s) {
@@ -144,6 +155,10 @@ Result<FileDescriptor> listen_unix(const UnixListenOptions& options) {
   if (!socket) return socket;
   if (bind(socket->get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
     return listen_error(options.path, errno);
+  }
+  if (const Status owned = set_socket_group(options); !owned) {
+    unlink(options.path.c_str());
+    return owned.error();
   }
   const auto mode = static_cast<mode_t>(options.permissions);
   if (mode != 0 && chmod(options.path.c_str(), mode) != 0) {

@@ -29,6 +29,7 @@ struct UnixListenOptions {
   std::string path;
   unsigned permissions = 0;  // 0: what the umask leaves
   int backlog = 511;
+  std::string group{};  // empty: the group of the process
 };
 
 // Non-blocking, closed on exec, listening. Errors: already_exists when the address is in use,

@@ -109,6 +109,11 @@ Result<NodePorts> find_ports(const server::Settings& settings,
                    .cluster = static_cast<uint16_t>(cluster)};
 }
 
+uint16_t announced_tls_port(const SettingValues& values) {
+  const bool is_mapped = values.tls_port != 0 && values.cluster_announce_tls_port != 0;
+  return static_cast<uint16_t>(is_mapped ? values.cluster_announce_tls_port : values.tls_port);
+}
+
 // The one address that others can reach it at; empty if there are several, or all.
 std::string only_address(const std::vector<std::string>& bind) {
   if (bind.size() != 1) return {};
@@ -223,6 +228,8 @@ member::StartConfig ClusterEdge::start_config() const {
           .local_host = local_address(values.bind),
           .client_port = static_cast<uint16_t>(server::client_port(values)),
           .cluster_port = static_cast<uint16_t>(values.cluster_port),
+          .announce_port = values.port == 0 ? announced_tls_port(values)
+                                            : static_cast<uint16_t>(values.cluster_announce_port),
           .rack = values.rack,
           .weight = static_cast<uint8_t>(values.weight),
           .replication_factor = static_cast<uint8_t>(values.replication_factor),
@@ -317,7 +324,7 @@ void ClusterEdge::settings_changed() {
   log_.set_level(values.loglevel);
   log_.set_topics(values.log_topics);
   if (acceptor_) acceptor_->set_terms(context_.encryption.node_terms());
-  if (member_) member_->set_tls_port(static_cast<uint16_t>(values.tls_port));
+  if (member_) member_->set_tls_port(announced_tls_port(values));
 }
 
 }  // namespace quoris::program

@@ -65,7 +65,8 @@ Status Ports::open(const SettingValues& values) {
                                 .log = context_.node.runtime().log()},
                                {.path = values.unixsocket,
                                 .permissions = static_cast<unsigned>(values.unixsocketperm),
-                                .backlog = static_cast<int>(values.tcp_backlog)});
+                                .backlog = static_cast<int>(values.tcp_backlog),
+                                .group = values.unixsocketgroup});
   if (!listener) return listener.error();
   unix_ = std::move(listener).value();
   return ok();

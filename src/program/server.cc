@@ -157,6 +157,7 @@ Status Server::start() {
         clock_, *timers_, net::watchdog_of_environment(),
         [this](std::string_view news) { tell_service_manager(news); });
   }
+  schedule_tls_reload();
   set_busy(true);
   node_->start();
   if (cluster_) cluster_->start();
@@ -289,6 +290,20 @@ void Server::reload() {
   }
 }
 
+void Server::schedule_tls_reload() {
+  timers_->cancel(std::exchange(tls_reload_timer_, TimerId{0}));
+  const auto interval_s = static_cast<uint64_t>(values().tls_auto_reload_interval_s);
+  if (interval_s == 0) return;
+  tls_reload_timer_ = timers_->schedule(interval_s * kUsPerSecond, [this] {
+    tls_reload_timer_ = TimerId{0};
+    if (const Status loaded = encryption_->load(); !loaded) {
+      log().write(LogLevel::warning, "TLS reload failed: {}; the old certificates stay in use",
+                  loaded.error().message);
+    }
+    schedule_tls_reload();
+  });
+}
+
 // A start that fails leaves none behind. Nothing was loaded or written yet but the small files of
 // an empty directory, which is ours as long as we have its lock.
 void Server::remove_made_directories() {
@@ -373,6 +388,7 @@ Status Server::apply_encryption(const SettingValues& wished) {
   Status loaded = encryption_->load();
   // Also if they can't be used: a change that is refused comes again, with the values that stay.
   ports_->encryption_changed();
+  schedule_tls_reload();
   if (cluster_) cluster_->settings_changed();
   return loaded ? move_ports(wished) : loaded;
 }

@@ -93,6 +93,7 @@ class Server final : public server::NodeEdge {
   void write_pid_file();
   void hang_up();
   void reload();
+  void schedule_tls_reload();
   void announce();
   void warn_of_redis_files();
   void remove_made_directories();
@@ -127,6 +128,7 @@ class Server final : public server::NodeEdge {
   std::unique_ptr<net::Signals> signals_;
   std::unique_ptr<net::SignsOfLife> signs_of_life_;  // null: nobody waits for them
   std::unique_ptr<net::ProcessCopies> copies_;       // null: there was none
+  TimerId tls_reload_timer_{0};
   bool is_serving_ = false;
   bool owns_pid_file_ = false;
   std::vector<std::string> made_directories_;  // by this start, for the data

@@ -4,6 +4,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <array>
@@ -56,6 +57,31 @@ bool is_certificate_alert(int reason) {
        SSL_AD_UNKNOWN_CA, SSL_AD_DECRYPT_ERROR,
        SSL_AD_HANDSHAKE_FAILURE});  // TLS 1.2 has no alert of its own for a missing certificate
   return std::ranges::find(kAlerts, reason - SSL_AD_REASON_OFFSET) != kAlerts.end();
+}
+
+// Keeps zero bytes, so that "admin\0.example.org" does not become "admin".
+void append_as_utf8(const ASN1_STRING* name, std::vector<std::string>& names) {
+  unsigned char* text = nullptr;
+  const int size = ASN1_STRING_to_UTF8(&text, name);
+  if (size > 0) names.emplace_back(reinterpret_cast<const char*>(text), static_cast<size_t>(size));
+  OPENSSL_free(text);
+}
+
+void append_common_name(const X509* certificate, std::vector<std::string>& names) {
+  const X509_NAME* const subject = X509_get_subject_name(certificate);
+  const int index = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  if (index < 0) return;
+  append_as_utf8(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index)), names);
+}
+
+void append_uris(const X509* certificate, std::vector<std::string>& names) {
+  auto* const alternatives = static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr));
+  for (int i = 0; i < sk_GENERAL_NAME_num(alternatives); ++i) {
+    const GENERAL_NAME* const name = sk_GENERAL_NAME_value(alternatives, i);
+    if (name->type == GEN_URI) append_as_utf8(name->d.uniformResourceIdentifier, names);
+  }
+  GENERAL_NAMES_free(alternatives);
 }
 
 }  // namespace
@@ -172,6 +198,15 @@ Engine::Outcome Engine::judge(int result) {
       note_error();
       return Outcome::failed;
   }
+}
+
+std::vector<std::string> Engine::peer_names(CertificateField field) const {
+  std::vector<std::string> names;
+  const X509* const certificate = ssl_ ? SSL_get0_peer_certificate(ssl_.get()) : nullptr;
+  if (certificate == nullptr || SSL_get_verify_result(ssl_.get()) != X509_V_OK) return names;
+  if (field == CertificateField::common_name) append_common_name(certificate, names);
+  if (field == CertificateField::uri) append_uris(certificate, names);
+  return names;
 }
 
 bool Engine::has_rejected_certificate() const {

@@ -10,8 +10,10 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/byte_chain.h"
+#include "base/stream.h"
 #include "tls/context.h"
 
 struct bio_st;
@@ -75,6 +77,9 @@ class Engine {
   [[nodiscard]] ByteChain& output() { return output_; }
 
   [[nodiscard]] const std::string& error() const { return error_; }
+
+  // See Stream::peer_names().
+  [[nodiscard]] std::vector<std::string> peer_names(CertificateField field) const;
 
   // The handshake failed because this side did not accept the peer's certificate.
   [[nodiscard]] bool has_rejected_certificate() const;

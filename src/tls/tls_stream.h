@@ -94,6 +94,10 @@ class TlsStream final : public Stream, public ConnectHandler {
 
   [[nodiscard]] bool is_encrypted() const override { return engine_.is_encrypted(); }
 
+  [[nodiscard]] std::vector<std::string> peer_names(CertificateField field) const override {
+    return engine_.peer_names(field);
+  }
+
   // --- ConnectHandler, for the stream below -----------------------------------------------------
   void on_connected() override;
   void on_failed(const Error& error) override;

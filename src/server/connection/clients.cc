@@ -68,9 +68,9 @@ void Clients::on_unserved() { ++runtime_.stats().connections_unserved; }
 Session& Clients::open(std::unique_ptr<Stream> stream) {
   const SessionId id{next_id_++};
   auto session = std::make_unique<Session>(connections_, id, std::move(stream));
-  connections_.owner().on_open(*session);
   session->created_s = runtime_.now_us() / 1'000'000;
   session->last_active_ms = runtime_.now_ms();
+  connections_.owner().on_open(*session);
   Session& kept = *session;
   runtime_.log().topic(LogTopic::network, "client id={} addr={} connected", raw(id),
                        kept.stream().peer_address());

@@ -10,6 +10,7 @@ using V = SettingValues;
 
 constexpr int64_t kCacheMax = std::numeric_limits<int32_t>::max();
 constexpr std::string_view kClientCertificates[] = {"no", "yes", "optional"};
+constexpr std::string_view kCertificateFields[] = {"CN", "URI", "off"};
 
 constexpr SettingRow kEncryptionRows[] = {
     {.name = "tls-port",
@@ -75,6 +76,25 @@ constexpr SettingRow kEncryptionRows[] = {
              }},
      .help = "Whether clients must present a certificate from a trusted CA. `optional`: a "
              "certificate is verified only if the client presents one."},
+    {.name = "tls-auth-clients-user",
+     .group = SettingGroup::encryption,
+     .flags = protects,
+     .kind = Choice{
+         .names = kCertificateFields,
+         .get = [](const V& values) { return static_cast<uint8_t>(values.tls_auth_clients_user); },
+         .set =
+             [](V& values, uint8_t value) {
+               values.tls_auth_clients_user = static_cast<CertificateField>(value);
+             }},
+     .help = "Logs a client in as the ACL user that its certificate names. `CN`: by the common "
+             "name. `URI`: by a URI in `subjectAltName`. If there is no such user, the client is "
+             "the default user."},
+    {.name = "tls-auto-reload-interval",
+     .group = SettingGroup::encryption,
+     .flags = on_edge,
+     .kind = Integer{.field = &V::tls_auto_reload_interval_s, .low = 0, .high = INT32_MAX},
+     .help = "Seconds between automatic reloads of certificates, keys and CAs. 0: never. Each "
+             "reload empties the TLS session cache."},
     {.name = "tls-replication",
      .group = SettingGroup::encryption,
      .flags = on_edge,

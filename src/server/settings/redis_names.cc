@@ -32,8 +32,6 @@ constexpr std::string_view kRedisOnly[] = {
     "cluster-announce-bus-port",
     "cluster-announce-hostname",
     "cluster-announce-ip",
-    "cluster-announce-port",
-    "cluster-announce-tls-port",
     "cluster-config-file",
     "cluster-enabled",
     "cluster-link-sendbuf-limit",
@@ -124,10 +122,54 @@ constexpr std::string_view kLater[] = {
     "server-cpulist",
     "slowlog-entry-max-argc",
     "slowlog-entry-max-string-len",
-    "tls-auth-clients-user",
     "vset-force-single-threaded-execution",
 };
 static_assert(std::ranges::is_sorted(kLater));
+
+// Further settings of Valkey 8 and 9, including hidden ones. Ignoring them grants no access.
+constexpr std::string_view kValkey[] = {
+    "active-defrag-cycle-us",
+    "cluster-announce-client-ipv4",
+    "cluster-announce-client-ipv6",
+    "cluster-blacklist-ttl",
+    "cluster-config-save-behavior",
+    "cluster-databases",
+    "cluster-manual-failover-timeout",
+    "cluster-message-gossip-perc",
+    "cluster-ping-interval",
+    "cluster-slot-migration-log-max-len",
+    "debug-context",
+    "dual-channel-replication-enabled",
+    "enable-debug-assert",
+    "events-per-io-thread",
+    "extended-redis-compatibility",
+    "hash-seed",
+    "import-mode",
+    "io-threads-always-active",
+    "key-load-delay",
+    "loading-process-events-interval-bytes",
+    "log-format",
+    "log-timestamp-format",
+    "lua-enable-deprecated-api",
+    "lua-enable-insecure-api",
+    "lua-replicate-commands",
+    "min-io-threads-avoid-copy-reply",
+    "min-string-size-avoid-copy-reply",
+    "min-string-size-avoid-copy-reply-threaded",
+    "mptcp",
+    "prefetch-batch-max-size",
+    "rdb-key-save-delay",
+    "rdb-version-check",
+    "rdma-bind",
+    "rdma-completion-vector",
+    "rdma-port",
+    "rdma-rx-size",
+    "repl-mptcp",
+    "slot-migration-max-failover-repl-bytes",
+    "use-exit-on-panic",
+    "watchdog-period",
+};
+static_assert(std::ranges::is_sorted(kValkey));
 
 // Fixed after the start, in Redis too.
 constexpr std::string_view kFixed[] = {
@@ -206,7 +248,7 @@ ConfigSet config_set_in_redis(std::string_view name) {
   if (known == "dbfilename") return ConfigSet::refuses_protected;
   if (std::ranges::find(kFixed, known) != std::end(kFixed)) return ConfigSet::refuses_fixed;
   const bool is_file_only = std::ranges::find(kFileOnly, known) != std::end(kFileOnly) ||
-                            std::ranges::binary_search(kLater, known);
+                            !std::ranges::binary_search(kRedisOnly, known);
   return is_file_only ? ConfigSet::does_not_know : ConfigSet::takes;
 }
 
@@ -221,7 +263,8 @@ std::string newer_redis_name(std::string_view name) {
 
 bool is_redis_only_setting(std::string_view name) {
   const std::string known = to_lower(name);
-  return std::ranges::binary_search(kRedisOnly, known) || std::ranges::binary_search(kLater, known);
+  return std::ranges::binary_search(kRedisOnly, known) ||
+         std::ranges::binary_search(kLater, known) || std::ranges::binary_search(kValkey, known);
 }
 
 std::string_view instead_of_redis_setting(std::string_view name) {

@@ -1,8 +1,8 @@
 // The settings of redis.conf that Quoris doesn't have, so that whoever brings a file of Redis is
 // told that the name is right and the setting is not there.
 //
-// Source: CONFIG GET * of redis-server 7.0.15, 7.2, 7.4 and 8.8, and the directives of its config
-// file that CONFIG doesn't know.
+// Source: CONFIG GET * of redis-server 7.0.15, 7.2, 7.4 and 8.8 and of Valkey 8 and 9, and the
+// directives of their config files that CONFIG doesn't know.
 #pragma once
 
 #include <cstdint>

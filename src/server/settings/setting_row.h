@@ -125,6 +125,7 @@ struct SettingRow {
 };
 
 // Parts of setting_rows() that have files of their own.
+[[nodiscard]] std::span<const SettingRow> listener_rows();
 [[nodiscard]] std::span<const SettingRow> encryption_rows();
 [[nodiscard]] std::span<const SettingRow> http_rows();
 [[nodiscard]] std::span<const SettingRow> set_encoding_rows();

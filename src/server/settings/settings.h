@@ -71,6 +71,7 @@ struct SettingValues {
   int64_t tcp_keepalive_s = 300;
   int64_t timeout_s = 0;
   std::string unixsocket;
+  std::string unixsocketgroup;
   int64_t unixsocketperm = 0;  // octal; 0: as umask leaves it
   bool protected_mode = true;
   std::string requirepass;
@@ -97,6 +98,8 @@ struct SettingValues {
   std::string tls_ca_cert_file;
   std::string tls_ca_cert_dir;
   ClientCertificate tls_auth_clients = ClientCertificate::yes;
+  CertificateField tls_auth_clients_user = CertificateField::none;
+  int64_t tls_auto_reload_interval_s = 0;  // 0: never
   bool tls_replication = false;
   bool tls_cluster = false;
   bool tls_http = false;
@@ -107,7 +110,8 @@ struct SettingValues {
   bool tls_session_caching = true;
   int64_t tls_session_cache_size = 20'480;
   int64_t tls_session_cache_timeout_s = 300;
-  int64_t http_port = 0;  // 0: none
+  int64_t http_port = 0;                // 0: none
+  int64_t shutdown_drain_time_ms = -1;  // -1: automatic (runtime/drain.h)
   int64_t maxclients = 10000;
   int64_t databases = 16;
   std::string data_dir = "./data";
@@ -195,6 +199,8 @@ struct SettingValues {
   std::string cluster_name;
   std::string cluster_secret;
   std::vector<HostPort> seeds;
+  int64_t cluster_announce_port = 0;
+  int64_t cluster_announce_tls_port = 0;
   std::string announce_host;
   std::string rack;
   int64_t weight = 0;

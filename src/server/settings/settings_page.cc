@@ -20,7 +20,8 @@ You can give a setting in four ways:
   value that begins with two dashes needs an equals sign: `--requirepass=--secret`.
 - In the environment: `QUORIS_PORT=7001`, upper case, `_` for `-`. The variables that Kubernetes and
   Docker set for a service named `quoris` (`QUORIS_PORT=tcp://...`) are ignored, and so are
-  `QUORIS_VERSION`, `QUORIS_HOME` and `QUORIS_USER`.
+  `QUORIS_VERSION`, `QUORIS_HOME` and `QUORIS_USER`. To read a secret from a file, append `_FILE`:
+  `QUORIS_REQUIREPASS_FILE=/run/secrets/password`. Trailing newlines are removed.
 - In a config file with the syntax of redis.conf: `quoris path/quoris.conf`, or `quoris -` for
   standard input. It has one setting per line, `#` for comments, and quotes as in redis-cli.
   `include path` or `--include path` reads another file, or all that match a pattern such as
@@ -32,7 +33,7 @@ Flags override the environment, which overrides the file. Unknown names and bad 
 fail with one message each and exit status 1; an unknown environment variable is only a warning.
 `quoris check-config path/quoris.conf` validates the settings without starting the server.
 
-Where Redis has a setting, its name and values are the same here. Redis settings without effect here
+Settings have the same names and values as in Redis and Valkey. Their settings without effect here
 (`rdbcompression`, `dbfilename`) are listed in one warning. Those that cannot safely be ignored
 (`loadmodule`, `cluster-enabled`) make startup fail, unless they are off (`cluster-enabled no`).
 
@@ -41,8 +42,12 @@ including those that join later; `rack` and `weight` apply to the node that you 
 starts with a different value, it logs a warning and uses the map's value.
 
 Sizes take a unit: `k` is 1000 and `kb` 1024; likewise `m`, `mb`, `g` and `gb`. Unlike in Redis, a
-size that overflows 64 bits is refused. Paths are relative to the directory where the server was
-started; CONFIG REWRITE writes `data-dir`, `logfile` and `pidfile` as absolute paths.
+size that overflows 64 bits is refused. At startup, but not in `CONFIG SET`, a single size can also
+be written as `1.5gb`, `512Mi` or `3Gi`. Likewise, `maxmemory 75%` is a share of the container's
+memory limit, or of the machine's memory if there is no limit.
+
+Paths are relative to the directory where the server was started; CONFIG REWRITE writes `data-dir`,
+`logfile` and `pidfile` as absolute paths.
 )";
 
 std::string default_of(const SettingRow& row) {

@@ -493,11 +493,13 @@ constexpr SettingRow kRows[] = {
              "ONE. Existing data is replaced. The command REPLICAOF changes the source at run "
              "time. In a cluster, use that command instead of this setting."},
     {.name = "masterauth",
+     .alias = "primaryauth",
      .group = SettingGroup::data,
      .flags = sensitive,
      .kind = Text{.field = &V::masterauth},
      .help = "Password for the `replicaof` source. Empty: none."},
     {.name = "masteruser",
+     .alias = "primaryuser",
      .group = SettingGroup::data,
      .kind = Text{.field = &V::masteruser},
      .help = "User name for the `replicaof` source. Empty: the default user."},
@@ -762,7 +764,7 @@ std::span<const SettingRow> setting_rows() {
       return row.group == SettingGroup::network;
     };
     auto place = std::ranges::find_if_not(all, is_network);
-    for (const auto more : {encryption_rows(), http_rows()}) {
+    for (const auto more : {listener_rows(), encryption_rows(), http_rows()}) {
       place = all.insert(place, more.begin(), more.end()) + std::ssize(more);
     }
     place = std::ranges::find(all, "zset-max-listpack-entries", &SettingRow::name);

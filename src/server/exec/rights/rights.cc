@@ -142,9 +142,40 @@ void Rights::change_levels(Session& session, const access::UserLevels& before) c
 void Rights::admit(Session& session) {
   session.user = default_;
   session.authenticated = default_->needs_no_login();
+  log_in_by_certificate(session);
   session.consistency = runtime_.values().consistency;
   change_levels(session, {});
   bind(session);
+}
+
+std::vector<std::string> Rights::certificate_names(const Session& session) const {
+  return session.stream().peer_names(runtime_.values().tls_auth_clients_user);
+}
+
+// A disabled user's session stays unauthenticated. Falling back to the default user instead could
+// give it more permissions than it had before the user was disabled.
+void Rights::log_in_by_certificate(Session& session) {
+  const std::vector<std::string> names = certificate_names(session);
+  if (names.empty()) return;
+  for (const std::string& name : names) {
+    const User* const user = find(name);
+    if (user == nullptr) continue;
+    session.user = user;
+    session.authenticated = user->is_enabled();
+    if (session.authenticated) return;
+  }
+  ++runtime_.stats().acl_denied_auth;
+  note(session, "toplevel", "tls-cert", "", names.front());
+}
+
+// A client can connect before this node knows the user that its certificate names, for example
+// while the node joins its cluster. That client must not keep the default user's permissions.
+void Rights::close_anonymous_sessions_of(const std::string& name, const Session* requester) {
+  if (needs_login() || runtime_.values().tls_auth_clients_user == CertificateField::none) return;
+  for (Session* session : connections_.clients().all()) {
+    if (session->user != default_ || session->closing()) continue;
+    if (std::ranges::count(certificate_names(*session), name) > 0) close(*session, requester);
+  }
 }
 
 bool Rights::log_in(Session& session, std::string_view name, std::string_view password,
@@ -167,7 +198,7 @@ bool Rights::log_in(Session& session, std::string_view name, std::string_view pa
 
 bool Rights::is_stranger(const Session& session) const {
   // The password may have been taken away since the client came.
-  return !session.authenticated && needs_login();
+  return !session.authenticated && (needs_login() || session.user != default_);
 }
 
 // --- requests ------------------------------------------------------------------------------------
@@ -229,7 +260,7 @@ void Rights::put(User user, const Session* requester) {
   if (known == users_.end()) {
     const std::string name = user.name();
     users_.emplace(name, std::make_unique<User>(std::move(user)));
-    return;
+    return close_anonymous_sessions_of(name, requester);
   }
   const bool loses_channels = !user.keeps_channels_of(*known->second);
   *known->second = std::move(user);

@@ -52,7 +52,8 @@ class Rights {
   void settings_changed();
 
   // --- logging in -------------------------------------------------------------------------------
-  // A connection begins, or begins anew (RESET): as the default user, with his levels.
+  // Sets the user of a new connection, or after RESET: the user that the client's certificate names
+  // (tls-auth-clients-user), or else the default user.
   void admit(Session& session);
 
   // False: name and password don't fit. `command`: as the client called it, for ACL LOG.
@@ -113,6 +114,9 @@ class Rights {
 
  private:
   [[nodiscard]] access::User plain_default() const;
+  [[nodiscard]] std::vector<std::string> certificate_names(const Session& session) const;
+  void log_in_by_certificate(Session& session);
+  void close_anonymous_sessions_of(const std::string& name, const Session* requester);
   void note(const Caller& caller, std::string_view context, std::string_view reason,
             std::string_view object, std::string_view user);
   void bind(Session& session) const;

@@ -1,0 +1,103 @@
+#include "server/settings/container_values.h"
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+
+#include "base/text.h"
+#include "base/text_file.h"
+
+namespace quoris::server {
+namespace {
+
+void read_secret_file(Assignment& assignment, std::span<const Assignment> all,
+                      const ConfigFiles& files) {
+  constexpr std::string_view kSuffix = "-file";
+  const std::string_view name = assignment.name;
+  if (assignment.source != SettingSource::environment || !name.ends_with(kSuffix)) return;
+  const SettingRow* const row = find_setting(name.substr(0, name.size() - kSuffix.size()));
+  if (row == nullptr || !row->has(sensitive)) return;
+  const bool is_ambiguous = std::ranges::any_of(all, [row](const Assignment& each) {
+    return each.source == SettingSource::environment && find_setting(each.name) == row;
+  });
+  assignment.is_harmless = false;
+  if (is_ambiguous) {
+    assignment.problem = "the variable without _FILE is set too; remove one of them";
+    return;
+  }
+  const Result<std::string> text = files.read(assignment.words.front());
+  if (!text) {
+    assignment.problem = text.error().message;
+    return;
+  }
+  assignment.name = row->name;
+  assignment.words = {text->substr(0, text->find_last_not_of("\r\n") + 1)};
+  // An empty secret would turn authentication off.
+  assignment.problem = assignment.words.front().empty() ? "the file is empty" : "";
+}
+
+// Returns nothing if the file is missing or has no number, such as "max".
+std::optional<uint64_t> first_number_in_file(const std::string& path, const ConfigFiles& files) {
+  const Result<std::string> text = files.read(path);
+  const size_t begin = text ? text->find_first_of("0123456789") : std::string::npos;
+  if (begin == std::string::npos) return std::nullopt;
+  return parse_uint64(text->substr(begin, text->find_first_not_of("0123456789", begin) - begin));
+}
+
+// Returns the lowest of the machine's memory and the limits of the process's cgroup and its
+// ancestors, or 0 if the machine's memory is unknown.
+uint64_t usable_memory(const ConfigFiles& files) {
+  uint64_t lowest = first_number_in_file("/proc/meminfo", files).value_or(0) * 1024;
+  const Result<std::string> cgroups = files.read("/proc/self/cgroup");
+  if (!cgroups) return lowest;
+  for (const std::string_view line : text_file::lines(*cgroups)) {
+    const bool is_v2 = line.starts_with("0::/");
+    if (!is_v2 && line.find(":memory:/") == std::string_view::npos) continue;
+    const std::string_view root = is_v2 ? "/sys/fs/cgroup" : "/sys/fs/cgroup/memory";
+    const char* const file = is_v2 ? "/memory.max" : "/memory.limit_in_bytes";
+    std::string folder = std::string(root).append(line.substr(line.find('/')));
+    for (; folder.size() >= root.size(); folder.resize(folder.rfind('/'))) {
+      lowest = std::min(lowest, first_number_in_file(folder + file, files).value_or(lowest));
+    }
+  }
+  return lowest;
+}
+
+// Leaves Redis's notation and malformed values to the setting's own parser.
+void resolve_size(Assignment& assignment, const ConfigFiles& files) {
+  const SettingRow* const row = find_setting(assignment.name);
+  if (row == nullptr || assignment.words.size() != 1) return;
+  if (!std::holds_alternative<MemorySize>(row->kind) && row->name != "maxmemory-clients") return;
+  std::string& word = assignment.words.front();
+  if (parse_memory_size(word)) return;
+  double number = 0;
+  const char* const begin = word.data();
+  const char* const end = begin + word.size();
+  const auto parsed = std::from_chars(begin, end, number, std::chars_format::fixed);
+  if (parsed.ec != std::errc()) return;
+  std::string unit = to_lower(std::string_view(parsed.ptr, end));
+  double bytes = 0;
+  if (unit == "%" && row->name == "maxmemory") {
+    bytes = number * static_cast<double>(usable_memory(files)) / 100;
+    if (bytes < 1) assignment.problem = "cannot read /proc/meminfo; give a size instead";
+    if (number <= 0 || number > 100)
+      assignment.problem = "a percentage must be above 0 and at most 100";
+  } else if (unit.find_first_of("kmg") == 0) {
+    if (unit.substr(1) == "i" || unit.substr(1) == "ib") unit = {unit.front(), 'b'};
+    const auto factor = parse_memory_size("1" + unit);
+    if (factor) bytes = number * static_cast<double>(*factor);
+  }
+  // A value must not round to 0, which means no limit.
+  if (bytes >= 1 && bytes < 0x1p63) word = std::to_string(static_cast<uint64_t>(bytes));
+}
+
+}  // namespace
+
+void resolve_container_values(std::span<Assignment> assignments, const ConfigFiles& files) {
+  for (Assignment& assignment : assignments) {
+    read_secret_file(assignment, assignments, files);
+    resolve_size(assignment, files);
+  }
+}
+
+}  // namespace quoris::server
