@@ -142,6 +142,7 @@ void Connection::begin_body() {
 
 void Connection::run_request() {
   if (refusal_) return finish(std::move(*refusal_));
+  if (found_.route->begin == &tell_ready) port_.note_readiness_probe();
   Call call{.request = parser_.request(),
             .query = found_.query,
             .rest = found_.rest,
@@ -161,7 +162,8 @@ void Connection::follow(Outcome&& outcome) {
 
 void Connection::open_session(std::string_view authorization) {
   drop_session();
-  const std::optional<Credentials> credentials = credentials_of(authorization);
+  const std::optional<Credentials> credentials = credentials_of(
+      authorization, [this](std::string_view text) { return port_.is_password_prefix(text); });
   if (!authorization.empty() && !credentials) {
     return refuse(error_response(401, "NOAUTH", "log in by Basic, or by Bearer name:password"));
   }

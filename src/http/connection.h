@@ -63,6 +63,13 @@ class Connection final : public StreamHandler {
   // Once a second. False: it is of no use any more.
   [[nodiscard]] bool look(uint64_t now_ms);
 
+  void read_now() { stream_->read_now(); }
+
+  // The last response has been sent, and only the socket remains to be closed.
+  [[nodiscard]] bool is_finished() const {
+    return step_ == Step::closing && stream_->pending() == 0;
+  }
+
   [[nodiscard]] bool has_session() const { return line_ != nullptr; }
 
   // Between two requests, with nothing left to send.

@@ -61,7 +61,9 @@ bool is_default_user(std::string_view authorization) {
   return !credentials || credentials->user == kDefaultUser;
 }
 
-std::optional<Credentials> credentials_of(std::string_view authorization) {
+std::optional<Credentials> credentials_of(
+    std::string_view authorization,
+    const std::function<bool(std::string_view)>& is_password_prefix) {
   constexpr std::string_view kBasic = "basic ";
   constexpr std::string_view kBearer = "bearer ";
   const bool is_basic = begins_with(authorization, kBasic);
@@ -76,6 +78,9 @@ std::optional<Credentials> credentials_of(std::string_view authorization) {
   }
   Credentials found{.user = text->substr(0, colon), .password = text->substr(colon + 1)};
   if (found.user.empty()) found.user = kDefaultUser;
+  if (!is_basic && is_password_prefix && is_password_prefix(found.user)) {
+    return Credentials{.user = std::string(kDefaultUser), .password = *text};
+  }
   return found;
 }
 

@@ -3,6 +3,7 @@
 // Source: Fetch Metadata (W3C) for Sec-Fetch-Site.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,7 +28,10 @@ struct Credentials {
 [[nodiscard]] bool is_default_user(std::string_view authorization);
 
 // Of an Authorization header: "Basic ...", or "Bearer name:password", where the name may be missing
-// with its colon. Nothing: neither of them.
-[[nodiscard]] std::optional<Credentials> credentials_of(std::string_view authorization);
+// with its colon. Nothing: neither of them. `is_password_prefix` tells a Bearer password that
+// contains a colon from a name and a password.
+[[nodiscard]] std::optional<Credentials> credentials_of(
+    std::string_view authorization,
+    const std::function<bool(std::string_view)>& is_password_prefix = {});
 
 }  // namespace quoris::http

@@ -51,6 +51,16 @@ void Port::run_turn() {
     if (found != connections_.end()) found->second->pump();
   }
   parts_.node.run_turn();
+  hear_sessions();
+}
+
+void Port::serve_while_busy() {
+  for (auto next = connections_.begin(); next != connections_.end();) (next++)->second->read_now();
+  hear_sessions();
+  std::erase_if(connections_, [](const auto& entry) { return entry.second->is_finished(); });
+}
+
+void Port::hear_sessions() {
   // Once per connection, as each call may convert a slice of a long reply.
   std::ranges::sort(news_);
   news_.erase(std::unique(news_.begin(), news_.end()), news_.end());

@@ -42,6 +42,11 @@ class Port final : public StreamAcceptor, public TurnHandler {
     StreamAcceptor& clients;  // the node's
     TurnHandler& node;
     std::function<Facts()> facts;
+    // True if a Bearer token's text before the colon belongs to the default user's password.
+    std::function<bool(std::string_view)> is_password_prefix = [](std::string_view) {
+      return false;
+    };
+    std::function<void()> on_readiness_probe = [] {};
   };
 
   explicit Port(Parts parts);
@@ -57,10 +62,20 @@ class Port final : public StreamAcceptor, public TurnHandler {
   void run_turn() override;
   [[nodiscard]] bool wants_turn() const override;
 
+  // Reads requests and sends responses while a script holds the event loop. The node pulls the
+  // commands itself (Stream::read_now), because only it knows which sessions may get input.
+  void serve_while_busy();
+
   // --- for its connections ----------------------------------------------------------------------
   [[nodiscard]] StreamAcceptor& clients() { return parts_.clients; }
 
   [[nodiscard]] Facts facts() const { return parts_.facts(); }
+
+  [[nodiscard]] bool is_password_prefix(std::string_view text) const {
+    return parts_.is_password_prefix(text);
+  }
+
+  void note_readiness_probe() const { parts_.on_readiness_probe(); }
 
   [[nodiscard]] uint64_t now_ms() const;
 
@@ -82,6 +97,7 @@ class Port final : public StreamAcceptor, public TurnHandler {
   void remove(uint64_t id);
 
  private:
+  void hear_sessions();
   void drop_unused();
   void schedule_look();
   void look();

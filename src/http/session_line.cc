@@ -54,6 +54,10 @@ class SessionLine::End final : public Stream {
     if (line_ != nullptr) line_->on_news_();
   }
 
+  void read_now() override {
+    if (line_ != nullptr) line_->pump();
+  }
+
   void close_after_write() override {
     if (line_ == nullptr) return;
     line_->is_closing_ = true;

@@ -11,13 +11,25 @@ HttpEdge::HttpEdge(net::EventLoop& loop, Clock& clock, Timers& timers, Encryptio
              .timers = timers,
              .clients = node.connections().clients(),
              .node = node,
-             .facts = [&node] { return facts_of(node); }}),
+             .facts = [&node] { return facts_of(node); },
+             .is_password_prefix =
+                 [&node](std::string_view text) {
+                   const server::Rights& rights = node.exec().rights();
+                   return !rights.needs_no_password() && rights.find(text) == nullptr;
+                 },
+             .on_readiness_probe = [&node] { node.runtime().drain().note_probe(); }}),
       tls_(encryption.around(timers), encryption.context(), encryption.http_terms(), http_),
       tcp_({.loop = loop,
             .acceptor = tls_,
             .log = node.runtime().log(),
             .accepts_per_turn = kTlsAcceptsPerTurn}) {
   loop.set_turn_handler(http_);
+}
+
+void HttpEdge::serve_while_busy() {
+  tcp_.accept_ready();
+  tls_.read_now();
+  http_.serve_while_busy();
 }
 
 http::Port::Facts HttpEdge::facts_of(server::Node& node) {

@@ -27,6 +27,9 @@ class HttpEdge final {
 
   [[nodiscard]] TcpPort& port() { return tcp_; }
 
+  // Accepts connections and answers requests while a script holds the event loop.
+  void serve_while_busy();
+
   // For connections that begin from now on.
   void encryption_changed() { tls_.set_terms(encryption_.http_terms()); }
 

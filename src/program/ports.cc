@@ -118,7 +118,9 @@ void Ports::close() {
 void Ports::accept_ready() {
   plain_.accept_ready();
   tls_.accept_ready();
+  tls_acceptor_.read_now();
   if (unix_) unix_->accept_ready();
+  if (http_) http_->serve_while_busy();
 }
 
 Status Ports::set_keepalive(int64_t keepalive_s) {

@@ -22,6 +22,11 @@ StreamHandler* TlsAcceptor::accept(std::unique_ptr<Stream> stream) {
   return place->get();
 }
 
+void TlsAcceptor::read_now() {
+  // A handshake that ends removes itself from the list.
+  for (auto next = greetings_.begin(); next != greetings_.end();) (*next++)->read_now();
+}
+
 void TlsAcceptor::greeted(Greetings::iterator place, const Status& status) {
   std::unique_ptr<TlsStream> stream = std::move(*place);
   greetings_.erase(place);

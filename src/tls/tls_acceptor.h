@@ -34,6 +34,9 @@ class TlsAcceptor final : public StreamAcceptor {
 
   [[nodiscard]] size_t greetings() const { return greetings_.size(); }
 
+  // Continues the handshakes while a script holds the event loop.
+  void read_now();
+
   StreamHandler* accept(std::unique_ptr<Stream> stream) override;
 
   void on_unserved() override { next_.on_unserved(); }

@@ -236,6 +236,7 @@ void TlsStream::resume_reading() {
 }
 
 void TlsStream::read_now() {
+  if (phase_ == Phase::greeting) return inner_->read_now();
   if (!reads() || paused_) return;
   const Watch watch(*this);
   if (engine_.has_more()) deliver();

@@ -97,6 +97,7 @@ class Node final : public TurnHandler,
   void look_for_merge();
   void share_data();
   void tell_ready();
+  void begin_stop(const Shutdown& how);
   void go_on();
   void tell_stop_failed();
   void leave(bool now);

@@ -10,10 +10,19 @@
 namespace quoris::server {
 
 void Node::shutdown(const Shutdown& how, std::function<void()> failed) {
-  Durability& durability = storage_.durability();
   on_stop_failed_.push_back(std::move(failed));
   abort_stop_ = false;
   if (runtime_.is_stopping()) return;
+  Drain& drain = runtime_.drain();
+  if (drain.is_active() && !how.now) return;
+  drain.cancel();
+  // The drain comes first, so that the last snapshot includes the writes made during it.
+  if (how.now || !drain.begin([this, how] { begin_stop(how); })) return begin_stop(how);
+  if (shared_data() != nullptr) cluster_admin_->master_switches().resign();
+}
+
+void Node::begin_stop(const Shutdown& how) {
+  Durability& durability = storage_.durability();
   runtime_.enter(StopPhase::stopping);
   runtime_.log().write(LogLevel::notice, "stopping");
   if (durability.directory() == nullptr || !durability.is_ready()) return leave(how.now);
@@ -54,6 +63,12 @@ void Node::tell_stop_failed() {
 }
 
 bool Node::abort_shutdown() {
+  if (runtime_.drain().is_active()) {
+    runtime_.drain().cancel();
+    runtime_.log().write(LogLevel::warning, "the shutdown was aborted during the drain");
+    tell_stop_failed();
+    return true;
+  }
   if (!runtime_.is_stopping() || runtime_.is_leaving()) return false;
   if (runtime_.stop_phase() == StopPhase::handing_over) {
     runtime_.log().write(LogLevel::warning, "the stop was called off: the server goes on");

@@ -43,6 +43,7 @@ void Isolation::check() {
   std::erase_if(waits_, [this](const auto& wait) {
     return connections_.clients().find(wait.first) == nullptr;
   });
+  client_failover_.update(is_isolated());
   if (!is_isolated()) return;
   QUORIS_REACHED("server: an isolated node sends clients away");
   fail_waits();

@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "base/ids.h"
+#include "server/routing/client_failover.h"
 
 namespace quoris::member {
 class Replication;
@@ -44,6 +45,8 @@ class Isolation {
   using Fail = std::function<void(std::string_view reply)>;
   void watch_wait(const Session& session, Fail fail);
 
+  [[nodiscard]] ClientFailover& client_failover() { return client_failover_; }
+
  private:
   void fail_waits();
   void disconnect_subscribers();
@@ -52,6 +55,7 @@ class Isolation {
   Connections& connections_;
   member::Replication& replication_;
   Router& router_;
+  ClientFailover client_failover_{runtime_, connections_};
   uint64_t checked_ns_ = 0;
   uint32_t checks_ = 0;
   uint32_t checks_without_lease_ = 0;  // counts consecutive checks only

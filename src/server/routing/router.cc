@@ -46,6 +46,9 @@ Routed Router::route(Session& session, const command::Command& command, Argument
                      PlannedKey key, resp::ReplyWriter& reply) {
   using command::Routing;
   const command::CommandSpec& spec = *command.spec;
+  ClientFailover& failover = shared_.isolation().client_failover();
+  if (failover.is_active() && failover.disconnect(session, command, arguments, reply)) [[unlikely]]
+    return Routed::away;
   if (spec.has(command::runs_queue)) return route_exec(session, reply);
   if (spec.has(command::watches) && !session.in_multi()) {
     // WATCH always needs the primary, so a node that is cut off refuses it like a write.

@@ -45,7 +45,7 @@ class NodeEdge : public Breather {
   // The data is loaded, and the node serves.
   virtual void on_serving() {}
 
-  // A script holds the loop: takes the connections that wait.
+  // A script holds the loop: accepts waiting connections, and serves the HTTP port.
   virtual void accept_now() {}
 
   // SHUTDOWN NOSAVE while a script runs: ends the process on the spot. What the script has done is

@@ -18,6 +18,7 @@
 #include "command/cluster_databases.h"
 #include "command/table.h"
 #include "server/runtime/command_logs.h"
+#include "server/runtime/drain.h"
 #include "server/runtime/formation_gate.h"
 #include "server/runtime/node_edge.h"
 #include "server/runtime/upstream.h"
@@ -196,6 +197,8 @@ class Runtime {
   // False: copies were loaded, and nobody can say yet where they stand. No snapshot is any good.
   [[nodiscard]] bool knows_copies() const { return replication_ != nullptr || !is_merging(); }
 
+  [[nodiscard]] Drain& drain() { return drain_; }
+
   [[nodiscard]] StopPhase stop_phase() const { return stop_phase_; }
 
   // Never goes back: only call_off_stop() does.
@@ -247,6 +250,7 @@ class Runtime {
   int64_t turn_began_us_ = 0;
   int64_t started_at_s_ = 0;
   FormationGate formation_gate_{*this, cluster_ != nullptr};
+  Drain drain_{*this};
   Upstream upstream_;
   Log log_;
   command::CommandTable commands_;

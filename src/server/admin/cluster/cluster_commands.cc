@@ -34,6 +34,7 @@ void reply_kept(NodeContext& context, ClusterReplies::Kind kind) {
     node.cluster_replies.write(kind, view, reply);
   };
   // CLUSTER NODES replies at once, because its flags tell the client that the master is failing.
+  if (kind != ClusterReplies::Kind::nodes && refuse_discovery(context)) return;
   if (kind != ClusterReplies::Kind::nodes) return reply_with_living_master(context, write);
   write(context.reply(), cluster_view_for(node, context.session().stream()));
 }

@@ -7,7 +7,10 @@
 namespace quoris::server {
 
 std::string_view why_not_ready(Modules& node) {
-  if (node.runtime.is_stopping()) return "the server is stopping";
+  if (node.runtime.is_stopping() || node.runtime.drain().is_active()) {
+    return "the server is stopping";
+  }
+  if (node.exec.scripts().is_running()) return "a script is busy";
   // The start script in docs/kubernetes.yaml looks for these words.
   if (node.runtime.is_newcomer()) return "this node has not joined a cluster yet";
   if (node.runtime.formation_gate().is_closed()) return "the cluster is forming";

@@ -27,6 +27,12 @@ bool is_master_in_doubt(const ClusterView& view) {
 
 }  // namespace
 
+bool refuse_discovery(NodeContext& context) {
+  SharedData* const shared = context.node().shared_data;
+  return shared != nullptr &&
+         shared->isolation().client_failover().refuse_discovery(context.session(), context.reply());
+}
+
 void reply_with_living_master(NodeContext& context, ViewReply write) {
   const ClusterView view = cluster_view_for(context.node(), context.session().stream());
   SharedData* const shared = context.node().shared_data;

@@ -21,6 +21,9 @@ class NodeContext;
 // Writes a reply from the view at the time when the reply is due.
 using ViewReply = std::function<void(resp::ReplyWriter&, const ClusterView&)>;
 
+// See ClientFailover::refuse_discovery().
+[[nodiscard]] bool refuse_discovery(NodeContext& context);
+
 // Replies to the command through `write`, now or later.
 void reply_with_living_master(NodeContext& context, ViewReply write);
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "cluster/member/member.h"
@@ -82,8 +83,13 @@ void MasterSwitches::announce_exit() {
 }
 
 void MasterSwitches::publish_switch(const std::string& from, const std::string& to) {
+  std::string replica = from;
+  std::ranges::replace(replica, ' ', ':');
   for (const std::string& name : master_names(cluster_.map())) {
     node_.exec.pubsub().deliver("+switch-master", fmt::format("{} {} {}", name, from, to));
+    // Redis Sentinel lists the old master as a replica next. node-redis reacts only to this event.
+    node_.exec.pubsub().deliver("+slave",
+                                fmt::format("slave {} {} @ {} {}", replica, from, name, to));
   }
 }
 

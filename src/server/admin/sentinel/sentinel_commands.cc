@@ -64,6 +64,8 @@ void handle_sentinel_get_master_address(NodeContext& context) {
 }
 
 void handle_sentinel_master(NodeContext& context) {
+  // node-redis tries its next sentinel after an error, but not after a master that is flagged down.
+  if (refuse_discovery(context)) return;
   if (!named_view(context)) return context.reply().error(command::errors::kNoSuchMaster);
   Modules& node = context.node();
   const std::string name(context.argument(2));

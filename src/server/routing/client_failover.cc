@@ -1,0 +1,103 @@
+#include "server/routing/client_failover.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/member/member.h"
+#include "cluster/topology/client_master.h"
+#include "cluster/topology/tls_ports.h"
+#include "command/errors.h"
+#include "server/connection/connections.h"
+#include "server/routing/client_address.h"
+#include "server/runtime/runtime.h"
+
+namespace quoris::server {
+namespace {
+
+// A new connection to an isolated node is kept for one to two periods of this many updates. With a
+// longer period, a client that came back too early waits longer for its next chance to leave.
+constexpr uint32_t kUpdatesPerGracePeriod = 4;
+
+bool depends_on_majority(const Session& session) {
+  return session.consistency.read >= Level::quorum && session.consistency.write >= Level::quorum;
+}
+
+// A library may resend a whole pipeline or transaction, so no part of it may have run.
+bool starts_new_work(Session& session, const command::Command& command) {
+  const bool is_nested = session.last_command != &command || session.in_exec();
+  if (is_nested || session.in_multi() || session.is_watching()) return false;
+  if (session.output().queue || !session.out().empty() || session.muted()) return false;
+  return command.spec->handler != nullptr || command.has(command::watches) ||
+         command.full_name == "multi" || command.full_name == "publish";
+}
+
+}  // namespace
+
+void ClientFailover::update(bool is_isolated) {
+  const member::Member& cluster = *runtime_.cluster();
+  const bool is_master = runtime_.values().cluster_client_mode == ClusterClientMode::any &&
+                         topology::client_master(cluster.map()) == cluster.number();
+  const bool is_unfit = runtime_.drain().is_active();
+  was_master_ = is_master || (was_master_ && (is_unfit || is_isolated || !cluster.has_lease()));
+  Reason reason = was_master_ && !is_master && is_unfit ? Reason::replaced : Reason::none;
+  if (is_isolated) reason = Reason::isolated;
+  updates_ = std::exchange(reason_, reason) == reason ? updates_ + 1 : 0;
+  const bool is_due = updates_ == 0 || (is_isolated && updates_ % kUpdatesPerGracePeriod == 0);
+  if (!is_active() || !is_due) return;
+  const std::vector<Session*> sessions = connections_.clients().all();
+  const SessionId newest = sessions.empty() ? SessionId{0} : sessions.back()->id();
+  cutoff_ = updates_ == 0 ? newest : next_cutoff_;
+  next_cutoff_ = newest;
+}
+
+bool ClientFailover::must_leave(const Session& session) const {
+  if (session.id() > cutoff_ || !depends_on_majority(session)) return false;
+  if (session.is_inner || session.stream().is_http() || session.is_subscribed()) return false;
+  if (reason_ == Reason::isolated && runtime_.cluster()->has_lease()) return false;
+  // A client without a library name may be unable to reconnect. It is closed only where it gets no
+  // service, and where discovery may have sent it.
+  return !session.library_name().empty() || (reason_ == Reason::isolated && was_master_);
+}
+
+bool ClientFailover::disconnect(Session& session, const command::Command& command,
+                                Arguments arguments, resp::ReplyWriter& reply) {
+  if (!must_leave(session) || !starts_new_work(session, command)) return false;
+  runtime_.log().write(LogLevel::verbose, "closing client id={}: it should use another node",
+                       raw(session.id()));
+  // The cluster client of node-redis reloads the topology after a redirect, but not after a
+  // connection loss. Its standalone client fails the command in both cases.
+  const bool is_announced =
+      was_master_ || runtime_.values().cluster_client_mode == ClusterClientMode::slots;
+  if (is_announced && session.library_name().starts_with("node-redis")) {
+    redirect(session, command, arguments, reply);
+  }
+  session.close_after_reply();
+  return true;
+}
+
+// An isolated node does not know the new master, and names any other member.
+void ClientFailover::redirect(const Session& session, const command::Command& command,
+                              Arguments arguments, resp::ReplyWriter& reply) const {
+  const topology::ClusterMap& map = runtime_.cluster()->map();
+  const NodeNumber self = runtime_.cluster()->number();
+  const NodeNumber master = topology::client_master(map);
+  const auto target = std::ranges::find_if(map.members, [&](const topology::Member& member) {
+    return master == self ? member.number != self : member.number == master;
+  });
+  if (target == map.members.end()) return;
+  const auto keys = command::find_keys(command, arguments);
+  const Slot slot =
+      keys && !keys->empty() ? topology::slot_of(arguments[keys->front().position]) : Slot{0};
+  const uint16_t port = topology::client_port(map, *target, session.stream().is_encrypted());
+  reply.error(command::errors::moved(raw(slot), client_address(*target, port)));
+}
+
+bool ClientFailover::refuse_discovery(const Session& session, resp::ReplyWriter& reply) const {
+  if (reason_ != Reason::isolated || runtime_.cluster()->has_lease()) return false;
+  // Operators and monitoring tools still see this node's view.
+  if (session.library_name().empty() || !depends_on_majority(session)) return false;
+  reply.error(command::errors::kClusterCutOff);
+  return true;
+}
+
+}  // namespace quoris::server
