@@ -11,7 +11,7 @@ import tempfile
 import unittest
 
 from cluster import LEAVE_S, RETURN_S, ClusterTest
-from harness import quoris_is_oracle
+from harness import ServerTest, quoris_is_oracle, wait_until
 from job_applications import BACKLOG, LIBRARIES, Application
 
 JOBS = 2 * BACKLOG  # that each library runs before and after a fault
@@ -98,8 +98,9 @@ class Faults:
         try:
             self.nodes.wait(holds_for_all, what, JOBS_S, BETWEEN_LOOKS_S)
         except AssertionError as error:
-            late = [f"{name}: {each}" for name, each in self.applications.items()
-                    if not holds(each)]
+            broken = [name for name, each in self.applications.items() if each.problems()]
+            blamed = broken or [name for name, each in self.applications.items() if not holds(each)]
+            late = [f"{name}: {self.applications[name]}" for name in blamed]
             sections = [f"{node.name} {node.info('transactions')}" for node in self.nodes.up]
             raise AssertionError("\n".join([*late, *sections, str(error)])) from None
 
@@ -112,14 +113,10 @@ class Faults:
         for application in self.applications.values():
             application.stop_enqueuing()
         self.wait_for_each(Application.is_finished, "all jobs are finished")
-        for name, library in LIBRARIES.items():
-            with self.subTest(name):
-                if name not in self.applications:
-                    self.skipTest(library.why_not())
-                application = self.applications[name]
-                self.assertEqual(application.problems(), [])
-                application.kill()
-                self.assertEqual(sorted(application.runs()), list(range(application.enqueued)))
+        for name, application in self.applications.items():
+            self.assertEqual(application.problems(), [], name)
+            application.kill()
+            self.assertEqual(sorted(application.runs()), list(range(application.enqueued)), name)
         self.check_error_counts()
         self.nodes.wait(lambda: not self.nodes.transaction_leftovers(), "no lock or record is left",
                         RETURN_S)
@@ -142,7 +139,26 @@ class FiveNodes(Faults, ClusterTest):
     NODES = 5
 
 
-del ClusterTest
+class EachLibrary(ServerTest):
+    """One test per library, on a standalone node. A missing library skips only its test here."""
+
+    def run_a_job(self, name):
+        library = LIBRARIES[name]
+        if reason := library.why_not():
+            self.skipTest(reason)
+        folder = self.enterContext(tempfile.TemporaryDirectory(prefix="quoris-jobs-"))
+        port = self.server.port
+        application = Application(library, os.path.join(folder, name), port, port)
+        self.addCleanup(application.kill)
+        wait_until(lambda: application.runs() or application.problems(), "a job runs", 4 * JOBS_S)
+        self.assertEqual(application.problems(), [], application.log())
+
+
+for _name in LIBRARIES:
+    setattr(EachLibrary, f"test_{_name.replace('-', '_')}",
+            lambda self, name=_name: self.run_a_job(name))
+
+del ClusterTest, ServerTest
 
 if __name__ == "__main__":
     unittest.main()
