@@ -33,6 +33,7 @@ extern const ScenarioRow kSlowReadersScenario;
 extern const ScenarioRow kSplitCommandsScenario;
 extern const ScenarioRow kStrangerScenario;
 extern const ScenarioRow kStreamsScenario;
+extern const ScenarioRow kStuckClientsScenario;
 extern const ScenarioRow kTransactionGroupsScenario;
 extern const ScenarioRow kTransactionListsScenario;
 extern const ScenarioRow kTransactionMemoryScenario;
@@ -72,6 +73,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kSplitCommandsScenario,         //
       &kStrangerScenario,              //
       &kStreamsScenario,               //
+      &kStuckClientsScenario,          //
       &kTransactionGroupsScenario,     //
       &kTransactionListsScenario,      //
       &kTransactionMemoryScenario,     //
