@@ -142,6 +142,11 @@ spec:
             - {name: redis, containerPort: 6379}
             - {name: cluster, containerPort: 16379}
             - {name: http, containerPort: 8080}
+          # Kubernetes removes a terminating pod from the Service while this hook runs. After it, the
+          # node fails its readiness check for 7 s, for load balancers that check pods directly.
+          lifecycle:
+            preStop:
+              exec: {command: [sleep, "5"]}
           livenessProbe:
             httpGet: {path: /health/live, port: http}
             periodSeconds: 10

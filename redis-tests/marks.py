@@ -5,6 +5,7 @@ import fnmatch
 MARKS = {
     "serial": (
         # Bounds on elapsed time or on CPU time.
+        "test_client_failover.*",
         "test_clients_cluster.Failover.*",
         "test_cluster.Faults.*",
         "test_cluster.Network.*",
@@ -26,7 +27,7 @@ MARKS = {
         # They keep every core busy and have fixed deadlines.
         "test_dashboard.*",
         "test_docs.*",
-        "test_jobs_defaults.*",
+        "test_jobs_defaults.*Nodes.*",
         "test_peers.Replicaof.*",
         "test_simulator.InTheBrowser.*",
         # Its classes build the same package file.
@@ -40,6 +41,7 @@ MARKS = {
         "test_cluster_long_transactions.Waiting*",
         "test_export_transactions.FiveNodes.*",
         "test_failover.Soak.*",
+        "test_load_balancer.*rolling_restart*",
         "test_jobs.*.test_celery",
         "test_jobs.*.test_sidekiq",
         "test_jobs_defaults.FiveNodes.*_killed",

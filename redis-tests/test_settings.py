@@ -1,5 +1,6 @@
 """How a server is started and stopped: flags, config file, environment, logs, bad starts."""
 
+import grp
 import os
 import signal
 import socket
@@ -10,6 +11,7 @@ import unittest
 
 from harness import (PEERS, QUORIS, ROOT, ServerTest, clean_environment, free_port, need_quoris,
                      quoris_is_oracle, start_oracle, start_quoris, wait_until)
+from peers import peers
 from resp import Client
 
 RUN_DEADLINE_S = 20
@@ -200,6 +202,32 @@ class Settings(unittest.TestCase):
         self.assertEqual(len(lines), len(names) + 1)
         for name, line in zip(names, lines):
             self.assertRegex(line, f": {name}: (a value is missing|Redis has this setting)")
+
+    def test_the_default_settings_of_valkey_and_redis_8_are_accepted(self):
+        for peer in (each for each in peers() if each.version >= (8, 0)):
+            server = peer.start()
+            self.addCleanup(server.stop)
+            with server.client(3) as client:
+                values = client.call("CONFIG", "GET", "*")
+            lines = [f'{name.decode()} "{value.decode()}"' for name, value in values.items()
+                     if name != b"availability-zone"]
+            status, output = self.run_to_end("check-config", self.file("all", "\n".join(lines)))
+            self.assertEqual(status, 0, f"{peer}: {output}")
+
+    def test_the_unix_socket_gets_its_group(self):
+        group = grp.getgrgid(AS_NOBODY["group"] if os.geteuid() == 0 else os.getegid())
+        path = os.path.join(self.folder.name, "socket")
+        self.assert_start_fails("there is no group no-such", "--port", "0", "--unixsocket", path,
+                                "--unixsocketgroup", "no-such")
+        self.start("--unixsocket", path, "--unixsocketgroup", group.gr_name)
+        self.assertEqual(os.stat(path).st_gid, group.gr_gid)
+
+    def test_a_secret_from_a_file_and_a_share_of_the_memory(self):
+        server = self.start(QUORIS_PRIMARYAUTH_FILE=self.file("secret", "hush\n"),
+                            QUORIS_MAXMEMORY="50%")
+        self.assertEqual(self.setting(server, "masterauth"), "hush")
+        memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+        self.assertIn(int(self.setting(server, "maxmemory")), range(1 << 20, memory // 2 + 1))
 
     def test_debians_redis_conf_starts_in_the_foreground(self):
         path = os.path.join(PEERS, "../root/etc/redis/redis.conf")

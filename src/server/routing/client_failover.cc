@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/tls_ports.h"
@@ -62,6 +63,7 @@ bool ClientFailover::must_leave(const Session& session) const {
 bool ClientFailover::disconnect(Session& session, const command::Command& command,
                                 Arguments arguments, resp::ReplyWriter& reply) {
   if (!must_leave(session) || !starts_new_work(session, command)) return false;
+  if (QUORIS_PLANTED("server: an isolated node keeps its clients")) return false;
   runtime_.log().write(LogLevel::verbose, "closing client id={}: it should use another node",
                        raw(session.id()));
   // The cluster client of node-redis reloads the topology after a redirect, but not after a

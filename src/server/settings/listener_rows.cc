@@ -9,7 +9,7 @@ using V = SettingValues;
 constexpr SettingRow kListenerRows[] = {
     {.name = "unixsocketgroup",
      .group = SettingGroup::network,
-     .flags = not_in_redis | immutable,
+     .flags = immutable | only_at_start,
      .kind = Text{.field = &V::unixsocketgroup, .rule = Text::Rule::line},
      .help = "Name of the group that owns the unix socket. Empty: the group of the process."},
     {.name = "cluster-announce-port",

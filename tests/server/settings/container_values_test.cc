@@ -1,0 +1,70 @@
+#include "server/settings/container_values.h"
+
+#include <catch2/catch.hpp>
+#include <map>
+
+#include "server/admin/rows/rows.h"
+#include "server/settings/command_line.h"
+
+namespace quoris::server::container_values_test {
+namespace {
+
+using Files = std::map<std::string, std::string>;
+
+// Returns the setting's value after a start with these variables, or "refused".
+std::string started(std::string_view name, const std::vector<std::string>& environment,
+                    const Files& files = {}) {
+  const auto read = [&files](const std::string& path) -> Result<std::string> {
+    if (!files.contains(path)) return Error{Errc::not_found, "no such file"};
+    return files.at(path);
+  };
+  std::vector<Assignment> assignments = parse_environment(environment);
+  resolve_container_values(assignments, {.read = read, .match = nullptr});
+  Settings settings{command_table()};
+  if (!settings.apply_all(assignments)) return "refused";
+  return format_setting(*find_setting(name), settings.values());
+}
+
+std::string maxmemory(const std::string& text, const Files& files = {}) {
+  return started("maxmemory", {"QUORIS_MAXMEMORY=" + text}, files);
+}
+
+}  // namespace
+
+TEST_CASE("container values: sizes take fractions and binary units", "[settings]") {
+  CHECK(maxmemory("3Gi") == "3221225472");
+  CHECK(maxmemory("2MiB") == "2097152");
+  CHECK(maxmemory("1.5gb") == "1610612736");
+  CHECK(maxmemory("0.5k") == "500");
+  for (const char* bad : {"1.5", "-1Gi", "Gi", "1e3Mi", "nanGi", "infGi", "0.0001k", "1.5gx",
+                          "99999999999999Gi", "1.2.3gb"}) {
+    CAPTURE(bad);
+    CHECK(maxmemory(bad) == "refused");
+  }
+}
+
+TEST_CASE("container values: a percentage refers to the lowest memory limit", "[settings]") {
+  CHECK(maxmemory("75%") == "refused");
+  Files files = {{"/proc/meminfo", "MemTotal:   1000 kB\nMemFree: 5 kB\n"},
+                 {"/proc/self/cgroup", "4:memory:/host/path\n0::/pod/app\n"},
+                 {"/sys/fs/cgroup/pod/app/memory.max", "max\n"}};
+  CHECK(maxmemory("75%", files) == "768000");
+  files["/sys/fs/cgroup/pod/memory.max"] = "8000\n";
+  CHECK(maxmemory("75%", files) == "6000");
+  files["/sys/fs/cgroup/memory/memory.limit_in_bytes"] = "4000\n";
+  CHECK(maxmemory("75%", files) == "3000");
+  for (const char* bad : {"0%", "101%", "-5%", "%"}) CHECK(maxmemory(bad, files) == "refused");
+  CHECK(started("maxmemory-clients", {"QUORIS_MAXMEMORY_CLIENTS=5%"}, files) == "5%");
+}
+
+TEST_CASE("container values: an unusable secret file prevents the start", "[settings]") {
+  const std::string variable = "QUORIS_REQUIREPASS_FILE=/secret";
+  const Files files = {{"/secret", "two words \r\n"}};
+  CHECK(started("requirepass", {variable}, files) == "two words ");
+  CHECK(started("requirepass", {variable}) == "refused");
+  CHECK(started("requirepass", {variable}, {{"/secret", "\n"}}) == "refused");
+  CHECK(started("requirepass", {variable, "QUORIS_REQUIREPASS=x"}, files) == "refused");
+  CHECK(started("tls-key-file", {"QUORIS_TLS_KEY_FILE=/secret"}, files) == "/secret");
+}
+
+}  // namespace quoris::server::container_values_test
