@@ -35,6 +35,14 @@ bool is_passed(const OpenRequest& request) {
 
 bool is_batched(const OpenRequest& request) { return !request.command.batched.empty(); }
 
+// Returns true if the request was refused while its predecessor still waits at the primary. Sending
+// it before that one has ended would only add work to an overloaded node.
+bool awaits_room(const OpenRequest& request) {
+  const OpenRequest* const previous = request.previous;
+  return request.not_before_us != 0 && previous != nullptr && previous->is_sent &&
+         previous->sent_us <= request.sent_us;
+}
+
 OpenRequest* first_of(const Lane* lane) { return lane == nullptr ? nullptr : lane->first; }
 
 template <class Predicate>
@@ -143,7 +151,7 @@ bool Coordinator::try_send(OpenRequest& request, const topology::Partition& entr
                            uint64_t now_us) {
   if (request.is_parked) return false;
   if (request.is_given_up || (is_batched(request) && request.attempt > 0)) return true;
-  if (now_us < request.not_before_us) return false;
+  if (now_us < request.not_before_us || awaits_room(request)) return false;
   // tick() will fail a blocked or unsendable request. Later requests must wait for that outcome.
   if (is_blocked(request) || is_stranded(request, &entry)) return false;
   const std::optional<bool> keeps_results = delegate_.keeps_results(entry.primary.node);

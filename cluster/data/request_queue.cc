@@ -14,10 +14,9 @@ namespace quoris::data {
 
 namespace {
 
-// Requests beyond these limits are refused. Hints get twice the limit, because a refused hint could
-// be overtaken by its connection's next command.
-constexpr size_t kQueuedMax = 10'000;
-constexpr size_t kQueuedBytesMax = size_t{16} << 20;
+// Hints get more room than any request, because a refused hint could be overtaken by its
+// connection's next command.
+constexpr size_t kHintLimitFactor = QueueLimit::kReserveFactor + 1;
 
 }  // namespace
 
@@ -26,6 +25,7 @@ void RequestQueue::set_open(bool is_open) {
 }
 
 void RequestQueue::admit(NodeNumber from, const Request& request, bool is_hint) {
+  if (limit_.follows_refused(from, request)) return context_.refuse(from, request);
   if (is_open_ && locks_.is_held() && is_locked_out(from, request, is_hint)) [[unlikely]] {
     return enqueue(from, request, is_hint);
   }
@@ -39,6 +39,8 @@ void RequestQueue::admit(NodeNumber from, const Request& request, bool is_hint) 
   }
   if (is_open_ && !held_up_.contains(from)) {
     if (!gate_.has_room() || QUORIS_FAULT_POINT("data: the primary is overloaded")) {
+      // The fault point stands for an older release, which lets later requests overtake.
+      if (!gate_.has_room()) limit_.note_refused(from, request);
       return context_.refuse(from, request);
     }
     if (is_hint) return runner_.run_hint(from, request);
@@ -56,10 +58,10 @@ void RequestQueue::admit(NodeNumber from, const Request& request, bool is_hint) 
 }
 
 void RequestQueue::enqueue(NodeNumber from, const Request& request, bool is_hint) {
-  const size_t shares = is_hint ? 2 : 1;
-  if (waiting_.size() >= shares * kQueuedMax || waiting_bytes_ >= shares * kQueuedBytesMax) {
-    return context_.refuse(from, request);
-  }
+  const QueueLimit::Size queued{.requests = waiting_.size(), .bytes = waiting_bytes_};
+  const bool fits =
+      is_hint ? limit_.is_below(queued, kHintLimitFactor) : limit_.admit(from, request, queued);
+  if (!fits) return context_.refuse(from, request);
   waiting_.push_back({.from = from, .request = request, .is_hint = is_hint});
   waiting_bytes_ += request.content.size();
 }
@@ -145,6 +147,7 @@ size_t RequestQueue::cancel(NodeNumber from, std::span<const uint64_t> ids) {
 
 void RequestQueue::drop_requests_of(NodeNumber node) {
   held_up_.erase(node);
+  limit_.forget(node);
   drop_if([node](const Waiting& one) { return one.from == node; });
 }
 

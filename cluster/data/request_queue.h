@@ -13,6 +13,7 @@
 #include <set>
 #include <span>
 
+#include "cluster/data/queue_limit.h"
 #include "cluster/data/request_runner.h"
 #include "cluster/data/transactions/partition_locks.h"
 
@@ -85,6 +86,7 @@ class RequestQueue {
   std::set<std::pair<NodeNumber, uint64_t>> locked_out_;  // connections that wait for locks
   std::deque<Waiting> waiting_;
   size_t waiting_bytes_ = 0;
+  QueueLimit limit_{{.requests = 10'000, .bytes = size_t{16} << 20}};
   std::set<NodeNumber> held_up_;  // coordinators whose requests wait although the queue is open
   bool waits_for_room_ = false;   // a request waits for buffer space for its reply
   uint64_t lacks_since_us_ = 0;   // when a replica that ALL needs went missing; 0 if none is

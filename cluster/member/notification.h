@@ -27,6 +27,8 @@ struct Notification {
     slowlog = 11,       // reads or resets the slow log
     monitor = 12,       // starts, renews or ends the subscription of MONITOR CLUSTER
     monitor_line = 13,  // `text` is a line for MONITOR CLUSTER
+    // Asks the sequencer to end a script between its runs. Needs topology::Feature::rerun_kill.
+    kill_reruns = 14,
   };
 
   Kind kind = Kind::message;

@@ -72,6 +72,14 @@ BatchId Requests::newest_committed() const { return replicator_.records().newest
 
 void Requests::note_committed(BatchId batch) { replicator_.records().note_committed(batch); }
 
+bool Requests::is_transaction(const Command& command) const {
+  return replicator_.connection_order().is_for_sequencer(command);
+}
+
+size_t Requests::transient_memory() const { return replicator_.records().transient_memory(); }
+
+bool Requests::kill_reruns() { return replicator_.sequencer().kill_reruns(); }
+
 void Requests::pause_sequencer(uint64_t duration_us) { replicator_.sequencer().pause(duration_us); }
 
 BatchId Requests::newest_applied(PartitionIndex partition) const {

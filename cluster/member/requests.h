@@ -78,6 +78,13 @@ class Requests {
   // Returns the newest batch that the local replica has applied.
   [[nodiscard]] BatchId newest_applied(PartitionIndex partition) const;
 
+  // Returns true if submit() would send the command to the sequencer.
+  [[nodiscard]] bool is_transaction(const Command& command) const;
+  // Returns the bytes of the store that open transactions are about to free.
+  [[nodiscard]] size_t transient_memory() const;
+  // Fails the script that this node's sequencer keeps rerunning. Returns false if there is none.
+  [[nodiscard]] bool kill_reruns();
+
   // Makes this node's sequencer begin no batch for this long; 0 resumes.
   void pause_sequencer(uint64_t duration_us);
 

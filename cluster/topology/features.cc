@@ -34,7 +34,7 @@ Release first_release_with(Feature feature) {
     case Feature::host_domains:
     case Feature::partition_pins:
     case Feature::grant_metadata:
-    case Feature::transaction_window:
+    case Feature::rerun_kill:
     case Feature::rename_mutation:
       break;
   }

@@ -16,12 +16,12 @@ struct Member;
 
 // Not persisted and not sent.
 enum class Feature : uint8_t {
-  node_health,         // reports about the data path, and degraded members in the map
-  host_domains,        // placement keeps the replicas of a partition on different hosts
-  partition_pins,      // partitions pinned to the replicas of the sequencer's partition
-  grant_metadata,      // lock grants that describe keys without their values
-  transaction_window,  // flow control between coordinators and the sequencer
-  rename_mutation,     // store::DataFormat::renames
+  node_health,      // reports about the data path, and degraded members in the map
+  host_domains,     // placement keeps the replicas of a partition on different hosts
+  partition_pins,   // partitions pinned to the replicas of the sequencer's partition
+  grant_metadata,   // lock grants that describe keys without their values
+  rerun_kill,       // SCRIPT KILL reaches a script that the sequencer keeps rerunning
+  rename_mutation,  // store::DataFormat::renames
 };
 
 // Is set, for good, once a member has stored a rename mutation. Releases before 0.3.0 cannot

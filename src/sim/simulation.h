@@ -68,6 +68,8 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
   uint64_t think_us = SimClient::Options().think_us;
   uint64_t pipeline_permille = SimClient::Options().pipeline_permille;
   bool has_fault_points = false;
+  bool has_tiny_limits =
+      false;  // the seed may shrink the limits whose names begin with "overload:"
 
   [[nodiscard]] bool is_given(std::string_view option) const { return given.contains(option); }
 

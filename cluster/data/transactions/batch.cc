@@ -1,10 +1,13 @@
 #include "cluster/data/transactions/batch.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "base/units.h"
 #include "cluster/data/request_faults.h"
 #include "cluster/member/contract/timing.h"
 
@@ -25,6 +28,10 @@ constexpr size_t kRunBytes = size_t{4} << 20;
 // After this many runs a batch commits the requests that are ready instead of locking more. Its
 // time stops advancing, so that keys named after the time stay the same.
 constexpr unsigned kEagerRunsMax = 3;
+
+// A script gets this many runs however long each takes, so that a slow one can follow a few links
+// from key to key. More runs let a script that never repeats its keys delay others for longer.
+constexpr unsigned kSlowRunsMax = 8;
 
 // Returns true if this node's replica of the partition can be expected to have the primary's
 // values.
@@ -117,8 +124,8 @@ void Batch::advance() {
   }
   if (request_locks()) return;
   // Without a grant, the sequencer's own partition says whether memory is full.
-  if (locks_.shares().empty())
-    refusals_ = context_.transactions().on_locked(kSequencerPartition, {});
+  if (std::ranges::any_of(requests_, is_keyless, &Transaction::needs))
+    refusals_.set_for_keyless(context_.transactions().on_locked(kSequencerPartition, {}));
   Run result;
   {
     Workspace workspace(context_, locks_, cache_);
@@ -133,16 +140,43 @@ void Batch::advance() {
   }
   ++context_.transaction_stats().reruns;
   trace(TransactionEvent::run_undone);
-  const uint64_t searched_us = runs_ > kEagerRunsMax ? context_.busy().working_us() - began_us_ : 0;
-  if (requests_.size() > 1 && searched_us > member::timing().shared_key_search_us) {
-    requests_.front().runs_alone = true;
-    phase_ = Phase::failed;
-    return;
-  }
-  if (searched_us > context_.timeouts().key_search_us())
-    return exceed_limit(TransactionFailure::unstable_keys);
+  if (stop_reruns()) return;
   set_aside_unavailable();
   for (const Transaction& transaction : requests_) locks_.add(transaction.needs);
+}
+
+// --- reruns -------------------------------------------------------------------------------------
+
+uint64_t Batch::searched_us() const {
+  return runs_ > kEagerRunsMax ? context_.busy().working_us() - began_us_ + busy_runs_us_ : 0;
+}
+
+bool Batch::stop_reruns() {
+  if (runs_ <= kEagerRunsMax) return false;
+  Transaction& first = requests_.front();
+  if (first.is_cancelled ||
+      (requests_.size() > 1 && searched_us() > member::timing().shared_key_search_us)) {
+    first.runs_alone = true;
+    phase_ = Phase::failed;
+    return true;
+  }
+  const uint64_t excused_us = runs_ < kSlowRunsMax ? busy_runs_us_ : 0;
+  if (searched_us() <= context_.timeouts().key_search_us() + excused_us) return false;
+  context_.log(fmt::format(
+      "A script across partitions has failed, because it still used new keys after {} runs. "
+      "Other transactions have waited for {} ms",
+      runs_, searched_us() / kUsPerMs));
+  exceed_limit(TransactionFailure::unstable_keys);
+  return true;
+}
+
+bool Batch::kill_reruns() {
+  if (phase_ != Phase::locking || searched_us() <= member::timing().shared_key_search_us) {
+    return false;
+  }
+  requests_.front().failure = TransactionFailure::killed;
+  phase_ = Phase::failed;
+  return true;
 }
 
 // --- locks --------------------------------------------------------------------------------------
@@ -212,6 +246,7 @@ void Batch::on_answer(const Answer& answer, Grant* grant) {
   --awaited_;
   if (answer.outcome == Outcome::unavailable) {
     phase_ = Phase::unavailable;
+    lacking_ = partition;
     return;
   }
   if (answer.outcome != Outcome::done) return fail(partition);
@@ -223,7 +258,7 @@ void Batch::on_answer(const Answer& answer, Grant* grant) {
   has_grant_ = true;
   borrowed_bytes_ += grant->values.size();
   granted_ms_ = std::max(granted_ms_, grant->now_ms);
-  refusals_.add(grant->refusals);
+  refusals_.add(partition, grant->refusals);
   // The first state is enough: the link changes nothing in a partition while that has locks.
   if (!grant->link_state.empty()) link_states_.try_emplace(partition, std::move(grant->link_state));
 }
@@ -233,7 +268,10 @@ void Batch::on_answer(const Answer& answer, Grant* grant) {
 void Batch::run_request(Transaction& transaction, Workspace& workspace) {
   member::TransactionRunner& runner = context_.transactions();
   const Request& request = transaction.request;
-  runner.begin_request(request.id * (uint64_t{1} << kNodeNumberBits) + raw(transaction.from));
+  PartitionRefusals::OfRequest own = refusals_.of(transaction.needs);
+  runner.begin_request(request.id * (uint64_t{1} << kNodeNumberBits) + raw(transaction.from),
+                       std::move(own.refusals));
+  workspace.set_ignored_refusals(std::move(own.ignored));
   if (transaction.failure) {
     transaction.reply = runner.failure_reply(request.content, *transaction.failure);
     return;
@@ -253,9 +291,9 @@ Batch::Run Batch::run(Workspace& workspace) {
   store::Outbox& outbox = context_.parts().outbox;
   member::TransactionRunner& runner = context_.transactions();
   const uint64_t began_us = context_.now_us();
+  const uint64_t busy_us = context_.busy().busy_us();
   outbox.begin();
-  runner.begin_run({.refusals = refusals_,
-                    .link_states = link_states_,
+  runner.begin_run({.link_states = link_states_,
                     .earliest_ms = granted_ms_,
                     .keeps_time = runs_ >= kEagerRunsMax,
                     .is_speculative = [&workspace] { return workspace.is_speculative(); }});
@@ -283,6 +321,7 @@ Batch::Run Batch::run(Workspace& workspace) {
     result.mutations = workspace.split(outbox.open_batch().first(kept_mutations));
   runner.end_run(result.kept);
   outbox.end();
+  busy_runs_us_ += context_.busy().busy_us() - busy_us;
   return result;
 }
 

@@ -7,8 +7,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
+#include "cluster/data/transactions/partition_refusals.h"
 #include "cluster/data/transactions/step_sender.h"
 #include "cluster/data/transactions/transaction_queue.h"
 #include "cluster/data/transactions/workspace.h"
@@ -22,7 +24,7 @@ class Batch {
     voting,
     voted,        // all partitions have voted yes, so the batch may commit
     failed,       // the batch must be aborted, and its requests run again
-    unavailable,  // like `failed`, but its level ALL can't be met
+    unavailable,  // like `failed`, but a partition can't meet the level ALL
   };
 
   Batch(Context& context, StepSender& sender, ValueCache& cache, TransactionQueue& queue,
@@ -35,6 +37,9 @@ class Batch {
   [[nodiscard]] Level level() const { return level_; }
 
   [[nodiscard]] bool has_written() const { return has_written_; }
+
+  // Returns true for the partition that has caused Phase::unavailable.
+  [[nodiscard]] bool lacks_replica(PartitionIndex partition) const { return partition == lacking_; }
 
   // From the voting phase on, these are the requests that will commit. The others were put back.
   [[nodiscard]] Transactions& requests() { return requests_; }
@@ -57,6 +62,8 @@ class Batch {
   void advance();
   // `grant` is the decoded reply to a lock request, whose values are in the cache already.
   void on_answer(const Answer& answer, Grant* grant);
+  // Fails the first request if it has long been finding new keys. Returns false otherwise.
+  [[nodiscard]] bool kill_reruns();
   // Fails the batch if an epoch that it relies on has ended.
   void check_epochs();
   // Fails the batch if a partition does not respond.
@@ -79,6 +86,10 @@ class Batch {
   void set_aside_unavailable();
   [[nodiscard]] Run run(Workspace& workspace);
   void run_request(Transaction& transaction, Workspace& workspace);
+  // Returns the age of the batch once its first request keeps finding new keys, and 0 until then.
+  [[nodiscard]] uint64_t searched_us() const;
+  // Fails the batch if its first request may not run again. Returns true in that case.
+  [[nodiscard]] bool stop_reruns();
   void request_votes(Run& run);
   void await(PartitionIndex partition, LockSet::Share& share, const SentStep& sent);
   void start_timeout(size_t bytes);
@@ -101,7 +112,8 @@ class Batch {
   bool has_grown_ = false;
   bool has_written_ = false;
   bool is_traced_ = false;
-  member::Refusals refusals_;
+  PartitionRefusals refusals_;
+  std::optional<PartitionIndex> lacking_;
   member::LinkStates link_states_;
   int64_t granted_ms_ = 0;  // the latest time of any grant
   size_t borrowed_bytes_ = 0;
@@ -109,6 +121,7 @@ class Batch {
   uint64_t busy_before_us_;  // this node's total busy time when the batch began
   uint64_t sent_us_ = 0;     // when the awaited steps were sent
   uint64_t due_us_ = 0;
+  uint64_t busy_runs_us_ = 0;  // the time of its own runs that BusyWatch::working_us() leaves out
 };
 
 }  // namespace quoris::data

@@ -38,7 +38,7 @@ bool ConnectionOrder::delays(uint64_t connection) const {
 }
 
 void ConnectionOrder::choose_route(Command& command) const {
-  if (command.script != 0 && is_redirected(command.script)) command.partition = sequencer();
+  if (is_for_sequencer(command)) command.partition = sequencer();
 }
 
 void ConnectionOrder::submit(Command&& command, Ended&& ended) {

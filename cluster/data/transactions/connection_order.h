@@ -46,6 +46,11 @@ class ConnectionOrder {
 
   void note_redirected(uint64_t script);
 
+  [[nodiscard]] bool is_for_sequencer(const Command& command) const {
+    return command.partition == sequencer() ||
+           (command.script != 0 && is_redirected(command.script));
+  }
+
   // Submits the requests that need not wait any longer. Call it after requests have ended.
   void advance();
   // Forgets the partitions that have settled without a probe.

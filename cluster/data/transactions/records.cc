@@ -1,7 +1,11 @@
 #include "cluster/data/transactions/records.h"
 
+#include <unordered_set>
+
 #include "base/assert.h"
 #include "base/field_codec.h"
+#include "base/planted.h"
+#include "persistence/mutation_codec.h"
 
 namespace quoris::data {
 
@@ -16,7 +20,53 @@ std::string_view Records::find(PartitionIndex partition, std::string_view name) 
 Records::Summary Records::summary(PartitionIndex partition) const {
   FieldReader reader(find(partition, kPartitionRecordKey));
   Summary summary;
-  return reader.get(summary.applied) && reader.get(summary.is_prepared) ? summary : Summary();
+  const bool is_good = reader.get(summary.applied) && reader.get(summary.is_prepared) &&
+                       (!summary.is_prepared || reader.get(summary.prepared));
+  return is_good ? summary : Summary();
+}
+
+void Records::note_changed(PartitionIndex partition) {
+  const Summary current = summary(partition);
+  note_committed(current.applied);
+  transient_memory_.reset();
+  if (current.is_prepared) {
+    prepared_[partition] = {.batch = current.prepared,
+                            .record_bytes = store_.db(layout_.records(partition)).memory()};
+  } else {
+    prepared_.erase(partition);
+  }
+}
+
+size_t Records::removed_bytes(PartitionIndex partition) const {
+  if (QUORIS_PLANTED("overload: a renamed value counts twice")) return 0;
+  const PartitionRecord record = read(partition);
+  std::vector<store::Mutation> mutations;
+  if (!record.prepared || !persistence::decode_batches(record.prepared->mutations, mutations)) {
+    return 0;
+  }
+  std::unordered_set<const store::Entry*> removed;
+  size_t bytes = 0;
+  for (const store::Mutation& mutation : mutations) {
+    if (mutation.kind != store::MutationKind::remove || !layout_.holds_keys(mutation.db)) continue;
+    store::Keyspace* const keyspace = store_.find(mutation.db);
+    const store::Entry* const entry =
+        keyspace == nullptr ? nullptr : keyspace->find(keyspace->hashed(mutation.key));
+    if (entry != nullptr && removed.insert(entry).second) bytes += entry->memory();
+  }
+  return bytes;
+}
+
+size_t Records::transient_memory() {
+  if (transient_memory_) return *transient_memory_;
+  size_t bytes = 0;
+  for (auto& [partition, one] : prepared_) {
+    if (!QUORIS_PLANTED("overload: a prepare record counts as data")) bytes += one.record_bytes;
+    if (one.batch > newest_committed_) continue;
+    if (!one.removed_bytes) one.removed_bytes = removed_bytes(partition);
+    bytes += *one.removed_bytes;
+  }
+  transient_memory_ = bytes;
+  return bytes;
 }
 
 PartitionRecord Records::read(PartitionIndex partition) const {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -57,6 +58,7 @@ class Records {
   struct Summary {
     BatchId applied{0};
     bool is_prepared = false;
+    BatchId prepared{0};
   };
 
   [[nodiscard]] Summary summary(PartitionIndex partition) const;
@@ -75,9 +77,22 @@ class Records {
   void note_committed(BatchId batch) { newest_committed_ = std::max(newest_committed_, batch); }
 
   // Called for each partition at startup, and whenever its records have changed.
-  void note_changed(PartitionIndex partition) { note_committed(summary(partition).applied); }
+  void note_changed(PartitionIndex partition);
+
+  // Returns the bytes of the store that are about to be freed, and so must cause no eviction: the
+  // prepare records, and the keys that a committed batch has yet to remove. A renamed value exists
+  // twice while only its new partition has applied the batch.
+  [[nodiscard]] size_t transient_memory();
 
  private:
+  struct Prepared {
+    BatchId batch{0};
+    size_t record_bytes = 0;
+    std::optional<size_t> removed_bytes = {};  // computed on demand
+  };
+
+  // Returns the memory of the keys that the partition's prepare record removes.
+  [[nodiscard]] size_t removed_bytes(PartitionIndex partition) const;
   [[nodiscard]] std::string_view find(PartitionIndex partition, std::string_view name) const;
   void put(PartitionIndex partition, std::string_view name, std::string_view value, int64_t now_ms);
 
@@ -85,6 +100,8 @@ class Records {
   store::Outbox& outbox_;
   store::PartitionLayout layout_;
   BatchId newest_committed_{0};
+  std::map<PartitionIndex, Prepared> prepared_;
+  std::optional<size_t> transient_memory_;  // cached until a record changes
 };
 
 }  // namespace quoris::data

@@ -27,7 +27,11 @@ constexpr unsigned kExcusedAbortsMax = 8;
 
 void Sequencer::admit(NodeNumber from, Request&& request) {
   const bool is_current = own().primary_role() != nullptr && request.where.epoch == epoch_;
-  if (!is_current || !request.retry || !queue_.has_room()) return context_.refuse(from, request);
+  if (!is_current || !request.retry || limit_.follows_refused(from, request) ||
+      !limit_.admit(from, request, {.requests = queue_.size(), .bytes = queue_.bytes()}) ||
+      QUORIS_FAULT_POINT("data: the primary is overloaded")) {
+    return context_.refuse(from, request);
+  }
   Transaction transaction{
       .from = from, .request = std::move(request), .since_us = context_.busy().working_us()};
   member::Footprint& footprint = context_.footprint();
@@ -58,6 +62,7 @@ void Sequencer::drop_requests_of(NodeNumber node) {
   const auto matches = [node](const Transaction& one) { return one.from == node; };
   if (batch_ && std::ranges::any_of(batch_->requests(), matches)) abort();
   queue_.drop_if(matches);
+  limit_.forget(node);
 }
 
 void Sequencer::refuse(const Transaction& transaction, Outcome outcome) {
@@ -316,6 +321,7 @@ void Sequencer::decide() {
   context_.touched().add(kSequencerPartition);
   ++context_.transaction_stats().batches;
   context_.transaction_stats().requests += batch_->requests().size();
+  queue_.note_served(batch_->requests());
   end_batch();
 }
 
@@ -326,11 +332,16 @@ void Sequencer::abort() {
   for (const PartitionIndex partition : batch_->partitions())
     sender_.abort(partition, batch_->id());
   if (batch_->phase() == Batch::Phase::unavailable) {
-    for (const Transaction& one : batch_->requests()) refuse(one, Outcome::unavailable);
+    const auto lacks_replica = [this](PartitionIndex one) { return batch_->lacks_replica(one); };
+    batch_->requests().remove_if([&](const Transaction& one) {
+      if (!needs_any(one, lacks_replica)) return false;
+      refuse(one, Outcome::unavailable);
+      return true;
+    });
   } else {
     for (Transaction& one : batch_->requests()) ++one.aborts;
-    queue_.put_back(batch_->requests());
   }
+  queue_.put_back(batch_->requests());
   end_batch();
   if (own().entry().epoch == epoch_) sender_.ping(batch_id(epoch_, last_number_));
 }

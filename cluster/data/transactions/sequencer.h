@@ -16,6 +16,7 @@
 #include <span>
 
 #include "cluster/data/partition.h"
+#include "cluster/data/queue_limit.h"
 #include "cluster/data/transactions/batch.h"
 #include "cluster/data/transactions/commit_log.h"
 
@@ -35,6 +36,8 @@ class Sequencer {
   size_t cancel(NodeNumber from, std::span<const uint64_t> ids);
   // Drops a restarted node's requests, because its new process would take the answers for its own.
   void drop_requests_of(NodeNumber node);
+
+  [[nodiscard]] bool kill_reruns() { return batch_ && batch_->kill_reruns(); }
 
   // Begins no batch for this long. Replaces an earlier pause, so 0 resumes.
   void pause(uint64_t duration_us) { paused_until_us_ = context_.now_us() + duration_us; }
@@ -84,6 +87,8 @@ class Sequencer {
   CommitLog commits_{context_, sender_};
   ValueCache cache_;
   TransactionQueue queue_;
+  // The limit has room for the full windows of 32 nodes (server/connection/backpressure.h).
+  QueueLimit limit_{{.requests = 32'768, .bytes = size_t{64} << 20}};
   std::optional<Batch> batch_;
 
   Epoch epoch_{0};  // the epoch of partition 0 to which the state belongs

@@ -9,22 +9,34 @@ namespace quoris::data {
 
 namespace {
 
-constexpr size_t kWaitingTransactionsMax = 10'000;
-constexpr size_t kWaitingTransactionBytesMax = size_t{64} << 20;
-
 // A larger batch shares its round trips among more requests, but holds its locks for longer.
 constexpr size_t kBatchRequestsMax = 256;
 
-}  // namespace
-
-bool TransactionQueue::has_room() const {
-  return waiting_.size() < kWaitingTransactionsMax && bytes_ < kWaitingTransactionBytesMax &&
-         !QUORIS_FAULT_POINT("data: the primary is overloaded");
+bool has_earlier_round(const Transaction& one, const Transaction& other) {
+  return one.round < other.round;
 }
+
+}  // namespace
 
 void TransactionQueue::add(Transaction&& transaction) {
   bytes_ += transaction.request.content.size();
-  waiting_.push_back(std::move(transaction));
+  uint64_t& last_round = last_rounds_[transaction.connection()];
+  last_round = std::max(last_round, round_) + 1;
+  if (!QUORIS_PLANTED("overload: transactions run in the order of arrival")) {
+    transaction.round = last_round;
+  }
+  arrivals_.push_back(std::move(transaction));
+}
+
+void TransactionQueue::merge_arrivals() {
+  arrivals_.sort(has_earlier_round);
+  waiting_.merge(arrivals_, has_earlier_round);
+}
+
+void TransactionQueue::note_served(const Transactions& batch) {
+  for (const Transaction& one : batch) round_ = std::max(round_, one.round);
+  std::erase_if(last_rounds_,
+                [this](const auto& one) { return one.second <= round_ || size() == 0; });
 }
 
 void TransactionQueue::put_back(Transactions& transactions) {
@@ -35,11 +47,14 @@ void TransactionQueue::put_back(Transactions& transactions) {
     transactions.remove_if([](const Transaction& one) { return one.is_cancelled; });
   }
   for (const Transaction& one : transactions) bytes_ += one.request.content.size();
-  waiting_.splice(waiting_.begin(), transactions);
+  transactions.sort(has_earlier_round);
+  transactions.merge(waiting_, has_earlier_round);
+  waiting_.swap(transactions);
 }
 
 bool TransactionQueue::has_room_in(const Transactions& batch) {
-  return batch.empty() || (batch.size() < kBatchRequestsMax && !batch.front().runs_alone);
+  const size_t size_max = QUORIS_LIMIT("overload: tiny batches", kBatchRequestsMax, 8);
+  return batch.empty() || (batch.size() < size_max && !batch.front().runs_alone);
 }
 
 bool TransactionQueue::fits(const Transaction& transaction, const Transactions& batch) {

@@ -1,11 +1,14 @@
 // TransactionQueue: the requests that wait at the sequencer, and the choice of the next batch.
 //
+// Connections take turns: the queue is sorted by round, and a connection has one request in each.
+// So a new connection's request waits for about two rounds, however deep the other pipelines are.
+//
 // Invariant: the requests of one connection leave the queue in the order of their arrival.
-// Limit: a request beyond 10,000 or 64 MiB is refused, and its coordinator sends it again.
 #pragma once
 
 #include <cstdint>
 #include <list>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -27,6 +30,7 @@ struct Transaction {
   unsigned timeouts = 0;   // how many of its batches have timed out
   unsigned aborts = 0;     // how many of its batches were aborted
   uint64_t trace = 0;      // from TransactionRunner::begin_trace()
+  uint64_t round = 0;      // set by TransactionQueue
   bool is_looked_up = false;
   bool runs_alone = false;  // a batch with this request has exceeded a limit
   bool is_cancelled = false;
@@ -52,10 +56,12 @@ using Transactions = std::list<Transaction>;
 
 class TransactionQueue {
  public:
-  [[nodiscard]] bool has_room() const;
   void add(Transaction&& transaction);
-  // Returns the requests of a batch to the front of the queue, except for the cancelled ones.
+  // Returns the requests of a batch to the front of their rounds, except for the cancelled ones.
   void put_back(Transactions& transactions);
+
+  // Called with the requests of a batch that has been decided. New connections join the next round.
+  void note_served(const Transactions& batch);
 
   enum class Choice : uint8_t { run, wait, drop };
 
@@ -63,6 +69,7 @@ class TransactionQueue {
   template <class Choose>
   void fill(Transactions& batch, const Choose& choose) {
     std::set<std::pair<NodeNumber, uint64_t>> held;
+    merge_arrivals();
     for (auto next = waiting_.begin(); next != waiting_.end() && has_room_in(batch);) {
       const auto one = next++;
       const bool may_join = !held.contains(one->connection()) && fits(*one, batch);
@@ -78,21 +85,25 @@ class TransactionQueue {
         waiting_.erase(one);
       }
     }
+    if (waiting_.empty() && batch.empty()) last_rounds_.clear();
   }
 
   // Removes the requests that match, and returns their number.
   template <class Predicate>
   size_t drop_if(const Predicate& matches) {
-    return waiting_.remove_if([&](const Transaction& one) {
+    return waiting().remove_if([&](const Transaction& one) {
       if (!matches(one)) return false;
       bytes_ -= one.request.content.size();
       return true;
     });
   }
 
-  [[nodiscard]] Transactions& waiting() { return waiting_; }
+  [[nodiscard]] Transactions& waiting() {
+    merge_arrivals();
+    return waiting_;
+  }
 
-  [[nodiscard]] size_t size() const { return waiting_.size(); }
+  [[nodiscard]] size_t size() const { return waiting_.size() + arrivals_.size(); }
 
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
@@ -100,8 +111,13 @@ class TransactionQueue {
   [[nodiscard]] static bool has_room_in(const Transactions& batch);
   [[nodiscard]] static bool fits(const Transaction& transaction, const Transactions& batch);
   [[nodiscard]] static bool keeps_order();
+  void merge_arrivals();
 
   Transactions waiting_;
+  Transactions arrivals_;  // not yet sorted into `waiting_`
+  uint64_t round_ = 0;     // the latest round of which a request was served
+  // The round of each connection's last request, if that is later.
+  std::map<std::pair<NodeNumber, uint64_t>, uint64_t> last_rounds_;
   size_t bytes_ = 0;
 };
 

@@ -116,6 +116,7 @@ void Workspace::add_placeholders() {
 void Workspace::on_key(DbIndex db, const store::HashedKey& key) {
   if (!layout_.is_workspace(db)) return;
   const DbIndex database = layout_.number_of(db);
+  if (!ignored_refusals_.empty()) check_refusals(database, key.bytes);
   const uint64_t id = key_id(database, key.hash);
   if (locks_.find(id) != nullptr) return;
   if (!QUORIS_PLANTED("transactions: a key is used without its lock")) is_speculative_ = true;
@@ -131,8 +132,15 @@ void Workspace::on_key(DbIndex db, const store::HashedKey& key) {
   move_in(met_.emplace_back(needs_->keys.back()), store::kNoVersion);
 }
 
+void Workspace::check_refusals(DbIndex database, std::string_view key) {
+  if (!std::ranges::binary_search(ignored_refusals_, context_.partition_of(key))) return;
+  is_speculative_ = true;
+  needs_->keys.push_back(needed_key(context_, database, key));
+  std::erase(ignored_refusals_, needs_->keys.back().partition);
+}
+
 void Workspace::require(const Listing& listing) {
-  if (locks_.has(listing)) return;
+  if (locks_.has(listing) && ignored_refusals_.empty()) return;
   is_speculative_ = needs_->is_whole = true;
   if (std::ranges::find(needs_->listings, listing) == needs_->listings.end()) {
     needs_->listings.push_back(listing);
@@ -156,7 +164,7 @@ size_t Workspace::on_count(DbIndex db) {
 
 void Workspace::on_flush(DbIndex /*db*/) {
   has_flushed_ = true;
-  if (!locks_.is_whole()) is_speculative_ = needs_->is_whole = true;
+  if (!locks_.is_whole() || !ignored_refusals_.empty()) is_speculative_ = needs_->is_whole = true;
 }
 
 void Workspace::end_request(std::span<const store::Mutation> mutations) {

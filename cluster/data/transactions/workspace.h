@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <span>
 #include <unordered_set>
+#include <utility>
 #include <vector>
 
 #include "cluster/data/context.h"
@@ -41,6 +42,12 @@ class Workspace final : public store::KeyObserver {
 
   // Records in `needs` what the following commands use without a lock.
   void begin_request(Needs& needs) { needs_ = &needs; }
+
+  // Names the partitions whose refusals the following commands don't obey, in ascending order.
+  // Using one of them makes the run speculative, even if another request has locked the key.
+  void set_ignored_refusals(std::vector<PartitionIndex> partitions) {
+    ignored_refusals_ = std::move(partitions);
+  }
 
   // Checks that the request's mutations are covered by locks.
   void end_request(std::span<const store::Mutation> mutations);
@@ -72,6 +79,7 @@ class Workspace final : public store::KeyObserver {
   bool move_in(const Needs::Key& key, store::Version version);
   void add_placeholders();
   void require(const Listing& listing);
+  void check_refusals(DbIndex database, std::string_view key);
 
   Context& context_;
   store::Store& store_;
@@ -83,6 +91,7 @@ class Workspace final : public store::KeyObserver {
   std::deque<Needs::Key> met_;
   std::unordered_map<uint64_t, const Needs*> met_by_;  // the last request that met each key
   Needs* needs_ = nullptr;
+  std::vector<PartitionIndex> ignored_refusals_;
   bool is_speculative_ = false;
   bool has_flushed_ = false;
 };

@@ -43,7 +43,7 @@ struct Footprint {
 // What each locked partition has said of the REPLICAOF link. The bytes are opaque to the data path.
 using LinkStates = std::map<PartitionIndex, std::string>;
 
-// The reasons for which the partitions of a batch refuse commands. Empty errors mean none.
+// The reasons for which the partitions of a request refuse commands. Empty errors mean none.
 struct Refusals {
   bool is_out_of_memory = false;
   std::string of_writes;
@@ -100,7 +100,6 @@ class TransactionRunner {
 
   // --- at the sequencer --------------------------------------------------------------------------
   struct Run {
-    Refusals refusals;
     LinkStates link_states;
     int64_t earliest_ms = 0;  // the run's time is not before this
     bool keeps_time = false;  // use the time of the previous run instead
@@ -115,7 +114,7 @@ class TransactionRunner {
   // after a call of begin_request(). REQUIRES: a batch of the outbox is open.
   virtual void begin_run(Run run) = 0;
   // The same `seed` makes a request draw the same random numbers in each run.
-  virtual void begin_request(uint64_t seed) = 0;
+  virtual void begin_request(uint64_t seed, Refusals refusals) = 0;
   // Returns true if SCRIPT KILL has ended a script of this run.
   [[nodiscard]] virtual bool was_killed() const = 0;
   // Undoes the whole run, and saves the messages of its first `kept` requests for publish().

@@ -1,11 +1,52 @@
 #include "server/connection/backpressure.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/fault_point.h"
+#include "base/planted.h"
 #include "server/connection/session.h"
 
 namespace quoris::server {
+
+namespace {
+
+// A request costs its size in bytes, but at least the minimum of its kind. A larger window keeps a
+// slow link fuller. A smaller one shortens the queues in which a light client's request waits.
+constexpr size_t kWindowBytes = size_t{32} << 20;
+constexpr size_t kCommandCostMin = kWindowBytes / 8192;
+constexpr size_t kScriptCostMin = kWindowBytes / 2048;
+constexpr size_t kTransactionCostMin = kWindowBytes / 1024;
+
+// What a client may use of a full window, so that its replies still share a write to the socket.
+constexpr size_t kWindowShareMin = 16 * kCommandCostMin;
+
+}  // namespace
+
+size_t Backpressure::open_request(const member::Command& command) {
+  size_t cost = command.runs_script ? kScriptCostMin : kCommandCostMin;
+  if (replication_.requests().is_transaction(command)) cost = kTransactionCostMin;
+  cost = std::max(cost, command.content.size());
+  ++open_requests_;
+  window_used_ += cost;
+  command_cost_ += cost;
+  return cost;
+}
+
+void Backpressure::enforce_window(Session& session) {
+  // An estimate, which takes the client's earlier commands to be like its last one.
+  const size_t used =
+      std::min(window_used_, session.open_slots() * std::exchange(command_cost_, 0));
+  const size_t window = QUORIS_LIMIT("overload: a tiny window", kWindowBytes, kWindowShareMin);
+  if (used < kWindowShareMin || window_used_ + used < window) [[likely]]
+    return;
+  // The REPLICAOF link can't slow its source down, and would only fall behind.
+  if (session.output().is_full || session.is_source) return;
+  if (QUORIS_PLANTED("overload: a full window pauses no client")) return;
+  QUORIS_REACHED("server: the window pauses a client");
+  ++pauses_;
+  replies_.hold(session);
+}
 
 void Backpressure::stop_publisher(Session& session) {
   QUORIS_REACHED("server: a publisher waits for a link");
@@ -22,6 +63,7 @@ void Backpressure::forget(Session& session) {
 void Backpressure::begin_commands() {
   // Discard congestion caused by expiry and forwarded commands: no local client is responsible.
   static_cast<void>(replication_.take_congested_notification());
+  command_cost_ = 0;
   if (stopped_.empty() || replication_.has_congested_link()) return;
   for (const SlotId slot : std::exchange(stopped_, {})) replies_.fill(slot, std::string_view());
 }

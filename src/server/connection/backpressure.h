@@ -3,6 +3,12 @@
 // A client is paused while too many bytes of its commands are unanswered (reply_queue.h), and after
 // it publishes a message to a congested link. Its socket is not read meanwhile, so TCP slows it
 // down. Replies are bounded at the primary (cluster/data/deferred_requests.h).
+//
+// All clients of the node also share one window of open requests. A client is paused once it uses
+// as much of the window as is still free, until its own requests have ended. So busy clients get
+// about equal shares, and a client without open requests never waits, even if a failed node keeps
+// the window full.
+// Source: Choudhury and Hahne, "Dynamic queue length thresholds" (1998).
 #pragma once
 
 #include <span>
@@ -27,7 +33,21 @@ class Backpressure {
       replies_.charge(session, bytes);
     if (replication_.take_congested_notification()) [[unlikely]]
       stop_publisher(session);
+    if (command_cost_ > 0) enforce_window(session);
   }
+
+  // Counts a request as open. Returns its cost, which must be passed to close_request() at its end.
+  [[nodiscard]] size_t open_request(const member::Command& command);
+
+  void close_request(size_t cost) {
+    --open_requests_;
+    window_used_ -= cost;
+  }
+
+  [[nodiscard]] size_t open_requests() const { return open_requests_; }
+
+  // Returns how often the window has paused a client.
+  [[nodiscard]] uint64_t pauses() const { return pauses_; }
 
   // Resumes publishers once no link is congested. Called each turn, just before client commands.
   void begin_commands();
@@ -37,10 +57,15 @@ class Backpressure {
 
  private:
   void stop_publisher(Session& session);
+  void enforce_window(Session& session);
 
   Replies& replies_;
   member::Replication& replication_;
   std::vector<SlotId> stopped_;  // empty reply slots that keep publishers paused
+  size_t open_requests_ = 0;
+  size_t window_used_ = 0;
+  size_t command_cost_ = 0;  // of the requests that the running command has opened
+  uint64_t pauses_ = 0;
 };
 
 }  // namespace quoris::server

@@ -32,9 +32,20 @@ Session::~Session() = default;
 
 Runtime& Session::runtime() const { return connections_.runtime_; }
 
+bool Session::has_backlog() const {
+  return progress.is_behind || progress.is_paused || output_.is_full || awaits_requests;
+}
+
+// The more clients there are, the less each may read ahead of the commands that have run.
+bool Session::has_read_its_share() const {
+  constexpr size_t kReadAheadOfAll = size_t{16} << 20;
+  return read_this_turn_ >= kReadPerTurnMax ||
+         (read_this_turn_ * connections_.clients().count() >= kReadAheadOfAll &&
+          !reader_.commands().empty());
+}
+
 std::span<char> Session::read_buffer() {
-  if (closing_ || progress.is_behind || read_this_turn_ >= kReadPerTurnMax || output_.is_full ||
-      awaits_requests) {
+  if (closing_ || has_backlog() || has_read_its_share()) {
     reading_stopped_ = true;
     connections_.replies().mark(*this);
     return {};
@@ -85,9 +96,7 @@ void Session::parse(size_t count) {
 
 void Session::go_on_reading() {
   read_this_turn_ = 0;
-  if (!reading_stopped_ || input_ended_ || closing_ || progress.is_behind || output_.is_full)
-    return;
-  if (awaits_requests) return;
+  if (!reading_stopped_ || input_ended_ || closing_ || has_backlog()) return;
   reading_stopped_ = false;
   stream_->resume_reading();
 }

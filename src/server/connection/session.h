@@ -85,6 +85,7 @@ struct Progress {
   uint64_t ran_ns = 0;     // how long they ran in this turn
   bool is_behind = false;  // commands were left over for the next turn
   bool is_ready = false;   // the session stands in the list of those with commands to run
+  bool is_paused = false;  // commands were left over until earlier ones are answered
 };
 
 enum class ReplyMode : uint8_t { on, off, skip_next, skip_this };
@@ -337,6 +338,10 @@ class Session final : public StreamHandler, public Caller {
   [[nodiscard]] Runtime& runtime() const;
   // Parses what `count` more bytes have brought.
   void parse(size_t count);
+
+  // Returns true if commands of earlier turns have to run or end before more is read.
+  [[nodiscard]] bool has_backlog() const;
+  [[nodiscard]] bool has_read_its_share() const;
 
   // Its input has ended, and all of it was executed that is going to be.
   [[nodiscard]] bool is_through() const;

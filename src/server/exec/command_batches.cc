@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
+#include "base/planted.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/runtime/runtime.h"
@@ -22,6 +24,7 @@ CommandBatches::CommandBatches(Runtime& runtime, Storage& storage, Connections& 
       ready_(connections.clients().ready()) {}
 
 void CommandBatches::run() {
+  share_ns_ = std::clamp<uint64_t>(kTurnNs / (ready_.size() + 1), kShareMinNs, kShareNs);
   while (gather()) execute();
   finish_reading();
 }
@@ -34,7 +37,7 @@ bool CommandBatches::gather() {
     const std::span<const resp::RequestReader::Command> commands = reader.commands();
     uint32_t& planned = session.progress.planned;
     const bool may_run =
-        !session.closing() && !session.is_waiting() && session.progress.ran_ns < kShareNs;
+        !session.closing() && !session.is_waiting() && session.progress.ran_ns < share_ns_;
     while (may_run && planned < commands.size() && batch_.size() < kBatch) {
       batch_.push_back({.session = &session, .arguments = reader.arguments(commands[planned++])});
     }
@@ -101,7 +104,7 @@ void CommandBatches::execute() {
   dispatcher.begin_batch();
   for (const Planned& planned : batch_) {
     Session& session = *planned.session;
-    if (session.closing() || session.is_waiting() || session.progress.ran_ns >= kShareNs)
+    if (session.closing() || session.is_waiting() || session.progress.ran_ns >= share_ns_)
         [[unlikely]] {
       session.progress.planned = session.progress.executed;  // comes again when it goes on
       continue;
@@ -133,6 +136,9 @@ void CommandBatches::finish_reading() {
     resp::RequestReader& reader = session->reader();
     reader.drop(session->progress.executed);
     session->progress = Progress();
+    session->progress.is_paused = (session->output().is_full || session->awaits_requests) &&
+                                  !reader.commands().empty() &&
+                                  !QUORIS_PLANTED("overload: a paused client's input piles up");
     if (session->has_stopped_reading()) connections_.replies().mark(*session);  // it may go on now
     if (session->closing() || session->is_waiting()) continue;
     // What was parsed while nobody knew whether its AUTH would succeed goes on now.

@@ -3,7 +3,8 @@
 // Each turn takes the commands of all sessions that have some. Those of a batch are looked up
 // together, so that their keys' memory is on its way before the first of them runs.
 //
-// Limits: one session's commands run for kShareNs in a turn; what is left waits for the next one.
+// Limits: one session's commands run for kShareNs in a turn, or less if many sessions have
+// commands; what is left waits for the next turn.
 // Start reading at run().
 #pragma once
 
@@ -40,6 +41,10 @@ class CommandBatches {
   // Less lets others come sooner beside a deep pipeline, more costs fewer turns for it.
   static constexpr uint64_t kShareNs = 1'000'000;
 
+  // The shares of one turn add up to this time, unless that makes them smaller than kShareMinNs.
+  static constexpr uint64_t kTurnNs = 64 * kShareNs;
+  static constexpr uint64_t kShareMinNs = 50'000;
+
   // False: no command is left that may run in this turn.
   [[nodiscard]] bool gather();
   void prefetch_keys();
@@ -55,6 +60,7 @@ class CommandBatches {
   std::vector<Session*>& ready_;  // Clients::ready()
   size_t position_ = 0;           // in ready_: what stands before it has had its share of the turn
   const Session* running_ = nullptr;  // the session whose command runs, within execute()
+  uint64_t share_ns_ = kShareNs;
   std::vector<Planned> batch_;
   std::vector<const Planned*> local_;  // the commands of the batch whose key is on this node
 };

@@ -4,21 +4,20 @@
 // undone afterwards. They obey the refusals of the locked partitions, and never evict.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 
 #include "cluster/member/contract/transactions.h"
+#include "server/exec/repeatable_clock.h"
 
 namespace quoris::server {
 
 struct SequencedRun {
-  member::Refusals refusals;
+  member::Refusals refusals;       // of the partitions that the running request needs
   member::LinkStates link_states;  // as of the request that is running
   // Returns true once the run serves only to find out which keys it needs.
   std::function<bool()> is_speculative;
   bool was_killed = false;  // SCRIPT KILL has ended one of its scripts
-  uint64_t began_ns = 0;    // by the monotonic clock
-  int64_t time_calls = 0;   // how often its scripts have called TIME
+  RepeatableClock clock;
 };
 
 }  // namespace quoris::server

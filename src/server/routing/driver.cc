@@ -41,14 +41,17 @@ std::string_view busy_reply(const member::BusyNodes& busy) {
 
 // `Callback` is a template parameter so that it and its wrapper need only one allocation.
 template <class Callback>
-member::Ended Driver::track(Session& session, std::optional<AskedAt> counted, uint64_t began_ns,
+member::Ended Driver::track(Session& session, const Request& request, uint64_t began_ns,
                             Callback callback) {
+  const std::optional<AskedAt> counted = request.counted;
+  const size_t cost = shared_.backpressure().open_request(request.command);
   if (counted && counted->is_write) {
     ++session.open_writes;
     ++open_writes_;
   }
-  return [this, id = session.id(), counted, began_ns, callback = std::move(callback)](
+  return [this, id = session.id(), counted, cost, began_ns, callback = std::move(callback)](
              Outcome outcome, std::string&& reply) {
+    shared_.backpressure().close_request(cost);
     if (counted) count(*counted, outcome, runtime_.env().clock.monotonic_ns() - began_ns);
     if (counted && counted->is_write) {
       --open_writes_;
@@ -68,12 +71,12 @@ void Driver::submit(Session& session, Request&& request, Callback callback) {
   LinkStamper* const link = runtime_.upstream().link;
   member::Ended ended;
   if (link == nullptr && !shared_.tracer().is_between()) [[likely]] {
-    ended = track(session, request.counted, began_ns, std::move(callback));
+    ended = track(session, request, began_ns, std::move(callback));
   } else {
     ended = std::move(callback);
     if (link != nullptr) ended = link->stamp(command, std::move(ended));
     if (shared_.tracer().is_between()) ended = shared_.tracer().sent(command, std::move(ended));
-    ended = track(session, request.counted, began_ns, std::move(ended));
+    ended = track(session, request, began_ns, std::move(ended));
   }
   if (command.runs_script) prepare_script(session, command, ended);
   shared_.replication().requests().submit(std::move(command), std::move(ended));
@@ -142,7 +145,7 @@ void Driver::settle(Session& session, Request&& request, const member::LocalRun&
     connections_.replies().fill(slot, std::string_view(new_reply));
   };
   request.command.connection = raw(session.id());
-  member::Ended ended = track(session, request.counted, began_ns, release);
+  member::Ended ended = track(session, request, began_ns, release);
   if (request.command.runs_script) prepare_script(session, request.command, ended);
   shared_.replication().requests().settle_later(std::move(request.command), run, std::move(ended));
 }

@@ -85,10 +85,10 @@ class Driver {
 
   template <class Callback>
   void submit(Session& session, Request&& request, Callback callback);
-  // Counts a write as open, and wraps `callback` in the bookkeeping for the response.
+  // Counts the request as open, and wraps `callback` in the bookkeeping for the response.
   template <class Callback>
-  [[nodiscard]] member::Ended track(Session& session, std::optional<AskedAt> counted,
-                                    uint64_t began_ns, Callback callback);
+  [[nodiscard]] member::Ended track(Session& session, const Request& request, uint64_t began_ns,
+                                    Callback callback);
   // Sets the ScriptOptions of a request that runs a script, and wraps `ended` as they require.
   void prepare_script(const Session& session, member::Command& command, member::Ended& ended);
   [[nodiscard]] std::string_view error_reply(member::Outcome outcome) const;

@@ -1,5 +1,6 @@
 #include "server/routing/notifier.h"
 
+#include "base/field_codec.h"
 #include "base/text.h"
 #include "cluster/member/member.h"
 #include "server/exec/exec.h"
@@ -51,6 +52,11 @@ void Notifier::receive(ClusterObserver& observer) {
         break;
       case Notification::Kind::fsync:
         answer_fsync(runtime_, storage_, shared_, notification);
+        break;
+      case Notification::Kind::kill_reruns:
+        shared_.node_queries().answer(notification,
+                                      encode_fields(runtime_.cluster()->number()) +
+                                          encode_fields(replication_.requests().kill_reruns()));
         break;
       case Notification::Kind::traced:
         shared_.tracer().on_report(notification.text);

@@ -141,13 +141,14 @@ void TransactionRunner::begin_run(Run run) {
   if (!run.keeps_time) {
     runtime_.refresh_time();
     time_us_ = std::max(runtime_.now_us(), run.earliest_ms * 1000);
+    run_.clock = RepeatableClock(time_us_);
   }
+  run_.clock.rewind();
   runtime_.pin_time(time_us_);
   storage_.use_rng(&*rng_);
-  run_ = {.refusals = std::move(run.refusals),
-          .link_states = std::move(run.link_states),
-          .is_speculative = std::move(run.is_speculative),
-          .began_ns = runtime_.env().clock.monotonic_ns()};
+  run_.link_states = std::move(run.link_states);
+  run_.is_speculative = std::move(run.is_speculative);
+  run_.was_killed = false;
   exec_.set_sequenced(&run_);
   start_ = exec_.undo().begin(std::numeric_limits<size_t>::max());
   marks_.clear();
@@ -162,7 +163,8 @@ TransactionRunner::Mark TransactionRunner::mark() {
           .reports = reports_.mark()};
 }
 
-void TransactionRunner::begin_request(uint64_t seed) {
+void TransactionRunner::begin_request(uint64_t seed, member::Refusals refusals) {
+  run_.refusals = std::move(refusals);
   rng_->seed(mix_bits(seed ^ salt_));
   marks_.push_back(mark());
 }

@@ -39,7 +39,7 @@ class TransactionRunner final : public member::TransactionRunner {
 
   [[nodiscard]] bool is_supported() const override;
   void begin_run(Run run) override;
-  void begin_request(uint64_t seed) override;
+  void begin_request(uint64_t seed, member::Refusals refusals) override;
 
   [[nodiscard]] bool was_killed() const override { return run_.was_killed; }
 

@@ -15,11 +15,14 @@ extern const ScenarioRow kDamagedValuesScenario;
 extern const ScenarioRow kEvictionScenario;
 extern const ScenarioRow kFailoverScenario;
 extern const ScenarioRow kFlushesScenario;
+extern const ScenarioRow kFullNodeScenario;
 extern const ScenarioRow kIdempotentProducersScenario;
+extern const ScenarioRow kLargeRenamesScenario;
 extern const ScenarioRow kLongScriptsScenario;
 extern const ScenarioRow kMinReplicasScenario;
 extern const ScenarioRow kMixedLevelsScenario;
 extern const ScenarioRow kOutOfMemoryScenario;
+extern const ScenarioRow kOverloadScenario;
 extern const ScenarioRow kOwnKeysScenario;
 extern const ScenarioRow kPipelinesScenario;
 extern const ScenarioRow kQueuesScenario;
@@ -33,6 +36,7 @@ extern const ScenarioRow kSlowReadersScenario;
 extern const ScenarioRow kSplitCommandsScenario;
 extern const ScenarioRow kStrangerScenario;
 extern const ScenarioRow kStreamsScenario;
+extern const ScenarioRow kTinyLimitsScenario;
 extern const ScenarioRow kTransactionGroupsScenario;
 extern const ScenarioRow kTransactionListsScenario;
 extern const ScenarioRow kTransactionMemoryScenario;
@@ -54,11 +58,14 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kEvictionScenario,              //
       &kFailoverScenario,              //
       &kFlushesScenario,               //
+      &kFullNodeScenario,              //
       &kIdempotentProducersScenario,   //
+      &kLargeRenamesScenario,          //
       &kLongScriptsScenario,           //
       &kMinReplicasScenario,           //
       &kMixedLevelsScenario,           //
       &kOutOfMemoryScenario,           //
+      &kOverloadScenario,              //
       &kOwnKeysScenario,               //
       &kPipelinesScenario,             //
       &kQueuesScenario,                //
@@ -72,6 +79,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kSplitCommandsScenario,         //
       &kStrangerScenario,              //
       &kStreamsScenario,               //
+      &kTinyLimitsScenario,            //
       &kTransactionGroupsScenario,     //
       &kTransactionListsScenario,      //
       &kTransactionMemoryScenario,     //

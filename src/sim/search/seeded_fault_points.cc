@@ -20,8 +20,11 @@ constexpr std::array<uint64_t, 4> kFiringPermille = {5, 20, 80, 300};
 
 }  // namespace
 
-SeededFaultPoints::SeededFaultPoints(World& world, bool may_fire)
-    : Checker(world), may_fire_(may_fire), before_(std::exchange(installed, this)) {}
+SeededFaultPoints::SeededFaultPoints(World& world, bool may_fire, bool has_tiny_limits)
+    : Checker(world),
+      may_fire_(may_fire),
+      has_tiny_limits_(has_tiny_limits),
+      before_(std::exchange(installed, this)) {}
 
 SeededFaultPoints::~SeededFaultPoints() { installed = before_; }
 
@@ -42,7 +45,9 @@ SeededFaultPoints::Point& SeededFaultPoints::point(std::string_view name) {
 }
 
 bool SeededFaultPoints::is_enabled(std::string_view name) {
-  return may_fire_ && point(name).permille > 0;
+  // These limits cause no errors, so they also work in runs without fault points.
+  const bool is_allowed = name.starts_with("overload:") ? has_tiny_limits_ : may_fire_;
+  return is_allowed && point(name).permille > 0;
 }
 
 void SeededFaultPoints::note_broken(std::string_view condition, std::string_view file, int line) {

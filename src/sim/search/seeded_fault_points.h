@@ -18,7 +18,7 @@ namespace quoris::sim {
 class SeededFaultPoints final : public FaultPoints, public Checker {
  public:
   // Without `may_fire` it only counts the rare branches.
-  SeededFaultPoints(World& world, bool may_fire);
+  SeededFaultPoints(World& world, bool may_fire, bool has_tiny_limits = false);
   ~SeededFaultPoints() override;
 
   [[nodiscard]] std::string_view name() const override { return "invariants"; }
@@ -44,6 +44,7 @@ class SeededFaultPoints final : public FaultPoints, public Checker {
   [[nodiscard]] Point& point(std::string_view name);
 
   bool may_fire_;
+  bool has_tiny_limits_;
   bool is_quiet_ = false;
   FaultPoints* before_;
   std::map<std::string_view, Point> points_;

@@ -8,12 +8,14 @@
 #include <tuple>
 #include <vector>
 
+#include "base/field_codec.h"
 #include "base/text.h"
 #include "cluster/member/busy_nodes.h"
 #include "cluster/member/member.h"
 #include "command/errors.h"
 #include "server/admin/modules.h"
 #include "server/exec/node_context.h"
+#include "server/routing/shared_data.h"
 
 namespace quoris::server {
 
@@ -30,20 +32,41 @@ struct RemoteKill {
   KillRequest request;
 };
 
+std::string kill_error(std::string_view text) { return fmt::format("-{}\r\n", text); }
+
+bool can_kill_reruns(Modules& node) {
+  return node.shared_data != nullptr && node.runtime.partitions() > 1 &&
+         node.runtime.cluster()->supports(topology::Feature::rerun_kill);
+}
+
+// No script runs now, but the sequencer may be between two runs of one. That script has committed
+// nothing, so ending it needs no FORCE.
+void kill_reruns(Modules& node, SlotId slot) {
+  const auto on_answers = [&node, slot](const std::vector<std::string>& answers) {
+    const bool is_killed = !answers.empty() && answers.front().ends_with(encode_fields(true));
+    if (!is_killed) node.runtime.count_error("NOTBUSY");
+    const std::string reply = is_killed ? "+OK\r\n" : kill_error(command::errors::kNoScriptRuns);
+    node.connections.replies().fill(slot, std::string_view(reply));
+  };
+  const NodeNumber sequencer = node.runtime.cluster()->map().partitions.front().primary.node;
+  // The sequencer answers only after the run that it may have begun meanwhile.
+  node.shared_data->node_queries().ask(member::Notification::Kind::kill_reruns, {}, {sequencer},
+                                       on_answers, member::Timeouts().request_us);
+}
+
 // Returns the reply if the kill has ended. Otherwise sends the kill request once the script has run
 // past busy-reply-threshold.
 std::optional<std::string> advance_kill(member::BusyNodes& busy, const RemoteKill& kill) {
-  const auto error = [](std::string_view text) { return fmt::format("-{}\r\n", text); };
   if (busy.was_killed(kill.target)) return "+OK\r\n";
   const std::vector<RemoteScript> running = busy.scripts();
   const auto found = std::ranges::find_if(running, [&](const RemoteScript& one) {
     return one.node == kill.target.node && one.boot == kill.target.boot &&
            one.script.number == kill.target.script.number;
   });
-  if (found == running.end()) return error(command::errors::kNoScriptRuns);
+  if (found == running.end()) return kill_error(command::errors::kNoScriptRuns);
   if (!found->script.is_past_threshold) return std::nullopt;
   const std::string_view refusal = Scripts::kill_refusal(found->script, kill.request);
-  if (!refusal.empty()) return error(refusal);
+  if (!refusal.empty()) return kill_error(refusal);
   busy.kill(kill.target, kill.request.is_forced);
   return std::nullopt;
 }
@@ -51,6 +74,9 @@ std::optional<std::string> advance_kill(member::BusyNodes& busy, const RemoteKil
 void poll_kill(Modules& node, const RemoteKill& kill) {
   if (node.connections.clients().find(kill.slot.session) == nullptr) return;
   if (const auto reply = advance_kill(node.runtime.cluster()->busy(), kill)) {
+    if (*reply == kill_error(command::errors::kNoScriptRuns) && can_kill_reruns(node)) {
+      return kill_reruns(node, kill.slot);
+    }
     return node.connections.replies().fill(kill.slot, std::string_view(*reply));
   }
   static_cast<void>(
@@ -73,16 +99,17 @@ void kill_script(NodeContext& context, bool is_function) {
       node.runtime.cluster() == nullptr || node.exec.scripts().is_running() || session.in_exec();
   const auto running =
       is_local ? std::vector<RemoteScript>() : node.runtime.cluster()->busy().scripts();
-  if (running.empty()) {
+  if (running.empty() && (is_local || !can_kill_reruns(node))) {
     const std::string_view refusal = node.exec.scripts().kill(request);
     return refusal.empty() ? context.reply().ok() : context.reply().error(refusal);
   }
+  const SlotId slot = node.connections.replies().open_slot(session);
+  node.connections.replies().hold(session);
+  if (running.empty()) return kill_reruns(node, slot);
   const auto target = std::ranges::max_element(running, {}, [&](const RemoteScript& one) {
     return std::tuple(Scripts::kill_refusal(one.script, request).empty(),
                       one.script.is_past_threshold);
   });
-  const SlotId slot = node.connections.replies().open_slot(session);
-  node.connections.replies().hold(session);
   const RemoteKill kill{.slot = slot, .target = *target, .request = request};
   static_cast<void>(
       node.runtime.env().timers.schedule(0, [&node, kill] { poll_kill(node, kill); }));

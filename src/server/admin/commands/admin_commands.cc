@@ -26,15 +26,9 @@ constexpr std::string_view kNumreplicasOutOfRange = "ERR value is out of range, 
 constexpr std::string_view kWaitaofWithoutLog =
     "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.";
 
-// At the sequencer TIME must repeat in each run, because a script may name keys after it. It counts
-// one microsecond per call, which keeps timestamps unique. A long run gets the real time, because
-// its script may be waiting for time to pass.
 int64_t time_for_client(Runtime& runtime, SequencedRun* run) {
-  constexpr uint64_t kRepeatableNs = 20 * kNsPerMs;
-  if (run == nullptr) return runtime.read_time_us();
-  const int64_t repeatable_us = runtime.now_us() + run->time_calls++;
-  if (runtime.env().clock.monotonic_ns() < run->began_ns + kRepeatableNs) return repeatable_us;
-  return std::max(repeatable_us, runtime.read_time_us());
+  const int64_t real_us = runtime.read_time_us();
+  return run == nullptr ? real_us : run->clock.read(real_us);
 }
 
 struct ShutdownOptions {

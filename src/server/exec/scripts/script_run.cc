@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/busy_nodes.h"
 #include "cluster/member/member.h"
@@ -150,7 +151,11 @@ std::string ScriptRun::state_against(const command::Command& command) const {
   const SequencedRun* const run = exec_.sequenced();
   if (run != nullptr && !run->refusals.of_writes.empty()) return run->refusals.of_writes;
   const bool may_grow = !command.has(command::denyoom) || rules_.may_pass_memory_limit;
-  if (!may_grow && exec_.dispatcher().is_out_of_memory()) {
+  if (may_grow) return {};
+  const bool has_full_replica = run == nullptr &&
+                                !storage_.memory_limit().replicas_have_room(session_.db) &&
+                                !QUORIS_PLANTED("overload: a script ignores a full replica");
+  if (has_full_replica || exec_.dispatcher().is_out_of_memory()) {
     return std::string(errors::kOutOfMemory);
   }
   return {};
