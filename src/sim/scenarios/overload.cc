@@ -13,7 +13,6 @@
 #include "server/routing/shared_data.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/client_scenario.h"
-#include "sim/scenarios/transactions/across_partitions.h"
 
 namespace quoris::sim {
 
@@ -266,8 +265,6 @@ void configure_fault_free(SimRng& rng, SimOptions& options) {
   options.disk_latency_us = rng.between(200, 1'000);
 }
 
-void allow_tiny_limits(SimRng& /*rng*/, SimOptions& options) { options.has_tiny_limits = true; }
-
 }  // namespace
 
 extern constexpr ScenarioRow kOverloadScenario = {
@@ -278,16 +275,9 @@ extern constexpr ScenarioRow kOverloadScenario = {
     .configure =
         [](SimRng& rng, SimOptions& options) {
           configure_fault_free(rng, options);
-          allow_tiny_limits(rng, options);
+          options.has_tiny_limits = true;
         },
     .make = &make_scenario<OverloadScenario>};
-
-extern constexpr ScenarioRow kTinyLimitsScenario = {
-    .name = "tiny-limits",
-    .help = "shrinks queues and batches, so that the other workloads meet their limits",
-    .permille = 60,
-    .configure = &allow_tiny_limits,
-    .make = &make_leftover_check};
 
 extern constexpr ScenarioRow kFullNodeScenario = {
     .name = "full-node",

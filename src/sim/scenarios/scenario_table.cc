@@ -36,7 +36,6 @@ extern const ScenarioRow kSlowReadersScenario;
 extern const ScenarioRow kSplitCommandsScenario;
 extern const ScenarioRow kStrangerScenario;
 extern const ScenarioRow kStreamsScenario;
-extern const ScenarioRow kTinyLimitsScenario;
 extern const ScenarioRow kTransactionGroupsScenario;
 extern const ScenarioRow kTransactionListsScenario;
 extern const ScenarioRow kTransactionMemoryScenario;
@@ -79,7 +78,6 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kSplitCommandsScenario,         //
       &kStrangerScenario,              //
       &kStreamsScenario,               //
-      &kTinyLimitsScenario,            //
       &kTransactionGroupsScenario,     //
       &kTransactionListsScenario,      //
       &kTransactionMemoryScenario,     //

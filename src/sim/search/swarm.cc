@@ -95,6 +95,7 @@ void Swarm::draw_environment() {
   SimRng disk = rng("disk");
   options_.disk_latency_us = log_uniform(disk, 200, 25'600);
   options_.has_fault_points = rng("fault points").chance(750);
+  options_.has_tiny_limits = options_.has_fault_points && rng("tiny limits").chance(200);
 }
 
 void Swarm::draw_settings() {

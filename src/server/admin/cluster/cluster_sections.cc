@@ -172,6 +172,8 @@ void write_replica_info(Modules& node, InfoWriter& out) {
   out.add(Aliased{"replica_quorum_reads", "copies_reads_agreed"}, shown.reads_agreed);
   out.add(Aliased{"replication_memory", "copies_memory"}, shown.memory);
   out.add("request_retries", shown.retries);
+  out.add("open_requests", node.shared_data->backpressure().open_requests());
+  out.add("overload_pauses", node.shared_data->backpressure().pauses());
 }
 
 void write_raft_section(Modules& node, InfoWriter& out) {

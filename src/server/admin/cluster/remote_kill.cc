@@ -49,9 +49,10 @@ void kill_reruns(Modules& node, SlotId slot) {
     node.connections.replies().fill(slot, std::string_view(reply));
   };
   const NodeNumber sequencer = node.runtime.cluster()->map().partitions.front().primary.node;
+  const auto timeouts = member::Timeouts::from_ms(node.runtime.values().request_timeout_ms);
   // The sequencer answers only after the run that it may have begun meanwhile.
   node.shared_data->node_queries().ask(member::Notification::Kind::kill_reruns, {}, {sequencer},
-                                       on_answers, member::Timeouts().request_us);
+                                       on_answers, timeouts.request_us);
 }
 
 // Returns the reply if the kill has ended. Otherwise sends the kill request once the script has run
