@@ -12,6 +12,7 @@ MARKS = {
         "test_cluster_ends.*",
         "test_cluster_large.*",
         "test_cluster_long_transactions.*",
+        "test_cluster_overload.*",
         "test_crash.Crash.*",
         "test_disk_trouble.*",
         "test_failover.*",

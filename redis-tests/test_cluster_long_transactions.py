@@ -86,7 +86,10 @@ class Waiting(LongTransactions):
         scripts = 80
         caller = self.begin(self.entrance, *[("EVAL", SLOW, 2, self.a, self.b, 0.07)] * scripts)
         self.assertEqual(caller.read().plain(), [1, 1])
-        self.assertEqual(self.third.call("EVAL", SLOW, 2, self.a, self.b, 0), [scripts + 1] * 2)
+        # Another connection gets its turn early, while the last script outwaits the timeout.
+        self.assertLess(self.third.call("EVAL", SLOW, 2, self.a, self.b, 0)[0], scripts)
+        counts = [caller.read().plain() for _ in range(scripts - 1)]
+        self.assertEqual(counts[-1], [scripts + 1] * 2)
 
     def test_a_slow_vote_does_not_repeat_a_long_script(self):
         caller = self.begin(self.entrance, ("EVAL", ANNOUNCED, 2, self.a, self.b, 2))
