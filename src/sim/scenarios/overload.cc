@@ -119,10 +119,11 @@ class OverloadScenario final : public FaultFreeScenario {
     const Kind kind = rng.chance(600) ? Kind::transaction : draw_up_to(rng, Kind::script);
     const size_t padding = rng.chance(150) ? kPaddingBytes : 0;
     std::vector<Words> commands;
-    for (uint64_t left = is_mixed ? 40 : rng.between(150, 350); left > 0; --left) {
+    const uint64_t depth = QUORIS_LIMIT("overload: tiny queues", 350U, 120U);
+    for (uint64_t left = is_mixed ? 40 : rng.between(depth / 2, depth); left > 0; --left) {
       add(commands, is_mixed ? draw_up_to(rng, Kind::multi) : kind, padding);
     }
-    client.send(commands, [this](const Replies& replies) {
+    const auto done = [this](const Replies& replies) {
       int64_t last = 0;
       for (const Reply& reply : replies) {
         expect_ok(reply);
@@ -131,7 +132,8 @@ class OverloadScenario final : public FaultFreeScenario {
         last = reply.value.integer;
       }
       ++ended_bursts_;
-    });
+    };
+    client.send(commands, done, context().options.time_us);
   }
 
   void send_light(ScriptedClient& client) {
