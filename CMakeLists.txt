@@ -58,7 +58,7 @@ quoris_library(node DIR src/server/node DEPS base member settings stats runtime 
                exec routing interop admin)
 quoris_library(sim_env DIR src/sim/env COLD DEPS base)
 quoris_library(sim DIR src/sim COLD DEPS base resp store persistence command fault bus raft membership
-                                         topology control data member sim_env
+                                         topology contract control data member sim_env
                settings stats runtime storage connection exec routing interop admin node)
 quoris_library(restore DIR src/restore COLD DEPS base resp store persistence rdb raft topology
                                                  control data)

@@ -7,6 +7,8 @@
 #include <map>
 #include <vector>
 
+#include "cluster/bus/links.h"
+#include "cluster/topology/formation.h"
 #include "cluster/topology/planner.h"
 #include "server/routing/shared_data.h"
 
@@ -236,6 +238,36 @@ bool all_voters_are_sound(World& world) {
   if (!raft.is_settled_leader()) return false;
   return std::ranges::all_of(raft.configuration().voters,
                              [&](NodeNumber voter) { return machine_of(world, voter) != nullptr; });
+}
+
+// A link that timed out returns only with its next connection attempt, in each direction.
+bool is_fully_connected(World& world) {
+  for (size_t i = 0; i < world.nodes(); ++i) {
+    if (!world.machine(i).is_deployed()) continue;
+    member::Member* const member = world.machine(i).member();
+    if (member == nullptr) return false;
+    const auto is_linked = [member](const topology::Member& other) {
+      return other.number == member->number() ||
+             (member->links().is_up(other.number, bus::LinkKind::control) &&
+              member->links().is_up(other.number, bus::LinkKind::data));
+    };
+    if (!std::ranges::all_of(member->map().members, is_linked)) return false;
+  }
+  return !had_stalled_link(world, world.now_us());
+}
+
+bool is_healthy(World& world) {
+  const topology::ClusterMap* const map = newest_map(world);
+  if (map == nullptr || topology::is_forming(*map)) return false;
+  for (size_t i = 0; i < world.nodes(); ++i) {
+    Machine& machine = world.machine(i);
+    if (!machine.is_deployed()) continue;
+    const topology::Member* const member = member_of(machine, *map);
+    if (member == nullptr || member->state != topology::MemberState::up) return false;
+    if (!machine.is_serving()) return false;
+  }
+  return all_voters_are_sound(world) && is_fully_connected(world) &&
+         copies_in_disorder(world).empty() && plan_left(world).empty();
 }
 
 }  // namespace quoris::sim

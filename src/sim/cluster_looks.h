@@ -73,4 +73,11 @@ namespace quoris::sim {
 // of who votes is under way. So one of them may be lost for good.
 [[nodiscard]] bool all_voters_are_sound(World& world);
 
+// Returns true if every link between the deployed nodes is up, and none waits to retransmit.
+[[nodiscard]] bool is_fully_connected(World& world);
+
+// Returns true if all deployed nodes are up and connected, there is a leader, all replicas are in
+// sync, and no rebalancing is left.
+[[nodiscard]] bool is_healthy(World& world);
+
 }  // namespace quoris::sim

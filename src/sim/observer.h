@@ -46,6 +46,15 @@ struct FaultEvent {
   std::string detail;
 };
 
+// The end of one command of a scripted client.
+struct ReplyEvent {
+  size_t node = 0;
+  std::string_view command;
+  std::string_view error;  // empty if the command has succeeded
+  uint64_t sent_us = 0;
+  uint64_t awaited_since_us = 0;  // since when the client has been waiting for this very reply
+};
+
 // A change of the cluster's map that somebody asks a node for.
 struct Proposal {
   uint64_t id = 0;
@@ -76,6 +85,8 @@ class Observer {
   virtual void on_node_log(Machine& /*machine*/, LogLevel /*level*/, std::string_view /*line*/) {}
 
   virtual void on_operation(const Operation& /*operation*/) {}
+
+  virtual void on_client_reply(const ReplyEvent& /*reply*/) {}
 
   virtual void on_fault(const FaultEvent& /*fault*/) {}
 

@@ -24,12 +24,14 @@
 #include "sim/check/raft_checker.h"
 #include "sim/check/register_checker.h"
 #include "sim/check/replication_checker.h"
+#include "sim/check/service_checker.h"
 #include "sim/check/stamps_checker.h"
 #include "sim/check/tombstones_checker.h"
 #include "sim/clients/cluster_operator.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/transactions/across_partitions.h"
+#include "sim/search/drawn_timing.h"
 #include "sim/search/seeded_fault_points.h"
 #include "sim/search/swarm.h"
 
@@ -147,6 +149,7 @@ class Run {
   CommitChecker commits_;
   CopiesChecker copies_;
   AvailabilityChecker availability_;
+  ServiceChecker service_;
   StampsChecker stamps_;
   HintsChecker hints_;
   TombstonesChecker tombstones_;
@@ -188,6 +191,8 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
       commits_(world_, losses_, replication_),
       copies_(world_),
       availability_(world_, faults_.disturbances()),
+      service_(world_, faults_.disturbances(),
+               options.has_fault_points ? options.quiet_at_us() : 0),
       stamps_(world_, losses_, options.appendfsync),
       hints_(world_),
       tombstones_(world_),
@@ -199,7 +204,7 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
   }
   if (options.shared) {
     checkers_.insert(checkers_.end(), {&replication_, &copies_, &stamps_});
-    checkers_.insert(checkers_.end(), {&hints_, &tombstones_, &commits_});
+    checkers_.insert(checkers_.end(), {&hints_, &tombstones_, &commits_, &service_});
     // Fault points refuse requests at any time.
     if (!options.has_fault_points) checkers_.push_back(&availability_);
     workload_.set_tagged();
@@ -451,6 +456,7 @@ SimReport run_simulation(const SimOptions& options, uint64_t seed,
                          const std::vector<FaultDriver::Planned>& plan, Director* director) {
   const Planting planting(options.plant);
   const SimOptions drawn = draw_options(options, seed);
+  const ScopedTiming timing(drawn);
   return Run(drawn, seed, plan, make_observer, director).run();
 }
 

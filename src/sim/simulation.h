@@ -68,6 +68,7 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
   uint64_t think_us = SimClient::Options().think_us;
   uint64_t pipeline_permille = SimClient::Options().pipeline_permille;
   bool has_fault_points = false;
+  std::vector<std::pair<std::string_view, uint64_t>> durations;  // changed fields of member::Timing
 
   [[nodiscard]] bool is_given(std::string_view option) const { return given.contains(option); }
 

@@ -59,7 +59,7 @@ void ScriptedClient::after(uint64_t delay_us, std::function<void()> callback) {
 }
 
 void ScriptedClient::set_reading(bool is_reading) {
-  is_reading_ = is_reading;
+  if (!std::exchange(is_reading_, is_reading)) progress_us_ = world_.now_us();
   if (is_reading && is_connected_) stream_->resume_reading();
 }
 
@@ -77,13 +77,15 @@ void ScriptedClient::connect() {
 }
 
 void ScriptedClient::enqueue(const std::vector<Words>& commands, Done done, uint64_t timeout_us) {
+  Words names;
   for (const Words& words : commands) {
+    names.push_back(words.front());
     fmt::format_to(std::back_inserter(unsent_), "*{}\r\n", words.size());
     for (const std::string& word : words) {
       fmt::format_to(std::back_inserter(unsent_), "${}\r\n{}\r\n", word.size(), word);
     }
   }
-  open_.push_back({.count = commands.size(),
+  open_.push_back({.names = std::move(names),
                    .replies = {},
                    .done = std::move(done),
                    .sent_us = world_.now_us(),
@@ -137,16 +139,30 @@ void ScriptedClient::take(resp::Value value) {
   if (!reply.code().empty()) {
     reply.outcome = reply.code() == "UNCERTAIN" ? Outcome::unknown : Outcome::refused;
   }
+  report(reply.is_ok() ? std::string_view() : reply.value.text);
   open.replies.push_back(std::move(reply));
-  if (open.replies.size() < open.count) return;
+  if (open.replies.size() < open.names.size()) return;
   const Open complete = std::move(open);
   open_.pop_front();
   arm_deadline();
   complete.done(complete.replies);
 }
 
+// Tells the observers how the oldest open command has ended.
+void ScriptedClient::report(std::string_view error) {
+  const Open& open = open_.front();
+  const ReplyEvent event{.node = node_,
+                         .command = open.names[open.replies.size()],
+                         .error = error,
+                         .sent_us = open.sent_us,
+                         .awaited_since_us = std::max(open.sent_us, progress_us_)};
+  progress_us_ = world_.now_us();
+  for (Observer* observer : world_.observers()) observer->on_client_reply(event);
+}
+
 void ScriptedClient::hang_up(std::string_view why) {
   if (stream_ == nullptr) return;
+  if (!open_.empty() && is_reading_) report(why);
   const bool was_sent = std::exchange(is_connected_, false);
   stream_.reset();
   unsent_.clear();
@@ -159,7 +175,7 @@ void ScriptedClient::hang_up(std::string_view why) {
                         .node = node_,
                         .sent_us = open.sent_us,
                         .ended_us = world_.now_us()};
-    open.replies.resize(open.count, missing);
+    open.replies.resize(open.names.size(), missing);
     ++retries_;
     after(kFailureDelayUs, [this, open = std::move(open)] {
       --retries_;

@@ -92,7 +92,7 @@ class ScriptedClient final : private ConnectHandler {
   static constexpr int kTries = 4;
 
   struct Open {
-    size_t count = 0;
+    Words names;  // of the commands
     Replies replies;
     Done done;
     uint64_t sent_us = 0;
@@ -114,6 +114,7 @@ class ScriptedClient final : private ConnectHandler {
   void flush();
   void arm_deadline();
   void take(resp::Value value);
+  void report(std::string_view error);
   void hang_up(std::string_view why);
 
   World& world_;
@@ -130,6 +131,7 @@ class ScriptedClient final : private ConnectHandler {
   std::unique_ptr<Stream> stream_;
   bool is_connected_ = false;
   bool is_reading_ = true;
+  uint64_t progress_us_ = 0;  // when a reply last arrived, or reading resumed
   uint64_t connection_ = 1;
   size_t retries_ = 0;  // scheduled by send_until_ok(), and callbacks of a closed connection
   std::string unsent_;

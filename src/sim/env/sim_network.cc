@@ -144,12 +144,24 @@ bool SimNetwork::passes(HostId from, HostId to) {
   return host(to).is_on && (from == to || link(from, to).cuts == 0);
 }
 
+bool SimNetwork::passes_next_segment(const SimSocket& from) {
+  const SimSocket::Place& place = from.place();
+  if (!passes(place.host, place.peer)) return false;
+  const size_t bytes_max = link(place.host, place.peer).quality.packet_bytes_max;
+  return bytes_max == 0 || from.flight_.empty() || from.flight_.front().bytes.size() <= bytes_max;
+}
+
 uint64_t SimNetwork::travel_us(HostId from, HostId to, size_t bytes) {
   if (from == to) return kLoopbackUs;
   const LinkQuality& quality = link(from, to).quality;
   uint64_t us = quality.latency_us;
   if (quality.jitter_us > 0) us += rng_.below(quality.jitter_us + 1);
-  if (quality.bytes_per_second > 0) us += bytes * kUsPerSecond / quality.bytes_per_second;
+  if (quality.bytes_per_second > 0) {
+    uint64_t& busy_until_us = link(from, to).busy_until_us;
+    busy_until_us =
+        std::max(busy_until_us, queue_.now_us()) + bytes * kUsPerSecond / quality.bytes_per_second;
+    us += busy_until_us - queue_.now_us();
+  }
   if (quality.spike_permille > 0 && rng_.chance(quality.spike_permille)) {
     us += rng_.below(quality.spike_us + 1);
     ++figures_.delayed;
@@ -344,7 +356,7 @@ bool SimNetwork::deliver(uint64_t id, SimSocket& from) {
   Connection& connection = *find(id);
   const size_t side = from.place().side;
   SimSocket& to = *connection.ends[1 - side];
-  if (!passes(from.place().host, to.place().host)) {
+  if (!passes_next_segment(from)) {
     send_again_later(from, false);
     return false;
   }
@@ -408,7 +420,7 @@ void SimNetwork::send_again(uint64_t id, size_t side) {
   }
   const HostId here = from->place().host;
   const HostId there = from->place().peer;
-  const bool arrives = passes(here, there);
+  const bool arrives = passes_next_segment(*from);
   if (arrives && passes(there, here)) {
     from->stuck_since_us_ = EventQueue::kNever;
     from->resumed_us_ = queue_.now_us();

@@ -42,7 +42,9 @@ struct LinkQuality {
   uint64_t loss_permille = 0;  // of the segments: sent again
   uint64_t spike_permille = 0;
   uint64_t spike_us = 0;          // at most, by which those are late
-  uint64_t bytes_per_second = 0;  // 0: as many as you like
+  uint64_t bytes_per_second = 0;  // shared by the link's connections; 0: unlimited
+  // A larger segment never arrives and so stalls its connection, as with a wrong MTU. 0: no limit.
+  size_t packet_bytes_max = 0;
 };
 
 struct NetworkLimits {
@@ -170,6 +172,7 @@ class SimNetwork {
     LinkQuality quality;
     bool has_own = false;
     uint32_t cuts = 0;
+    uint64_t busy_until_us = 0;  // with a limited bandwidth: when all queued bytes are sent
   };
 
   // The two ends; the second is made when the attempt has reached the other host.
@@ -185,6 +188,7 @@ class SimNetwork {
 
   [[nodiscard]] Link& link(HostId from, HostId to);
   [[nodiscard]] bool passes(HostId from, HostId to);
+  [[nodiscard]] bool passes_next_segment(const SimSocket& from);
   // Draws how long `bytes` take.
   [[nodiscard]] uint64_t travel_us(HostId from, HostId to, size_t bytes);
   [[nodiscard]] Connection* find(uint64_t id);

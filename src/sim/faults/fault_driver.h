@@ -71,6 +71,10 @@ class FaultDriver final : public Observer {
   // What the faults excuse.
   [[nodiscard]] const Disturbances& disturbances() const { return disturbances_; }
 
+  [[nodiscard]] Disturbances& disturbances() { return disturbances_; }
+
+  [[nodiscard]] bool has_played_act() const { return has_played_act_; }
+
   // How many of each kind were played.
   [[nodiscard]] const std::array<uint64_t, kFaultKinds>& played() const { return played_; }
 
@@ -170,6 +174,7 @@ class FaultDriver final : public Observer {
   std::optional<Planned> ambush_;  // who comes to that moment next dies
   std::unique_ptr<Asker> operator_;
   std::unique_ptr<CarelessOperator> careless_;
+  bool has_played_act_ = false;
   std::vector<Links> cut_by_hand_;     // by node
   std::vector<size_t> network_spans_;  // of these cuts, in disturbances_; by node
 };

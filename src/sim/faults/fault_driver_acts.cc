@@ -35,6 +35,7 @@ std::string_view FaultDriver::hindrance(const Act& act) {
 
 void FaultDriver::play(const Act& act) {
   if (!hindrance(act).empty()) return;
+  has_played_act_ = true;
   switch (act.kind) {
     case ActKind::kill:
     case ActKind::stop:

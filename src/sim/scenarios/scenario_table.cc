@@ -16,6 +16,12 @@ extern const ScenarioRow kEvictionScenario;
 extern const ScenarioRow kFailoverScenario;
 extern const ScenarioRow kFlushesScenario;
 extern const ScenarioRow kIdempotentProducersScenario;
+extern const ScenarioRow kLivenessScenario;
+extern const ScenarioRow kLivenessFlapScenario;
+extern const ScenarioRow kLivenessLinksScenario;
+extern const ScenarioRow kLivenessMtuScenario;
+extern const ScenarioRow kLivenessRackScenario;
+extern const ScenarioRow kLivenessSlowScenario;
 extern const ScenarioRow kLongScriptsScenario;
 extern const ScenarioRow kMinReplicasScenario;
 extern const ScenarioRow kMixedLevelsScenario;
@@ -55,6 +61,12 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kFailoverScenario,              //
       &kFlushesScenario,               //
       &kIdempotentProducersScenario,   //
+      &kLivenessScenario,              //
+      &kLivenessFlapScenario,          //
+      &kLivenessLinksScenario,         //
+      &kLivenessMtuScenario,           //
+      &kLivenessRackScenario,          //
+      &kLivenessSlowScenario,          //
       &kLongScriptsScenario,           //
       &kMinReplicasScenario,           //
       &kMixedLevelsScenario,           //

@@ -10,6 +10,7 @@
 #include "base/units.h"
 #include "sim/clients/workload.h"
 #include "sim/scenarios/scenario.h"
+#include "sim/search/drawn_timing.h"
 
 namespace quoris::sim {
 
@@ -108,6 +109,8 @@ void Swarm::draw_settings() {
   if (draws.chance(300)) set("repair-interval", draws.between(1, 5));
   if (draws.chance(300)) set("consistency", "strong");
   found_as_shipped(options_);
+  SimRng timing = rng("timing");
+  if (timing.chance(300)) draw_timing(timing, options_);
 }
 
 void Swarm::draw_faults() {
@@ -170,6 +173,11 @@ void Swarm::configure_scenarios() {
     if (row.configure != nullptr) row.configure(draws, options_);
     if (row.is_exclusive) options_.clients = 0;
   }
+  // Some runs have no faults, so that every request of every scenario has to succeed.
+  if (options_.is_search && is_open("faults") && rng("no faults").chance(50)) {
+    options_.fault_kinds.clear();
+    options_.has_fault_points = false;
+  }
 }
 
 }  // namespace
@@ -207,6 +215,7 @@ std::string describe_options(const SimOptions& drawn) {
   std::vector<std::string_view> faults;
   faults.reserve(drawn.fault_kinds.size());
   for (const FaultKind kind : drawn.fault_kinds) faults.push_back(name_of(kind));
+  if (faults.empty()) faults.emplace_back("none");
   std::string text = fmt::format(
       "{} nodes, {} replicas, {} partitions, appendfsync {}, {} s, faults {} every {} ms, "
       "scenarios {}, network {} us, disk {} us, fault points {}",
@@ -216,6 +225,7 @@ std::string describe_options(const SimOptions& drawn) {
       drawn.link.latency_us, drawn.disk_latency_us, drawn.has_fault_points ? "on" : "off");
   if (drawn.database != 0) text += fmt::format(", database {}", drawn.database);
   for (const auto& [name, value] : drawn.settings) text += fmt::format(", {} {}", name, value);
+  for (const auto& [name, us] : drawn.durations) text += fmt::format(", {} {}", name, us);
   return text;
 }
 

@@ -250,6 +250,34 @@ TEST_CASE("sim network: over a cut link there is silence, and what waited arrive
   CHECK(bench.other().received == "hello");
 }
 
+TEST_CASE("sim network: a packet above the MTU stalls its connection, and no other", "[sim]") {
+  NetworkBench bench;
+  bench.network.set_quality(bench.a, bench.b, {.packet_bytes_max = 4});
+  End& stalled = bench.connected();
+  stalled.send("large");
+  bench.connected().send("tiny");
+  stalled.send("!");
+  bench.run(kUsPerSecond);
+  CHECK(bench.server.ends[0]->received.empty());
+  CHECK(bench.other().received == "tiny");
+  bench.network.set_quality({});
+  bench.run(kUsPerSecond);
+  CHECK(bench.server.ends[0]->received == "large!");
+}
+
+TEST_CASE("sim network: the connections of a link share its bandwidth", "[sim]") {
+  NetworkBench bench;
+  bench.network.set_quality(bench.a, bench.b, {.bytes_per_second = 1'000});
+  End& first = bench.connected();
+  End& second = bench.connected();
+  first.send(std::string(1'000, 'a'));
+  second.send("b");
+  bench.run(900 * kUsPerMs);
+  CHECK(bench.other().received.empty());
+  bench.run(200 * kUsPerMs);
+  CHECK(bench.other().received == "b");
+}
+
 TEST_CASE("sim network: a connection is stalled until its retransmission gets through", "[sim]") {
   NetworkBench bench;
   End& end = bench.connected();

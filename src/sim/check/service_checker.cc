@@ -1,0 +1,85 @@
+#include "sim/check/service_checker.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "base/fault_point.h"
+#include "sim/cluster_looks.h"
+#include "sim/world.h"
+
+namespace quoris::sim {
+
+namespace {
+
+// Other errors, such as -OOM or -NOREPLICAS, follow from the command or from a setting.
+bool reports_outage(std::string_view error) {
+  static constexpr auto kPrefixes = std::to_array<std::string_view>(
+      {"BUSY ", "CLOSED by the node", "CLUSTERDOWN", "LOADING", "MISCONF", "NOPRIMARY", "TRYAGAIN",
+       "UNAVAILABLE", "UNCERTAIN", "the connection broke"});
+  return std::ranges::any_of(kPrefixes, [&](auto prefix) { return error.starts_with(prefix); });
+}
+
+bool may_block(std::string_view command) {
+  static constexpr auto kPrefixes =
+      std::to_array<std::string_view>({"BL", "BR", "BZ", "WAIT", "XREAD"});
+  return std::ranges::any_of(kPrefixes, [&](auto prefix) { return command.starts_with(prefix); });
+}
+
+}  // namespace
+
+void ServiceChecker::note_fault() {
+  faulty_until_us_ = std::max(faulty_until_us_, world().now_us());
+  calm_since_us_ = kNever;
+}
+
+bool ServiceChecker::is_disturbed() {
+  const uint64_t now_us = world().now_us();
+  if (faulty_until_us_ != 0 && now_us < faulty_until_us_ + Disturbances::kGraceUs) return true;
+  if (disturbances_.of_network(now_us, now_us)) return true;
+  for (size_t node = 0; node < world().nodes(); ++node) {
+    Machine& machine = world().machine(node);
+    if (!machine.is_deployed()) continue;
+    if (!machine.is_serving() || disturbances_.of_node(node, now_us, now_us)) return true;
+  }
+  return false;
+}
+
+void ServiceChecker::on_turn(Machine& machine) {
+  constexpr uint64_t kCheckUs = 100'000;
+  if (machine.runs_long_script()) note_fault();
+  const uint64_t now_us = world().now_us();
+  if (now_us < next_check_us_) return;
+  next_check_us_ = now_us + kCheckUs;
+  if (is_disturbed()) {
+    calm_since_us_ = kNever;
+  } else if (calm_since_us_ == kNever && now_us > world().forming_until_us() + kCheckUs &&
+             is_healthy(world())) {
+    calm_since_us_ = now_us;
+  }
+}
+
+void ServiceChecker::on_client_reply(const ReplyEvent& reply) {
+  if (calm_since_us_ == kNever || !world().machine(reply.node).is_deployed()) return;
+  QUORIS_REACHED("sim: a reply is judged in a calm cluster");
+  const uint64_t now_us = world().now_us();
+  const uint64_t waited_us = now_us - std::max(reply.awaited_since_us, calm_since_us_);
+  const bool has_failed = reply.sent_us >= calm_since_us_ && reports_outage(reply.error);
+  const bool has_starved = waited_us > kWaitMaxUs && !may_block(reply.command);
+  if ((!has_failed && !has_starved) || is_disturbed()) return;
+  complain(fmt::format("{} us: {}: {} at node {} gets '{}' after {} us; calm since {} us", now_us,
+                       has_failed ? "an error without a fault" : "starvation", reply.command,
+                       reply.node + 1, reply.error.empty() ? "its reply" : reply.error, waited_us,
+                       calm_since_us_));
+}
+
+void ServiceChecker::on_operation(const Operation& operation) {
+  on_client_reply({.node = operation.node,
+                   .command = operation.command,
+                   .error = operation.error,
+                   .sent_us = operation.invoked_us,
+                   .awaited_since_us = operation.invoked_us});
+}
+
+}  // namespace quoris::sim

@@ -1,0 +1,46 @@
+// ServiceChecker: while the cluster is calm, no client of any scenario gets an error that reports
+// an outage ("no error without a fault"), and none waits long for a reply ("no starvation").
+//
+// The cluster becomes calm when every fault's grace period has ended and all replicas are in sync.
+// It stays calm until the next fault. So nothing that the cluster does by itself, such as an
+// election or a primary transfer, excuses an error, and neither does the load of other clients.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "sim/faults/disturbances.h"
+#include "sim/observer.h"
+
+namespace quoris::sim {
+
+class ServiceChecker final : public Checker {
+ public:
+  // The longest wait for a connection's next reply, unless the command blocks on purpose.
+  static constexpr uint64_t kWaitMaxUs = 2'000'000;
+
+  // Fault points may refuse any request until `fault_points_until_us`.
+  ServiceChecker(World& world, const Disturbances& disturbances, uint64_t fault_points_until_us)
+      : Checker(world), disturbances_(disturbances), faulty_until_us_(fault_points_until_us) {}
+
+  [[nodiscard]] std::string_view name() const override { return "service"; }
+
+ private:
+  static constexpr uint64_t kNever = ~uint64_t{0};
+
+  void on_turn(Machine& machine) override;
+  void on_client_reply(const ReplyEvent& reply) override;
+  void on_operation(const Operation& operation) override;
+
+  void on_fault(const FaultEvent& /*fault*/) override { note_fault(); }
+
+  void note_fault();
+  [[nodiscard]] bool is_disturbed();
+
+  const Disturbances& disturbances_;
+  uint64_t faulty_until_us_;  // the end of the last fault that Disturbances may not know; 0: none
+  uint64_t calm_since_us_ = kNever;
+  uint64_t next_check_us_ = 0;
+};
+
+}  // namespace quoris::sim

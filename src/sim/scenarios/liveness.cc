@@ -1,0 +1,179 @@
+// Scenario: a fault outside a healthy core stays on, and the core's clients must not notice it.
+//
+// Brief faults hide liveness bugs, because the cluster recovers when they end. So this scenario
+// measures the healthy cluster, begins a LastingFault, and gives the cluster 10 s. From then on the
+// clients of the core must get no error, few slow replies, and 70 % of their former rate.
+// Source: the liveness mode of TigerBeetle's VOPR.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <numeric>
+#include <optional>
+#include <vector>
+
+#include "base/fault_point.h"
+#include "base/units.h"
+#include "sim/faults/lasting_fault.h"
+#include "sim/scenarios/outage_scenario.h"
+
+namespace quoris::sim {
+
+namespace {
+
+class LivenessScenario final : public OutageScenario {
+ public:
+  LivenessScenario(const Context& context, std::optional<LastingFault::Kind> kind)
+      : OutageScenario(context),
+        kind_(kind.value_or(static_cast<LastingFault::Kind>(rng_.below(LastingFault::kKinds)))),
+        ends_us_(context.options.quiet_at_us()),
+        fault_(context.world, context.faults.disturbances(), ends_us_) {}
+
+  [[nodiscard]] std::string_view name() const override { return "liveness"; }
+
+  void start() override {
+    start_clients(rng_, context().options.nodes, kPipelinePauseMaxUs);
+    watch();
+  }
+
+ private:
+  static constexpr uint64_t kRecoveryUs = 10 * kUsPerSecond;
+  static constexpr uint64_t kBaselineUs = 2 * kUsPerSecond;
+  static constexpr uint64_t kJudgedMinUs = 3 * kUsPerSecond;
+  static constexpr uint64_t kRatePercentMin = 70;
+  static constexpr uint64_t kSlowPercentMax = 5;
+  static constexpr uint64_t kPipelinePauseMaxUs = 400'000;
+  static constexpr uint64_t kProbePauseMeanUs = 40'000;
+  static constexpr uint64_t kProbeKeys = 16;
+
+  using Latencies = std::vector<uint64_t>;
+
+  void watch() {
+    const uint64_t now_us = world().now_us();
+    if (!is_only_fault() || now_us + kRecoveryUs + kJudgedMinUs > ends_us_) return;
+    const bool is_ready = is_stable(0);
+    if (is_ready && formed_us_ == kNotYet) {
+      formed_us_ = now_us;
+      for (size_t node = 0; node < world().nodes(); ++node) {
+        ScriptedClient& client = add_client();
+        client.pin(node);
+        probe(client, node);
+      }
+    }
+    if (is_ready && now_us >= formed_us_ + kBaselineUs && !before_.empty()) return begin_fault();
+    world().queue().schedule(kWatchUs, [this] { watch(); });
+  }
+
+  void begin_fault() {
+    began_us_ = world().now_us();
+    std::ranges::sort(before_);
+    slow_us_ = 2 * before_[before_.size() * 9 / 10] + 30 * kUsPerMs;
+    play([this] { fault_.begin(kind_, 2 * slow_us_); });
+  }
+
+  // One request at a time, on keys that no transaction locks. Some values exceed a packet.
+  void probe(ScriptedClient& client, size_t node) {
+    if (world().now_us() >= ends_us_) return;
+    SimRng& rng = client.rng();
+    Words command = {"GET", fmt::format("probe:{}:{}", node, rng.below(kProbeKeys))};
+    if (rng.chance(700)) {
+      command[0] = "SET";
+      command.emplace_back(rng.chance(200) ? 2 * LastingFault::kMtuBytes : 10, 'v');
+    }
+    const Words shown = {command[0], command[1]};
+    send(client, {command}, [this, &client, node, shown](const Replies& replies) {
+      if (!replies[0].is_ok()) check_error(shown, replies[0]);
+      record(replies[0]);
+      pause(client, 2 * kProbePauseMeanUs, [this, &client, node] { probe(client, node); });
+    });
+  }
+
+  void record(const Reply& reply) {
+    const uint64_t latency_us = reply.ended_us - reply.sent_us;
+    if (began_us_ == kNotYet) return before_.push_back(latency_us);
+    if (!fault_.is_in_core(reply.node) || fault_.may_need_relay(reply.node)) return;
+    // Only the part of a wait that falls into the judged period counts.
+    const uint64_t from_us = std::max(reply.sent_us, began_us_ + kRecoveryUs);
+    const uint64_t to_us = std::min(reply.ended_us, ends_us_);
+    if (from_us < to_us) after_.push_back(to_us - from_us);
+  }
+
+  [[nodiscard]] bool may_fail(const Reply& reply) const override {
+    if (reply.ended_us < began_us_) return reply.sent_us < formed_us_;
+    return !fault_.is_in_core(reply.node) || reply.sent_us < began_us_ + kRecoveryUs;
+  }
+
+  [[nodiscard]] std::string describe_outage() const override {
+    if (began_us_ == kNotYet) return "no fault yet";
+    return fmt::format("from {} to {} us {}", began_us_, ends_us_, fault_.description());
+  }
+
+  // The mean time from one request of a probe to its next.
+  [[nodiscard]] static uint64_t cycle_us(const Latencies& latencies) {
+    return kProbePauseMeanUs +
+           std::accumulate(latencies.begin(), latencies.end(), uint64_t{0}) / latencies.size();
+  }
+
+  void audit() override {
+    if (!is_only_fault() || after_.empty()) return;
+    QUORIS_REACHED("sim: a healthy core is judged beside a lasting fault");
+    const uint64_t rate_percent = 100 * cycle_us(before_) / cycle_us(after_);
+    const auto slow = static_cast<size_t>(
+        std::ranges::count_if(after_, [this](uint64_t us) { return us > slow_us_; }));
+    if (rate_percent >= kRatePercentMin && 100 * slow <= kSlowPercentMax * after_.size()) return;
+    complain(
+        fmt::format("the core's clients get {} % of their former rate, and {} of {} replies take "
+                    "over {} us; {}",
+                    rate_percent, slow, after_.size(), slow_us_, describe_outage()));
+  }
+
+  SimRng rng_ = world().rng_for("liveness");
+  LastingFault::Kind kind_;
+  uint64_t ends_us_;
+  LastingFault fault_;
+  uint64_t formed_us_ = kNotYet;
+  uint64_t began_us_ = kNotYet;
+  uint64_t slow_us_ = 0;  // a reply that takes longer is slow
+  Latencies before_;      // in the healthy cluster
+  Latencies after_;       // in the core, once the cluster has had time to recover
+};
+
+void configure_liveness(SimRng& rng, SimOptions& options) {
+  // Three nodes allow only one sick node, and hardly a matrix of links.
+  if (!options.is_given("nodes") && options.nodes < 5 && rng.chance(400)) {
+    options.nodes = rng.between(5, 6);
+  }
+  if (!options.is_given("time")) options.time_us = 30 * kUsPerSecond;
+  OutageScenario::configure(rng, options);
+}
+
+// Without a kind, the seed draws one.
+template <LastingFault::Kind... kKind>
+constexpr ScenarioRow liveness_row(std::string_view name, std::string_view help,
+                                   uint16_t permille = 0) {
+  return {.name = name,
+          .help = help,
+          .permille = permille,
+          .is_exclusive = true,
+          .configure = &configure_liveness,
+          .make = [](const Scenario::Context& context) -> std::unique_ptr<Scenario> {
+            return std::make_unique<LivenessScenario>(context,
+                                                      std::optional<LastingFault::Kind>(kKind...));
+          }};
+}
+
+}  // namespace
+
+extern constexpr ScenarioRow kLivenessScenario = liveness_row<>(
+    "liveness", "a fault stays on: a healthy majority serves without errors or delay");
+extern constexpr ScenarioRow kLivenessFlapScenario =
+    liveness_row<LastingFault::Kind::flap>("liveness-flap", "the same, with flapping nodes");
+extern constexpr ScenarioRow kLivenessLinksScenario =
+    liveness_row<LastingFault::Kind::links>("liveness-links", "the same, with broken links");
+extern constexpr ScenarioRow kLivenessMtuScenario =
+    liveness_row<LastingFault::Kind::mtu>("liveness-mtu", "the same, with loss of large packets");
+extern constexpr ScenarioRow kLivenessRackScenario =
+    liveness_row<LastingFault::Kind::rack>("liveness-rack", "the same, with the loss of a rack");
+extern constexpr ScenarioRow kLivenessSlowScenario =
+    liveness_row<LastingFault::Kind::slow>("liveness-slow", "the same, with slow nodes");
+
+}  // namespace quoris::sim
