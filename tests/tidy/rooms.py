@@ -71,7 +71,7 @@ ROOMS = {
         "src/sim",
         [
             "base", "resp", "store", "persistence", "command", "fault", "bus", "raft", "membership",
-            "topology", "control", "data", "member", "sim_env", *SERVER,
+            "topology", "contract", "control", "data", "member", "sim_env", *SERVER,
         ],
     ),
     "restore": (

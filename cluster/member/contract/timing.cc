@@ -25,7 +25,8 @@ constexpr std::string_view check_relations(const Timing& t, const Timeouts& time
   // A refusal reaches the coordinator before it gives up.
   QUORIS_RELATION(timeouts.stalled_queue_us() + 2 * t.tick_us < timeouts.request_us);
   QUORIS_RELATION(timeouts.set_aside_us() + 2 * t.tick_us < timeouts.transaction_us());
-  // A takeover fits into the extension that a request gets, and the result outlives both extensions.
+  // A takeover fits into the extension that a request gets, and the result outlives both
+  // extensions.
   QUORIS_RELATION(t.result_table_wait_us + t.takeover_fetch_timeout_us + t.linked_silence_us <
                   t.failover_wait_us);
   QUORIS_RELATION(timeouts.transaction_us() + 2 * t.failover_wait_us < timeouts.idle_result_us());

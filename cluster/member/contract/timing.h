@@ -66,8 +66,8 @@ struct Timing {
   uint64_t eviction_interval_us = 1'000;
   // The pause after a round that evicted nothing. A new `maxmemory-policy` may wait this long.
   uint64_t eviction_idle_us = 100'000;
-  // The minimum interval between two access scans of a partition. A shorter interval loses less LRU and
-  // LFU information in a crash, but sends the clocks of hot keys more often.
+  // The minimum interval between two access scans of a partition. A shorter interval loses less LRU
+  // and LFU information in a crash, but sends the clocks of hot keys more often.
   uint64_t access_scan_interval_us = 1'000'000;
 
   // --- replicas and resync -----------------------------------------------------------------------
@@ -182,8 +182,8 @@ struct Timing {
   uint64_t route_timeout_us = 1'000'000;
 
   // --- routing -----------------------------------------------------------------------------------
-  // The timeout for sending one slice of merged keys. It is long because a single value may be gigabytes,
-  // and a slice that always timed out would be resent forever.
+  // The timeout for sending one slice of merged keys. It is long because a single value may be
+  // gigabytes, and a slice that always timed out would be resent forever.
   uint64_t merge_slice_timeout_us = 120'000'000;
   // The first and the longest delay before a merge retries a failed snapshot. Shorter delays burden
   // a full disk and the log. Longer ones resume the merge later.
