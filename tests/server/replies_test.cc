@@ -149,7 +149,7 @@ TEST_CASE("replies: a slot of a session that has gone is filled without harm", "
   CHECK(f.other.ask({"PING"}) == "+PONG\r\n");
 }
 
-TEST_CASE("replies: a client that hung up has no slots for what is still executed", "[replies]") {
+TEST_CASE("replies: a client that hung up gets nothing from the slots of its commands", "[replies]") {
   Pipeline f;
   REQUIRE(f.node.settings().apply({.name = "enable-debug-command",
                                    .words = {"yes"},
@@ -163,6 +163,7 @@ TEST_CASE("replies: a client that hung up has no slots for what is still execute
   f.node.turn();
   CHECK(opened_slots.size() == 2);
   CHECK(f.other.received() == "+OK\r\n+OK\r\n");
+  CHECK(f.client.received().empty());
 }
 
 TEST_CASE("replies: QUIT closes when the slots before it are filled", "[replies]") {

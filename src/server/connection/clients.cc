@@ -107,12 +107,8 @@ void Clients::wake(Session& session) {
 void Clients::note_request_ended(SessionId id, uint32_t Session::*open) {
   Session* const session = find(id);
   if (session == nullptr || --(session->*open) > 0) return;
-  if (!std::exchange(session->awaits_requests, false)) return;
-  wake(*session);
-  if (!session->drops_output()) return;
-  // reap() has spared the session for the sake of its remaining commands.
-  session->progress.is_behind = true;
-  note_closed(*session);
+  if (std::exchange(session->awaits_requests, false)) wake(*session);
+  if (session->drops_output()) note_closed(*session);
 }
 
 void Clients::reap() {
@@ -121,14 +117,8 @@ void Clients::reap() {
   for (const SessionId id : closed) {
     Session* session = find(id);
     if (session == nullptr) continue;
-    // What a client sent before it hung up is executed, be it in later turns.
-    const bool may_run = !session->closing() && !runtime_.is_sealed();
-    if (may_run && session->awaits_requests) continue;
-    if (may_run && session->progress.is_behind) {
-      closed_.push_back(id);
-    } else {
-      destroy(*session);
-    }
+    // Replies::flush() reports a session that stays again whenever it has made progress.
+    if (runtime_.is_sealed() || !session->has_unfinished_commands()) destroy(*session);
   }
 }
 

@@ -28,8 +28,8 @@ ReplyQueue& Replies::queue_of(Session& session) {
 }
 
 SlotId Replies::open_slot(Session& session) {
-  // What nobody will read has no place: each turn drops the queue, and with it the count of slots.
-  if (session.drops_output()) [[unlikely]]
+  // A client that has only hung up still gets slots, because they order its remaining commands.
+  if (session.closes_now()) [[unlikely]]
     return {};
   SessionOutput& output = session.output();
   ReplyQueue& queue = queue_of(session);
@@ -62,8 +62,9 @@ void Replies::await_log(SlotId slot, Position position) {
 template <class Bytes>
 void Replies::fill_with(SlotId slot, Bytes&& bytes) {
   Session* session = connections_.clients().find(slot.session);
-  // A session that is closed at once has no queue any more.
-  if (session == nullptr || !session->output().queue) return;
+  if (session == nullptr) return;
+  // A session that is closed at once has no queue any more, but may have waited for this reply.
+  if (!session->output().queue) return mark(*session);
   ReplyQueue& queue = *session->output().queue;
   queue.fill(slot.number, std::forward<Bytes>(bytes));
   // The output limit also holds for replies that wait behind an open slot.
@@ -151,6 +152,7 @@ void Replies::flush() {
     session->output().is_marked = false;
     flush(*session);
     session->go_on_reading();
+    if (session->drops_output()) connections_.clients().note_closed(*session);
     if (session->closes_after_reply() && !session->output().queue) {
       session->stream().close_after_write();
     }
@@ -172,7 +174,7 @@ void Replies::flush_early() {
 void Replies::flush(Session& session) {
   SessionOutput& output = session.output();
   if (output.bytes.empty() && !output.queue) return;
-  if (session.drops_output()) {
+  if (session.closes_now()) {
     output.bytes.clear();
     output.queue.reset();
     return;
@@ -201,6 +203,8 @@ void Replies::flush(Session& session) {
 }
 
 void Replies::send(Session& session, ByteChain&& bytes) {
+  if (session.drops_output()) [[unlikely]]
+    return;
   NodeStats& stats = runtime_.stats();
   stats.output_bytes += bytes.size();
   ++stats.writes;
@@ -220,7 +224,7 @@ void Replies::send_ready(Session& session) {
   }
   if (!ready.empty()) send(session, std::move(ready));
   if (output.queue->is_cut()) [[unlikely]] {
-    if (session.stream().unsent() == 0) return session.close_now();
+    if (session.drops_output() || session.stream().unsent() == 0) return session.close_now();
     // Replies on their way are not lost with it: the client would repeat what was surely done. The
     // queue stays, for other slots in it may yet be filled.
     if (!session.closing()) session.close_after_reply();

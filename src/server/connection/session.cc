@@ -108,8 +108,16 @@ bool Session::is_through() const {
 void Session::on_drained() { over_soft_limit_since_s = 0; }
 
 void Session::on_closed() {
-  peer_gone_ = true;
+  peer_gone_ = input_ended_ = reading_stopped_ = true;
   connections_.clients().note_closed(*this);
+}
+
+bool Session::has_unfinished_commands() const {
+  if (awaits_exec && !is_inner) return true;
+  if (close_dropping_) return false;
+  if (open_writes > 0) return true;  // a failover retries only the writes of existing sessions
+  const bool may_wait_for_ever = postponed_ || is_blocked() || awaits_replicas;
+  return !closing_ && !may_wait_for_ever && !reader_.commands().empty();
 }
 
 std::string_view Session::name() const {
@@ -201,6 +209,7 @@ void Session::close_after_reply() {
 void Session::close_now() {
   closing_ = true;
   close_dropping_ = true;
+  connections_.replies().mark(*this);  // frees the output of a session that has to finish an EXEC
   connections_.clients().note_closed(*this);
 }
 

@@ -210,6 +210,11 @@ class Session final : public StreamHandler, public Caller {
 
   void set_postponed(bool postponed) { postponed_ = postponed; }
 
+  // In a cluster: its EXEC is at a primary, and has commands that run here afterwards (PUBLISH).
+  bool awaits_exec = false;
+  // In a cluster: it is in a command such as WAIT, which may never end.
+  bool awaits_replicas = false;
+
   // Limits of rates have counted its next command already, which had to wait since.
   bool has_counted_next = false;
 
@@ -277,6 +282,10 @@ class Session final : public StreamHandler, public Caller {
 
   // Its client may be gone, or it is about to be closed: nothing is taken from a key for it.
   [[nodiscard]] bool is_leaving() const { return closing_ || input_ended_ || peer_gone_; }
+
+  // Returns true if the session must outlive its connection, because a command has not had all its
+  // effects yet, or because commands that the client sent before it hung up can still run.
+  [[nodiscard]] bool has_unfinished_commands() const;
 
   // The session closes without sending what waits.
   [[nodiscard]] bool closes_now() const { return close_dropping_; }

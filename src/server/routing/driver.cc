@@ -35,6 +35,12 @@ std::string_view busy_reply(const member::BusyNodes& busy) {
   return is_function ? function_reply : script_reply;
 }
 
+// Drops the remaining commands of a client that can't learn that a request has failed. They would
+// run behind a gap, and with one timeout after another they could run hours late.
+void stop_if_hung_up(Session* session) {
+  if (session != nullptr && session->drops_output()) session->close_after_reply();
+}
+
 }  // namespace
 
 // --- requests -----------------------------------------------------------------------------------
@@ -55,6 +61,7 @@ member::Ended Driver::track(Session& session, std::optional<AskedAt> counted, ui
       connections_.clients().note_request_ended(id, &Session::open_writes);
     }
     if (outcome != Outcome::done) reply = error_reply(outcome);
+    if (outcome != Outcome::done && counted) stop_if_hung_up(connections_.clients().find(id));
     callback(outcome, std::move(reply));
   };
 }
@@ -192,6 +199,7 @@ struct Driver::Run {
   TimerId timeout{0};
   uint64_t trace = 0;       // from Tracer::hold()
   bool has_failed = false;  // an error in its reply is this node's own, not a primary's
+  bool awaits_replicas = false;
 };
 
 void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms) {
@@ -201,6 +209,7 @@ void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int
   if (shared_.tracer().is_between()) [[unlikely]]
     run->trace = shared_.tracer().hold();
   if (run->plan->holds_connection()) connections_.replies().hold(session);
+  run->awaits_replicas = session.awaits_replicas = timeout_ms.has_value();
   if (timeout_ms > 0) {
     run->timeout =
         runtime_.env().timers.schedule(static_cast<uint64_t>(*timeout_ms) * kUsPerMs,
@@ -299,6 +308,10 @@ void Driver::finish(Run& run, std::string_view reply) {
   if (std::exchange(run.plan, nullptr) == nullptr) return;
   if (run.timeout != TimerId{0}) runtime_.env().timers.cancel(run.timeout);
   if (run.has_failed && reply.starts_with('-')) count_error(reply);
+  if (run.awaits_replicas) {
+    Session* const session = connections_.clients().find(run.slot.session);
+    if (session != nullptr) session->awaits_replicas = false;
+  }
   connections_.replies().fill(run.slot, reply);
   if (run.trace != 0) [[unlikely]]
     shared_.tracer().release(run.trace);

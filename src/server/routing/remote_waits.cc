@@ -56,7 +56,7 @@ class RemoteWaits::FirstAttempt final : public Plan {
       return step::Reply{responses.front().reply};
     }
     if (!reader.at_end() && !reader.get(wait.again)) wait.again = {};
-    if (answer.waits && !session_.is_leaving() && !session_.is_blocked()) {
+    if (answer.waits && !session_.is_blocked()) {
       waits_.block(session_, std::move(wait), answer, is_muted_);
     }
     return step::Reply{std::move(answer.reply)};

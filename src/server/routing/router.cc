@@ -32,6 +32,12 @@ bool has_one_key(const command::Command& command) {
          !command.has(command::movablekeys);
 }
 
+// Returns true if the command can neither write, nor publish, nor block its connection.
+bool only_replies(const command::Command& command) {
+  return !command.may_change_data() && !command.has(command::blocking) &&
+         command.spec->group != command::CommandGroup::scripting;
+}
+
 bool are_in_one_slot(std::span<const command::FoundKey> keys, Router::Arguments arguments) {
   if (keys.empty()) return true;
   const Slot slot = topology::slot_of(arguments[keys.front().position]);
@@ -57,6 +63,8 @@ Routed Router::route(Session& session, const command::Command& command, Argument
   }
   if (spec.handler == nullptr) return Routed::here;
   if (spec.routing == Routing::node_local) return Routed::here;
+  if (session.drops_output() && only_replies(command)) [[unlikely]]
+    return Routed::away;
   if (session.db != DbIndex{0} && refuse_database(session.db, reply)) [[unlikely]]
     return Routed::away;
   if (spec.has(command::swaps_databases) && refuse_swap(session, spec, reply)) {
@@ -147,9 +155,8 @@ bool Router::may_batch(const Session& session, const command::Command& command) 
   const Level level = session.consistency.read;
   if (level != Level::quorum && level != Level::strong) return false;
   if (!is_batchable(command) || driver_.routes_itself(session)) return false;
-  return session.open_slots() == session.open_batched_reads && !session.drops_output() &&
-         !session.is_source && !shared_.tracer().is_between() &&
-         replication_.requests().may_batch_reads();
+  return session.open_slots() == session.open_batched_reads && !session.is_source &&
+         !shared_.tracer().is_between() && replication_.requests().may_batch_reads();
 }
 
 bool Router::is_isolated_read(const Session& session, const command::Command& command) const {

@@ -22,6 +22,11 @@ namespace {
 
 bool is_about_data(const command::Command& command) { return command.spec->handler != nullptr; }
 
+bool has_local_command(const Transaction& transaction) {
+  return std::ranges::any_of(transaction.queue,
+                             [](const QueuedCommand& one) { return !is_about_data(*one.command); });
+}
+
 // Returns the database that a queued command selects, if it is a SELECT that will succeed.
 std::optional<DbIndex> selected_by(const Runtime& runtime, const Session& session,
                                    const command::Command& command,
@@ -36,8 +41,7 @@ std::optional<DbIndex> selected_by(const Runtime& runtime, const Session& sessio
 // Messages have no stamps: they are published here after the EXEC, so later ones must wait for it.
 bool is_exec_pipelined(Runtime& runtime, Session& session) {
   if (!session.is_source || runtime.upstream().link == nullptr) return false;
-  return std::ranges::all_of(session.transaction()->queue,
-                             [](const QueuedCommand& one) { return is_about_data(*one.command); });
+  return !has_local_command(*session.transaction());
 }
 
 class WatchPlan final : public Plan {
@@ -110,6 +114,7 @@ class ExecPlan final : public Plan {
     add_watched(content);
     Attachments scripts;
     const bool is_read = !add_commands(content, scripts);
+    session_.awaits_exec = has_local_command(transaction_);
     session_.end_transaction();
     session_.unwatch();
     Request request = Request::of(context.levels, partition_, is_read, content.take());
@@ -126,6 +131,7 @@ class ExecPlan final : public Plan {
   Step next(const PlanContext& /*context*/, Responses responses) override {
     Step result = finish(responses);
     if (std::holds_alternative<step::Reply>(result)) {
+      session_.awaits_exec = false;
       constexpr std::string_view kExec = "EXEC";
       exec_.dispatcher().reporter().report_to_monitors(session_, {&kExec, 1});
     }
@@ -289,8 +295,7 @@ std::optional<PartitionIndex> transaction_partition(Session& session, uint32_t p
 DbIndex highest_database(const Runtime& runtime, Session& session) {
   DbIndex highest = session.db;
   const Transaction& transaction = *session.transaction();
-  const auto is_local = [](const QueuedCommand& one) { return !is_about_data(*one.command); };
-  if (std::ranges::any_of(transaction.queue, is_local)) {
+  if (has_local_command(transaction)) {
     transaction.for_each([&](const command::Command& command, auto arguments) {
       highest =
           std::max(highest, selected_by(runtime, session, command, arguments).value_or(highest));
