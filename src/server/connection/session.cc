@@ -32,9 +32,20 @@ Session::~Session() = default;
 
 Runtime& Session::runtime() const { return connections_.runtime_; }
 
+bool Session::has_backlog() const {
+  return progress.is_behind || progress.is_paused || output_.is_full || awaits_requests;
+}
+
+// The more clients there are, the less each may read ahead of the commands that have run.
+bool Session::has_read_its_share() const {
+  constexpr size_t kReadAheadOfAll = size_t{16} << 20;
+  return read_this_turn_ >= kReadPerTurnMax ||
+         (read_this_turn_ * connections_.clients().count() >= kReadAheadOfAll &&
+          !reader_.commands().empty());
+}
+
 std::span<char> Session::read_buffer() {
-  if (closing_ || progress.is_behind || read_this_turn_ >= kReadPerTurnMax || output_.is_full ||
-      awaits_requests) {
+  if (closing_ || has_backlog() || has_read_its_share()) {
     reading_stopped_ = true;
     connections_.replies().mark(*this);
     return {};
@@ -85,9 +96,7 @@ void Session::parse(size_t count) {
 
 void Session::go_on_reading() {
   read_this_turn_ = 0;
-  if (!reading_stopped_ || input_ended_ || closing_ || progress.is_behind || output_.is_full)
-    return;
-  if (awaits_requests) return;
+  if (!reading_stopped_ || input_ended_ || closing_ || has_backlog()) return;
   reading_stopped_ = false;
   stream_->resume_reading();
 }
@@ -108,8 +117,16 @@ bool Session::is_through() const {
 void Session::on_drained() { over_soft_limit_since_s = 0; }
 
 void Session::on_closed() {
-  peer_gone_ = true;
+  peer_gone_ = input_ended_ = reading_stopped_ = true;
   connections_.clients().note_closed(*this);
+}
+
+bool Session::has_unfinished_commands() const {
+  if (awaits_exec && !is_inner) return true;
+  if (close_dropping_) return false;
+  if (open_writes > 0) return true;  // a failover retries only the writes of existing sessions
+  const bool may_wait_for_ever = postponed_ || is_blocked() || awaits_replicas;
+  return !closing_ && !may_wait_for_ever && !reader_.commands().empty();
 }
 
 std::string_view Session::name() const {
@@ -201,6 +218,7 @@ void Session::close_after_reply() {
 void Session::close_now() {
   closing_ = true;
   close_dropping_ = true;
+  connections_.replies().mark(*this);  // frees the output of a session that has to finish an EXEC
   connections_.clients().note_closed(*this);
 }
 
