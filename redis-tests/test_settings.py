@@ -418,8 +418,8 @@ class Settings(unittest.TestCase):
         self.assertLess(len(output.splitlines()), 12)
 
     def test_settings_of_a_cluster_are_of_no_use_to_a_node_alone(self):
-        server = self.start("--cluster-name", "c", "--rack", "r1")
-        self.assertIn("because this node runs alone: cluster-name, rack. A cluster is founded "
+        server = self.start("--cluster-name", "c", "--weight", "2")
+        self.assertIn("because this node runs alone: cluster-name, weight. A cluster is founded "
                       "with cluster-port", server.output())
         self.assertNotIn("runs alone", self.start("--node-id", "n").output())
 

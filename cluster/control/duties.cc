@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/planted.h"
+#include "cluster/control/voters.h"
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/cluster_views.h"
 #include "cluster/topology/departures.h"
@@ -61,32 +62,10 @@ class Decider {
 
   void look_at_voters() {
     if (add_or_remove() || map_.find(self_) == nullptr) return;
-    const auto staying = static_cast<size_t>(
-        std::ranges::count_if(map_.members, [](const Member& member) { return stays(member); }));
-    const size_t wanted = std::max<size_t>(1, voters_wanted(staying));
-    const std::optional<NodeNumber> learner = best_learner();
-    const std::optional<NodeNumber> weak = weakest_voter();
-    const size_t voters = configuration_.voters.size();
-    // Voters that depart, this node itself included, don't last.
-    const auto lasting = static_cast<size_t>(std::ranges::count_if(
-        configuration_.voters, [this](NodeNumber voter) { return !must_go(voter); }));
-    if (learner && voters < raft::kVotersMax && (lasting < wanted || weak)) {
-      return order({.kind = raft::ChangeKind::promote, .node = *learner});
-    }
-    // A leader that departs leaves the rest to the next one: it can't take its own place away,
-    // and another's would be one too many.
-    if (voters == 1 || map_.find(self_)->departs) return;
-    // An even number with one that is away bears no more failures than the odd one without it, and
-    // needs more of the others.
-    const bool is_odd_better = voters > 2 && voters % 2 == 0;
-    const bool may_go = weak && (voters > wanted || must_go(*weak) || is_odd_better ||
-                                 (learner && voters == raft::kVotersMax));
-    const std::optional<NodeNumber> going = may_go            ? weak
-                                            : voters > wanted ? spare_voter()
-                                                              : std::nullopt;
-    if (going && can_do_without(*going)) {
-      order({.kind = raft::ChangeKind::demote, .node = *going});
-    }
+    std::vector<VoterFitness> fitness;
+    fitness.reserve(map_.members.size());
+    for (const Member& member : map_.members) fitness.push_back(fitness_to_vote(member));
+    orders_.configuration = next_voter_change(map_, configuration_, fitness, self_);
   }
 
   void look_at_partitions(Planning& planning) {
@@ -175,10 +154,6 @@ class Decider {
                       std::back_inserter(orders_.changes));
     std::ranges::move(topology::forget_tls_ports(map_), std::back_inserter(orders_.changes));
     std::ranges::move(topology::forget_departures(map_), std::back_inserter(orders_.changes));
-  }
-
-  static bool stays(const Member& member) {
-    return !member.departs && member.state != MemberState::joining;
   }
 
   [[nodiscard]] static bool is_stuck(const MemberView& seen) {
@@ -352,74 +327,16 @@ class Decider {
     return false;
   }
 
-  // The learner that is well and near, in a rack with the fewest voters.
-  [[nodiscard]] std::optional<NodeNumber> best_learner() const {
-    std::optional<NodeNumber> best;
-    size_t best_count = 0;
-    for (const NodeNumber node : configuration_.learners) {
-      const Member& member = *map_.find(node);
-      const MemberView seen = view_.look(node);
-      if (!stays(member) || member.state != MemberState::up || !is_here(member, seen)) continue;
-      const std::string rack = topology::rack_of(map_, member);
-      const auto count =
-          static_cast<size_t>(std::ranges::count_if(configuration_.voters, [&](NodeNumber voter) {
-            return topology::rack_of(map_, *map_.find(voter)) == rack;
-          }));
-      if (best && count >= best_count) continue;
-      best = node;
-      best_count = count;
-    }
-    return best;
-  }
-
-  [[nodiscard]] bool must_go(NodeNumber voter) const { return map_.find(voter)->departs; }
-
-  // One that departs, or is away for long, or whose disk has failed as long ago: that it lives
-  // helps nobody.
-  [[nodiscard]] std::optional<NodeNumber> weakest_voter() const {
-    // A departing voter that is down goes first: until then the others may be indispensable.
-    for (const NodeNumber voter : configuration_.voters) {
-      const bool is_down = map_.find(voter)->state == MemberState::down;
-      if (voter != self_ && must_go(voter) && is_down) return voter;
-    }
-    for (const NodeNumber voter : configuration_.voters) {
-      if (voter != self_ && must_go(voter)) return voter;
-    }
-    for (const NodeNumber voter : configuration_.voters) {
-      const Member& member = *map_.find(voter);
-      if (voter == self_) continue;
-      const MemberView seen = view_.look(voter);
-      const uint64_t away_us = member.state == MemberState::down ? seen.down_us
-                               : has_disk(seen)                  ? 0
-                                                                 : seen.silent_us;
-      if (away_us >= limits_.voter_away_us) return voter;
-    }
-    return std::nullopt;
-  }
-
-  // Not this node: one that is down, else the last one.
-  [[nodiscard]] std::optional<NodeNumber> spare_voter() const {
-    std::optional<NodeNumber> spare;
-    for (const NodeNumber voter : configuration_.voters) {
-      if (voter == self_) continue;
-      if (map_.find(voter)->state == MemberState::down) return voter;
-      spare = voter;
-    }
-    return spare;
-  }
-
-  // A majority of the others is here. They must have acknowledged the current map: a voter that
-  // died just before a LEAVE still looks alive, and the smaller configuration might need it.
-  [[nodiscard]] bool can_do_without(NodeNumber voter) const {
-    const size_t others = configuration_.voters.size() - 1;
-    const auto here =
-        static_cast<size_t>(std::ranges::count_if(configuration_.voters, [&](NodeNumber other) {
-          if (other == voter) return false;
-          const MemberView seen = view_.look(other);
-          return other == self_ ||
-                 (is_here(*map_.find(other), seen) && has_disk(seen) && !seen.lacks_map);
-        }));
-    return here > others / 2;
+  // A responsive voter must have acknowledged the current map: a voter that died just before a
+  // LEAVE still looks alive, and the smaller configuration might need it.
+  [[nodiscard]] VoterFitness fitness_to_vote(const Member& member) const {
+    const MemberView seen = view_.look(member.number);
+    const uint64_t away_us = member.state == MemberState::down ? seen.down_us
+                             : has_disk(seen)                  ? 0
+                                                               : seen.silent_us;
+    return {.is_promotable = member.state == MemberState::up && is_here(member, seen),
+            .is_responsive = is_here(member, seen) && has_disk(seen) && !seen.lacks_map,
+            .is_long_away = away_us >= limits_.voter_away_us};
   }
 
   // Its place among the voters has to be given up first, and this node's own by somebody else.
@@ -453,12 +370,6 @@ class Decider {
 };
 
 }  // namespace
-
-size_t voters_wanted(size_t members) {
-  if (members <= 2) return members;
-  const size_t most = std::min(members, raft::kVotersMax);
-  return most - (most % 2 == 0 ? 1 : 0);
-}
 
 Orders Duties::decide(const topology::ClusterMap& map, const raft::Configuration& configuration,
                       const LeaderView& view, NodeNumber self, const DutyLimits& limits) {

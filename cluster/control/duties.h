@@ -5,7 +5,7 @@
 //    be trusted with a stamp or a disk is stale - both only after the last lease has run out, so
 //    nothing more is granted meanwhile (withhold). Whose clock nobody knows yet stays what it is.
 //    Where data is shared, who loads its data for long is stale as well.
-//  - Raft: every member learns, an odd number of up to seven votes (two of two); one change at a
+//  - Raft: every member is a learner or a voter; voters.h chooses the voters, one change at a
 //    time. A voter's place is never given up because it is down or its disk fails, only to
 //    somebody else.
 //  - Links: while a member answers others, but not the leader, another voter is the better leader,
@@ -97,9 +97,5 @@ class Duties {
  private:
   Planning planning_;
 };
-
-// The number of voters for so many members that stay: all of two, else an odd number, so that one
-// more is never needed for nothing.
-[[nodiscard]] size_t voters_wanted(size_t members);
 
 }  // namespace quoris::control

@@ -7,7 +7,7 @@
 
 #include "base/fault_point.h"
 #include "base/planted.h"
-#include "cluster/control/duties.h"
+#include "cluster/control/voters.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/merge.h"
 
@@ -65,7 +65,7 @@ void Forming::add_end_of_forming(std::vector<topology::MapChange>& changes, size
                           !may_be_second_cluster() ||
                           QUORIS_PLANTED("control: a founder on an empty disk serves at once");
   const size_t needed = has_waited ? expected : std::max(expected, kMembersWithoutWait);
-  if (needed == 1 || (voters >= voters_wanted(needed) &&
+  if (needed == 1 || (voters >= std::min(voters_wanted(needed), voters_wanted(context_.map)) &&
                       topology::do_members_hold_replicas(context_.map, needed))) {
     changes.emplace_back(topology::end_forming());
   } else if (has_waited && awaited_.may_log("forming", context_.env.clock.monotonic_ns())) {

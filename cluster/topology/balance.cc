@@ -36,8 +36,8 @@ class Ways {
     return false;
   }
 
-  // Nothing if `from` can give nothing to `to`.
-  [[nodiscard]] std::optional<uint32_t> cheapest(size_t from, size_t to) {
+  // REQUIRES: can_give(from, to) was true when the current chain was found.
+  [[nodiscard]] uint32_t cheapest(size_t from, size_t to) {
     Offers& offers = offers_[{from, to}];
     if (!std::exchange(offers.are_listed, true)) {
       for (uint32_t item = 0; item < exchange_.items; ++item) offer(offers, from, to, item);
@@ -50,7 +50,11 @@ class Ways {
       const auto [cost, item] = offers.heap.top();
       if (exchange_.cost(from, to, item) == cost) return item;
     }
-    return std::nullopt;
+    // Another step of the chain has moved a replica of the only candidate. It moves all the same,
+    // because half a chain would not improve the balance.
+    const std::optional<uint32_t> candidate = known_[from][to].item;
+    QUORIS_ASSERT(candidate.has_value());
+    return *candidate;
   }
 
   void note_move(uint32_t item) { moved_.push_back(item); }
@@ -186,10 +190,9 @@ class Balancer {
   void move_back_to(size_t source, size_t sink, const std::vector<size_t>& reached_from) {
     for (size_t to = sink; to != source; to = reached_from[to]) {
       const size_t from = reached_from[to];
-      const std::optional<uint32_t> item = ways_.cheapest(from, to);
-      QUORIS_ASSERT(item.has_value());
-      exchange_.move(from, to, *item);
-      ways_.note_move(*item);
+      const uint32_t item = ways_.cheapest(from, to);
+      exchange_.move(from, to, item);
+      ways_.note_move(item);
     }
     --loads_[source].items;
     ++loads_[sink].items;

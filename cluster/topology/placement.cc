@@ -1,22 +1,22 @@
 #include "cluster/topology/placement.h"
 
 #include <algorithm>
-#include <string>
+#include <set>
 #include <tuple>
+
+#include "base/planted.h"
 
 namespace quoris::topology {
 
 Placement::Placement(const ClusterMap& map, size_t limit)
-    : map_(map), limit_(limit), ring_(Ring::of(map)) {
+    : map_(map), limit_(limit), ring_(Ring::of(map)), is_even_(spreads_replicas(map)) {
   take_nodes();
   take_table();
   for (size_t partition = 0; partition < holders_.size() && !is_full(); ++partition) {
     if (!is_fixed(partition)) complete(partition);
   }
   balance_loads();
-  for (size_t partition = 0; partition < holders_.size() && !is_full(); ++partition) {
-    if (!is_fixed(partition)) spread(partition);
-  }
+  spread_all();
 }
 
 std::vector<NodeNumber> Placement::numbers(size_t partition) const {
@@ -40,21 +40,26 @@ uint32_t Placement::count_crowded() const {
 }
 
 void Placement::take_nodes() {
-  std::vector<std::string> racks;
+  const std::vector<Location> locations = member_locations(map_);
+  std::set<uint32_t> racks;
+  std::set<uint32_t> hosts;
   std::vector<ShareHolder> claims;
   for (const RingNode& node : ring_.nodes()) {
-    auto rack = std::ranges::find(racks, node.rack);
-    if (rack == racks.end()) rack = racks.insert(racks.end(), node.rack);
+    const Member* const member = map_.find(node.number);
+    const Location location = locations[static_cast<size_t>(member - map_.members.data())];
+    racks.insert(location.rack);
+    hosts.insert(location.host);
     nodes_.push_back({.number = node.number,
-                      .rack = static_cast<uint32_t>(rack - racks.begin()),
+                      .location = location,
                       .weight = node.weight,
-                      .takes = can_take_data(*map_.find(node.number))});
-    claims.push_back({.weight = node.weight, .rack = nodes_.back().rack});
+                      .takes = can_take_data(*member)});
+    claims.push_back({.weight = node.weight, .rack = location.rack, .host = location.host});
   }
   racks_ = static_cast<uint32_t>(racks.size());
+  has_domains_ = racks_ > 1 || (is_even_ && hosts.size() > 1 && hosts.size() < nodes_.size());
   copies_ = static_cast<uint8_t>(std::min<size_t>(map_.replication_wanted, nodes_.size()));
   const auto shares =
-      replica_shares(claims, static_cast<uint32_t>(map_.partitions.size()), copies_);
+      replica_shares(claims, static_cast<uint32_t>(map_.partitions.size()), copies_, is_even_);
   for (size_t i = 0; i < nodes_.size(); ++i) {
     loads_.push_back({.items = 0,
                       .share = shares[i],
@@ -88,17 +93,16 @@ void Placement::complete(size_t partition) {
   }
 }
 
-// Takes away no primary if that can be; else one that shares its rack, then the most loaded.
+// Takes away no primary if that can be; else the most crowded one, then the most loaded.
 void Placement::drop_surplus(size_t partition) {
   const size_t primary = index_of(map_.partitions[partition].primary.node);
   while (holders_[partition].size() > copies_) {
     size_t chosen = kNone;
     for (const size_t node : holders_[partition]) {
       if (node == primary) continue;
-      const bool is_crowded_here = on_rack_of(partition, node) > 1;
-      const bool is_chosen_crowded = chosen != kNone && on_rack_of(partition, chosen) > 1;
-      if (chosen == kNone || (is_crowded_here && !is_chosen_crowded) ||
-          (is_crowded_here == is_chosen_crowded && is_less_loaded(loads_[chosen], loads_[node]))) {
+      const int here = crowding(partition, node, node);
+      const int there = chosen == kNone ? -1 : crowding(partition, chosen, chosen);
+      if (here > there || (here == there && is_less_loaded(loads_[chosen], loads_[node]))) {
         chosen = node;
       }
     }
@@ -114,15 +118,14 @@ void Placement::fill(size_t partition) {
     return load.items < load.bounds.high ? 2 : 3;
   };
   while (holders_[partition].size() < copies_) {
-    const bool is_rack_wanted = count_racks(partition) < racks_;
     size_t chosen = kNone;
-    std::tuple<bool, bool, int, uint64_t> chosen_rank;
+    std::tuple<bool, int, int, uint64_t> chosen_rank;
     for (size_t node = 0; node < nodes_.size(); ++node) {
       if (!nodes_[node].takes || holds(partition, node)) continue;
       const int need = need_of(node);
       const bool is_full = need == 3;
-      const bool is_on_old_rack = is_rack_wanted && on_rack_of(partition, node) > 0;
-      const std::tuple rank(is_full, is_on_old_rack, need, distance(partition, node));
+      const std::tuple rank(is_full, crowding(partition, node, kNone), need,
+                            distance(partition, node));
       if (chosen != kNone && chosen_rank <= rank) continue;
       chosen = node;
       chosen_rank = rank;
@@ -143,42 +146,87 @@ void Placement::balance_loads() {
         is_fixed(partition)) {
       return std::nullopt;
     }
-    const int gained = racks_gained(partition, from, to);
+    const int gained = spread_gain(partition, from, to);
     if (keeps_racks && gained < 0) return std::nullopt;
     return (distance(partition, to) >> 1) | (gained > 0 ? 0 : kLast);
   };
   std::vector<Load> loads = loads_;
   exchange.move = [this](size_t from, size_t to, uint32_t partition) {
-    remove(partition, from);
-    add(partition, to);
-    note_change(partition);
+    move_replica(partition, from, to);
   };
   exchange.may_go_on = [this] { return !is_full(); };
-  if (balance(loads, exchange) || racks_ <= 1 || is_full()) return;
+  if (balance(loads, exchange) || !has_domains_ || is_full()) return;
   keeps_racks = false;
   loads = loads_;
   balance(loads, exchange);
 }
 
-void Placement::spread(size_t partition) {
-  while (is_crowded(partition)) {
-    size_t from = kNone;
-    for (const size_t node : holders_[partition]) {
-      if (on_rack_of(partition, node) < 2) continue;
-      if (loads_[node].items <= loads_[node].bounds.low) continue;
-      if (from == kNone || is_less_loaded(loads_[from], loads_[node])) from = node;
+// Swaps move twice the data, so they are tried only when no single move helps any more.
+void Placement::spread_all() {
+  if (!has_domains_) return;
+  const auto improve_each = [this](const auto& improve) {
+    bool has_improved = false;
+    for (size_t partition = 0; partition < holders_.size() && !is_full(); ++partition) {
+      while (!is_fixed(partition) && improve(partition)) has_improved = true;
     }
-    size_t to = kNone;
-    for (size_t node = 0; node < nodes_.size(); ++node) {
-      if (!nodes_[node].takes || on_rack_of(partition, node) > 0) continue;
-      if (loads_[node].items >= loads_[node].bounds.high) continue;
-      if (to == kNone || is_less_loaded(loads_[node], loads_[to])) to = node;
-    }
-    if (from == kNone || to == kNone) return;
-    remove(partition, from);
-    add(partition, to);
-    note_change(partition);
+    return has_improved;
+  };
+  const bool may_swap = is_even_ && !QUORIS_PLANTED("topology: replicas are never swapped");
+  for (bool goes_on = true; goes_on;) {
+    SwapCursors cursors;
+    goes_on = improve_each([this](size_t partition) { return spread_by_move(partition); }) ||
+              (may_swap &&
+               improve_each([&](size_t partition) { return spread_by_swap(partition, cursors); }));
   }
+}
+
+// Moves a replica from the most loaded node that can spare it to the least loaded one.
+bool Placement::spread_by_move(size_t partition) {
+  std::optional<Transfer> best;
+  for (const Transfer& one : spreading_transfers(partition)) {
+    const Load& from = loads_[one.from];
+    const Load& to = loads_[one.to];
+    if (from.items <= from.bounds.low || to.items >= to.bounds.high) continue;
+    if (!best || is_less_loaded(loads_[best->from], from) ||
+        (best->from == one.from && is_less_loaded(to, loads_[best->to]))) {
+      best = one;
+    }
+  }
+  if (best) move_replica(partition, best->from, best->to);
+  return best.has_value();
+}
+
+// Moves a replica, and one of another partition the opposite way, which leaves all loads unchanged.
+bool Placement::spread_by_swap(size_t partition, SwapCursors& cursors) {
+  for (const auto& [from, to] : spreading_transfers(partition)) {
+    if (!nodes_[from].takes) continue;
+    for (size_t& other = cursors[{from, to}]; other < holders_.size(); ++other) {
+      if (is_fixed(other) || !holds(other, to) || holds(other, from)) continue;
+      if (spread_gain(other, to, from) < 0) continue;
+      move_replica(partition, from, to);
+      move_replica(other, to, from);
+      return true;
+    }
+  }
+  return false;
+}
+
+std::vector<Placement::Transfer> Placement::spreading_transfers(size_t partition) const {
+  std::vector<Transfer> transfers;
+  for (const size_t from : holders_[partition]) {
+    const int present = crowding(partition, from, from);
+    for (size_t to = 0; present > 0 && to < nodes_.size(); ++to) {
+      if (!nodes_[to].takes || holds(partition, to)) continue;
+      if (crowding(partition, to, from) < present) transfers.push_back({.from = from, .to = to});
+    }
+  }
+  return transfers;
+}
+
+void Placement::move_replica(size_t partition, size_t from, size_t to) {
+  remove(partition, from);
+  add(partition, to);
+  note_change(partition);
 }
 
 bool Placement::is_fixed(size_t partition) const {
@@ -207,17 +255,23 @@ void Placement::remove(size_t partition, size_t node) {
   --loads_[node].items;
 }
 
-size_t Placement::on_rack_of(size_t partition, size_t node) const {
-  return static_cast<size_t>(
-      std::ranges::count(holders_[partition], nodes_[node].rack,
-                         [this](size_t holder) { return nodes_[holder].rack; }));
+int Placement::crowding(size_t partition, size_t node, size_t without) const {
+  if (!has_domains_) return 0;
+  int cost = 0;
+  for (const size_t holder : holders_[partition]) {
+    if (holder != without) cost += colocation_cost(nodes_[node].location, nodes_[holder].location);
+  }
+  // Without spread-replicas it only matters whether the rack has a replica already.
+  return is_even_ ? cost : std::min(cost, 1);
 }
 
 size_t Placement::count_racks(size_t partition) const {
   size_t count = 0;
   const std::vector<size_t>& nodes = holders_[partition];
   for (size_t i = 0; i < nodes.size(); ++i) {
-    const auto is_same = [&](size_t other) { return nodes_[other].rack == nodes_[nodes[i]].rack; };
+    const auto is_same = [&](size_t other) {
+      return nodes_[other].location.rack == nodes_[nodes[i]].location.rack;
+    };
     count +=
         std::none_of(nodes.begin(), nodes.begin() + static_cast<ptrdiff_t>(i), is_same) ? 1 : 0;
   }
@@ -228,11 +282,8 @@ bool Placement::is_crowded(size_t partition) const {
   return count_racks(partition) < std::min<size_t>(racks_, holders_[partition].size());
 }
 
-int Placement::racks_gained(size_t partition, size_t from, size_t to) const {
-  if (nodes_[from].rack == nodes_[to].rack) return 0;
-  const int lost = on_rack_of(partition, from) == 1 ? 1 : 0;
-  const int won = on_rack_of(partition, to) == 0 ? 1 : 0;
-  return won - lost;
+int Placement::spread_gain(size_t partition, size_t from, size_t to) const {
+  return crowding(partition, from, from) - crowding(partition, to, from);
 }
 
 uint64_t Placement::distance(size_t partition, size_t node) const {

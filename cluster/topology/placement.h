@@ -7,6 +7,8 @@
 // 3. Loads out of bounds are brought within (balance.h), by moves that don't lessen the number of
 //    racks of a partition, and if that doesn't do, by others.
 // 4. Partitions that could stand on more racks do, as far as bounds allow.
+//    With spread-replicas, "more racks" in all steps means a lower colocation cost, which includes
+//    hosts (failure_domains.h), and two nodes swap replicas where bounds allow no single move.
 // Each of these changes lessens, in this order: copies missing or too many, what loads are out of
 // bounds in sum, partitions on too few racks. Nothing is changed that is in order. So whoever makes
 // only the first of them and then begins anew comes to an end, and so does who makes all.
@@ -19,10 +21,13 @@
 
 #include <cstdint>
 #include <limits>
+#include <map>
+#include <utility>
 #include <vector>
 
 #include "cluster/topology/balance.h"
 #include "cluster/topology/cluster_map.h"
+#include "cluster/topology/failure_domains.h"
 #include "cluster/topology/ring.h"
 
 namespace quoris::topology {
@@ -36,7 +41,7 @@ class Placement {
   // A node of this placement, in the order of numbers.
   struct Node {
     NodeNumber number{0};
-    uint32_t rack = 0;
+    Location location;
     uint32_t weight = 1;
     bool takes = false;
   };
@@ -77,13 +82,26 @@ class Placement {
  private:
   enum class Fate : uint8_t { kept, changed, blocked };
 
+  struct Transfer {
+    size_t from = 0;
+    size_t to = 0;
+  };
+
+  // For each pair of nodes, the first partition not yet tried as the other half of a swap.
+  using SwapCursors = std::map<std::pair<size_t, size_t>, size_t>;
+
   void take_nodes();
   void take_table();
   void complete(size_t partition);
   void drop_surplus(size_t partition);
   void fill(size_t partition);
   void balance_loads();
-  void spread(size_t partition);
+  void spread_all();
+  [[nodiscard]] bool spread_by_move(size_t partition);
+  [[nodiscard]] bool spread_by_swap(size_t partition, SwapCursors& cursors);
+  // The moves of one replica that would spread the partition better, whatever the loads are.
+  [[nodiscard]] std::vector<Transfer> spreading_transfers(size_t partition) const;
+  void move_replica(size_t partition, size_t from, size_t to);
 
   [[nodiscard]] bool is_full() const { return changed_ >= limit_; }
 
@@ -95,19 +113,21 @@ class Placement {
   void add(size_t partition, size_t node);
   void remove(size_t partition, size_t node);
 
-  // Copies of a partition on the rack of a node.
-  [[nodiscard]] size_t on_rack_of(size_t partition, size_t node) const;
+  // How close `node` is to the partition's holders other than `without`, which may be kNone.
+  [[nodiscard]] int crowding(size_t partition, size_t node, size_t without) const;
   [[nodiscard]] size_t count_racks(size_t partition) const;
   [[nodiscard]] bool is_crowded(size_t partition) const;
 
-  // By how many racks more a partition stands on when `to` takes the place of `from`.
-  [[nodiscard]] int racks_gained(size_t partition, size_t from, size_t to) const;
+  // Positive if the partition is spread better when `to` takes the place of `from`.
+  [[nodiscard]] int spread_gain(size_t partition, size_t from, size_t to) const;
 
   [[nodiscard]] uint64_t distance(size_t partition, size_t node) const;
 
   const ClusterMap& map_;
   const size_t limit_;
   const Ring ring_;
+  const bool is_even_;        // spreads_replicas()
+  bool has_domains_ = false;  // some placements are spread better than others
   uint8_t copies_ = 0;
   uint32_t racks_ = 0;
   std::vector<Node> nodes_;

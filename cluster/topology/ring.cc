@@ -38,10 +38,8 @@ Ring Ring::of(const ClusterMap& map) {
   std::vector<RingNode> nodes;
   for (const Member& member : map.members) {
     if (!is_placed(member)) continue;
-    nodes.push_back({.number = member.number,
-                     .name = member.name,
-                     .rack = rack_of(map, member),
-                     .weight = weight_of(map, member)});
+    nodes.push_back(
+        {.number = member.number, .name = member.name, .weight = weight_of(map, member)});
   }
   return Ring(std::move(nodes));
 }

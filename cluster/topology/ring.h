@@ -27,7 +27,6 @@ inline constexpr uint32_t kVirtualNodes = 150;
 struct RingNode {
   NodeNumber number{0};
   std::string name;
-  std::string rack;
   uint32_t weight = 1;
 };
 

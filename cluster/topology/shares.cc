@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <utility>
 
 #include "base/assert.h"
 
@@ -20,39 +21,99 @@ uint64_t sum(std::span<const uint64_t> values) {
   return std::accumulate(values.begin(), values.end(), uint64_t{0});
 }
 
-// What each rack should hold, and can at most: `tops` are its nodes' limits.
-std::vector<Claim> claims_of_racks(std::span<const ShareHolder> holders,
-                                   std::span<const uint64_t> tops, uint64_t partitions,
-                                   uint32_t copies) {
-  std::vector<Claim> claims;
-  std::vector<uint64_t> rooms;
-  for (size_t i = 0; i < holders.size(); ++i) {
-    const uint32_t rack = holders[i].rack;
-    if (rack >= claims.size()) {
-      claims.resize(rack + 1, Claim{.weight = 0, .low = 0, .high = 0});
-      rooms.resize(rack + 1);
+// Indexes of holders.
+using HolderGroup = std::vector<size_t>;
+
+// Divides replicas among racks, then among the hosts of each rack, then among each host's nodes.
+class DomainDivider {
+ public:
+  DomainDivider(std::span<const ShareHolder> holders, uint64_t once, bool is_even)
+      : holders_(holders),
+        once_(once),
+        is_even_(is_even),
+        tops_(holders.size(), once),
+        shares_(holders.size()) {}
+
+  [[nodiscard]] std::vector<uint64_t> run(uint64_t total) {
+    HolderGroup all(holders_.size());
+    std::iota(all.begin(), all.end(), size_t{0});
+    divide_among_nodes(total, all);
+    for (const size_t i : all)
+      tops_[i] = std::min(once_, shares_[i] + shares_[i] * kRackExcess / 100);
+    const std::vector<HolderGroup> racks = split(all, &ShareHolder::rack);
+    const std::vector<uint64_t> rack_shares = divide_among_domains(total, racks);
+    for (size_t i = 0; i < racks.size(); ++i) divide_within_rack(rack_shares[i], racks[i]);
+    return shares_;
+  }
+
+ private:
+  [[nodiscard]] std::vector<HolderGroup> split(const HolderGroup& group,
+                                               uint32_t ShareHolder::*domain) const {
+    std::vector<HolderGroup> parts;
+    for (const size_t i : group) {
+      parts.resize(std::max<size_t>(parts.size(), holders_[i].*domain + 1));
+      parts[holders_[i].*domain].push_back(i);
     }
-    claims[rack].weight += holders[i].weight;
-    rooms[rack] += tops[i];
+    std::erase_if(parts, [](const HolderGroup& part) { return part.empty(); });
+    return parts;
   }
-  const auto racks = static_cast<uint32_t>(claims.size());
-  // With more copies than racks, one rack may hold what the others leave.
-  const uint64_t several = copies > racks ? copies - racks + 1 : 1;
-  uint64_t spread = 0;
-  for (uint32_t rack = 0; rack < racks; ++rack) {
-    claims[rack].high = std::min(rooms[rack], several * partitions);
-    claims[rack].low = racks <= copies ? std::min(rooms[rack], partitions) : 0;
-    spread += claims[rack].high;
+
+  void divide_within_rack(uint64_t total, const HolderGroup& rack) {
+    const std::vector<HolderGroup> hosts = split(rack, &ShareHolder::host);
+    if (!is_even_ || hosts.size() == rack.size()) return divide_among_nodes(total, rack);
+    const std::vector<uint64_t> host_shares = divide_among_domains(total, hosts);
+    for (size_t i = 0; i < hosts.size(); ++i) divide_among_nodes(host_shares[i], hosts[i]);
   }
-  if (spread < partitions * copies) {
-    // Not all can be spread: each rack takes what it may, and who has room takes the rest.
-    for (uint32_t rack = 0; rack < racks; ++rack) {
-      claims[rack].low = claims[rack].high;
-      claims[rack].high = rooms[rack];
+
+  void divide_among_nodes(uint64_t total, const HolderGroup& group) {
+    std::vector<Claim> claims;
+    claims.reserve(group.size());
+    for (const size_t i : group) {
+      claims.push_back({.weight = holders_[i].weight, .low = 0, .high = tops_[i]});
     }
+    const std::vector<uint64_t> divided = divide(total, claims);
+    for (size_t i = 0; i < group.size(); ++i) shares_[group[i]] = divided[i];
   }
-  return claims;
-}
+
+  // The most replicas of one partition that one of `domains` domains should hold.
+  [[nodiscard]] uint64_t replicas_per_domain(uint64_t total, size_t domains) const {
+    const uint64_t replicas = (total + once_ - 1) / once_;
+    if (replicas <= domains) return 1;
+    return is_even_ ? (replicas + domains - 1) / domains : replicas - domains + 1;
+  }
+
+  [[nodiscard]] std::vector<uint64_t> divide_among_domains(
+      uint64_t total, const std::vector<HolderGroup>& domains) const {
+    if (domains.size() <= 1) return {total};
+    const uint64_t most = replicas_per_domain(total, domains.size()) * once_;
+    const uint64_t least = domains.size() * once_ <= total ? once_ : 0;
+    std::vector<Claim> claims(domains.size(), Claim{.weight = 0});
+    std::vector<uint64_t> capacities(domains.size());
+    uint64_t spread = 0;
+    for (size_t domain = 0; domain < domains.size(); ++domain) {
+      for (const size_t i : domains[domain]) {
+        claims[domain].weight += holders_[i].weight;
+        capacities[domain] += tops_[i];
+      }
+      claims[domain].low = std::min(capacities[domain], least);
+      claims[domain].high = std::min(capacities[domain], most);
+      spread += claims[domain].high;
+    }
+    if (spread < total) {
+      // Not all replicas can be spread: the domains with spare capacity take the rest.
+      for (size_t domain = 0; domain < domains.size(); ++domain) {
+        claims[domain].low = std::exchange(claims[domain].high, capacities[domain]);
+      }
+    }
+    return divide(total, claims);
+  }
+
+  std::span<const ShareHolder> holders_;
+  uint64_t once_;  // one replica of every partition
+  bool is_even_;
+  std::vector<uint64_t> tops_;  // the most that each holder may get
+  std::vector<uint64_t> shares_;
+};
 
 }  // namespace
 
@@ -78,38 +139,10 @@ std::vector<uint64_t> divide(uint64_t total, std::span<const Claim> claims) {
 }
 
 std::vector<uint64_t> replica_shares(std::span<const ShareHolder> holders, uint32_t partitions,
-                                     uint32_t copies) {
+                                     uint32_t copies, bool is_even) {
   QUORIS_ASSERT(copies <= holders.size());
   const uint64_t once = partitions * kShareUnit;
-  std::vector<Claim> claims;
-  claims.reserve(holders.size());
-  for (const ShareHolder& holder : holders) {
-    claims.push_back({.weight = holder.weight, .low = 0, .high = once});
-  }
-  std::vector<uint64_t> shares = divide(once * copies, claims);
-  const bool has_racks =
-      std::ranges::any_of(holders, [](const ShareHolder& holder) { return holder.rack > 0; });
-  if (!has_racks) return shares;
-
-  std::vector<uint64_t> tops;
-  tops.reserve(shares.size());
-  for (const uint64_t share : shares) {
-    tops.push_back(std::min(once, share + share * kRackExcess / 100));
-  }
-  const std::vector<uint64_t> rack_shares =
-      divide(once * copies, claims_of_racks(holders, tops, once, copies));
-  for (uint32_t rack = 0; rack < rack_shares.size(); ++rack) {
-    std::vector<size_t> members;
-    claims.clear();
-    for (size_t i = 0; i < holders.size(); ++i) {
-      if (holders[i].rack != rack) continue;
-      members.push_back(i);
-      claims.push_back({.weight = holders[i].weight, .low = 0, .high = tops[i]});
-    }
-    const std::vector<uint64_t> within = divide(rack_shares[rack], claims);
-    for (size_t i = 0; i < members.size(); ++i) shares[members[i]] = within[i];
-  }
-  return shares;
+  return DomainDivider(holders, once, is_even).run(once * copies);
 }
 
 Bounds bounds_of(uint64_t share, uint32_t slack_percent) {

@@ -7,6 +7,7 @@
 //   racks as there are (at most one of them per rack if there are enough racks). That makes nodes
 //   of a small rack hold more than their weight says, but never more than twice as much
 //   (kRackExcess): beyond that racks give way, for a node that runs out of memory helps nobody.
+//   With spread-replicas, the same holds for the hosts within each rack.
 //
 // A node is within bounds if it holds at most 1.1 times its share (1.2 of primacies) and at least
 // 0.9 (0.8), rounded to whole partitions such that there always is a whole number within.
@@ -42,13 +43,15 @@ struct Claim {
 
 struct ShareHolder {
   uint32_t weight = 1;
-  uint32_t rack = 0;  // equal numbers for one rack, from 0 without gaps
+  uint32_t rack = 0;  // equal numbers for one rack
+  uint32_t host = 0;  // equal numbers for one host
 };
 
-// Of `copies` of each of `partitions`, in kShareUnits.
+// Of `copies` of each of `partitions`, in kShareUnits. `is_even`: see spreads_replicas().
 // REQUIRES: copies <= holders.size().
 [[nodiscard]] std::vector<uint64_t> replica_shares(std::span<const ShareHolder> holders,
-                                                   uint32_t partitions, uint32_t copies);
+                                                   uint32_t partitions, uint32_t copies,
+                                                   bool is_even = false);
 
 // Whole partitions. low <= share <= high but for rounding.
 struct Bounds {

@@ -60,7 +60,7 @@ Status check_databases(const ClusterEdge::Context& context) {
 // What is said of a cluster where there is none would pass in silence.
 void warn_of_no_cluster(const server::Settings& settings, LogSink& sink) {
   std::string said;
-  for (const char* name : {"cluster-name", "cluster-secret", "announce-host", "rack", "weight",
+  for (const char* name : {"cluster-name", "cluster-secret", "announce-host", "weight",
                            "replication-factor", "partitions"}) {
     if (settings.is_given(name)) said += (said.empty() ? "" : ", ") + std::string(name);
   }

@@ -164,6 +164,8 @@ member::StartConfig Machine::start_config(const server::Settings& settings) {
   config.cluster_name = kClusterName;
   config.secret = kClusterSecret;
   config.name = node_name();
+  const std::string& racks = world_.options().racks;
+  if (!racks.empty()) config.rack = racks.substr(options_.index % racks.size(), 1);
   config.seeds = world_.seeds_for(*this);
   // The founder says how many there are to be; the others take what there is.
   if (config.seeds.empty()) {

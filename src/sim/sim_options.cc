@@ -119,6 +119,15 @@ Status set_factor(SimOptions& options, std::string_view value) {
   return ok();
 }
 
+Status set_racks(SimOptions& options, std::string_view value) {
+  const auto is_letter = [](char rack) { return rack >= 'a' && rack <= 'z'; };
+  if (value.empty() || !std::ranges::all_of(value, is_letter)) {
+    return wrong(value, "one lowercase letter per node");
+  }
+  options.racks = value;
+  return ok();
+}
+
 Status set_acts(SimOptions& options, std::string_view value) {
   Result<std::vector<Act>> acts = parse_acts(value);
   if (!acts) return acts.error();
@@ -236,6 +245,12 @@ constexpr std::array kRows = {
         .help = "How many replicas of each (default: 3)",
         .set = &set_factor,
         .get = [](const SimOptions& options) { return std::to_string(options.replication_factor); },
+        .is_printed_if_given = true},
+    Row{.name = "racks",
+        .value = "LETTERS",
+        .help = "The rack of each node, such as aabbc (default: none)",
+        .set = &set_racks,
+        .get = [](const SimOptions& options) { return options.racks; },
         .is_printed_if_given = true},
     Row{.name = "database",
         .value = "N",

@@ -24,6 +24,7 @@
 #include "sim/check/raft_checker.h"
 #include "sim/check/register_checker.h"
 #include "sim/check/replication_checker.h"
+#include "sim/check/spread_checker.h"
 #include "sim/check/stamps_checker.h"
 #include "sim/check/tombstones_checker.h"
 #include "sim/clients/cluster_operator.h"
@@ -82,6 +83,7 @@ World::Options world_options(const SimOptions& options, uint64_t seed) {
           .settings = settings_of(options),
           .partitions = options.partitions,
           .replication_factor = options.replication_factor,
+          .racks = options.racks,
           .link = options.link,
           .disk_latency_us = options.disk_latency_us};
 }
@@ -143,6 +145,7 @@ class Run {
   MapChangeChecker map_changes_;
   LeaseChecker leases_;
   ClusterChecker cluster_;
+  SpreadChecker spread_{world_};
   ReplicationChecker replication_;
   CommitChecker commits_;
   CopiesChecker copies_;
@@ -195,7 +198,8 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
       checkers_({&fault_points_, &losses_, &time_, &registers_, &order_, &convergence_}) {
   if (options.clients > 0) checkers_.push_back(&progress_);
   if (options.is_cluster()) {
-    checkers_.insert(checkers_.end(), {&raft_, &maps_, &map_changes_, &leases_, &cluster_});
+    checkers_.insert(checkers_.end(),
+                     {&raft_, &maps_, &map_changes_, &leases_, &cluster_, &spread_});
   }
   if (options.shared) {
     checkers_.insert(checkers_.end(), {&replication_, &copies_, &stamps_});
@@ -272,7 +276,7 @@ void Run::come_to_rest() {
   while (world_.now_us() < until_us && !is_over_early() &&
          (!cluster_.unrest().empty() || !copies_in_disorder(world_).empty() ||
           !plan_left(world_).empty() || !debts_left(world_).empty() ||
-          !copies_apart(world_).empty())) {
+          !copies_apart(world_).empty() || !spread_.violation().empty())) {
     world_.queue().run_until(world_.now_us() + kRestLookUs);
   }
   for (Observer* observer : world_.observers()) observer->on_rest();

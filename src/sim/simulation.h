@@ -51,6 +51,7 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
   uint16_t serve = 0;  // the port where the run is shown; 0: it isn't
   uint16_t partitions = 32;
   uint8_t replication_factor = topology::kReplicationFactorDefault;
+  std::string racks{};  // one letter per machine, repeated for further machines; empty: no racks
   std::vector<std::string> scenarios;  // scenarios/scenario.h
 
   size_t database = 0;  // see SimClient::Options

@@ -29,6 +29,7 @@ class World final : private NetworkWatcher {
     std::vector<std::pair<std::string, std::string>> settings;  // of every node
     uint16_t partitions = 32;
     uint8_t replication_factor = topology::kReplicationFactorDefault;
+    std::string racks{};  // see SimOptions
     LinkQuality link = kUsualLink;
     uint64_t disk_latency_us = kUsualDiskUs;
   };

@@ -196,6 +196,7 @@ struct SettingValues {
   std::vector<HostPort> seeds;
   std::string announce_host;
   std::string rack;
+  bool spread_replicas = true;
   int64_t weight = 0;
   int64_t replication_factor = 0;
   int64_t partitions = 0;

@@ -548,12 +548,20 @@ constexpr SettingRow kRows[] = {
      .help = "Name or address at which nodes and clients reach this node. Empty: the address that "
              "other nodes see. Set it behind NAT or in containers."},
     {.name = "rack",
+     .alias = "availability-zone",
      .group = SettingGroup::cluster,
-     .flags = not_in_redis | immutable | in_map,
+     .flags = not_in_redis | in_map,
      .kind = Text{.field = &V::rack, .rule = Text::Rule::name},
      .help = "This node's failure domain, such as a rack or an availability zone. Replicas of a "
              "partition go to different racks where possible. To change the rack of a member, "
              "send CONFIG SET to that node, which starts rebalancing."},
+    {.name = "spread-replicas",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis | in_map,
+     .kind = YesNo{&V::spread_replicas},
+     .help = "Spreads each partition's replicas evenly over racks, and over the hosts within a "
+             "rack. With `no`, placement ignores hosts. A cluster created before 0.3.0 has `no` "
+             "until CONFIG SET changes it, which may start rebalancing."},
     {.name = "weight",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable | in_map,

@@ -45,6 +45,7 @@ class Swarm {
   void draw_clients();
   void draw_scenarios();
   void configure_scenarios();
+  void draw_racks();
 
  private:
   [[nodiscard]] SimRng rng(std::string_view dimension) const {
@@ -86,6 +87,18 @@ void Swarm::draw_cluster() {
         {{AppendFsync::always, 45}, {AppendFsync::everysec, 45}, {AppendFsync::no, 10}});
   }
   if (is_open("time")) options_.time_us = rng("time").between(15, 30) * kUsPerSecond;
+}
+
+// The first nodes often share a rack, as when a cluster is started rack by rack.
+void Swarm::draw_racks() {
+  SimRng draws = rng("racks");
+  if (!is_open("racks") || !options_.racks.empty() || options_.nodes < 4 || draws.chance(500))
+    return;
+  const auto racks = pick<uint64_t>(rng("number of racks"), {{2, 15}, {3, 75}, {4, 10}});
+  for (uint64_t i = 0; i < options_.nodes; ++i) {
+    options_.racks += static_cast<char>('a' + (i < racks ? i : draws.below(racks)));
+  }
+  if (draws.chance(700)) std::ranges::sort(options_.racks);
 }
 
 void Swarm::draw_environment() {
@@ -186,6 +199,7 @@ SimOptions draw_options(const SimOptions& asked, uint64_t seed) {
     swarm.draw_scenarios();
   }
   swarm.configure_scenarios();
+  if (options.is_search) swarm.draw_racks();  // scenarios may have changed the number of nodes
   return options;
 }
 
@@ -214,6 +228,7 @@ std::string describe_options(const SimOptions& drawn) {
       drawn.time_us / kUsPerSecond, fmt::join(faults, ","), drawn.fault_gap_us / kUsPerMs,
       drawn.scenarios.empty() ? "none" : fmt::format("{}", fmt::join(drawn.scenarios, ",")),
       drawn.link.latency_us, drawn.disk_latency_us, drawn.has_fault_points ? "on" : "off");
+  if (!drawn.racks.empty()) text += fmt::format(", racks {}", drawn.racks);
   if (drawn.database != 0) text += fmt::format(", database {}", drawn.database);
   for (const auto& [name, value] : drawn.settings) text += fmt::format(", {} {}", name, value);
   return text;

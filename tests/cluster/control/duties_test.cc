@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 #include <map>
 
+#include "cluster/control/voters.h"
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/departures.h"
 #include "tests/cluster/topology/test_cluster.h"

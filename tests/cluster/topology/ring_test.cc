@@ -13,8 +13,7 @@ constexpr uint16_t kPartitions = 4096;
 std::vector<RingNode> some_nodes(uint16_t count) {
   std::vector<RingNode> nodes;
   for (uint16_t i = 1; i <= count; ++i) {
-    nodes.push_back(
-        {.number = NodeNumber{i}, .name = "node" + std::to_string(i), .rack = "", .weight = 1});
+    nodes.push_back({.number = NodeNumber{i}, .name = "node" + std::to_string(i), .weight = 1});
   }
   return nodes;
 }

@@ -379,7 +379,7 @@ TEST_CASE("settings of a cluster: what the cluster map doesn't take is refused a
 TEST_CASE("settings of a cluster: fixed after the start, but for what clients expect",
           "[settings]") {
   for (const std::string_view name :
-       {"cluster-port", "cluster-name", "cluster-secret", "seed", "announce-host", "rack", "weight",
+       {"cluster-port", "cluster-name", "cluster-secret", "seed", "announce-host", "weight",
         "replication-factor", "partitions", "enable-fault-command"}) {
     INFO(name);
     CHECK(reason(name, "1") == "can't set immutable config");

@@ -7,6 +7,7 @@
 
 #include "cluster/topology/departures.h"
 #include "cluster/topology/merge.h"
+#include "server/admin/cluster/domain_loss.h"
 
 namespace quoris::server {
 namespace {
@@ -140,6 +141,7 @@ std::vector<std::string> plan_warnings(const ClusterMap& map, const topology::Pl
   std::vector<std::string> warnings;
   warn_of_departures(map, details, warnings);
   warn_of_memory(map, count_replicas(map, plan), details, warnings);
+  warn_of_domain_loss(map, plan, warnings);
   return warnings;
 }
 

@@ -32,8 +32,8 @@ struct ReplicaCounts {
 [[nodiscard]] std::vector<ReplicaCounts> count_replicas(const topology::ClusterMap& map,
                                                         const topology::Plan& plan);
 
-// Returns the warnings of CLUSTER PLAN: departures that wait for the operator, and nodes whose
-// planned replicas would exceed their maxmemory.
+// Returns the warnings of CLUSTER PLAN: departures that wait for the operator, nodes whose
+// planned replicas would exceed their maxmemory, and racks or hosts that hold a majority.
 [[nodiscard]] std::vector<std::string> plan_warnings(
     const topology::ClusterMap& map, const topology::Plan& plan,
     const std::vector<member::MemberDetails>& details);

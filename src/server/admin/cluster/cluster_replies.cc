@@ -6,6 +6,7 @@
 #include <iterator>
 
 #include "cluster/topology/formation.h"
+#include "cluster/topology/operator_settings.h"
 #include "cluster/topology/tls_ports.h"
 #include "server/admin/cluster/failures.h"
 
@@ -54,10 +55,15 @@ void write_slots_node(resp::ReplyWriter& reply, const ClusterView& view, const M
   reply.bulk(member.identity);
   // The additional endpoint information: the IP address, if the endpoint is a host name.
   const bool has_address = is_host_name(host) && is_ip_address(member.addresses.host);
-  reply.map(has_address ? 1 : 0);
-  if (!has_address) return;
-  reply.bulk("ip");
-  reply.bulk(member.addresses.host);
+  const std::string zone = topology::rack_of(view.map(), member);
+  reply.map((has_address ? 1U : 0U) + (zone.empty() ? 0U : 1U));
+  if (has_address) {
+    reply.bulk("ip");
+    reply.bulk(member.addresses.host);
+  }
+  if (zone.empty()) return;
+  reply.bulk("availability-zone");
+  reply.bulk(zone);
 }
 
 // As in Redis, SLOTS omits replicas that are marked down.
@@ -136,7 +142,9 @@ void write_shards_node(resp::ReplyWriter& reply, const ClusterMap& map, const Me
     reply.bulk(name);
     reply.integer(number);
   };
-  reply.map(6U + (has_name ? 1U : 0U) + (has_plain_port ? 1U : 0U) + (tls_port != 0 ? 1U : 0U));
+  const std::string zone = topology::rack_of(map, member);
+  reply.map((zone.empty() ? 6U : 7U) + (has_name ? 1U : 0U) + (has_plain_port ? 1U : 0U) +
+            (tls_port != 0 ? 1U : 0U));
   field("id", member.identity);
   if (has_plain_port) port("port", member.addresses.client_port);
   if (tls_port != 0) port("tls-port", tls_port);
@@ -147,6 +155,7 @@ void write_shards_node(resp::ReplyWriter& reply, const ClusterMap& map, const Me
   reply.bulk("replication-offset");
   reply.integer(0);
   field("health", health_of(member));
+  if (!zone.empty()) field("availability-zone", zone);
 }
 
 // The caller adds the array of the shard's nodes.

@@ -18,8 +18,6 @@ constexpr Effect kOfKeys = {.once_gone = "some keys stop",
 constexpr Effect kOfAll = {.once_gone = "the cluster stops",
                            .gone = "all stands still until it is back"};
 
-bool is_voter(const member::MemberDetails& details) { return details.raft == "voter"; }
-
 bool is_majority(size_t some, size_t all) { return 2 * some > all; }
 
 // Returns how many of `all` nodes can fail while a majority remains.
@@ -42,6 +40,13 @@ bool is_majority_on(const topology::ClusterMap& map, const topology::Partition& 
 
 }  // namespace
 
+bool is_voter(const member::MemberDetails& details) { return details.raft == "voter"; }
+
+bool is_in_service(const member::MemberStatus& status) {
+  return status.state == member::DisplayState::alive ||
+         status.state == member::DisplayState::leaving;
+}
+
 size_t failures_tolerated(const member::ClusterView& view,
                           const std::vector<member::MemberDetails>& details) {
   const topology::ClusterMap& map = view.map();
@@ -51,8 +56,7 @@ size_t failures_tolerated(const member::ClusterView& view,
   std::vector<NodeNumber> up;
   for (size_t i = 0; i < map.members.size(); ++i) {
     voters += is_voter(details[i]) ? 1 : 0;
-    const member::DisplayState state = view.statuses[i].state;
-    if (state != member::DisplayState::alive && state != member::DisplayState::leaving) continue;
+    if (!is_in_service(view.statuses[i])) continue;
     up.push_back(map.members[i].number);
     voters_up += is_voter(details[i]) ? 1 : 0;
     // Only primaries know which of the replicas that are up are also in sync.
@@ -68,7 +72,7 @@ size_t failures_tolerated(const member::ClusterView& view,
   return std::min(tolerated, beyond_majority(voters_up, voters));
 }
 
-// Voters are never the limit: the replication factor cannot exceed the maximum number of voters.
+// Voters are never the limit: they tolerate as many failures as the replicas (control/voters.h).
 size_t failures_tolerated_then(const topology::ClusterMap& map) {
   const auto staying = static_cast<size_t>(std::ranges::count_if(
       map.members, [](const topology::Member& member) { return !member.departs; }));

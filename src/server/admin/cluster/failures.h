@@ -15,6 +15,9 @@ namespace quoris::server {
 
 inline constexpr std::string_view kNothingStops = "-";
 
+[[nodiscard]] bool is_voter(const member::MemberDetails& details);
+[[nodiscard]] bool is_in_service(const member::MemberStatus& status);
+
 // Returns how many more nodes can fail now while every partition keeps a majority of live, in-sync
 // replicas and the voters keep a majority. `details` has one entry per member of the view.
 [[nodiscard]] size_t failures_tolerated(const member::ClusterView& view,

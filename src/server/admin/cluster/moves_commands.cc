@@ -23,6 +23,7 @@
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/node_figures.h"
 #include "server/exec/node_context.h"
+#include "server/settings/versions.h"
 
 namespace quoris::server {
 namespace {
@@ -119,20 +120,20 @@ class Supposition {
   }
 
   // Adds a node with weight 1 and no rack; later arguments may change both. It replaces a member of
-  // the same name that is down.
+  // the same name that is down. The node is assumed to have a host of its own.
   [[nodiscard]] std::string join(std::string_view name) {
     if (!topology::is_name(name) || parse_uint64(name)) return std::string(kBadName);
     const NodeNumber number = map_.next_number;
     std::string error = apply(topology::AddMember{
         .newcomer = {.identity = fmt::format("{:0{}x}", raw(number), topology::kIdSize),
                      .name = std::string(name),
-                     .addresses = {.host = "newcomer",
+                     .addresses = {.host = std::string(name),
                                    .client_port = 0,
                                    .cluster_port = 1,
                                    .announce_host = {}},
                      .rack = {},
                      .boot = BootNumber{1},
-                     .program = {}}});
+                     .program = std::string(kQuorisVersion)}});
     return error.empty() ? change_state(*map_.find(number), MemberState::up) : error;
   }
 
@@ -203,6 +204,7 @@ void handle_cluster_plan(NodeContext& context) {
   shown.details.resize(supposed->members.size());  // added nodes come last
   shown.failures_tolerated = failures_tolerated_then(*supposed);
   shown.plan = topology::make_plan(*supposed);
+  shown.losses = domain_losses_after(*supposed, shown.plan);
   shown.moves = context.node().map_watch->moves.forecast(*supposed, shown.plan);
   write_plan(context.reply(), *supposed, shown);
 }

@@ -197,6 +197,10 @@ void write_plan(resp::ReplyWriter& reply, const ClusterMap& map, const PlanStatu
   fields.number("failures-tolerated-after", failures_tolerated_then(map));
   fields.begin("warnings");
   write_lines(reply, plan_warnings(map, plan, shown.details));
+  fields.number("racks", shown.losses.rack.domains);
+  fields.text("survives-rack-loss", shown.losses.rack.is_survived ? "yes" : "no");
+  fields.number("hosts", shown.losses.host.domains);
+  fields.text("survives-host-loss", shown.losses.host.is_survived ? "yes" : "no");
 }
 
 void write_ring_key(resp::ReplyWriter& reply, const ClusterMap& map, std::string_view key) {

@@ -16,6 +16,7 @@
 #include "cluster/topology/move_progress.h"
 #include "resp/reply_writer.h"
 #include "server/admin/cluster/cluster_view.h"
+#include "server/admin/cluster/domain_loss.h"
 #include "server/stats/text_table.h"
 
 namespace quoris::server {
@@ -49,6 +50,7 @@ struct PlanStatus {
   bool is_in_touch = false;            // this node reaches a majority; required for "settled"
   std::vector<NodeNumber> suspects{};  // up in the map, but not answering; sorted
   size_t failures_tolerated = 0;
+  DomainLosses losses{};
 };
 
 struct PlanState {

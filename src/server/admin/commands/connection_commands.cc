@@ -61,7 +61,8 @@ bool apply_hello_options(NodeContext& context) {
 
 void write_hello(NodeContext& context) {
   resp::ReplyWriter& reply = context.reply();
-  reply.map(7);
+  const std::string& zone = context.node().runtime.values().rack;
+  reply.map(zone.empty() ? 7 : 8);
   reply.bulk("server");
   reply.bulk("redis");
   reply.bulk("version");
@@ -76,6 +77,9 @@ void write_hello(NodeContext& context) {
   reply.bulk(context.node().replicaof.is_active() ? "replica" : "master");
   reply.bulk("modules");
   reply.array(0);
+  if (zone.empty()) return;
+  reply.bulk("availability_zone");
+  reply.bulk(zone);
 }
 
 }  // namespace

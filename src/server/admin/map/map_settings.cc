@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "cluster/member/member.h"
+#include "cluster/topology/failure_domains.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/operator_settings.h"
 #include "server/admin/map/map_changes.h"
@@ -62,6 +63,7 @@ std::optional<std::string> value_in_map(const ClusterMap& map, const SettingRow&
   if (const std::optional<PlacementSetting> placement = placement_setting_of(row, self))
     return present_value(map, *placement);
   if (const std::string* value = map.find_setting(name_in_map(row))) return *value;
+  if (row.name == topology::kSpreadReplicasSetting) return "no";  // created by an older release
   // The leader reads these settings only from the map, so a missing entry means the default.
   if (name_in_map(row) == topology::kMoveRateSetting ||
       (row.name == topology::kBootstrapExpectSetting && topology::is_forming(map))) {
@@ -145,7 +147,9 @@ std::vector<topology::Setting> settings_to_found_with(const Settings& settings) 
   std::vector<topology::Setting> found{topology::forming_marker()};
   for (const SettingRow& row : setting_rows()) {
     const bool is_of_all = row.has(in_map) && !placement_setting_of(row, topology::kNoNode);
-    if (!is_of_all || !settings.is_given(row.name)) continue;
+    const bool is_recorded =
+        settings.is_given(row.name) || row.name == topology::kSpreadReplicasSetting;
+    if (!is_of_all || !is_recorded) continue;
     found.push_back(
         {.name = std::string(name_in_map(row)), .value = format_setting(row, settings.values())});
   }

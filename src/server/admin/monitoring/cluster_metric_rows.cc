@@ -23,6 +23,12 @@ void write_states(const Scrape& scrape, MetricWriter& out) {
   }
 }
 
+template <auto kField>
+void write_by_domain(const Scrape& scrape, MetricWriter& out) {
+  out.add({{"domain", "rack"}}, as_number(scrape.plan.losses.rack.*kField));
+  out.add({{"domain", "host"}}, as_number(scrape.plan.losses.host.*kField));
+}
+
 void write_clocks(const Scrape& scrape, MetricWriter& out) {
   const std::vector<topology::Member>& members = scrape.view.map().members;
   for (size_t i = 0; i < members.size(); ++i) {
@@ -191,6 +197,14 @@ constexpr auto kClusterMetrics = std::to_array<Metric>({
      .help = "How many more nodes may fail now without stopping any partition.",
      .of_cluster = true,
      .value = [](const Scrape& scrape) { return as_number(scrape.plan.failures_tolerated); }},
+    {.name = "quoris_cluster_failure_domains",
+     .help = "Number of racks, and of hosts.",
+     .of_cluster = true,
+     .write = &write_by_domain<&DomainLoss::domains>},
+    {.name = "quoris_cluster_survives_domain_loss",
+     .help = "Whether all keys stay available if any one rack, or any one host, fails now.",
+     .of_cluster = true,
+     .write = &write_by_domain<&DomainLoss::is_survived>},
     {.name = "quoris_cluster_nodes",
      .help = "Nodes by their state.",
      .of_cluster = true,

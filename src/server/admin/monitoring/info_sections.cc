@@ -51,6 +51,7 @@ void write_server(Modules& node, InfoWriter& out) {
   out.add("executable", host.executable);
   out.add("config_file", node.runtime.settings().config_file());
   out.add("io_threads_active", 0);
+  out.add("availability_zone", node.runtime.values().rack);
   out.add("quoris_version", kQuorisVersion);
   out.add("quoris_node_id", node.runtime.node_id());
 }

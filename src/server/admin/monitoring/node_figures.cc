@@ -43,6 +43,7 @@ PlanStatus present_plan(Modules& node, const ClusterView& view) {
     shown.suspects.push_back(view.map().members[i].number);
   }
   shown.failures_tolerated = failures_tolerated(view, shown.details);
+  shown.losses = domain_losses(view, shown.details);
   return shown;
 }
 

@@ -109,6 +109,10 @@ void write_cluster(const Look& look, JsonWriter& out) {
   out.number("failures_tolerated", look.plan.failures_tolerated);
   out.boolean("settled", look.is_member() && plan_state(map, look.plan).is_settled);
   write_moves(look, out);
+  out.number("racks", look.plan.losses.rack.domains);
+  out.boolean("survives_rack_loss", look.plan.losses.rack.is_survived);
+  out.number("hosts", look.plan.losses.host.domains);
+  out.boolean("survives_host_loss", look.plan.losses.host.is_survived);
   out.name("faults");
   out.begin_array();
   for (const std::string& rule : look.faults.rules) out.text(rule);
