@@ -83,6 +83,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "One more node failure would make keys unavailable."
+      - alert: QuorisDomainLossNotTolerated
+        expr: >-
+          min by (job, domain) (quoris_cluster_survives_domain_loss and quoris_cluster_failure_domains > 1
+          and on (job, instance) quoris_cluster_failures_tolerated > 0) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The loss of one {{ $labels.domain }} can make keys unavailable. See CLUSTER PLAN."
       - alert: QuorisNotSettled
         expr: min by (job) (quoris_cluster_settled) == 0
         for: 1h
@@ -107,23 +115,37 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clocks of the nodes differ by more than 0.1 s. Check NTP."
+      # increase() misses what a node counts before its first scrape, so the next four rules also
+      # fire for a new series, or a recently started node, whose count is above zero.
       - alert: QuorisReplicasDiffered
-        expr: increase(quoris_replicas_differed_total[1h]) > 0
+        expr: >-
+          increase(quoris_replicas_differed_total[1h]) > 0
+          or (quoris_replicas_differed_total > 0 unless quoris_replicas_differed_total offset 1h)
+          or (quoris_replicas_differed_total > 0 and on (job, instance) redis_uptime_in_seconds < 3600)
         labels: {severity: warning}
         annotations:
           summary: "Anti-entropy found differing replicas on {{ $labels.instance }}. Check disks and memory."
       - alert: QuorisWriteConflicts
-        expr: increase(quoris_conflicts_total[1h]) > 0
+        expr: >-
+          increase(quoris_conflicts_total[1h]) > 0
+          or (quoris_conflicts_total > 0 unless quoris_conflicts_total offset 1h)
+          or (quoris_conflicts_total > 0 and on (job, instance) redis_uptime_in_seconds < 3600)
         labels: {severity: warning}
         annotations:
           summary: "Writes lost against newer ones on {{ $labels.instance }}. See CONFLICTS GET."
       - alert: QuorisPossibleDataLoss
-        expr: increase(quoris_possible_losses_total[1h]) > 0
+        expr: >-
+          increase(quoris_possible_losses_total[1h]) > 0
+          or (quoris_possible_losses_total > 0 unless quoris_possible_losses_total offset 1h)
+          or (quoris_possible_losses_total > 0 and on (job, instance) redis_uptime_in_seconds < 3600)
         labels: {severity: critical}
         annotations:
           summary: "A failover on {{ $labels.instance }} may have lost acknowledged writes."
       - alert: QuorisTransactionLost
-        expr: increase(quoris_transaction_losses_total[1h]) > 0
+        expr: >-
+          increase(quoris_transaction_losses_total[1h]) > 0
+          or (quoris_transaction_losses_total > 0 unless quoris_transaction_losses_total offset 1h)
+          or (quoris_transaction_losses_total > 0 and on (job, instance) redis_uptime_in_seconds < 3600)
         labels: {severity: critical}
         annotations:
           summary: "A partition lost its part of a committed transaction. See the log of {{ $labels.instance }}."

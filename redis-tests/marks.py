@@ -21,6 +21,7 @@ MARKS = {
         "test_metrics.*",
         "test_older_release.*",
         "test_observability.*",
+        "test_outages.*",
         "test_script_libraries.ScriptTime.*",
         "test_server.*",
         # They keep every core busy and have fixed deadlines.
@@ -45,6 +46,7 @@ MARKS = {
         "test_jobs_defaults.FiveNodes.*_killed",
         "test_jobs_defaults.ThreeNodes.*_another_node_is_killed",
         "test_jobs_defaults.ThreeNodes.*_leaves",
+        "test_outages.*",
         "test_package.*",
         "test_peers.Replicaof.*",
         "test_random_cluster.Soak.*",

@@ -152,6 +152,11 @@ class Network:
         """One way: what the sender sends to the receiver vanishes."""
         sender.tell(receiver, NOBODY)
 
+    def lose_large_packets(self, port, size_max):
+        """The node receives no packet above this size, as behind a wrong MTU. Needs iptables."""
+        run(*port.command, "iptables", "-A", "INPUT", "-m", "length", "!", "--length",
+            f"0:{size_max}", "-j", "DROP")
+
     def mend_between(self, one, other):
         one.tell(other, other.ethernet)
         other.tell(one, one.ethernet)

@@ -24,10 +24,12 @@ HEALTHY = {
     "redis_cluster_slots_fail": 0, "quoris_cluster_in_touch": 1, "redis_cluster_known_nodes": 3,
     'quoris_cluster_nodes{state="alive"}': 3, "quoris_cluster_failures_tolerated": 1,
     "quoris_cluster_settled": 1, "quoris_replica_lag_seconds": 0, "quoris_clock_offset_seconds": 0,
-    'quoris_requests_total{end="answered"}': GROWING, "quoris_replicas_differed_total": 1,
-    "quoris_conflicts_total": 1, "quoris_possible_losses_total": 1,
-    "quoris_transaction_losses_total": 1, "quoris_transaction_prepare_age_seconds": 1,
+    'quoris_requests_total{end="answered"}': GROWING, "quoris_replicas_differed_total": 0,
+    "quoris_conflicts_total": 0, "quoris_possible_losses_total": 0,
+    "quoris_transaction_losses_total": 0, "quoris_transaction_prepare_age_seconds": 1,
     "quoris_tls_certificate_expiry_timestamp_seconds": 15 * 86400,
+    "quoris_cluster_survives_domain_loss": 1, "quoris_cluster_failure_domains": 3,
+    "redis_uptime_in_seconds": 86400,
 }
 FAULTS = {
     "QuorisDown": {"up": 0},
@@ -42,6 +44,7 @@ FAULTS = {
     "QuorisNodeIsolated": {"quoris_cluster_in_touch": 0},
     "QuorisMemberDown": {'quoris_cluster_nodes{state="down"}': 1},
     "QuorisNoFailureTolerated": {"quoris_cluster_failures_tolerated": 0},
+    "QuorisDomainLossNotTolerated": {"quoris_cluster_survives_domain_loss": 0},
     "QuorisNotSettled": {"quoris_cluster_settled": 0},
     "QuorisReplicaLagging": {"quoris_replica_lag_seconds": 2},
     "QuorisRequestsFailing": {'quoris_requests_total{end="uncertain"}': GROWING},
@@ -61,9 +64,9 @@ def series(metric, value):
             "values": f"{values}x{MINUTES}"}
 
 
-def scenario(changes, alerts):
+def scenario(changes, alerts, minutes=SHORT_MINUTES):
     """A test for promtool: with these changes to a healthy node, exactly these alerts fire."""
-    minutes = MINUTES if alerts == ["QuorisNotSettled"] else SHORT_MINUTES
+    minutes = MINUTES if alerts == ["QuorisNotSettled"] else minutes
     return {
         "interval": "1m",
         "input_series": [series(*item) for item in {**HEALTHY, **changes}.items()],
@@ -87,6 +90,16 @@ class Alerts(unittest.TestCase):
             self.assertCountEqual(re.findall(r"alert: (\w+)", file.read()), FAULTS)
         tests = [scenario(changes, [alert]) for alert, changes in FAULTS.items()]
         tests += [scenario({}, []), scenario({"redis_memory_max_bytes": 0}, [])]
+        tests.append(scenario({"quoris_cluster_survives_domain_loss": 0,
+                               "quoris_cluster_failure_domains": 1}, []))
+        self.check(tests)
+
+    def test_a_loss_before_the_first_scrape_fires_for_an_hour(self):
+        lost, alerts = {"quoris_possible_losses_total": 3}, ["QuorisPossibleDataLoss"]
+        self.check([scenario(lost, alerts), scenario(lost, [], MINUTES),
+                    scenario({**lost, "redis_uptime_in_seconds": 60}, alerts, MINUTES)])
+
+    def check(self, tests):
         with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
             json.dump({"rule_files": [RULES], "tests": tests}, file)
             file.flush()

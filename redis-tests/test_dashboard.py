@@ -120,6 +120,18 @@ class MadeUp(BrowserTest):
         self.assertIn("Keys: 1.2 M", page.text("#totals"))
         self.assertEqual(page.complaints(), [])
 
+    def test_it_says_which_failure_domains_may_be_lost(self):
+        page = self.open("twelve")
+        self.wait_for(page, "#verdict", "The loss of one rack can make keys unavailable")
+        self.assertIn("Survives the loss of any one of its 12 hosts.", page.text("#verdict"))
+
+    def test_nodes_have_the_numbers_that_commands_take(self):
+        page = self.open("healthy")
+        self.wait_for(page, "#headline", "All 3 nodes are up.")
+        marks = page.run("known.status.nodes[0].id = 'zeta'; hear(known.status);"
+                         "[...$('node-rows').querySelectorAll('.mark')].map((m) => m.innerText)")
+        self.assertEqual(marks, ["2", "3", "1"])
+
     def test_names_stay_text(self):
         page = self.open("names")
         self.wait_for(page, "#event-rows", "is down")
@@ -321,6 +333,17 @@ class OneNode(BrowserTest):
         self.assertIn("out of range", self.enter(page, "SET astray v", database="99"))
         self.assertEqual(self.client.call("EXISTS", "astray"), 0)
 
+    def test_a_flush_needs_confirmation(self):
+        page = self.open("cli")
+        self.client.call("SET", "k", "v")
+        page.run("window.confirm = () => false")
+        for line in ("flushdb", "FLUSHALL ASYNC", "TRACE FLUSHDB", "MULTI", "FLUSHDB", "EXEC"):
+            self.assertEqual("cancelled" in self.enter(page, line), "FLUSH" in line.upper(), line)
+        self.assertEqual(self.client.call("DBSIZE"), 1)
+        page.run("window.confirm = (question) => question.includes('database 0')")
+        self.assertEqual(self.enter(page, "FLUSHDB"), '"OK"')
+        self.assertEqual(self.client.call("DBSIZE"), 0)
+
     def test_a_database_and_a_level_chosen_in_a_transaction_persist(self):
         page = self.open("cli")
         for lines, database, level in (
@@ -377,6 +400,10 @@ class ThreeNodes(BrowserTest):
         cluster.wait_settled()
         first, _, last = cluster.nodes
         self.assertEqual(first.ask("SET", MARKUP, "v"), "OK")
+        remote = next(key for key in map("hot:{}".format, range(99))
+                      if cluster.primary_of(key) is last)
+        with last.client() as client:
+            client.pipeline([("GET", remote)] * 500)
 
         page = self.browser.open(f"http://127.0.0.1:{ports[0]}/")
         self.wait_for(page, "#headline", "All 3 nodes are up. Tolerates 1 failure.")
@@ -385,6 +412,7 @@ class ThreeNodes(BrowserTest):
         self.find(page, MARKUP)
         self.wait_for(page, "#found", f"{MARKUP}: All 3 replicas are equal.")
         self.wait_for(page, "#totals", "Keys: 1 ")
+        self.wait_for(page, "#hot", remote)
         offsets = [node.port - first.port for node in cluster.nodes[1:]]
         self.assertEqual(page.run("[...$('node-rows').querySelectorAll('a')].map((a) => a.port)"),
                          ["", *(str(ports[0] + offset) for offset in offsets)])

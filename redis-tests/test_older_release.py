@@ -1,6 +1,7 @@
 """Nodes of this program and of an earlier one (0.1.0 or later) in one cluster.
 
     redis-tests/run --older v0.1.0 test_older_release.py
+    redis-tests/run --older v0.2.0 test_older_release.py
     redis-tests/run --older path/to/quoris test_older_release.py
 
 The older one is a program, or a commit that is built for it. Without it there is nothing to test.
@@ -24,6 +25,13 @@ KEYS = 240
 def setUpModule():
     if quoris_is_oracle() or not OLDER:
         raise unittest.SkipTest("no earlier program was named: redis-tests/run --older COMMIT")
+
+
+def only_before(*release):
+    """Skips the test unless the older program precedes this release."""
+    version = subprocess.check_output([OLDER, "--version"], text=True).split()[1]
+    if tuple(map(int, version.split(".")[:2])) >= release:
+        raise unittest.SkipTest(f"release {version} has this feature")
 
 
 class TwoReleases(Ends):
@@ -84,6 +92,7 @@ class TwoReleases(Ends):
                     self.assertIn(b"no permissions", client.ask("DEL", key).value)
 
     def test_commands_for_all_nodes_name_the_older_ones(self):
+        only_before(0, 2)
         cluster = self.older_cluster(3)
         older, _, newer = cluster.nodes
         self.assertEqual(newer.terminate(), 0)
@@ -143,6 +152,7 @@ class TwoReleases(Ends):
                          ["4-0", "6-0"])
 
     def test_waitaof_sends_older_nodes_nothing_that_they_cannot_read(self):
+        only_before(0, 2)
         cluster = self.older_cluster(2)
         newer = cluster.add()
         newer.begin()
@@ -175,10 +185,9 @@ class TwoReleases(Ends):
         self.wait_in_service(cluster, node)
 
     def test_numbered_databases_wait_for_the_last_upgrade_and_then_exclude_older_nodes(self):
+        only_before(0, 2)
         cluster = self.older_cluster(2)
         first, last = cluster.nodes
-        if not last.reply("SELECT", 1).startswith("-"):
-            self.skipTest("the earlier program has numbered databases")
         first.call("SET", "k", "0")
         self.restart_as(cluster, first, QUORIS)
         for words in (("SELECT", 1), ("SWAPDB", 0, 1), *(("MOVE", key, 1) for key in range(8)),
@@ -207,10 +216,9 @@ class TwoReleases(Ends):
         self.assertIn("format 4", output)
 
     def test_idempotent_producers_wait_for_the_last_upgrade_but_consumers_do_not(self):
+        only_before(0, 2)
         cluster = self.older_cluster(2)
         first, last = cluster.nodes
-        if "unknown command" not in last.reply("XCFGSET", "s"):
-            self.skipTest("the older release has idempotent producers")
         self.restart_as(cluster, first, QUORIS)
         keys = [f"s{number}" for number in range(12)]
         for key in keys:
@@ -235,11 +243,10 @@ class TwoReleases(Ends):
         self.assertIn("format 5", last.run_to_the_end()[1])
 
     def test_transactions_across_partitions_wait_for_the_last_upgrade(self):
+        only_before(0, 2)
         cluster = self.older_cluster(2)
         first, last = cluster.nodes
         first.call("SET", "a", "1")
-        if "CROSSSLOT" not in last.reply("COPY", "a", "b"):
-            self.skipTest("the older release has transactions across partitions")
         self.restart_as(cluster, first, QUORIS)
         for node in cluster.nodes:
             for words in (("RENAME", "a", "b"), ("BLPOP", "b", "c", 1),
@@ -255,6 +262,47 @@ class TwoReleases(Ends):
         cluster.wait_takes_transactions()
         self.assertEqual(first.ask("RENAME", "a", "b"), "OK")
         self.assertEqual(last.ask("MGET", "a", "b"), [None, "1"])
+
+    def test_an_upgrade_moves_no_replica_until_asked_and_can_be_undone(self):
+        cluster = self.cluster(0, "--partitions", "16")
+        for host in "1123":
+            node = cluster.add()
+            node.host, node.binary = f"127.0.0.{host}", OLDER
+            node.begin()
+        cluster.wait_agreed(4, JOIN_S)
+        cluster.wait_settled()
+        first = cluster.nodes[0]
+
+        def placement():
+            places = [first.ask("RING", "KEY", key) for key in range(100)]
+            return [{place["primary"], *place["replicas"]} for place in places]
+
+        before = placement()
+        for node in cluster.nodes:
+            self.restart_as(cluster, node, QUORIS)
+        for binary in (OLDER, QUORIS):
+            self.restart_as(cluster, first, binary)
+        self.assertEqual(placement(), before)
+        self.assertEqual(first.ask("CONFIG", "GET", "spread-replicas"), {"spread-replicas": "no"})
+        first.call("CONFIG", "SET", "spread-replicas", "yes")
+        cluster.wait(lambda: first.ask("CLUSTER", "PLAN")["survives-host-loss"] == "yes",
+                     "replicas are spread over hosts", JOIN_S)
+
+    def test_transactions_work_at_every_step_of_an_upgrade(self):
+        cluster = self.older_cluster(5)
+        if "CROSSSLOT" in cluster.nodes[0].reply("COPY", "a", "b"):
+            self.skipTest("the older release has no transactions across partitions")
+        for upgraded in cluster.nodes:
+            self.restart_as(cluster, upgraded, QUORIS)
+            cluster.wait_takes_transactions()
+            for node in cluster.nodes:
+                source, target = (f"{name}:{upgraded.name}:{node.name}" for name in "st")
+                node.call("RPUSH", source, *range(2000))
+                self.assertEqual(node.ask("MSETNX", source, 1, target, 1), 0)
+                node.call("RENAME", source, f"{{{source}}}")
+                node.call("RENAME", f"{{{source}}}", target)
+                self.assertEqual(node.ask("BRPOP", source, target, 1), [target, "1999"])
+                self.assertNotIn("malformed message", node.output())
 
     def test_an_export_has_the_keys_of_older_primaries(self):
         cluster = self.older_cluster(2)

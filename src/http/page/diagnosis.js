@@ -160,6 +160,18 @@ function answers(status, { earlier }) {
   });
 }
 
+/** Whether one rack or host may fail, if there are several. @param {Status} status */
+function* failureDomains({ cluster }) {
+  if (!cluster.in_touch || !(cluster.failures_tolerated > 0)) return;
+  for (const domain of ["rack", "host"]) {
+    const total = cluster[`${domain}s`];
+    if (!(total > 1)) continue;
+    yield cluster[`survives_${domain}_loss`]
+      ? note(`Survives the loss of any one of its ${total} ${domain}s.`)
+      : warn(`The loss of one ${domain} can make keys unavailable (see CLUSTER PLAN).`);
+  }
+}
+
 /** That all is up, and what that is good for. @param {Status} status */
 function summary({ cluster, nodes, node }) {
   if (!cluster) {
@@ -182,7 +194,7 @@ function summary({ cluster, nodes, node }) {
  * @returns {Finding[]}
  */
 function diagnose(status, past = {}) {
-  const shared = [standing, deaths, otherStates, moves];
+  const shared = [standing, deaths, otherStates, moves, failureDomains];
   const own = [health, answers, summary];
   const found = [...(status.cluster ? shared : []), ...own].flatMap((look) => [
     ...look(status, past),

@@ -108,7 +108,7 @@ function showNodes({ cluster, nodes }) {
     if (!meter.hidden) meter.value = node.memory / node.maxmemory;
     const where = [node.address, node.rack, node.is_self ? "this page" : ""].filter(Boolean);
     return {
-      number: String(index + 1),
+      number: String(node.number),
       name: visible(node.id),
       where: where.map((part) => visible(part)).join(" · "),
       state: visible(node.state).toUpperCase(),
@@ -217,19 +217,8 @@ function showData({ cluster, stats }) {
   fillPairs("data-rows", pairs);
 }
 
-/** A hot key whose name isn't told whole, because it is long or no text: it can't be looked for. */
-const IN_PART = /\ufffd|\.\.\. \(\d+ more bytes\)$/;
-
 /** @param {Status} status */
-function showLists({ hot, slow, time_ms }) {
-  $("hot").hidden = !hot;
-  $("hot").querySelector(".none").hidden = hot?.length > 0;
-  fill($("hot-rows"), "hot-row", hot ?? [], (entry, row) => {
-    const button = row.querySelector("button");
-    button.value = entry.key;
-    button.disabled = IN_PART.test(entry.key) || Boolean(simulation);
-    return { key: visible(entry.key), pace: `${count(entry.per_s)} / s` };
-  });
+function showSlowCommands({ slow, time_ms }) {
   $("slow").hidden = !slow;
   $("slow").querySelector(".none").hidden = slow?.length > 0;
   fill($("slow-rows"), "slow-row", slow ?? [], (entry) => ({
@@ -276,7 +265,8 @@ function show(status) {
     showTotals,
     showClients,
     showData,
-    showLists,
+    showHotKeys,
+    showSlowCommands,
     showFaults,
   ]) {
     part(status);

@@ -145,6 +145,22 @@ async function continueTransaction(queued, words, name) {
 }
 
 /**
+ * Throws if the command deletes whole databases and the visitor declines.
+ * @param {Command} words
+ */
+function confirmFlush(words) {
+  const name = upperCase(words[upperCase(words[0]) === "TRACE" ? 1 : 0]);
+  if (name !== "FLUSHDB" && name !== "FLUSHALL") return;
+  // A queued SELECT may change the database.
+  const { database } = chosenConnection();
+  const selected = terminal.transaction ? "the selected database" : `database ${database || 0}`;
+  const scope = name === "FLUSHALL" ? "all databases" : selected;
+  if (!confirm(`${name} deletes every key in ${scope}. Continue?`)) {
+    throw new Error(`${name} was cancelled.`);
+  }
+}
+
+/**
  * Returns the text of the reply, and throws errors.
  * @param {Command} words
  */
@@ -156,6 +172,7 @@ async function execute(words) {
   if (name === "CONSISTENCY" && /^(READ|WRITE)$/i.test(String(words[1]))) {
     throw new Error("The console has one level for reads and writes: use CONSISTENCY level.");
   }
+  confirmFlush(words);
   if (terminal.transaction) return continueTransaction(terminal.transaction, words, name);
   if (name === "MULTI" && words.length === 1) {
     terminal.transaction = [words];

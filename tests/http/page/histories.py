@@ -187,7 +187,8 @@ def twelve(second: float) -> Status:
     nodes[8]["version"] = "0.2.0"
     nodes[9]["clock_offset_us"] = 180_000
     status = cluster(second, nodes, partitions=1024, failures=1)
-    status["cluster"]["name"] = "production-eu"
+    status["cluster"].update(name="production-eu", racks=3, survives_rack_loss=False, hosts=12,
+                             survives_host_loss=True)
     return status
 
 

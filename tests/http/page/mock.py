@@ -118,6 +118,12 @@ class Mock(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         name = self.path.strip("/").partition("/")[0]
         words = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        if words[0] == "HOTKEYS":
+            keys = [{"key": hot["key"], "reads-per-minute": 60 * hot["per_s"],
+                     "writes-per-minute": 0} for hot in self.status(name)["hot"]]
+            found = {"keys": keys, "silent-nodes": []}
+            self.answer(200, "application/json", json.dumps({"result": found}))
+            return
         if words[1] == "CLEAR":
             self.faults[name] = []
         else:
