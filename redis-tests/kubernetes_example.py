@@ -27,7 +27,8 @@ class Example:
 
     def environment(self, name, uid):
         """The variables of a pod. As in Kubernetes, $(NAME) refers to earlier variables only."""
-        fields = {"metadata.name": name, "metadata.namespace": NAMESPACE, "metadata.uid": uid}
+        fields = {"metadata.name": name, "metadata.namespace": NAMESPACE, "metadata.uid": uid,
+                  "metadata.labels['topology.kubernetes.io/zone']": ""}
         variables = {}
         for entry in self.container["env"]:
             if "value" in entry:

@@ -125,6 +125,11 @@ class MadeUp(BrowserTest):
         self.wait_for(page, "#verdict", "The loss of one rack can make keys unavailable")
         self.assertIn("Survives the loss of any one of its 12 hosts.", page.text("#verdict"))
 
+    def test_a_degraded_node_is_named_with_the_reason(self):
+        page = self.open("twelve")
+        self.wait_for(page, "#verdict", "8 is degraded: it answers slowly.")
+        self.assertIn("degraded: slow", page.text("#node-rows"))
+
     def test_nodes_have_the_numbers_that_commands_take(self):
         page = self.open("healthy")
         self.wait_for(page, "#headline", "All 3 nodes are up.")

@@ -1,7 +1,7 @@
 """Nodes of this program and of an earlier one (0.1.0 or later) in one cluster.
 
-    redis-tests/run --older v0.1.0 test_older_release.py
-    redis-tests/run --older v0.2.0 test_older_release.py
+    redis-tests/run --older 8c73b3aa test_older_release.py    # 0.1.0
+    redis-tests/run --older 2bf8f6b1 test_older_release.py    # 0.2.0
     redis-tests/run --older path/to/quoris test_older_release.py
 
 The older one is a program, or a commit that is built for it. Without it there is nothing to test.

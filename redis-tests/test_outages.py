@@ -1,8 +1,7 @@
 """BullMQ runs every job exactly once through each outage of outages.py."""
 
 import time
-
-import pytest
+import unittest
 
 import outages
 from cluster import HARD_LIMIT_S
@@ -11,24 +10,53 @@ from harness import quoris_is_oracle
 MORE_JOBS = 300
 
 
-@pytest.mark.parametrize("kind", outages.OUTAGES)
-def test_every_job_runs_once(kind):
-    if reason := "Redis has no such cluster" if quoris_is_oracle() else outages.why_not():
-        pytest.skip(reason)
-    with outages.staged(kind) as (outage, application):
+@unittest.skipIf(quoris_is_oracle(), "a cluster of Redis is not built by flags")
+class EveryJobRunsOnce(unittest.TestCase):
+    def check(self, kind):
+        if reason := outages.why_not():
+            self.skipTest(reason)
+        outage, application = self.enterContext(outages.staged(kind))
+
         def wait(holds, what):
             outage.cluster.wait(holds, what, HARD_LIMIT_S, between_s=0.1)
 
         with outage.injected() as injection:
             if outage.sick:
-                time.sleep(outage.recovery_s)  # the duration of the fault before it is judged
+                time.sleep(outage.recovery_s)  # errors are allowed for so long
             else:
                 injection.result()
             recovered = application.counters()
             wait(lambda: application.counters()["run"] >= recovered["run"] + MORE_JOBS, "jobs run")
             added = application.counters("stop")["added"]
-            queue = outage.entry_nodes()[0]
-            wait(lambda: queue.ask("ZCARD", "bull:outage:completed") == added, "all are completed")
+            node = outage.entry_nodes()[0]
+            wait(lambda: node.ask("ZCARD", "bull:outage:completed") == added, "all are completed")
         counters = application.counters()
-        assert (counters["run"], counters["repeated"]) == (added, 0), counters
-        assert counters["errors"] == (recovered["errors"] if outage.sick else 0), counters
+        self.assertEqual((counters["run"], counters["repeated"]), (added, 0), counters)
+        self.assertEqual(counters["errors"], recovered["errors"] if outage.sick else 0, counters)
+
+    def test_zone_loss(self):
+        self.check(outages.ZoneLoss)
+
+    def test_broken_links(self):
+        self.check(outages.BrokenLinks)
+
+    def test_zones_apart(self):
+        self.check(outages.ZonesApart)
+
+    def test_large_packets_lost(self):
+        self.check(outages.LargePacketsLost)
+
+    def test_slow_node(self):
+        self.check(outages.SlowNode)
+
+    def test_flapping_node(self):
+        self.check(outages.FlappingNode)
+
+    def test_isolated_master(self):
+        self.check(outages.IsolatedMaster)
+
+    def test_rolling_restart(self):
+        self.check(outages.RollingRestart)
+
+    def test_burst(self):
+        self.check(outages.Burst)

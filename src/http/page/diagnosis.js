@@ -160,6 +160,20 @@ function answers(status, { earlier }) {
   });
 }
 
+const DEGRADATIONS = {
+  slow: "it answers slowly",
+  unreachable: "other nodes can't reach it reliably",
+  flapping: "it has failed repeatedly",
+};
+
+/** @param {Status} status */
+const degradedNodes = (status) =>
+  inState(status, "alive")
+    .filter((node) => node.degraded)
+    .map(({ id, degraded }) =>
+      warn(`${named(id)} is degraded: ${DEGRADATIONS[degraded] ?? named(degraded)}.`),
+    );
+
 /** Whether one rack or host may fail, if there are several. @param {Status} status */
 function* failureDomains({ cluster }) {
   if (!cluster.in_touch || !(cluster.failures_tolerated > 0)) return;
@@ -194,7 +208,7 @@ function summary({ cluster, nodes, node }) {
  * @returns {Finding[]}
  */
 function diagnose(status, past = {}) {
-  const shared = [standing, deaths, otherStates, moves, failureDomains];
+  const shared = [standing, deaths, otherStates, degradedNodes, moves, failureDomains];
   const own = [health, answers, summary];
   const found = [...(status.cluster ? shared : []), ...own].flatMap((look) => [
     ...look(status, past),

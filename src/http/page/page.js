@@ -107,6 +107,7 @@ function showNodes({ cluster, nodes }) {
     meter.hidden = !(node.maxmemory > 0) || !Number.isFinite(node.memory);
     if (!meter.hidden) meter.value = node.memory / node.maxmemory;
     const where = [node.address, node.rack, node.is_self ? "this page" : ""].filter(Boolean);
+    if (node.degraded) where.push(`degraded: ${node.degraded}`);
     return {
       number: String(node.number),
       name: visible(node.id),

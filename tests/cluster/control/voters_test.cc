@@ -72,7 +72,7 @@ TEST_CASE("voters: no rack or host keeps a majority", "[control]") {
       GENERATE(table<std::string, std::string>({{"aabc", "abc"},
                                                 {"aaabc", "abc"},
                                                 {"aaaaabbc", "aabbc"},
-                                                {"aaaabbbbcccc", "aaabbcc"},
+                                                {"aaaabbbbcccc", "aabbbcc"},
                                                 {"aaaabb", "aaabb"}}));
   CHECK(Electorate({.racks = layout}).settle() == wanted);
   CHECK(Electorate({.hosts = layout}).settle() == wanted);

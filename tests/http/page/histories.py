@@ -184,6 +184,7 @@ def twelve(second: float) -> Status:
     nodes = [node(number, rack=f"hall-{number % 3}") for number in range(1, 13)]
     nodes[4]["state"] = "stale"
     nodes[6]["memory"] = 1950 * MB
+    nodes[7]["degraded"] = "slow"
     nodes[8]["version"] = "0.2.0"
     nodes[9]["clock_offset_us"] = 180_000
     status = cluster(second, nodes, partitions=1024, failures=1)
