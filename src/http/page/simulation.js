@@ -3,7 +3,10 @@
 
 const SOON_MS = 250; // between two looks while time goes by
 
-/** What the server last told of it. @type {Record<string, any> | null} */
+/**
+ * What the server last told of it.
+ * @type {Record<string, any> | null}
+ */
 let simulation = null;
 let told_ms = 0; // when that was, by this machine's clock
 
