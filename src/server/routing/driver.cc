@@ -35,26 +35,36 @@ std::string_view busy_reply(const member::BusyNodes& busy) {
   return is_function ? function_reply : script_reply;
 }
 
+// Drops the remaining commands of a client that can't learn that a request has failed. They would
+// run behind a gap, and with one timeout after another they could run hours late.
+void stop_if_hung_up(Session* session) {
+  if (session != nullptr && session->drops_output()) session->close_after_reply();
+}
+
 }  // namespace
 
 // --- requests -----------------------------------------------------------------------------------
 
 // `Callback` is a template parameter so that it and its wrapper need only one allocation.
 template <class Callback>
-member::Ended Driver::track(Session& session, std::optional<AskedAt> counted, uint64_t began_ns,
+member::Ended Driver::track(Session& session, const Request& request, uint64_t began_ns,
                             Callback callback) {
+  const std::optional<AskedAt> counted = request.counted;
+  const size_t cost = shared_.backpressure().open_request(request.command);
   if (counted && counted->is_write) {
     ++session.open_writes;
     ++open_writes_;
   }
-  return [this, id = session.id(), counted, began_ns, callback = std::move(callback)](
+  return [this, id = session.id(), counted, cost, began_ns, callback = std::move(callback)](
              Outcome outcome, std::string&& reply) {
+    shared_.backpressure().close_request(cost);
     if (counted) count(*counted, outcome, runtime_.env().clock.monotonic_ns() - began_ns);
     if (counted && counted->is_write) {
       --open_writes_;
       connections_.clients().note_request_ended(id, &Session::open_writes);
     }
     if (outcome != Outcome::done) reply = error_reply(outcome);
+    if (outcome != Outcome::done && counted) stop_if_hung_up(connections_.clients().find(id));
     callback(outcome, std::move(reply));
   };
 }
@@ -68,12 +78,12 @@ void Driver::submit(Session& session, Request&& request, Callback callback) {
   LinkStamper* const link = runtime_.upstream().link;
   member::Ended ended;
   if (link == nullptr && !shared_.tracer().is_between()) [[likely]] {
-    ended = track(session, request.counted, began_ns, std::move(callback));
+    ended = track(session, request, began_ns, std::move(callback));
   } else {
     ended = std::move(callback);
     if (link != nullptr) ended = link->stamp(command, std::move(ended));
     if (shared_.tracer().is_between()) ended = shared_.tracer().sent(command, std::move(ended));
-    ended = track(session, request.counted, began_ns, std::move(ended));
+    ended = track(session, request, began_ns, std::move(ended));
   }
   if (command.runs_script) prepare_script(session, command, ended);
   shared_.replication().requests().submit(std::move(command), std::move(ended));
@@ -142,7 +152,7 @@ void Driver::settle(Session& session, Request&& request, const member::LocalRun&
     connections_.replies().fill(slot, std::string_view(new_reply));
   };
   request.command.connection = raw(session.id());
-  member::Ended ended = track(session, request.counted, began_ns, release);
+  member::Ended ended = track(session, request, began_ns, release);
   if (request.command.runs_script) prepare_script(session, request.command, ended);
   shared_.replication().requests().settle_later(std::move(request.command), run, std::move(ended));
 }
@@ -192,6 +202,7 @@ struct Driver::Run {
   TimerId timeout{0};
   uint64_t trace = 0;       // from Tracer::hold()
   bool has_failed = false;  // an error in its reply is this node's own, not a primary's
+  bool awaits_replicas = false;
 };
 
 void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms) {
@@ -201,6 +212,7 @@ void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int
   if (shared_.tracer().is_between()) [[unlikely]]
     run->trace = shared_.tracer().hold();
   if (run->plan->holds_connection()) connections_.replies().hold(session);
+  run->awaits_replicas = session.awaits_replicas = timeout_ms.has_value();
   if (timeout_ms > 0) {
     run->timeout =
         runtime_.env().timers.schedule(static_cast<uint64_t>(*timeout_ms) * kUsPerMs,
@@ -299,6 +311,10 @@ void Driver::finish(Run& run, std::string_view reply) {
   if (std::exchange(run.plan, nullptr) == nullptr) return;
   if (run.timeout != TimerId{0}) runtime_.env().timers.cancel(run.timeout);
   if (run.has_failed && reply.starts_with('-')) count_error(reply);
+  if (run.awaits_replicas) {
+    Session* const session = connections_.clients().find(run.slot.session);
+    if (session != nullptr) session->awaits_replicas = false;
+  }
   connections_.replies().fill(run.slot, reply);
   if (run.trace != 0) [[unlikely]]
     shared_.tracer().release(run.trace);
