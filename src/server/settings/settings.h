@@ -203,6 +203,7 @@ struct SettingValues {
   int64_t cluster_announce_tls_port = 0;
   std::string announce_host;
   std::string rack;
+  bool spread_replicas = true;
   int64_t weight = 0;
   int64_t replication_factor = 0;
   int64_t partitions = 0;
