@@ -5,6 +5,7 @@ import fnmatch
 MARKS = {
     "serial": (
         # Bounds on elapsed time or on CPU time.
+        "test_client_failover.*",
         "test_clients_cluster.Failover.*",
         "test_cluster.Faults.*",
         "test_cluster.Network.*",
@@ -12,6 +13,7 @@ MARKS = {
         "test_cluster_ends.*",
         "test_cluster_large.*",
         "test_cluster_long_transactions.*",
+        "test_cluster_overload.*",
         "test_crash.Crash.*",
         "test_disk_trouble.*",
         "test_failover.*",
@@ -21,12 +23,13 @@ MARKS = {
         "test_metrics.*",
         "test_older_release.*",
         "test_observability.*",
+        "test_outages.*",
         "test_script_libraries.ScriptTime.*",
         "test_server.*",
         # They keep every core busy and have fixed deadlines.
         "test_dashboard.*",
         "test_docs.*",
-        "test_jobs_defaults.*",
+        "test_jobs_defaults.*Nodes.*",
         "test_peers.Replicaof.*",
         "test_simulator.InTheBrowser.*",
         # Its classes build the same package file.
@@ -40,11 +43,13 @@ MARKS = {
         "test_cluster_long_transactions.Waiting*",
         "test_export_transactions.FiveNodes.*",
         "test_failover.Soak.*",
+        "test_load_balancer.*rolling_restart*",
         "test_jobs.*.test_celery",
         "test_jobs.*.test_sidekiq",
         "test_jobs_defaults.FiveNodes.*_killed",
         "test_jobs_defaults.ThreeNodes.*_another_node_is_killed",
         "test_jobs_defaults.ThreeNodes.*_leaves",
+        "test_outages.*",
         "test_package.*",
         "test_peers.Replicaof.*",
         "test_random_cluster.Soak.*",

@@ -24,12 +24,15 @@
 #include "sim/check/raft_checker.h"
 #include "sim/check/register_checker.h"
 #include "sim/check/replication_checker.h"
+#include "sim/check/service_checker.h"
+#include "sim/check/spread_checker.h"
 #include "sim/check/stamps_checker.h"
 #include "sim/check/tombstones_checker.h"
 #include "sim/clients/cluster_operator.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/transactions/across_partitions.h"
+#include "sim/search/drawn_timing.h"
 #include "sim/search/seeded_fault_points.h"
 #include "sim/search/swarm.h"
 
@@ -82,6 +85,7 @@ World::Options world_options(const SimOptions& options, uint64_t seed) {
           .settings = settings_of(options),
           .partitions = options.partitions,
           .replication_factor = options.replication_factor,
+          .racks = options.racks,
           .link = options.link,
           .disk_latency_us = options.disk_latency_us};
 }
@@ -143,10 +147,12 @@ class Run {
   MapChangeChecker map_changes_;
   LeaseChecker leases_;
   ClusterChecker cluster_;
+  SpreadChecker spread_{world_};
   ReplicationChecker replication_;
   CommitChecker commits_;
   CopiesChecker copies_;
   AvailabilityChecker availability_;
+  ServiceChecker service_;
   StampsChecker stamps_;
   HintsChecker hints_;
   TombstonesChecker tombstones_;
@@ -161,7 +167,7 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
     : options_(options),
       director_(director),
       world_(world_options(options, seed)),
-      fault_points_(world_, options.has_fault_points),
+      fault_points_(world_, options.has_fault_points, options.has_tiny_limits),
       workload_(options.weights ? Workload(*options.weights)
                                 : Workload::named(options.workload).value()),
       faults_(world_, {.kinds = options.fault_kinds,
@@ -188,6 +194,8 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
       commits_(world_, losses_, replication_),
       copies_(world_),
       availability_(world_, faults_.disturbances()),
+      service_(world_, faults_.disturbances(),
+               options.has_fault_points ? options.quiet_at_us() : 0),
       stamps_(world_, losses_, options.appendfsync),
       hints_(world_),
       tombstones_(world_),
@@ -195,11 +203,12 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
       checkers_({&fault_points_, &losses_, &time_, &registers_, &order_, &convergence_}) {
   if (options.clients > 0) checkers_.push_back(&progress_);
   if (options.is_cluster()) {
-    checkers_.insert(checkers_.end(), {&raft_, &maps_, &map_changes_, &leases_, &cluster_});
+    checkers_.insert(checkers_.end(),
+                     {&raft_, &maps_, &map_changes_, &leases_, &cluster_, &spread_});
   }
   if (options.shared) {
     checkers_.insert(checkers_.end(), {&replication_, &copies_, &stamps_});
-    checkers_.insert(checkers_.end(), {&hints_, &tombstones_, &commits_});
+    checkers_.insert(checkers_.end(), {&hints_, &tombstones_, &commits_, &service_});
     // Fault points refuse requests at any time.
     if (!options.has_fault_points) checkers_.push_back(&availability_);
     workload_.set_tagged();
@@ -272,7 +281,7 @@ void Run::come_to_rest() {
   while (world_.now_us() < until_us && !is_over_early() &&
          (!cluster_.unrest().empty() || !copies_in_disorder(world_).empty() ||
           !plan_left(world_).empty() || !debts_left(world_).empty() ||
-          !copies_apart(world_).empty())) {
+          !copies_apart(world_).empty() || !spread_.violation().empty())) {
     world_.queue().run_until(world_.now_us() + kRestLookUs);
   }
   for (Observer* observer : world_.observers()) observer->on_rest();
@@ -451,6 +460,7 @@ SimReport run_simulation(const SimOptions& options, uint64_t seed,
                          const std::vector<FaultDriver::Planned>& plan, Director* director) {
   const Planting planting(options.plant);
   const SimOptions drawn = draw_options(options, seed);
+  const ScopedTiming timing(drawn);
   return Run(drawn, seed, plan, make_observer, director).run();
 }
 
