@@ -20,8 +20,11 @@ namespace {
 constexpr size_t kExportsMax = 8;
 // An export may hold this much more than the node's data took when it began.
 constexpr size_t kExportSpareBytes = size_t{64} << 20;
-// Clients wait while a page is scanned. Smaller pages need more round trips.
-constexpr size_t kExportPageEntries = 400;
+// Clients wait while a page is scanned. So a page grows with the time since the previous one: it
+// stays a fraction of a round trip, and a slow link doesn't need many more of them.
+constexpr uint64_t kExportPageEntriesMin = 256;
+constexpr uint64_t kExportPageEntriesMax = 2000;
+constexpr uint64_t kExportIdleUsPerEntry = 3;
 constexpr uint64_t kExportBudgetMin = uint64_t{8} << 20;
 // The sequencer resumes after this time, even if the export's node has died.
 constexpr uint64_t kExportPauseUs = 500'000;
@@ -52,7 +55,8 @@ struct Exports::Export {
   uint32_t attempt = 0;
   size_t memory_max = 0;
   uint64_t used_us = 0;
-  size_t memory = 0;  // of `parts`
+  uint64_t read_us = 0;  // when the last page was taken
+  size_t memory = 0;     // of `parts`
   bool is_too_large = false;
   std::map<DbIndex, Part> parts = {};  // by keyspace
   // The last page that was read, and its keyspace. A retry gets the same page again.
@@ -147,7 +151,10 @@ ExportAnswer Exports::read(PartitionIndex partition, const ExportRequest& reques
   if (request.page == part.next_page) {
     ++part.next_page;
     one->memory -= part.snapshot.memory();
-    one->last_page = part.snapshot.take_page(kExportPageEntries);
+    const uint64_t entries = (now_us() - one->read_us) / kExportIdleUsPerEntry;
+    one->last_page =
+        part.snapshot.take_page(std::clamp(entries, kExportPageEntriesMin, kExportPageEntriesMax));
+    one->read_us = now_us();
     one->memory += part.snapshot.memory();
     one->last_keyspace = db;
   } else if (request.page + 1 != part.next_page || one->last_keyspace != db) {
