@@ -152,8 +152,9 @@ uint64_t Storage::counted_memory() const {
   }
   // In a cluster a buffer on one node would cost keys on all replicas. So this names what counts,
   // not what doesn't: no buffer can be overlooked, whoever adds it.
-  const member::Replication& replication = *runtime_.replication();
-  const size_t transient = replication.has_begun() ? replication.requests().transient_memory() : 0;
+  const member::Replication* const replication = runtime_.replication();
+  const size_t transient =
+      !is_alone && replication->has_begun() ? replication->requests().transient_memory() : 0;
   const size_t keys = store_.memory() - std::min(store_.memory(), transient);
   return std::min(without_log, startup_memory_ + keys + owner_.script_memory());
 }
