@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <cmath>
-#include <iterator>
 
+#include "base/append_format.h"
 #include "base/assert.h"
 
 namespace quoris {
@@ -54,18 +54,18 @@ void JsonWriter::text(std::string_view bytes) {
 
 void JsonWriter::number(int64_t value) {
   separate();
-  fmt::format_to(std::back_inserter(out_), "{}", value);
+  append_format(out_, "{}", value);
 }
 
 void JsonWriter::number(uint64_t value) {
   separate();
-  fmt::format_to(std::back_inserter(out_), "{}", value);
+  append_format(out_, "{}", value);
 }
 
 void JsonWriter::number(double value) {
   if (!std::isfinite(value)) return null();
   separate();
-  fmt::format_to(std::back_inserter(out_), "{}", value);
+  append_format(out_, "{}", value);
 }
 
 void JsonWriter::boolean(bool value) {
@@ -129,7 +129,7 @@ void JsonWriter::append_quoted(std::string_view bytes) {
       out_ += '\\';
       out_ += character;
     } else {
-      fmt::format_to(std::back_inserter(out_), "\\u{:04x}", static_cast<unsigned>(character[0]));
+      append_format(out_, "\\u{:04x}", static_cast<unsigned>(character[0]));
     }
   }
   out_ += '"';

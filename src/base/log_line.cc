@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 
+#include "base/append_format.h"
 #include "base/json_writer.h"
 
 namespace quoris {
@@ -36,7 +36,7 @@ std::string in_one_line(std::string_view text) {
       line += character;
     } else {
       for (const char c : character) {
-        fmt::format_to(std::back_inserter(line), "\\x{:02x}", static_cast<unsigned char>(c));
+        append_format(line, "\\x{:02x}", static_cast<unsigned char>(c));
       }
     }
   }

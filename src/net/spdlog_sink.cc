@@ -90,9 +90,11 @@ void SpdlogSink::write(LogLevel level, std::string_view line) {
     // Should no new file be possible, the old one takes the line.
     if (!path_.empty() && id_of(path_) != file_) static_cast<void>(reopen());
     if (is_in_journal_) {
-      logger_->log(spdlog::level::info, "<{}>{}", priority(level), text);
+      logger_->log(spdlog::level::info,
+                   spdlog::string_view_t(fmt::format("<{}>{}", priority(level), text)));
     } else {
-      logger_->log(spdlog::level::info, "{:7} {}", level_name(level), text);
+      logger_->log(spdlog::level::info,
+                   spdlog::string_view_t(fmt::format("{:7} {}", level_name(level), text)));
     }
   } catch (...) {  // NOLINT(bugprone-empty-catch): the log must not stop what it tells about
   }

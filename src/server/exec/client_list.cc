@@ -2,9 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <iterator>
-
 #include "access/user.h"
+#include "base/append_format.h"
 #include "base/text.h"
 #include "server/connection/session.h"
 #include "server/exec/watching.h"
@@ -29,32 +28,31 @@ std::string client_line(Runtime& runtime, Exec& exec, Session& session,
       runtime.now_ms() / 1000 - session.created_s,
       (runtime.now_ms() - session.last_active_ms) / 1000,
       session.flags_text(watched_keys_changed(runtime, exec, session)), raw(session.db));
-  auto out = std::back_inserter(line);
   const Subscriptions none;
   const Subscriptions& subscriptions =
       session.subscriptions() == nullptr ? none : *session.subscriptions();
-  fmt::format_to(out, " sub={} psub={} ssub={}", subscriptions.channels.size(),
-                 subscriptions.patterns.size(), subscriptions.shard_channels.size());
+  append_format(line, " sub={} psub={} ssub={}", subscriptions.channels.size(),
+                subscriptions.patterns.size(), subscriptions.shard_channels.size());
   if (transaction != nullptr) {
-    fmt::format_to(out, " multi={}", transaction->queue.size());
+    append_format(line, " multi={}", transaction->queue.size());
   } else {
-    fmt::format_to(out, " multi=-1");
+    append_format(line, " multi=-1");
   }
   const resp::RequestReader& reader = session.reader();
-  fmt::format_to(out, " qbuf={} qbuf-free={} argv-mem={} multi-mem={}", reader.buffered(),
-                 reader.free_space(), command.argument_bytes,
-                 transaction != nullptr ? transaction->bytes : 0);
+  append_format(line, " qbuf={} qbuf-free={} argv-mem={} multi-mem={}", reader.buffered(),
+                reader.free_space(), command.argument_bytes,
+                transaction != nullptr ? transaction->bytes : 0);
   // The reply buffer is this turn's; what waits for the socket is Redis's list behind it.
   const ByteChain& replies = session.out();
-  fmt::format_to(out, " rbs={} rbp={} obl={} oll={} omem={} tot-mem={}", replies.memory(),
-                 replies.memory(), replies.size(), pending == 0 ? 0 : 1, pending, session.memory());
+  append_format(line, " rbs={} rbp={} obl={} oll={} omem={} tot-mem={}", replies.memory(),
+                replies.memory(), replies.size(), pending == 0 ? 0 : 1, pending, session.memory());
   const int64_t redirect =
       session.tracking() == nullptr ? -1 : session.tracking()->shown_redirect();
-  fmt::format_to(out, " events={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={}",
-                 pending == 0 ? "r" : "rw", command.command,
-                 session.user == nullptr ? "(superuser)" : session.user->name(), redirect,
-                 static_cast<int>(session.protocol), session.library_name(),
-                 session.library_version());
+  append_format(line, " events={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={}",
+                pending == 0 ? "r" : "rw", command.command,
+                session.user == nullptr ? "(superuser)" : session.user->name(), redirect,
+                static_cast<int>(session.protocol), session.library_name(),
+                session.library_version());
   // Some client libraries reject fields that they don't know, so this one is never shown empty.
   if (session.follows_redirects) line += " capa=r";
   return line;

@@ -4,10 +4,10 @@
 #include <fmt/format.h>
 
 #include <cstdint>
-#include <iterator>
 #include <string>
 #include <string_view>
 
+#include "base/append_format.h"
 #include "server/stats/aliased_name.h"
 
 namespace quoris::server {
@@ -17,11 +17,11 @@ class InfoWriter {
  public:
   explicit InfoWriter(std::string& out) : out_(out) {}
 
-  void title(std::string_view name) { fmt::format_to(std::back_inserter(out_), "# {}\r\n", name); }
+  void title(std::string_view name) { append_format(out_, "# {}\r\n", name); }
 
   template <class T>
   void add(std::string_view name, const T& value) {
-    fmt::format_to(std::back_inserter(out_), "{}:{}\r\n", name, value);
+    append_format(out_, "{}:{}\r\n", name, value);
   }
 
   template <class T>
@@ -32,17 +32,17 @@ class InfoWriter {
 
   // Adds a number with as many decimals as Redis shows there.
   void add_decimal(std::string_view name, double value, int decimals = 2) {
-    fmt::format_to(std::back_inserter(out_), "{}:{:.{}f}\r\n", name, value, decimals);
+    append_format(out_, "{}:{:.{}f}\r\n", name, value, decimals);
   }
 
   void add_percent(std::string_view name, double percent) {
-    fmt::format_to(std::back_inserter(out_), "{}:{:.2f}%\r\n", name, percent);
+    append_format(out_, "{}:{:.2f}%\r\n", name, percent);
   }
 
   // Microseconds, shown as seconds.
   void add_seconds(std::string_view name, int64_t microseconds) {
-    fmt::format_to(std::back_inserter(out_), "{}:{}.{:06}\r\n", name, microseconds / 1'000'000,
-                   microseconds % 1'000'000);
+    append_format(out_, "{}:{}.{:06}\r\n", name, microseconds / 1'000'000,
+                  microseconds % 1'000'000);
   }
 
   void add_zeros(std::initializer_list<std::string_view> names) {
@@ -51,7 +51,7 @@ class InfoWriter {
 
   template <class... Args>
   void line(fmt::format_string<Args...> format, Args&&... args) {
-    fmt::format_to(std::back_inserter(out_), format, std::forward<Args>(args)...);
+    append_format(out_, format, std::forward<Args>(args)...);
     out_ += "\r\n";
   }
 

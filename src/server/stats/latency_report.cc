@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <cmath>
-#include <iterator>
 #include <span>
 
+#include "base/append_format.h"
 #include "base/assert.h"
 #include "base/units.h"
 
@@ -104,39 +104,37 @@ EventFigures figures_of(std::span<const LatencySample> samples) {
 }
 
 void add_events(std::string& out, const DoctorFindings& findings) {
-  auto at = std::back_inserter(out);
   if (findings.threshold_ms == 0) {
-    fmt::format_to(at,
-                   "Spikes are not recorded: latency-monitor-threshold is 0. CONFIG SET "
-                   "latency-monitor-threshold <milliseconds> turns that on.\n");
+    append_format(out,
+                  "Spikes are not recorded: latency-monitor-threshold is 0. CONFIG SET "
+                  "latency-monitor-threshold <milliseconds> turns that on.\n");
   } else if (findings.monitor.events().empty()) {
-    fmt::format_to(at, "No spike of {} ms or more was seen.\n", findings.threshold_ms);
+    append_format(out, "No spike of {} ms or more was seen.\n", findings.threshold_ms);
   }
   for (const auto& [event, series] : findings.monitor.events()) {
     const std::vector<LatencySample> samples = series.samples();
     const EventFigures figures = figures_of(samples);
-    fmt::format_to(at, "Spikes of {}: {}, mean {:.0f} ms, mean deviation {:.0f} ms", event,
-                   samples.size(), figures.mean_ms, figures.deviation_ms);
-    if (figures.period_s > 0) fmt::format_to(at, ", one every {:.1f} s", figures.period_s);
-    fmt::format_to(at, ", the last {} ago, the worst ever {} ms.\n",
-                   age_text(findings.now_s - samples.back().time_s), series.max_ms());
+    append_format(out, "Spikes of {}: {}, mean {:.0f} ms, mean deviation {:.0f} ms", event,
+                  samples.size(), figures.mean_ms, figures.deviation_ms);
+    if (figures.period_s > 0) append_format(out, ", one every {:.1f} s", figures.period_s);
+    append_format(out, ", the last {} ago, the worst ever {} ms.\n",
+                  age_text(findings.now_s - samples.back().time_s), series.max_ms());
   }
 }
 
 void add_loop(std::string& out, const Histogram& turns) {
   if (turns.count() == 0) return;
-  fmt::format_to(std::back_inserter(out),
-                 "The loop made {} turns; CPU time of a turn: p50 {} us, p99 {} us, p99.9 {} us, "
-                 "longest {} us.\n",
-                 turns.count(), turns.percentile(50) / kNsPerUs, turns.percentile(99) / kNsPerUs,
-                 turns.percentile(99.9) / kNsPerUs, turns.max() / kNsPerUs);
+  append_format(out,
+                "The loop made {} turns; CPU time of a turn: p50 {} us, p99 {} us, p99.9 {} us, "
+                "longest {} us.\n",
+                turns.count(), turns.percentile(50) / kNsPerUs, turns.percentile(99) / kNsPerUs,
+                turns.percentile(99.9) / kNsPerUs, turns.max() / kNsPerUs);
 }
 
 void add_commands(std::string& out, std::span<const CommandTimes> slowest) {
-  auto at = std::back_inserter(out);
   for (const CommandTimes& times : slowest) {
-    fmt::format_to(at, "Command {}: {} calls, p99 {} us, longest {} us.\n", times.name, times.calls,
-                   times.p99_ns / kNsPerUs, times.max_ns / kNsPerUs);
+    append_format(out, "Command {}: {} calls, p99 {} us, longest {} us.\n", times.name, times.calls,
+                  times.p99_ns / kNsPerUs, times.max_ns / kNsPerUs);
   }
 }
 
@@ -146,40 +144,39 @@ void add_advice(std::string& out, const DoctorFindings& findings) {
       events.contains("command") ||
       (!findings.slowest.empty() && findings.slowest.front().max_ns >= kLongNs);
   std::string advice;
-  auto at = std::back_inserter(advice);
   if (slow_commands && findings.slower_than_us < 0) {
-    fmt::format_to(at,
-                   "- Some commands are slow, and the slow log, which would name them, is off: "
-                   "CONFIG SET slowlog-log-slower-than 10000.\n");
+    append_format(advice,
+                  "- Some commands are slow, and the slow log, which would name them, is off: "
+                  "CONFIG SET slowlog-log-slower-than 10000.\n");
   } else if (slow_commands) {
-    fmt::format_to(at,
-                   "- Some commands are slow: SLOWLOG GET shows those above {} us with their "
-                   "arguments.\n",
-                   findings.slower_than_us);
+    append_format(advice,
+                  "- Some commands are slow: SLOWLOG GET shows those above {} us with their "
+                  "arguments.\n",
+                  findings.slower_than_us);
   }
   for (const CommandTimes& times : findings.slowest) {
     if (!times.walks_keyspace || times.max_ns < kLongNs) continue;
-    fmt::format_to(at,
-                   "- {} walks all keys while everybody waits. SCAN goes step by step, UNLINK and "
-                   "FLUSHALL ASYNC free memory in the background.\n",
-                   times.name);
+    append_format(advice,
+                  "- {} walks all keys while everybody waits. SCAN goes step by step, UNLINK and "
+                  "FLUSHALL ASYNC free memory in the background.\n",
+                  times.name);
   }
   if (events.contains("fast-command")) {
-    fmt::format_to(at,
-                   "- Commands that are done in constant time took long: the machine has too "
-                   "little CPU for this process, or swaps it out.\n");
+    append_format(advice,
+                  "- Commands that are done in constant time took long: the machine has too "
+                  "little CPU for this process, or swaps it out.\n");
   }
   if (events.contains("expire-cycle") || findings.expired_backlog > 0) {
-    fmt::format_to(at,
-                   "- Many keys reach the end of their time at once ({} wait to be removed): "
-                   "spread their TTLs.\n",
-                   findings.expired_backlog);
+    append_format(advice,
+                  "- Many keys reach the end of their time at once ({} wait to be removed): "
+                  "spread their TTLs.\n",
+                  findings.expired_backlog);
   }
   if (findings.turns.max() >= kLongNs) {
-    fmt::format_to(at,
-                   "- The longest turn of the loop took {} ms of CPU: one long command, or many "
-                   "clients' commands at once. LATENCY HISTOGRAM tells which commands are long.\n",
-                   findings.turns.max() / kNsPerMs);
+    append_format(advice,
+                  "- The longest turn of the loop took {} ms of CPU: one long command, or many "
+                  "clients' commands at once. LATENCY HISTOGRAM tells which commands are long.\n",
+                  findings.turns.max() / kNsPerMs);
   }
   if (advice.empty()) {
     out += "Nothing calls for a change.\n";

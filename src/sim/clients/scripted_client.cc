@@ -3,8 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
+
+#include "base/append_format.h"
 
 namespace quoris::sim {
 
@@ -78,9 +79,9 @@ void ScriptedClient::connect() {
 
 void ScriptedClient::enqueue(const std::vector<Words>& commands, Done done, uint64_t timeout_us) {
   for (const Words& words : commands) {
-    fmt::format_to(std::back_inserter(unsent_), "*{}\r\n", words.size());
+    append_format(unsent_, "*{}\r\n", words.size());
     for (const std::string& word : words) {
-      fmt::format_to(std::back_inserter(unsent_), "${}\r\n{}\r\n", word.size(), word);
+      append_format(unsent_, "${}\r\n{}\r\n", word.size(), word);
     }
   }
   open_.push_back({.count = commands.size(),

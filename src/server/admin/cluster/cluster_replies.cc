@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 
+#include "base/append_format.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/tls_ports.h"
 #include "server/admin/cluster/failures.h"
@@ -190,15 +190,14 @@ std::vector<std::string> cluster_nodes_lines(const ClusterView& view) {
     const Member& member = map.members[i];
     const std::string& host = topology::client_host(member);
     const bool is_replica = master != nullptr && master != &member;
-    const auto out = std::back_inserter(lines[i]);
-    fmt::format_to(out, "{} {}:{}@{}", member.identity, host, told_port(view, member),
-                   member.addresses.cluster_port);
-    if (is_host_name(host)) fmt::format_to(out, ",{}", host);
-    fmt::format_to(out, " {}{}{} {} 0 0 {} {}", member.number == view.self ? "myself," : "",
-                   is_replica ? "slave" : "master", failure_flag(member, view.statuses[i]),
-                   is_replica ? master->identity : "-", raw(epochs[i]),
-                   view.statuses[i].is_linked ? "connected" : "disconnected");
-    if (!slots[i].empty()) fmt::format_to(out, " {}", topology::format_ranges(slots[i]));
+    append_format(lines[i], "{} {}:{}@{}", member.identity, host, told_port(view, member),
+                  member.addresses.cluster_port);
+    if (is_host_name(host)) append_format(lines[i], ",{}", host);
+    append_format(lines[i], " {}{}{} {} 0 0 {} {}", member.number == view.self ? "myself," : "",
+                  is_replica ? "slave" : "master", failure_flag(member, view.statuses[i]),
+                  is_replica ? master->identity : "-", raw(epochs[i]),
+                  view.statuses[i].is_linked ? "connected" : "disconnected");
+    if (!slots[i].empty()) append_format(lines[i], " {}", topology::format_ranges(slots[i]));
   }
   return lines;
 }

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <iterator>
 #include <string>
 
+#include "base/append_format.h"
 #include "command/args.h"
 #include "command/data_context.h"
 #include "command/errors.h"
@@ -115,45 +115,44 @@ std::string diagnosis(const MemoryFigures& figures, const SettingValues& values)
   const uint64_t maxmemory = values.maxmemory;
   const AllocatorStats& allocator = figures.allocator;
   std::string found;
-  auto out = std::back_inserter(found);
   const uint64_t counted = figures.used - std::min(figures.uncounted, figures.used);
   if (maxmemory != 0 && ratio(counted, maxmemory) > kNearLimit) {
-    fmt::format_to(out, "- Near the limit: {} of maxmemory {} are in use. {}\n",
-                   human_bytes(counted), human_bytes(maxmemory),
-                   at_the_limit(values.maxmemory_policy));
+    append_format(found, "- Near the limit: {} of maxmemory {} are in use. {}\n",
+                  human_bytes(counted), human_bytes(maxmemory),
+                  at_the_limit(values.maxmemory_policy));
   }
   if (is_high(ratio(figures.peak, figures.used), kPeakFactor, figures.peak, figures.used)) {
-    fmt::format_to(out,
-                   "- The peak was {}, now {} are in use: the process may hold pages of that time. "
-                   "MEMORY PURGE gives them back.\n",
-                   human_bytes(figures.peak), human_bytes(figures.used));
+    append_format(found,
+                  "- The peak was {}, now {} are in use: the process may hold pages of that time. "
+                  "MEMORY PURGE gives them back.\n",
+                  human_bytes(figures.peak), human_bytes(figures.used));
   }
   if (is_high(figures.allocator_fragmentation(), kFragmentationFactor, allocator.active,
               allocator.allocated)) {
-    fmt::format_to(out,
-                   "- Fragmentation: pages of {} hold {}. It comes from values that changed their "
-                   "size, and goes as the pages are filled again.\n",
-                   human_bytes(allocator.active), human_bytes(allocator.allocated));
+    append_format(found,
+                  "- Fragmentation: pages of {} hold {}. It comes from values that changed their "
+                  "size, and goes as the pages are filled again.\n",
+                  human_bytes(allocator.active), human_bytes(allocator.allocated));
   }
   if (is_high(figures.allocator_rss(), kResidentFactor, allocator.resident, allocator.active)) {
-    fmt::format_to(out,
-                   "- The allocator keeps {} of which {} are in use. MEMORY PURGE gives the rest "
-                   "back at once, else it goes within seconds.\n",
-                   human_bytes(allocator.resident), human_bytes(allocator.active));
+    append_format(found,
+                  "- The allocator keeps {} of which {} are in use. MEMORY PURGE gives the rest "
+                  "back at once, else it goes within seconds.\n",
+                  human_bytes(allocator.resident), human_bytes(allocator.active));
   }
   if (is_high(figures.rss_overhead(), kProcessFactor, figures.resident, allocator.resident)) {
-    fmt::format_to(out, "- The process has {} beside what the allocator knows of.\n",
-                   human_bytes(figures.resident - allocator.resident));
+    append_format(found, "- The process has {} beside what the allocator knows of.\n",
+                  human_bytes(figures.resident - allocator.resident));
   }
   if (figures.clients_count > 0 && figures.clients / figures.clients_count > kClientBytes) {
-    fmt::format_to(out,
-                   "- Clients hold {} on average: slow readers, or large requests. CLIENT LIST "
-                   "shows qbuf, omem and tot-mem of each.\n",
-                   human_bytes(figures.clients / figures.clients_count));
+    append_format(found,
+                  "- Clients hold {} on average: slow readers, or large requests. CLIENT LIST "
+                  "shows qbuf, omem and tot-mem of each.\n",
+                  human_bytes(figures.clients / figures.clients_count));
   }
   if (figures.lazily_pending > 0) {
-    fmt::format_to(out, "- {} entries of flushed databases wait to be freed.\n",
-                   figures.lazily_pending);
+    append_format(found, "- {} entries of flushed databases wait to be freed.\n",
+                  figures.lazily_pending);
   }
   return found;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/append_format.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "server/admin/cluster/cluster_sections.h"
@@ -372,9 +373,8 @@ void write_latencystats(Modules& node, InfoWriter& out) {
     if (!stats.latency || stats.latency->count() == 0) continue;
     std::string percentiles;
     for (const double percentile : node.runtime.values().latency_tracking_info_percentiles) {
-      fmt::format_to(std::back_inserter(percentiles), "{}p{}={:.3f}",
-                     percentiles.empty() ? "" : ",", percentile,
-                     ratio(stats.latency->percentile(percentile), kNsPerUs));
+      append_format(percentiles, "{}p{}={:.3f}", percentiles.empty() ? "" : ",", percentile,
+                    ratio(stats.latency->percentile(percentile), kNsPerUs));
     }
     out.line("latency_percentiles_usec_{}:{}", node.runtime.commands().at(index).full_name,
              percentiles);

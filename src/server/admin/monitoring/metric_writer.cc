@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <vector>
 
+#include "base/append_format.h"
 #include "base/json_writer.h"
 
 namespace quoris::server {
@@ -72,8 +72,8 @@ void MetricWriter::add(Labels labels, const Histogram& times, uint64_t sum_ns,
 
 void MetricWriter::write_head() {
   has_samples_ = true;
-  fmt::format_to(std::back_inserter(out_), "# HELP {} {}\n# TYPE {} {}\n", metric_->name,
-                 metric_->help, metric_->name, name_of(metric_->kind));
+  append_format(out_, "# HELP {} {}\n# TYPE {} {}\n", metric_->name, metric_->help, metric_->name,
+                name_of(metric_->kind));
 }
 
 void MetricWriter::write_sample(std::string_view suffix, std::string_view labels, double value) {
@@ -85,7 +85,7 @@ void MetricWriter::write_sample(std::string_view suffix, std::string_view labels
     out_ += labels;
     out_ += '}';
   }
-  fmt::format_to(std::back_inserter(out_), " {}\n", value);
+  append_format(out_, " {}\n", value);
 }
 
 }  // namespace quoris::server

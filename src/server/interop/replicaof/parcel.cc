@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <iterator>
 #include <limits>
 #include <utility>
 
+#include "base/append_format.h"
 #include "resp/request_reader.h"
 
 namespace quoris::server {
@@ -15,9 +15,9 @@ void Parcel::add(std::span<const std::string_view> words) {
   size_t size = 16 + 16 * words.size();
   for (const std::string_view word : words) size += word.size();
   if (bytes.capacity() - bytes.size() < size) bytes.reserve(2 * bytes.size() + size);
-  fmt::format_to(std::back_inserter(bytes), "*{}\r\n", words.size());
+  append_format(bytes, "*{}\r\n", words.size());
   for (const std::string_view word : words) {
-    fmt::format_to(std::back_inserter(bytes), "${}\r\n", word.size());
+    append_format(bytes, "${}\r\n", word.size());
     bytes.append(word).append("\r\n");
   }
 }
