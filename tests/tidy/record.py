@@ -7,10 +7,10 @@ import hashlib
 import os
 import re
 
-COMMITTED = "tests/tidy/clang_tidy_passed.txt"
+COMMITTED = ".ci/clang_tidy_cache.txt"
 CONFIG = ".clang-tidy"
 HEAD = ("# The files that passed clang-tidy, with a hash of their content and of .clang-tidy.\n"
-        "# Written by `tests/tidy/run --build build/tidy --record`.\n")
+        "# Every run of clang-tidy updates this cache. A stale entry only costs time.\n")
 INCLUDE = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
 
 

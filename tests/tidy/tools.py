@@ -145,5 +145,5 @@ def run_clang_tidy(files, build, root, note=None, seconds=None, is_deep=False):
                 note(group, found)
     if unread:
         findings.add(("tests/tidy/run", 1, f"out of time with {unread} sources unread: "
-                      "run it again, then commit what --record writes"))
+                      "run it again to continue"))
     return sorted(findings)
