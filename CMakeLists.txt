@@ -11,8 +11,8 @@ option(QUORIS_TESTS "Build the unit tests" ON)
 option(QUORIS_PLANTED_BUGS "Compile the planted bugs in, also without the unit tests" OFF)
 option(QUORIS_FUZZERS "Build the libFuzzer targets (clang only)" OFF)
 set(QUORIS_SANITIZE "" CACHE STRING "Sanitizers: address,undefined or thread")
-# With sanitizers -Og compiles in about half the time of -O1, and the code runs more slowly.
-set(QUORIS_OG_MODULES "" CACHE STRING "Modules that take longer to compile than to test: built -Og")
+# With sanitizers -O0 compiles in less than half the time of -O1, and the code runs more slowly.
+set(QUORIS_OPTIMISED_MODULES "" CACHE STRING "Modules that take longer to test than to compile: -O1")
 set(QUORIS_PROFILE "" CACHE STRING "Step of profile-guided optimisation: generate or use")
 
 include(QuorisTargets)
@@ -51,7 +51,7 @@ quoris_library(routing DIR src/server/routing DEPS base resp store persistence c
                topology contract member settings stats runtime storage connection exec)
 quoris_library(interop DIR src/server/interop DEPS base resp rdb command script topology contract
                member settings stats runtime storage connection exec routing)
-quoris_library(admin DIR src/server/admin DEPS base resp store persistence command script access
+quoris_library(admin DIR src/server/admin COLD DEPS base resp store persistence command script access
                topology contract member settings stats runtime storage connection exec routing
                interop)
 quoris_library(node DIR src/server/node DEPS base member settings stats runtime storage connection
@@ -80,6 +80,7 @@ target_link_libraries(quoris_script PRIVATE PkgConfig::libcrypto quoris_lua)
 target_link_libraries(quoris_http PRIVATE Boost::headers PkgConfig::libcrypto)
 # Boost.Beast's headers are slow to compile, so no other file shares a translation unit with them.
 set_source_files_properties(src/http/request_parser.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_target_properties(quoris_sim PROPERTIES UNITY_BUILD_BATCH_SIZE 24)
 quoris_page(http src/http/page)
 target_link_libraries(quoris_settings PUBLIC cxxopts::cxxopts)
 target_compile_definitions(quoris_settings PUBLIC QUORIS_VERSION="${PROJECT_VERSION}")
@@ -91,6 +92,7 @@ add_executable(quoris src/main.cc src/program/client_edge.cc src/program/cluster
 target_link_libraries(quoris PRIVATE quoris_node quoris_http quoris_restore
                                      quoris_importing quoris_net quoris_tls
                                      quoris_options quoris_allocator)
+quoris_link_hot_modules_first(quoris)
 target_link_options(quoris PRIVATE LINKER:-z,relro,-z,now)
 
 add_executable(quoris-sim src/program/sim_main.cc src/program/sim_edge.cc)

@@ -33,12 +33,22 @@ target_compile_options(quoris_options INTERFACE -Wall -Wextra -Wpedantic -Wshado
                                                 -Werror)
 # Messages name files from the repository's root, wherever that lies.
 target_compile_options(quoris_options INTERFACE -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
+if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+  # The same language and warnings as g++ has. clang 14 takes `this` for unused in generic lambdas.
+  target_compile_options(quoris_options INTERFACE -fsized-deallocation -Wno-sign-conversion
+                         -Wno-string-conversion -Wno-unused-lambda-capture)
+  if(QUORIS_SANITIZE MATCHES address)
+    target_compile_definitions(quoris_options INTERFACE __SANITIZE_ADDRESS__)
+  endif()
+elseif(CMAKE_UNITY_BUILD)
+  # g++ collects its garbage only above 768 MiB, instead of 128.
+  target_compile_options(quoris_options INTERFACE --param=ggc-min-heapsize=786432)
+endif()
 if(QUORIS_SANITIZE)
   # g++ 12 takes members of std::regex (by way of cxxopts) for uninitialized under a sanitizer.
   # The check of vptr opens a pipe: a test that runs out of descriptors would fail in it.
   target_compile_options(quoris_options INTERFACE -fsanitize=${QUORIS_SANITIZE} -fno-sanitize=vptr
-                                                  -fno-omit-frame-pointer
-                                                  -Wno-maybe-uninitialized)
+                         -fno-omit-frame-pointer $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
   target_link_options(quoris_options INTERFACE -fsanitize=${QUORIS_SANITIZE})
   if(QUORIS_SANITIZE STREQUAL thread)
     # There it finds writes past the end of the temporary in `std::string(n, 'x') + "y"`.
@@ -68,7 +78,7 @@ endif()
 
 # quoris_library(<room> DIR <folder> [COLD] DEPS <rooms>...): a static library of each .cc below
 # DIR, but for those of rooms that lie within it and were declared before.
-# COLD: no request goes through it, so it is compiled in a third less time rather than to be fast.
+# COLD: requests spend little time in it, so it is built with -O1, which takes a third less time.
 # Headers are included by their path from the repository's root or from src.
 function(quoris_library room)
   cmake_parse_arguments(ARG "COLD" "DIR" "DEPS" ${ARGN})
@@ -87,13 +97,21 @@ function(quoris_library room)
     # At -O1 g++ 12 takes members of std::optional for uninitialized.
     target_compile_options(quoris_${room} PRIVATE
                            $<$<CONFIG:Release>:-O1 -Wno-maybe-uninitialized>)
+  else()
+    set_property(GLOBAL APPEND PROPERTY QUORIS_HOT_OBJECTS $<TARGET_OBJECTS:quoris_${room}>)
   endif()
-  if(room IN_LIST QUORIS_OG_MODULES)
-    target_compile_options(quoris_${room} PRIVATE -Og)
+  if(room IN_LIST QUORIS_OPTIMISED_MODULES)
+    target_compile_options(quoris_${room} PRIVATE -O1)
   endif()
   foreach(dep ${ARG_DEPS})
     target_link_libraries(quoris_${room} PUBLIC quoris_${dep})
   endforeach()
+endfunction()
+
+# The linker keeps the first definition of an inline function, which must not be a COLD module's.
+function(quoris_link_hot_modules_first target)
+  get_property(objects GLOBAL PROPERTY QUORIS_HOT_OBJECTS)
+  target_sources(${target} PRIVATE ${objects})
 endfunction()
 
 # quoris_page(<room> <folder>): the page in the folder becomes a string of the room's program.

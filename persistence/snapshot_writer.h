@@ -112,8 +112,7 @@ class SnapshotWriter : store::MutationSink {
   store::Store& store_;
   store::StoreWalk walk_;
   MutationEncoder encoder_;
-  Block block_;                // that is being filled; behind its header
-  char* block_end_ = nullptr;  // of its room
+  Block block_;  // that is being filled; behind its header
   std::deque<Block> waiting_;
   std::shared_ptr<Output> output_;
   uint64_t bytes_ = 0;

@@ -58,6 +58,7 @@ class Installed(ClusterTest):
         run("git", "clone", "--quiet", ROOT, cls.clone)
         run("cmake", "--preset", "release", cwd=cls.clone)
         shutil.copy(QUORIS, os.path.join(build, "quoris"))
+        shutil.copy(QUORIS + "-sim", build)
         run("cmake", "--install", build, "--prefix", cls.prefix, "--strip")
         shutil.rmtree(cls.clone)
 
@@ -66,6 +67,7 @@ class Installed(ClusterTest):
 
     def test_what_there_is(self):
         program = self.path("bin/quoris")
+        self.assertIn("PASSED", run(program, "sim", "--seed", "1"))
         self.assertEqual(run(program, "--version"), run(QUORIS, "--version"))
         with open(self.path("share/man/man1/quoris.1"), encoding="utf-8") as file:
             page = file.read()

@@ -13,9 +13,8 @@ build_packages=(g++ cmake ninja-build pkg-config libuv1-dev libxxhash-dev libspd
 # iproute2: ip and tc, for networks of our own. debootstrap: a bare Debian for the package.
 test_packages=(git ccache curl catch2 libhiredis-dev python3 python3-redis python3-rq python3-celery
   iproute2 debootstrap python3-yaml mold python3-pytest python3-pytest-xdist
-  python3-pytest-subtests)
+  python3-pytest-subtests clang-14 libclang-rt-14-dev llvm-14)
 lint_packages=(clang-format-14 clang-tidy-14 flake8 mypy shellcheck eslint node-typescript)
-fuzz_packages=(clang-14 libclang-rt-14-dev)
 package_packages=(dpkg-dev)
 node_packages=(nodejs npm ca-certificates)
 ruby_packages=(ruby-sidekiq ruby-activesupport)
@@ -89,7 +88,7 @@ configure() {
     if command -v ccache >/dev/null; then
       export CMAKE_CXX_COMPILER_LAUNCHER=ccache
     fi
-    (cd "$root" && cmake --preset "$1") || return 1
+    (cd "$root" && cmake --fresh --preset "$1") || return 1
     touch "$dir/build.ninja"
   fi
 }
@@ -99,5 +98,7 @@ build_preset() {
   local preset=$1
   shift
   export CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=yes
-  configure "$preset" && cmake --build "$root/build/$preset" -j "$jobs" --target "$@"
+  # Huge pages for its heap make the compiler faster.
+  configure "$preset" && GLIBC_TUNABLES=glibc.malloc.hugetlb=1 \
+    cmake --build "$root/build/$preset" -j "$jobs" --target "$@"
 }

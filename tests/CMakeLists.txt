@@ -8,11 +8,13 @@ add_custom_target(test_programs)
 
 add_library(quoris_test_options INTERFACE)
 target_compile_options(quoris_test_options INTERFACE -O0)
-if(QUORIS_SANITIZE MATCHES address AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+# An exception then fails the test case instead of one assertion, which leaves less to compile.
+target_compile_definitions(quoris_test_options INTERFACE CATCH_CONFIG_FAST_COMPILE)
+if(QUORIS_SANITIZE MATCHES address AND CMAKE_CXX_COMPILER_ID STREQUAL Clang)
   # The same checks as calls instead of inline code, which leaves much less to compile.
-  target_compile_options(quoris_test_options INTERFACE
-                         --param=asan-instrumentation-with-call-threshold=0)
+  target_compile_options(quoris_test_options INTERFACE -fsanitize-address-outline-instrumentation)
 endif()
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 24)
 
 # quoris_test(<room> [DIR <folder>] LIBS <targets>...): the folder is named as the room by default.
 # Tests are not optimised: compiling them is most of the time that they take. Two dozen sources are

@@ -41,7 +41,7 @@ std::string leave_out_module_value(ByteReader& reader) {
 
 // How many elements, and where the next one is put if that is known; then each with its index.
 std::string leave_out_array(ByteReader& reader) {
-  enum Element : uint8_t { text, integer, real, short_text };
+  enum Element : uint8_t { string_value, integer_value, real, short_text };
 
   const uint64_t count = read_length(reader);
   if (read_length(reader) != 0) skip_lengths(reader, 1);
@@ -49,7 +49,7 @@ std::string leave_out_array(ByteReader& reader) {
     skip_lengths(reader, 1);
     const uint64_t kind = read_length(reader);
     if (kind > short_text) return "";
-    if (kind == integer || kind == real) {
+    if (kind == integer_value || kind == real) {
       reader.take(8);
     } else {
       skip_string(reader);
@@ -77,14 +77,14 @@ bool skip_key_metadata(ByteReader& reader) {
 }
 
 bool skip_module_data(ByteReader& reader) {
-  enum Part : uint8_t { end, signed_integer, integer, single, real, text };
+  enum Part : uint8_t { end, signed_integer, integer_value, single, real, string_value };
 
   while (reader.is_good()) {
     switch (read_length(reader)) {
       case end:
         return reader.is_good();
       case signed_integer:
-      case integer:
+      case integer_value:
         skip_lengths(reader, 1);
         break;
       case single:
@@ -93,7 +93,7 @@ bool skip_module_data(ByteReader& reader) {
       case real:
         reader.take(8);
         break;
-      case text:
+      case string_value:
         skip_string(reader);
         break;
       default:

@@ -12,7 +12,7 @@ namespace {
 // room for what chance brings above the average, so that few are split.
 constexpr size_t kItemsPerSegment = 650;
 // Room above the average, in standard deviations of it. More: memory; less: more segments grow.
-constexpr double kRoom = 2;
+constexpr double kSpareFactor = 2;
 
 }  // namespace
 
@@ -22,7 +22,7 @@ void Dictionary::reserve(size_t count) {
   make_room(0);
   while (count >> depth_ > kItemsPerSegment && depth_ < kDepthMax) double_directory();
   const double mean = static_cast<double>(count) / static_cast<double>(directory_size());
-  const auto wanted = static_cast<size_t>(mean + kRoom * std::sqrt(mean));
+  const auto wanted = static_cast<size_t>(mean + kSpareFactor * std::sqrt(mean));
   free_buckets(directory_[0]);
   segments_of_depth_ = {};
   segments_of_depth_[depth_] = static_cast<uint32_t>(directory_size());

@@ -159,8 +159,9 @@ void FaultDriver::begin_on_cluster(const Planned& planned) {
 
 // They come back one after the other, in an order that changes.
 void FaultDriver::on_proposal(const Proposal& proposal) {
-  using Kind = control::ProposalResult::Kind;
-  if (blackout_us_ == 0 || !proposal.result || proposal.result->kind != Kind::applied) return;
+  if (blackout_us_ == 0 || !proposal.result ||
+      proposal.result->kind != control::ProposalResult::Kind::applied)
+    return;
   // Elsewhere it is a little later, and the disks have had that time.
   const Machine* leader = leader_of(world_);
   if (leader == nullptr || leader->index() != proposal.node) return;
