@@ -113,7 +113,8 @@ void Session::on_closed() {
 }
 
 bool Session::has_unfinished_commands() const {
-  if (awaits_exec && !is_inner) return true;
+  // The commands of a deleted user must not run: its sessions have become the default user's.
+  if (awaits_exec && !is_inner && (authenticated || !close_dropping_)) return true;
   if (close_dropping_) return false;
   if (open_writes > 0) return true;  // a failover retries only the writes of existing sessions
   const bool may_wait_for_ever = postponed_ || is_blocked() || awaits_replicas;
