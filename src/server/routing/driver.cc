@@ -244,6 +244,8 @@ void Driver::take_step(const RunPtr& run, Session& session, Step next) {
     ask_fsync(run, fsync->timeout_us);
   } else if (const auto* const pause = std::get_if<step::Pause>(&next)) {
     static_cast<void>(runtime_.env().timers.schedule(pause->us, [this, run] { resume(run, {}); }));
+  } else if (const auto* const suspend = std::get_if<step::Suspend>(&next)) {
+    *suspend->resume = [this, run] { resume(run, {}); };
   } else if (const auto* const reply = std::get_if<step::Reply>(&next)) {
     finish(*run, reply->bytes);
   } else {

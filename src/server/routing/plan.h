@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -92,6 +93,11 @@ struct Pause {
 // Calls the plan again at the start of the next event loop turn, where it may run local commands.
 struct NextTurn {};
 
+// Stores a function in `*resume` that calls the plan again.
+struct Suspend {
+  std::function<void()>* resume = nullptr;
+};
+
 struct Reply {
   std::string bytes;
 };
@@ -99,7 +105,7 @@ struct Reply {
 }  // namespace step
 
 using Step = std::variant<step::Send, step::SendSplitRead, step::AskFsync, step::Pause,
-                          step::NextTurn, step::Reply>;
+                          step::NextTurn, step::Suspend, step::Reply>;
 
 // Returns the step that sends one request.
 [[nodiscard]] Step send_one(Request request);

@@ -6,6 +6,7 @@
 
 #include "base/field_codec.h"
 #include "base/planted.h"
+#include "base/units.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "server/connection/connections.h"
@@ -14,6 +15,19 @@
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
+
+namespace {
+
+// Begins a retry or a poll. The command's words follow.
+RemoteRequestWriter begin_retry(Runtime& runtime, const Session& session, WaitKeyView key) {
+  RemoteRequestWriter content(RemoteRequestKind::blocking, session);
+  content.number(raw(runtime.cluster()->number()));
+  content.number(raw(key.type) + uint64_t{1});
+  content.word(key.name);
+  return content;
+}
+
+}  // namespace
 
 // --- on the client's node -----------------------------------------------------------------------
 
@@ -26,37 +40,88 @@ class RemoteWaits::FirstAttempt final : public Plan {
 
   Step start(const PlanContext& context) override {
     const Wait& wait = waits_.starting_.at(ticket_);
-    const std::vector<std::string_view> words = wait.arguments();
-    RemoteRequestWriter content(RemoteRequestKind::blocking, session_);
-    content.number(raw(waits_.runtime_.cluster()->number()));
-    content.number(0);
-    content.words(words);
-    for (const std::string_view word : words) {
-      waits_.starting_index_.add({.db = wait.db, .name = word},
-                                 {.ticket = ticket_, .session = session_.id()});
+    is_indexed_ = !waits_.spans_partitions(wait) ||
+                  wait.request.command->spec->group == command::CommandGroup::stream;
+    if (is_indexed_) {
+      for (const std::string_view word : wait.arguments()) {
+        waits_.starting_index_.add({.db = wait.db, .name = word},
+                                   {.ticket = ticket_, .session = session_.id()});
+      }
     }
-    return send_one(Request::of(context.levels, wait.partition, wait.is_read(), content.take()));
+    // Another client's attempt would not wait for this connection's earlier requests and hints.
+    const bool is_independent =
+        session_.open_slots() == 1 && context.levels.write != Level::any && !session_.is_source;
+    if (is_indexed_ || !is_independent) return attempt(context);
+    pool_ = &waits_.pools_.join(pool_name(wait, context.levels));
+    std::function<void()>* const resume = waits_.pools_.enqueue(*pool_, ticket_);
+    if (resume == nullptr) return attempt(context);
+    queued_us_ = waits_.pools_.now_us();
+    return step::Suspend{resume};
   }
 
-  Step next(const PlanContext& /*context*/, Responses responses) override {
+  Step next(const PlanContext& context, Responses responses) override {
+    if (responses.empty()) {
+      if (pool_->shared_answer == nullptr) return attempt(context);
+      block(take_wait(), *pool_->shared_answer);
+      return step::Reply{};
+    }
     Wait wait = take_wait();
     BlockingAnswer answer;
     FieldReader reader(responses.front().reply);
     if (responses.front().outcome != member::Outcome::done || !reader.get(answer)) {
+      end_attempt(nullptr);
       return step::Reply{responses.front().reply};
     }
     if (!reader.at_end() && !reader.get(wait.again)) wait.again = {};
-    if (answer.waits && !session_.is_blocked()) {
-      waits_.block(session_, std::move(wait), answer, is_muted_);
-    }
+    if (answer.waits) block(std::move(wait), answer);
+    end_attempt(&answer);
     return step::Reply{std::move(answer.reply)};
   }
 
-  void cancel() override { take_wait(); }
+  void cancel() override {
+    take_wait();
+    if (last_ticket_ != 0) end_attempt(nullptr);
+  }
 
  private:
+  static std::string pool_name(const Wait& wait, const Consistency& levels) {
+    std::string name = fmt::format("{} {} {}", raw(wait.db), raw(levels.read), raw(levels.write));
+    for (const std::string_view word : wait.arguments()) {
+      name.append(" ").append(std::to_string(word.size())).append(" ").append(word);
+    }
+    return name;
+  }
+
+  Step attempt(const PlanContext& context) {
+    const Wait& wait = waits_.starting_.at(ticket_);
+    if (pool_ != nullptr) ++pool_->attempts;
+    last_ticket_ = waits_.last_ticket_;
+    RemoteRequestWriter content(RemoteRequestKind::blocking, session_);
+    content.number(raw(waits_.runtime_.cluster()->number()));
+    content.number(0);
+    content.words(wait.arguments());
+    return send_one(Request::of(context.levels, wait.partition, wait.is_read(), content.take()));
+  }
+
+  void end_attempt(const BlockingAnswer* answer) {
+    if (pool_ != nullptr) waits_.pools_.end_attempt(*pool_, answer, last_ticket_);
+  }
+
+  void block(Wait wait, BlockingAnswer answer) {
+    if (session_.is_blocked()) return;
+    if (queued_us_ && answer.timeout_ms > 0) {
+      const auto waited_ms =
+          static_cast<int64_t>((waits_.pools_.now_us() - *queued_us_) / kUsPerMs);
+      answer.timeout_ms = std::max<int64_t>(answer.timeout_ms - waited_ms, 1);
+    }
+    wait.pool = pool_;
+    if (pool_ != nullptr) ++pool_->blocked;
+    waits_.block(session_, std::move(wait), answer, is_muted_);
+  }
+
   Wait take_wait() {
     Wait wait = std::move(waits_.starting_.extract(ticket_).mapped());
+    if (!is_indexed_) return wait;
     for (const std::string_view word : wait.arguments()) {
       waits_.starting_index_.remove({.db = wait.db, .name = word}, ticket_);
     }
@@ -67,6 +132,10 @@ class RemoteWaits::FirstAttempt final : public Plan {
   Session& session_;
   uint64_t ticket_;
   bool is_muted_;
+  bool is_indexed_ = false;
+  WorkerPools::Pool* pool_ = nullptr;
+  std::optional<uint64_t> queued_us_;
+  uint64_t last_ticket_ = 0;  // the node's newest ticket when the attempt was sent; 0: not sent
 };
 
 std::unique_ptr<Plan> RemoteWaits::plan(Session& session, PartitionIndex partition,
@@ -94,11 +163,22 @@ void RemoteWaits::block(Session& session, Wait wait, const BlockingAnswer& answe
     wait.for_each_key([&](std::string_view key) { is_awaited = is_awaited || key == word; });
     return !is_awaited;
   });
-  if (spans_partitions(wait)) wait.for_each_key([&](std::string_view key) { wait.note_poll(key); });
+  // The sequencer doesn't tell primaries of waiting nodes, so this node has to poll. With a shared
+  // answer, the client whose attempt it was has just done so.
+  const bool must_poll =
+      spans_partitions(wait) && (wait.pool == nullptr || wait.pool->shared_answer == nullptr);
+  if (must_poll && wait.type == store::Type::stream) {
+    wait.for_each_key([&](std::string_view key) { wait.note_filled(key); });
+  }
   std::deque<std::string> for_queue;
   if (!wait.is_reader()) for_queue.swap(wait.filled);
   waits_.block(*this, connections_.clients(), session, std::move(wait), answer.timeout_ms);
   session.blocked().muted = is_muted;
+  if (must_poll && queue.type != store::Type::stream) {
+    waits_.at(id).for_each_key([&](std::string_view key) {
+      watch({queue.database, key, queue.type});
+    });
+  }
   schedule_poll();
   if (!queue.claim.empty()) schedule_claims();
   retry(id);
@@ -110,7 +190,11 @@ bool RemoteWaits::spans_partitions(const Wait& wait) const {
 }
 
 bool RemoteWaits::retries_at_sequencer(const Wait& wait) const {
-  return spans_partitions(wait) && wait.type != store::Type::stream;
+  if (!spans_partitions(wait) || wait.type == store::Type::stream) return false;
+  // If an earlier key of the command is filled too, the pool's next client takes that element.
+  const bool only_pops =
+      wait.positions.size() > 1 || QUORIS_PLANTED("server: a pool retries BLMOVE in one partition");
+  return !only_pops || wait.pool == nullptr || !wait.pool->has_many_blocked();
 }
 
 void RemoteWaits::fail_all() {
@@ -126,6 +210,7 @@ void RemoteWaits::schedule_poll() {
   static_cast<void>(
       runtime_.env().timers.schedule(member::timing().blocked_poll_interval_us, [this] {
         is_poll_scheduled_ = false;
+        watched_.clear();
         if (!QUORIS_PLANTED("server: a blocked client relies on notifications")) poll(false);
         schedule_poll();
       }));
@@ -142,15 +227,18 @@ void RemoteWaits::schedule_claims() {
   }));
 }
 
-// Polls the awaited keys of all clients blocked in XREAD, and of one client in every other queue:
-// the first that is not stalled, if there is one. A stream's poll wakes nobody else, so its stalled
-// consumers poll for themselves.
+// Polls all awaited keys. Only a command can detect the new entries of a stream, so there all
+// clients in XREAD retry, all stalled consumers, and the first other consumer of each queue.
 void RemoteWaits::poll(bool claims_only) {
   WaitIndex::Queue polling;
   for (const auto& [key, waiters] : waits_.index().queues()) {
+    if (key.type != store::Type::stream) {
+      if (!claims_only) watch({key.db, key.name, key.type});
+      continue;
+    }
     const auto add_poll = [&, name = key.name](SessionId id) {
       Wait& wait = waits_.at(id);
-      wait.note_poll(name);
+      wait.note_filled(name);
       polling.emplace(wait.ticket, id);
     };
     std::map<QueueId, SessionId> pollers;
@@ -158,12 +246,11 @@ void RemoteWaits::poll(bool claims_only) {
       const Wait& wait = waits_.at(id);
       if (wait.queue.claim.empty() ? claims_only : runtime_.is_paused()) continue;
       if (connections_.clients().find(id)->is_leaving()) continue;
-      if (wait.is_reader() || (wait.is_stalled && wait.type == store::Type::stream)) {
+      if (wait.is_reader() || wait.is_stalled) {
         add_poll(id);
         continue;
       }
-      SessionId& poller = pollers.try_emplace(wait.queue, id).first->second;
-      if (waits_.at(poller).is_stalled) poller = id;
+      pollers.try_emplace(wait.queue, id);
     }
     for (const auto& [queue, id] : pollers) add_poll(id);
   }
@@ -174,10 +261,27 @@ void RemoteWaits::Wait::note_filled(std::string_view key) {
   if (std::ranges::find(filled, key) == filled.end()) filled.emplace_back(key);
 }
 
-void RemoteWaits::Wait::note_poll(std::string_view key) {
-  // Poll a stream by rerunning the blocked command, since only the command can detect new entries.
-  if (queue.type == store::Type::stream) return note_filled(key);
-  if (std::ranges::find(to_poll, key) == to_poll.end()) to_poll.emplace_back(key);
+void RemoteWaits::watch(WaitKeyView key) {
+  if (watched_.contains(key)) return;
+  WaitKey polled{.db = key.db, .name = std::string(key.name), .type = key.type};
+  watched_.insert(polled);
+  Session& session = *connections_.clients().find(waits_.index().next(key)->session);
+  RemoteRequestWriter content = begin_retry(runtime_, session, key);
+  content.words({});
+  const PartitionIndex partition{raw(runtime_.database_of(key.name))};
+  Request request =
+      Request::of({.read = Level::one, .write = Level::one}, partition, true, content.take());
+  request.counted.reset();
+  request.is_ordered = false;
+  const auto ended = [this, polled = std::move(polled)](member::Outcome outcome,
+                                                        std::string&& reply) {
+    BlockingAnswer answer;
+    const bool is_answered = outcome == member::Outcome::done && FieldReader(reply).get(answer);
+    if (is_answered && answer.waits) return;
+    watched_.erase(polled);
+    if (is_answered) wake_queue(polled.name, {.database = polled.db, .type = polled.type});
+  };
+  router_.driver().send(session, std::move(request), ended);
 }
 
 // Wakes the queue's first client that is not stalled, and the stalled ones before it. A client that
@@ -188,7 +292,7 @@ void RemoteWaits::wake_queue(std::string_view key, const QueueId& queue, uint64_
     after = next->ticket;
     Wait& wait = waits_.at(next->session);
     if (wait.queue != queue) continue;
-    if (!wait.may_take() && connections_.clients().find(next->session)->is_leaving()) continue;
+    if (!wait.is_in_flight && connections_.clients().find(next->session)->is_leaving()) continue;
     wait.note_filled(key);
     const bool is_stalled = wait.is_stalled;
     retry(next->session);
@@ -198,6 +302,10 @@ void RemoteWaits::wake_queue(std::string_view key, const QueueId& queue, uint64_
 
 // Wakes the clients blocked on the key, for every type: the notification doesn't name the type.
 void RemoteWaits::wake(DbIndex database, std::string_view key) {
+  for (auto at = watched_.lower_bound(WaitKeyView{.db = database, .name = key});
+       at != watched_.end() && at->db == database && at->name == key;) {
+    at = watched_.erase(at);
+  }
   for (uint64_t after = 0;
        const auto next = starting_index_.next({.db = database, .name = key}, after);) {
     after = next->ticket;
@@ -228,15 +336,13 @@ void RemoteWaits::wake(DbIndex database, std::string_view key) {
 void RemoteWaits::retry(SessionId id) {
   Session& session = *connections_.clients().find(id);
   Wait& wait = waits_.at(id);
-  if (wait.is_in_flight || (wait.filled.empty() && wait.to_poll.empty())) return;
+  if (wait.is_in_flight || wait.filled.empty()) return;
   if (session.is_leaving()) return;  // an element popped for a closing client would be lost
   if (!wait.is_read() && (runtime_.is_paused() || runtime_.refuses_writes_of(session))) return;
-  wait.is_in_flight = true;
-  wait.is_poll = wait.filled.empty();
-  session.blocked().is_taking = wait.may_take();
-  std::deque<std::string>& keys = wait.is_poll ? wait.to_poll : wait.filled;
-  wait.asked = std::move(keys.front());
-  keys.pop_front();
+  wait.is_in_flight = session.blocked().is_taking = true;
+  wait.is_sequenced = retries_at_sequencer(wait);
+  wait.asked = std::move(wait.filled.front());
+  wait.filled.pop_front();
   const auto ended = [this, id, ticket = wait.ticket](member::Outcome outcome,
                                                       std::string&& reply) {
     on_response(id, ticket, outcome, std::move(reply));
@@ -250,24 +356,12 @@ void RemoteWaits::retry(SessionId id) {
     }));
     return;
   }
-  RemoteRequestWriter content(RemoteRequestKind::blocking, session);
-  content.number(raw(runtime_.cluster()->number()));
-  content.number(raw(wait.type) + uint64_t{1});
-  content.word(wait.asked);
-  PartitionIndex partition{raw(runtime_.database_of(wait.asked))};
-  if (wait.is_poll) {
-    content.words({});
-  } else if (retries_at_sequencer(wait)) {
-    content.words(wait.has_met_other_type ? wait.arguments_for(wait.asked) : wait.arguments());
-    partition = wait.partition;
-  } else {
-    content.words(wait.arguments_for(wait.asked));
-  }
-  constexpr Consistency kPollLevels{.read = Level::one, .write = Level::one};
-  Request request = Request::of(wait.is_poll ? kPollLevels : session.consistency, partition,
-                                wait.is_poll || wait.is_read(), content.take());
-  request.is_ordered = !wait.is_poll;
-  if (wait.is_poll) request.counted.reset();
+  RemoteRequestWriter content = begin_retry(runtime_, session, {wait.db, wait.asked, wait.type});
+  const bool has_all_keys = wait.is_sequenced && !wait.has_met_other_type;
+  content.words(has_all_keys ? wait.arguments() : wait.arguments_for(wait.asked));
+  const PartitionIndex partition =
+      wait.is_sequenced ? wait.partition : PartitionIndex{raw(runtime_.database_of(wait.asked))};
+  Request request = Request::of(session.consistency, partition, wait.is_read(), content.take());
   router_.driver().send(session, std::move(request), ended);
 }
 
@@ -287,16 +381,14 @@ void RemoteWaits::on_response(SessionId id, uint64_t ticket, member::Outcome out
   if (outcome == member::Outcome::done && !reader.get(answer)) return;
   if (!answer.waits) {
     // As on a single node, a key that has got another type during the wait does not end it.
-    const bool needs_one_key = !wait.is_poll && retries_at_sequencer(wait) &&
-                               answer.reply.starts_with("-WRONGTYPE") &&
+    const bool needs_one_key = wait.is_sequenced && answer.reply.starts_with("-WRONGTYPE") &&
                                !std::exchange(wait.has_met_other_type, true);
-    if (!wait.is_poll && !needs_one_key) return serve(id, std::move(answer.reply));
-    if (wait.is_poll && !session.blocked().interruption) return on_poll_found(id);
+    if (!needs_one_key) return serve(id, std::move(answer.reply));
     wait.note_filled(wait.asked);
-  } else if (outcome == member::Outcome::done && !wait.is_poll && retries_at_sequencer(wait)) {
-    wait.note_poll(wait.asked);
+  } else if (outcome == member::Outcome::done && wait.is_sequenced) {
+    watch({wait.db, wait.asked, wait.type});
   }
-  if (!wait.is_poll && !wait.is_reader()) update_stalled(wait, outcome);
+  if (!wait.is_reader()) update_stalled(wait, outcome);
   if (const auto reason = session.blocked().interruption) {
     return connections_.clients().unblock(session, *reason);
   }
@@ -310,9 +402,9 @@ void RemoteWaits::update_stalled(Wait& wait, member::Outcome outcome) {
     wait.is_stalled = false;
     return;
   }
-  if (outcome != member::Outcome::unavailable && !retries_at_sequencer(wait)) return;
+  if (outcome != member::Outcome::unavailable && !wait.is_sequenced) return;
   if (std::exchange(wait.is_stalled, true)) return;
-  if (retries_at_sequencer(wait)) stall_transactions_behind(wait);
+  if (wait.is_sequenced) stall_transactions_behind(wait);
   wake_queue(wait.asked, wait.queue, wait.ticket);
   for (const std::string& key : wait.filled) wake_queue(key, wait.queue, wait.ticket);
 }
@@ -328,21 +420,18 @@ void RemoteWaits::stall_transactions_behind(const Wait& failed) {
   }
 }
 
-// The elements go to the head of the queue, which need not be the client that has polled.
-void RemoteWaits::on_poll_found(SessionId id) {
-  const std::string key = waits_.at(id).asked;
-  const QueueId queue = waits_.at(id).queue;
-  wake_queue(key, queue);
-  if (waits_.all().contains(id)) retry(id);
-}
-
 void RemoteWaits::serve(SessionId id, std::string&& reply) {
   Wait& wait = waits_.at(id);
   wait.reply = std::move(reply);
-  wait.filled.clear();
   const QueueId queue = wait.queue;
   std::vector<std::string> keys;
-  if (!wait.is_reader()) wait.for_each_key([&](std::string_view key) { keys.emplace_back(key); });
+  if (!wait.is_reader()) {
+    wait.note_filled(wait.asked);
+    // The command's order is the keys' priority.
+    wait.for_each_key([&](std::string_view key) {
+      if (std::erase(wait.filled, key) > 0) keys.emplace_back(key);
+    });
+  }
   connections_.clients().unblock(*connections_.clients().find(id), UnblockReason::ready);
   // Wake the next clients, because the keys may hold more elements.
   for (const std::string& key : keys) wake_queue(key, queue);
@@ -350,10 +439,11 @@ void RemoteWaits::serve(SessionId id, std::string&& reply) {
 
 void RemoteWaits::forget(SessionId id) {
   const Wait wait = waits_.take(id);
+  if (wait.pool != nullptr) pools_.unblock(*wait.pool);
   if (wait.is_reader()) return;
   // Pass this client's pending wake-ups on to the next client in the queue.
   const NodeNumber self = runtime_.cluster()->number();
-  if (wait.may_take()) shared_.notifier().notify_key_ready(self, wait.db, wait.asked);
+  if (wait.is_in_flight) shared_.notifier().notify_key_ready(self, wait.db, wait.asked);
   for (const std::string& key : wait.filled)
     shared_.notifier().notify_key_ready(self, wait.db, key);
 }

@@ -12,9 +12,10 @@
 // takes nothing, so it cannot end as uncertain. Consumers of a stream poll by running their
 // command, and with CLAIM they do so more often: no primary reports that an entry has become idle.
 //
-// A command with keys in several slots runs at the sequencer, with all its keys each time. It then
-// polls each key, which makes that key's primary remember this node. XREAD and XREADGROUP retry
-// with one key, at that key's primary.
+// A command with keys in several slots runs at the sequencer, with all its keys each time. This
+// node then polls those keys that it doesn't watch yet, which makes their primaries remember it.
+// XREAD, XREADGROUP and the clients of a large idle pool (worker_pools.h) retry with one key, at
+// that key's primary.
 //
 // Limits: one command per session. A primary remembers kInterestsMax keys; polling covers the rest.
 #pragma once
@@ -35,6 +36,7 @@
 #include "server/exec/wait_table.h"
 #include "server/routing/plan.h"
 #include "server/routing/remote_request.h"
+#include "server/routing/worker_pools.h"
 
 namespace quoris::server {
 
@@ -52,7 +54,8 @@ class RemoteWaits final : public store::KeyWaiters {
         connections_(connections),
         exec_(exec),
         shared_(shared),
-        router_(router) {}
+        router_(router),
+        pools_(runtime) {}
 
   // --- on the client's node ---------------------------------------------------------------------
   // Returns the plan of the first attempt. REQUIRES: the session is not blocked.
@@ -93,10 +96,10 @@ class RemoteWaits final : public store::KeyWaiters {
   struct Wait : KeyWait {
     PartitionIndex partition{0};
     QueueId queue{};
-    std::deque<std::string> filled{};   // keys to retry, in the order in which they were filled
-    std::deque<std::string> to_poll{};  // keys to poll once `filled` is empty
+    std::deque<std::string> filled{};  // keys to retry, in the order in which they were filled
+    WorkerPools::Pool* pool = nullptr;
     bool is_in_flight = false;
-    bool is_poll = false;  // the latest request only polls
+    bool is_sequenced = false;  // the latest retry went to the sequencer
     bool is_stalled = false;
     // A retry with all keys has met a key of another type, so further retries name only one key.
     bool has_met_other_type = false;
@@ -105,21 +108,18 @@ class RemoteWaits final : public store::KeyWaiters {
 
     [[nodiscard]] bool is_read() const { return !request.command->may_change_data(); }
 
-    [[nodiscard]] bool may_take() const { return is_in_flight && !is_poll; }
-
     // Returns true for XREAD, which consumes nothing and so doesn't queue behind other clients.
     [[nodiscard]] bool is_reader() const {
       return queue.type == store::Type::stream && queue.group.empty();
     }
 
     void note_filled(std::string_view key);
-    void note_poll(std::string_view key);
   };
 
   friend class WaitTable<Wait>;
 
   void block(Session& session, Wait wait, const BlockingAnswer& answer, bool is_muted);
-  // Sends the session's next retry or poll, unless one is in flight.
+  // Sends the session's next retry, unless one is in flight.
   void retry(SessionId id);
   void on_response(SessionId id, uint64_t ticket, member::Outcome outcome, std::string&& reply);
   [[nodiscard]] bool spans_partitions(const Wait& wait) const;
@@ -127,7 +127,8 @@ class RemoteWaits final : public store::KeyWaiters {
   [[nodiscard]] bool retries_at_sequencer(const Wait& wait) const;
   void update_stalled(Wait& wait, member::Outcome outcome);
   void stall_transactions_behind(const Wait& failed);
-  void on_poll_found(SessionId id);
+  // Polls a key that some client awaits, unless it is in `watched_`. Not for streams.
+  void watch(WaitKeyView key);
   void serve(SessionId id, std::string&& reply);
   void forget(SessionId id);
   void end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason);
@@ -145,8 +146,12 @@ class RemoteWaits final : public store::KeyWaiters {
   WaitTable<Wait> waits_;
   // Blocking commands whose first attempt is in flight, by ticket and indexed by every argument.
   // Each records the keys that become ready, because a wake-up may arrive before the response.
+  // Pops across slots are not indexed, since they rely on `watched_`.
   std::map<uint64_t, Wait> starting_;
   WaitIndex starting_index_;
+  // Keys that were polled after their last notification, so their next element will be reported.
+  std::set<WaitKey, WaitKeyOrder> watched_;
+  WorkerPools pools_;
   uint64_t last_ticket_ = 0;
   bool is_poll_scheduled_ = false;
   bool are_claims_scheduled_ = false;

@@ -5,7 +5,8 @@
 // its wait has gone through, it must be served when an element arrives at the end.
 //
 // In `transaction-queues` the keys share no hash tag: BLMOVE has its destination in another
-// partition, and BLPOP also waits for a second key.
+// partition, and BLPOP also waits for a second key. More consumers send the same commands to one
+// node, so that they share first attempts.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -40,6 +41,11 @@ class QueuesScenario final : public ClientScenario {
     for (size_t i = 0; i < kProducers; ++i)
       produce_later(*producers_.emplace_back(&add_worker()), i);
     for (size_t i = 0; i < kConsumers; ++i) consume_later(add_worker());
+    for (size_t i = 0; spans_partitions_ && i < kConsumers; ++i) {
+      ScriptedClient& pooled = add_client();
+      pooled.pin(0);
+      consume_later(pooled);
+    }
     for (size_t i = 0; i < kSleepers; ++i) {
       sleep_later(sleepers_.emplace_back(world(), queue_named(fmt::format("sleeper:{}", i))));
     }
