@@ -26,7 +26,8 @@ OURS_ALONE = {"waitaof", "cluster|myshardid",
 # The first takes a node here, for it is about Raft's leader; the others have options of later
 # versions.
 OTHER_ARGUMENTS = {"cluster|failover", "client|kill", "set", "client|list", "geosearch",
-                   "geosearchstore", "zscan", "xadd", "xreadgroup", "xtrim"}
+                   "geosearchstore", "zscan", "xadd", "xreadgroup", "xtrim", "zunion",
+                   "zinter", "zunionstore", "zinterstore"}
 
 # Their rows are those of Redis 7.2: other flags or arity, and for some more arguments.
 CHANGED_ROWS = {"blpop", "brpop", "blmove", "brpoplpush", "bzpopmin", "bzpopmax", "wait", "zrank",

@@ -54,7 +54,7 @@ def stream_commands():
         yield key, "XREADGROUP", "GROUP", "12", "ann", "COUNT", 70, "STREAMS", key, ">"
         yield key, "XREADGROUP", "GROUP", "12", "70000", "COUNT", 20, "STREAMS", key, ">"
         yield key, "XCLAIM", key, "12", "bob", 0, "5-0", "RETRYCOUNT", 300
-        yield key, "XGROUP", "CREATE", key, "unread", "$", "ENTRIESREAD", 7
+        yield key, "XGROUP", "CREATE", key, "unread", "$", "ENTRIESREAD", min(size, 7)
         yield key, "XGROUP", "CREATECONSUMER", key, "unread", -5
     for number, value in enumerate(strings()):
         yield "stream:values", "XADD", "stream:values", f"{number}-1", "value", value

@@ -73,7 +73,10 @@ class Replies(ServerTest):
         self.check("redis_8_streams.txt")
 
     def test_idempotent_producers(self):
+        # Redis 8.8 always shows the fields, and refuses this setting.
+        self.client.ask("CONFIG", "SET", "stream-idmp-always-show", "yes")
         self.check("redis_8_producers.txt")
+        self.client.ask("CONFIG", "SET", "stream-idmp-always-show", "no")
 
     def test_what_valkey_has(self):
         self.check("valkey_9.txt")

@@ -50,6 +50,26 @@ XREADGROUP GROUP g bob COUNT 1 CLAIM 1000000 STREAMS s >
 XNACK s g FATAL IDS 1 6
 XNACK s g SILENT IDS 1 4
 """.strip().splitlines()]
+EDGE_CASES = [line.split() for line in """
+ZADD a inf x 0 y
+SADD b x z
+ZUNION 3 a b none WEIGHTS 2 3 4 AGGREGATE COUNT WITHSCORES
+ZINTER 3 a b a AGGREGATE COUNT WITHSCORES
+ZINTERSTORE c 2 a b WEIGHTS inf -inf AGGREGATE COUNT
+ZSCORE c x
+EVAL return{redis.call('ECHO',1e17),redis.call('ECHO',-2^62),redis.call('ECHO',9e18)} 0
+XGROUP CREATE s empty $ MKSTREAM ENTRIESREAD 5
+XADD s 1-1 f v
+XADD s 1-3 f v
+XGROUP CREATE s created $ ENTRIESREAD 5
+XINFO GROUPS s
+XGROUP SETID s empty $ ENTRIESREAD 3
+XINFO GROUPS s
+XDEL s 1-3
+XSETID s 1-2
+XSETID s 0-1 MAXDELETEDID 0-1
+XSETID s 1-3
+""".strip().splitlines()]
 READS = [line.split() for line in (
     "MGET {k}a {k}b {k}c {k}d", "EXPIRETIME {k}a", "EXPIRETIME {k}b", "EXPIRETIME {k}c",
     "XRANGE s - +", "XPENDING s g - + 100", "XPENDING s g", "XINFO GROUPS s")]
@@ -163,8 +183,21 @@ class BesideRedis8(Redis8Test):
                 self.compare_round(pair, listeners, stream_setup() +
                                    [words.stream_command() for _ in range(AT_ONCE)])
 
+    def test_edge_cases_in_which_redis_7_0_differs(self):
+        pair = Pair(self.stopped_later(start_quoris()), self.redis_8(), 2)
+        self.addCleanup(pair.close)
+        for command in EDGE_CASES:
+            self.assertEqual(pair.ours.ask(*command).raw, pair.theirs.ask(*command).raw, command)
+
 
 class OneNode(Redis8Test):
+    def test_xinfo_has_idempotency_fields_only_for_a_stream_that_uses_them(self):
+        with self.stopped_later(start_quoris()).client() as client:
+            for options, fields in (((), 10), (IDMP_OPTIONS[0], 16)):
+                client.call("XADD", "s", *options, "*", "f", "v")
+                self.assertEqual(len(client.call("XINFO", "STREAM", "s")), 2 * fields)
+                self.assertEqual(len(client.call("XINFO", "STREAM", "s", "FULL")), 2 * fields - 2)
+
     def test_effects_survive_a_restart_a_snapshot_and_dump(self):
         server = self.stopped_later(start_quoris("--appendonly", "yes", "--appendfsync", "always"))
         write(server)

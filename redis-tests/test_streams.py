@@ -117,6 +117,7 @@ class Streams(ClusterTest):
             client.call("XGROUP", "CREATE", "s", "g", 0, "ENTRIESREAD", 2 ** 63 - 1)
             client.call("XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">")
             client.call("XSETID", "s", "1-1", "ENTRIESADDED", 2 ** 63 - 1)
+            client.call("XGROUP", "SETID", "s", "g", "1-1", "ENTRIESREAD", 2 ** 63 - 1)
             client.call("XADD", "s", "2-1", "a", "b")
             client.call("XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">")
             self.assertEqual(client.call("XLEN", "s"), 2)

@@ -38,6 +38,7 @@ struct DataSettings {
   bool is_partition = false;
   std::function<ClusterDatabases()> cluster_databases = {};  // set if is_partition
   store::IdmpConfig idmp = {};                          // stream-idmp-duration, stream-idmp-maxsize
+  bool always_shows_idmp = false;                       // stream-idmp-always-show
   std::function<std::string_view()> idmp_refusal = {};  // unset: never refused
 };
 

@@ -25,6 +25,13 @@ inline bool delete_key(DataContext& context, const store::HashedKey& key) {
   return false;
 }
 
+// Stores the result of a command such as ZUNIONSTORE. An empty result deletes the key as DEL does.
+inline void store_sorted_set(DataContext& context, const store::HashedKey& key,
+                             std::span<store::ScoredMember> members, std::string_view event) {
+  if (!members.empty()) return context.writer().zset_store(key, members, event);
+  if (delete_key(context, key)) context.notify(store::EventClass::generic, "del", key.bytes);
+}
+
 // Repeats a find_for_read() of this command without counting it. The keyspace itself may still hold
 // a key that has expired, or a hash whose fields all have.
 [[nodiscard]] inline const store::Entry* find_again(DataContext& context,

@@ -37,6 +37,11 @@ class StreamWriter {
     const store::StreamState& state = stream_.state();
     out_.command({"XSETID", key_, text_of(state.last_id), "ENTRIESADDED",
                   std::to_string(state.added), "MAXDELETEDID", text_of(state.erased_id)});
+    // ENTRIESREAD is capped at ENTRIESADDED, so it comes last.
+    for (const auto& [name, group] : stream_.groups()) {
+      out_.command({"XGROUP", "SETID", key_, name, text_of(group.last_id), "ENTRIESREAD",
+                    std::to_string(group.entries_read)});
+    }
   }
 
  private:
@@ -115,8 +120,7 @@ class StreamWriter {
   // --- groups -----------------------------------------------------------------------------------
 
   void write_group(std::string_view name, const StreamGroup& group) {
-    out_.command({"XGROUP", "CREATE", key_, name, text_of(group.last_id), "ENTRIESREAD",
-                  std::to_string(group.entries_read)});
+    out_.command({"XGROUP", "CREATE", key_, name, text_of(group.last_id)});
     for (const auto& [consumer_name, consumer] : group.consumers()) {
       out_.command({"XGROUP", "CREATECONSUMER", key_, name, consumer_name});
       write_pending(name, group, consumer);

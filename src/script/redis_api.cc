@@ -48,11 +48,11 @@ std::string_view text_of(lua_State* lua, int index) {
 
 // Numbers keep all their digits, where Lua would keep 14.
 void number_to_text(lua_State* lua, int index) {
-  constexpr lua_Number kExact = 9007199254740992.0;  // whole numbers up to here have one form
+  constexpr lua_Number kIntegerMax = 0x1p62;  // Redis 8 passes whole numbers up to here as digits
   const lua_Number number = lua_tonumber(lua, index);
   char text[kInt64TextMax + 32];
   size_t size = 0;
-  const bool is_whole = std::fabs(number) < kExact && std::trunc(number) == number;
+  const bool is_whole = std::fabs(number) <= kIntegerMax && std::trunc(number) == number;
   if (is_whole && !(number == 0 && std::signbit(number))) {
     size = format_int64(static_cast<int64_t>(number), text);
   } else {

@@ -7,6 +7,7 @@
 #include "command/bitmaps/bits.h"
 #include "command/strings/string_access.h"
 #include "command/strings/string_errors.h"
+#include "command/value_access.h"
 
 namespace quoris::command {
 
@@ -170,7 +171,7 @@ void handle_bitop(DataContext& context) {
   if (!result.empty()) {
     context.writer().put_string(key, {.bytes = result}, store::kNoExpiry);
     context.notify(store::EventClass::string, "set", key.bytes);
-  } else if (context.writer().remove(key)) {
+  } else if (delete_key(context, key)) {
     context.notify(store::EventClass::generic, "del", key.bytes);
   }
   context.reply().integer(static_cast<int64_t>(result.size()));

@@ -296,7 +296,7 @@ void store_found(DataContext& context, const std::vector<Found>& found, const Ge
     const double score = search.stores_distance ? each.distance / search.unit : each.score;
     members.push_back({.score = score, .member = each.member});
   }
-  context.writer().zset_store(context.key(search.target), members, event);
+  store_sorted_set(context, context.key(search.target), members, event);
   for (size_t i = 1; i < members.size(); ++i) context.writer().count_change();
   context.reply().integer(static_cast<int64_t>(members.size()));
 }

@@ -12,6 +12,7 @@
 #include "command/args.h"
 #include "command/data_context.h"
 #include "command/errors.h"
+#include "command/value_access.h"
 #include "store/elements.h"
 #include "store/hash_value.h"
 #include "store/list_value.h"
@@ -259,7 +260,7 @@ void store_result(DataContext& context, const SortOptions& options,
     items.emplace_back(item.value_or(""));
   });
   const store::HashedKey target = context.key(*options.target);
-  const bool was_there = context.writer().remove(target);
+  const bool was_there = delete_key(context, target);
   context.reply().integer(static_cast<int64_t>(items.size()));
   if (items.empty()) {
     if (was_there) context.notify(store::EventClass::generic, "del", target.bytes);

@@ -8,6 +8,7 @@
 #include "command/args.h"
 #include "command/sets/set_access.h"
 #include "command/sets/set_commands.h"
+#include "command/value_access.h"
 
 namespace quoris::command {
 namespace {
@@ -200,7 +201,7 @@ void store_result(DataContext& context, Operation operation, std::string_view ev
   const store::HashedKey target = context.key(1);
   if (size > 0) {
     context.writer().set_put(target, std::move(result), event);
-  } else if (context.writer().remove(target)) {
+  } else if (delete_key(context, target)) {
     context.notify(store::EventClass::generic, "del", target.bytes);
   }
   context.reply().integer(static_cast<int64_t>(size));

@@ -7,6 +7,7 @@
 #include "command/args.h"
 #include "command/sorted_sets/sorted_set_access.h"
 #include "command/sorted_sets/sorted_set_commands.h"
+#include "command/value_access.h"
 #include "store/elements.h"
 #include "store/set_value.h"
 
@@ -19,7 +20,7 @@ using store::StringView;
 
 enum class Combination : uint8_t { unite, intersect, subtract };
 
-enum class Aggregate : uint8_t { sum, minimum, maximum };
+enum class Aggregate : uint8_t { sum, minimum, maximum, count };
 
 // Infinities of both signs, and their products with 0, give 0 as in Redis.
 double or_zero(double score) { return std::isnan(score) ? 0 : score; }
@@ -31,6 +32,7 @@ double aggregated(Aggregate aggregate, double a, double b) {
     case Aggregate::maximum:
       return std::max(a, b);
     case Aggregate::sum:
+    case Aggregate::count:
       break;
   }
   return or_zero(a + b);
@@ -39,7 +41,8 @@ double aggregated(Aggregate aggregate, double a, double b) {
 // An input: a sorted set, a set, or nothing at all.
 class Input {
  public:
-  Input(const store::Entry* entry, double weight) : weight_(weight) {
+  // With `counts` every score is taken as 1.
+  Input(const store::Entry* entry, double weight, bool counts) : weight_(weight), counts_(counts) {
     if (entry == nullptr) return;
     if (entry->type() == store::Type::zset) {
       zset_.emplace(*entry);
@@ -54,7 +57,7 @@ class Input {
     if (set_ && set_->contains(member)) return weight_;
     const auto score = zset_ ? zset_->score(member) : std::nullopt;
     if (!score) return std::nullopt;
-    return weight_ * *score;
+    return counts_ ? weight_ : weight_ * *score;
   }
 
   // `visit(std::string_view member, double score)` returns false to stop.
@@ -63,7 +66,7 @@ class Input {
     char digits[kInt64TextMax + 1];
     if (zset_) {
       zset_->for_each([&](const StringView& member, double score) {
-        return visit(member.text(digits), weighted(score));
+        return visit(member.text(digits), weighted(counts_ ? 1 : score));
       });
     } else if (set_) {
       set_->for_each(
@@ -77,6 +80,7 @@ class Input {
   std::optional<store::ZsetView> zset_;
   std::optional<store::SetView> set_;
   double weight_;
+  bool counts_;
 };
 
 // --- the request --------------------------------------------------------------------------------
@@ -113,6 +117,7 @@ std::optional<Aggregate> aggregate_of(std::string_view word) {
   if (is(word, "SUM")) return Aggregate::sum;
   if (is(word, "MIN")) return Aggregate::minimum;
   if (is(word, "MAX")) return Aggregate::maximum;
+  if (is(word, "COUNT")) return Aggregate::count;
   return std::nullopt;
 }
 
@@ -200,7 +205,9 @@ std::vector<Input> inputs_of(DataContext& context, const Request& request, Sourc
   if (order == SourceOrder::by_size) std::ranges::stable_sort(sources, {}, &Source::size);
   std::vector<Input> inputs;
   inputs.reserve(sources.size());
-  for (const Source& source : sources) inputs.emplace_back(source.entry, source.weight);
+  for (const Source& source : sources) {
+    inputs.emplace_back(source.entry, source.weight, request.aggregate == Aggregate::count);
+  }
   return inputs;
 }
 
@@ -303,7 +310,7 @@ void store_result(DataContext& context, Combination operation, const Syntax& syn
   ScoreTable result(context.keyspace().secret());
   run(context, operation, *request, result);
   std::vector<ScoredMember> members = members_of(result);
-  context.writer().zset_store(context.key(1), members, syntax.name);
+  store_sorted_set(context, context.key(1), members, syntax.name);
   context.reply().integer(static_cast<int64_t>(members.size()));
 }
 

@@ -9,6 +9,7 @@
 #include "command/args.h"
 #include "command/sorted_sets/sorted_set_access.h"
 #include "command/sorted_sets/sorted_set_commands.h"
+#include "command/value_access.h"
 
 namespace quoris::command {
 namespace {
@@ -202,7 +203,7 @@ void store_range(DataContext& context, const store::Entry* entry, const Span& sp
       begin = ends[i];
     }
   }
-  context.writer().zset_store(context.key(1), members, "zrangestore");
+  store_sorted_set(context, context.key(1), members, "zrangestore");
   context.reply().integer(static_cast<int64_t>(members.size()));
 }
 

@@ -253,6 +253,7 @@ inline constexpr auto kZunionAggregate = std::to_array<Argument>({
     word("sum", "SUM"),
     word("min", "MIN"),
     word("max", "MAX"),
+    word("count", "COUNT"),
 });
 
 inline constexpr auto kZunionArguments = std::to_array<Argument>({

@@ -6,6 +6,7 @@
 #include "command/streams/idempotence.h"
 #include "command/streams/stream_arguments.h"
 #include "command/streams/stream_commands.h"
+#include "command/streams/stream_errors.h"
 
 namespace quoris::command {
 
@@ -218,6 +219,10 @@ void handle_xsetid(DataContext& context) {
   if (entry == nullptr) return context.reply().error(errors::kNoSuchKey);
   if (!check_type(context, entry, store::Type::stream)) return;
   const StreamValue& stream = store::stream_in(*entry);
+  // A source older than Redis 7.2 accepts such an ID, and its later XADDs may rely on it.
+  if (options->id < stream.state().erased_id && !context.is_replayed()) {
+    return context.reply().error(errors::kSetIdBelowDeleted);
+  }
   if (stream.size() > 0) {
     if (options->id < stream.last_entry_id()) {
       return context.reply().error(errors::kSetIdBelowTop);

@@ -14,6 +14,13 @@ using store::StreamRecords;
 struct GroupOptions {
   bool makes_stream = false;
   int64_t entries_read = StreamGroup::kUnknown;
+
+  // A group can't have read more entries than were ever added. `entry` is null for a new stream.
+  [[nodiscard]] int64_t entries_read_in(const store::Entry* entry) const {
+    const uint64_t added = entry == nullptr ? 0 : store::stream_in(*entry).state().added;
+    const bool is_too_many = entries_read > 0 && static_cast<uint64_t>(entries_read) > added;
+    return is_too_many ? static_cast<int64_t>(added) : entries_read;
+  }
 };
 
 std::string not_of_xgroup(DataContext& context) {
@@ -87,7 +94,7 @@ void handle_xgroup_create(DataContext& context) {
     return context.reply().error(errors::kGroupExists);
   }
   StreamRecords records;
-  records.group(context.argument(3), *id, options->entries_read);
+  records.group(context.argument(3), *id, options->entries_read_in(entry));
   context.writer().change_stream(key, entry, {.records = records, .event = "xgroup-create"});
   context.reply().ok();
 }
@@ -102,7 +109,7 @@ void handle_xgroup_setid(DataContext& context) {
   const auto id = group_id_argument(context.argument(4), stream_of(entry), true);
   if (!id) return context.reply().error(id.error());
   StreamRecords records;
-  records.group(context.argument(3), *id, options->entries_read);
+  records.group(context.argument(3), *id, options->entries_read_in(entry));
   context.writer().change_stream(context.key(2), entry,
                                  {.records = records, .event = "xgroup-setid"});
   context.reply().ok();

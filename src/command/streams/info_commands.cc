@@ -55,7 +55,14 @@ std::optional<int64_t> entries_read_of(const StreamGroup& group) {
   return group.entries_read;
 }
 
-constexpr size_t kStateFields = 13;
+// Clients from before Redis 8.6 may fail on fields that they don't know.
+bool shows_idmp(const DataContext& context, const StreamValue& stream) {
+  return stream.producers() != nullptr || context.settings().always_shows_idmp;
+}
+
+size_t state_fields(const DataContext& context, const StreamValue& stream) {
+  return shows_idmp(context, stream) ? 13 : 7;
+}
 
 void reply_state(DataContext& context, const StreamValue& stream) {
   reply_field(context, "length", stream.size());
@@ -65,6 +72,7 @@ void reply_state(DataContext& context, const StreamValue& stream) {
   reply_field(context, "max-deleted-entry-id", stream.state().erased_id);
   reply_field(context, "entries-added", stream.state().added);
   reply_field(context, "recorded-first-entry-id", stream.first_id());
+  if (!shows_idmp(context, stream)) return;
   const store::IdmpState idmp = idmp_state_of(context, &stream);
   const store::StreamProducers* producers = stream.producers();
   reply_field(context, "idmp-duration", idmp.config.duration_s);
@@ -125,7 +133,7 @@ void reply_whole_group(DataContext& context, const StreamValue& stream, std::str
 }
 
 void reply_whole_stream(DataContext& context, const StreamValue& stream, uint64_t count) {
-  context.reply().map(kStateFields + 2);
+  context.reply().map(state_fields(context, stream) + 2);
   reply_state(context, stream);
   context.reply().bulk("entries");
   const auto array = context.reply().open();
@@ -158,7 +166,7 @@ void handle_xinfo_stream(DataContext& context) {
   if (stream == nullptr) return;
   const size_t options = context.count() - 3;
   if (options == 0) {
-    context.reply().map(kStateFields + 3);
+    context.reply().map(state_fields(context, *stream) + 3);
     reply_state(context, *stream);
     reply_field(context, "groups", stream->groups().size());
     context.reply().bulk("first-entry");

@@ -73,4 +73,7 @@ inline constexpr std::string_view kIdmpNeedsUpgrade =
 inline constexpr std::string_view kIdmpUnconfirmed =
     "TRYAGAIN not all nodes have confirmed support for idempotent producers";
 
+inline constexpr std::string_view kSetIdBelowDeleted =
+    "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id";
+
 }  // namespace quoris::command::errors

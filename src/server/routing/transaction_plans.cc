@@ -227,6 +227,7 @@ class ExecPlan final : public Plan {
     session_.set_in_exec(true);
     auto remote = answer_.replies.begin();
     size_t position = 0;
+    const bool was_tracking = session_.tracking() != nullptr && session_.tracking()->is_on;
     transaction_.for_each([&](const command::Command& command, auto arguments) {
       const auto refused = refused_.find(position++);
       if (refused != refused_.end()) {
@@ -236,9 +237,14 @@ class ExecPlan final : public Plan {
         exec_.dispatcher().call_queued(session_, command, arguments, writer);
       } else if (remote != answer_.replies.end()) {
         writer.raw(*remote++);
+        // A read behind CLIENT TRACKING ON has run before it, and may be outdated already.
+        if (!was_tracking && exec_.tracking().is_on()) {
+          exec_.tracking().note_unfollowed(session_, command, arguments);
+        }
       }
     });
     session_.set_in_exec(false);
+    Tracking::end_caching(session_, nullptr);
     storage_.outbox().end();
     step::Reply reply;
     bytes.copy_to(reply.bytes);

@@ -156,6 +156,7 @@ struct SettingValues {
   int64_t stream_node_max_entries = 100;
   int64_t stream_idmp_duration_s = 100;
   int64_t stream_idmp_maxsize = 100;
+  bool stream_idmp_always_show = false;
   int64_t busy_reply_threshold_ms = 5000;   // 0 and less: never
   int64_t busy_failover_delay_ms = 10'000;  // 0: never
   uint64_t script_memory_limit = 1024 * kMiB;

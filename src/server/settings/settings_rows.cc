@@ -393,6 +393,12 @@ constexpr SettingRow kRows[] = {
      .kind = Integer{.field = &V::stream_idmp_maxsize, .low = 1, .high = 10'000},
      .help = "Maximum number of idempotency IDs of `XADD IDMP` that a stream remembers per "
              "producer. XCFGSET overrides it per stream."},
+    {.name = "stream-idmp-always-show",
+     .group = SettingGroup::data,
+     .flags = not_in_redis,
+     .kind = YesNo{&V::stream_idmp_always_show},
+     .help = "Whether XINFO STREAM has the idempotency fields of Redis 8.6 even for a stream that "
+             "doesn't use them. Some older clients fail on these fields."},
 
     // --- commands ---
     {.name = "busy-reply-threshold",

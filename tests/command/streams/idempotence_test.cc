@@ -53,6 +53,7 @@ TEST_CASE("idempotence: only producers need format 5", "[command]") {
   bench("XADD s * f v");
   bench("XGROUP CREATE s g 0");
   bench("XREADGROUP GROUP g ann NOACK STREAMS s >");
+  bench.settings.always_shows_idmp = true;
   CHECK(has_field(bench, "s", "idmp-maxsize :7"));
   bench.settings.idmp_refusal = []() -> std::string_view { return "ERR older"; };
   CHECK(bench("XADD s IDMPAUTO p * f v") == "-ERR older");

@@ -58,7 +58,9 @@ class LoadingHost final : public script::Host {
 }  // namespace
 
 script::Libraries& Functions::libraries() {
-  if (!libraries_) libraries_ = std::make_unique<script::Libraries>(kRedisVersion);
+  if (libraries_) return *libraries_;
+  libraries_ = std::make_unique<script::Libraries>(kRedisVersion);
+  if (runtime_.cluster() != nullptr) libraries_->random_state() = runtime_.env().rng.next();
   return *libraries_;
 }
 

@@ -96,7 +96,10 @@ Scripts::Scripts(Runtime& runtime, Storage& storage, Connections& connections, E
 Scripts::~Scripts() = default;
 
 script::Engine& Scripts::engine() {
-  if (!engine_) engine_ = std::make_unique<script::Engine>(kRedisVersion);
+  if (engine_) return *engine_;
+  engine_ = std::make_unique<script::Engine>(kRedisVersion);
+  // With Redis's fixed seed, the nodes of a cluster would repeat each other's math.random.
+  if (runtime_.cluster() != nullptr) engine_->random_state() = runtime_.env().rng.next();
   return *engine_;
 }
 

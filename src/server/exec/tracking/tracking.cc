@@ -213,6 +213,8 @@ void Tracking::tell_readers(std::string_view key, const member::Requester& by) {
     if (client == clients_.end() || client->second->tracking()->is_broadcast) continue;
     const bool is_own = client->second->tracking()->is_no_loop && by == own_client(id);
     if (!is_own) tell(*client->second, key);
+    // In a cluster the entry may be that of a later read, which was sent before this write ran.
+    if (is_own && runtime_.replication() != nullptr) table_->add(key, id);
   }
 }
 
@@ -312,8 +314,11 @@ void Tracking::tell_broken(Session& session) {
 // --- in a cluster --------------------------------------------------------------------------------
 
 void Tracking::note_sent(Session& session, const command::Command& command, Arguments arguments) {
-  const ClientTracking* const state = session.tracking();
-  if (state == nullptr || !state->keeps_reads()) return;
+  ClientTracking* const state = session.tracking();
+  if (state == nullptr) return;
+  // Inside MULTI, CLIENT CACHING itself runs only after the reads that it is meant for.
+  if (state->is_opt_in && command.full_name == "client|caching") state->is_caching = true;
+  if (!state->keeps_reads()) return;
   // Release 0.1.0 doesn't report a script's reads, so beside it the declared keys count as read.
   if (is_script(command) ? needs_script_reads(session) : !command.has(command::readonly)) return;
   remember(session.id(), command, arguments);
