@@ -21,9 +21,11 @@ using store::Type;
 constexpr auto kKindNames = std::to_array<std::string_view>(
     {"none", "put_string", "remove", "expire", "set_expiry", "append", "set_range", "flush", "swap",
      "put_collection", "set_elements", "remove_elements", "list_insert", "list_erase", "list_set",
-     "list_remove", "set_field_times"});
+     "list_remove", "set_field_times", "rename"});
 
-bool is_collection_kind(MutationKind kind) { return kind >= MutationKind::put_collection; }
+bool is_collection_kind(MutationKind kind) {
+  return kind >= MutationKind::put_collection && kind != MutationKind::rename;
+}
 
 bool has_key(MutationKind kind) {
   return kind != MutationKind::flush && kind != MutationKind::swap;
@@ -90,6 +92,8 @@ std::string mutation_json(LogPosition frame, size_t batch, const Mutation& mutat
   if (has_key(mutation.kind)) json += R"(,"key":)" + json_string(mutation.key);
   if (mutation.kind == MutationKind::put_string && mutation.encoding == store::Encoding::integer) {
     json += fmt::format(R"(,"value":"{}")", mutation.integer);
+  } else if (mutation.kind == MutationKind::rename) {
+    json += R"(,"from":)" + json_string(mutation.value);
   } else if (is_collection_kind(mutation.kind)) {
     if (mutation.kind != MutationKind::list_erase) json += R"(,"elements":)" + value_json(mutation);
   } else if (!mutation.value.empty() || mutation.kind == MutationKind::put_string) {

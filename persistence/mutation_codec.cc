@@ -41,7 +41,7 @@ constexpr uint8_t kKey = 16;
 constexpr uint8_t kValue = 32;
 constexpr uint8_t kBase = 64;
 
-constexpr size_t kKinds = 17;
+constexpr size_t kKinds = 18;
 
 constexpr std::array<uint8_t, kKinds> kParts = [] {
   std::array<uint8_t, kKinds> parts{};
@@ -65,6 +65,7 @@ constexpr std::array<uint8_t, kKinds> kParts = [] {
   of(MutationKind::list_set) = kForm | kDelta | kOffset | kValue;
   of(MutationKind::list_remove) = kForm | kDelta | kOffset | kCount | kValue;
   of(MutationKind::set_field_times) = kForm | kDelta | kValue;
+  of(MutationKind::rename) = kKey | kBase | kValue;
   return parts;
 }();
 

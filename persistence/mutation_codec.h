@@ -15,7 +15,7 @@
 //   database of a swap, offset, count, key, and value (both with their length before them) or, of
 //   a put_string with Encoding::integer, the integer, zigzag.
 // "Before" is the mutation before it in the same run of encode(); it begins with database 0 and
-// version 0. Base versions are written for deltas only: replay doesn't need them elsewhere.
+// version 0. Base versions are written for deltas and renames only: replay needs no others.
 //
 // Decoding trusts nothing: what is no mutation is refused, and no more memory is asked for than
 // the bytes justify. (The elements in the value of a collection are store::apply's to check.)

@@ -245,6 +245,7 @@ Status Recovery::note_outcome(Outcome outcome, const LogChunk& chunk,
     case Outcome::damage:
       if (Status fits = check_databases(mutation); !fits) return fits;
       if (!chunk.follows_repair) return misfit(chunk, mutation);
+      replay_->salvage(mutation);
       ++report_.left_out;
       break;
   }

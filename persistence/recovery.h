@@ -49,7 +49,8 @@ class Recovery {
     // snapshot includes. Empty: nobody does.
     std::function<void(std::span<const store::Mutation>)> on_batch = {};
     // Of the keys only those for which this holds are loaded, as if there were no others. Empty:
-    // all. What it says depends on database and key alone.
+    // all. What it says depends on database and key alone, and must hold for the source of each
+    // rename mutation whose target is wanted.
     std::function<bool(const store::Mutation&)> is_wanted = {};
     // Mutations of the log for which this holds are not replayed, flushes included. It is asked
     // after on_batch has seen their batch.

@@ -1,11 +1,12 @@
 #!/usr/bin/python3
 """Data directories that earlier programs wrote, packed into tests/data.
 
-    redis-tests/stored_data.py PROGRAM alone|members|transaction|producers NAME
+    redis-tests/stored_data.py PROGRAM alone|members|transaction|producers|renames NAME
 
 lets PROGRAM write them anew: `alone` the directory of a node that runs alone, `members` those of a
 cluster of three, `transaction` those of a cluster that was killed before it had applied a committed
-transaction, `producers` that of a node with idempotent producers.
+transaction, `producers` that of a node with idempotent producers, `renames` that of a node whose
+log has rename mutations.
 It is run once for each format, with the last program that wrote it: what lies in
 tests/data stays as it is, for ever. An archive holds the directories and what clients found in
 them, as a Python literal.
@@ -219,8 +220,31 @@ def make_producers(program, name):
         server.stop()
 
 
+def make_renames(program, name):
+    """A large value of each type is in the snapshot. The log renames it twice and changes it."""
+    server = Server(program, "--appendonly", "yes", "--appendfsync", "always")
+    writes = [("APPEND",), ("RPUSH",), ("SADD",), ("ZADD", 1), ("HSET", "f"), ("XADD", "*", "f")]
+    try:
+        client = server.client()
+        for command, *words in writes:
+            client.call(command, command, *words, "large" * 60_000)
+        client.call("PEXPIREAT", "SADD", FAR_MS)
+        client.call("SET", "renamed:ZADD", "replaced", "PXAT", FAR_MS)
+        save(client)
+        for command, *words in writes:
+            client.call("RENAME", command, "spare")
+            client.call("RENAME", "spare", f"renamed:{command}")
+            client.call(command, f"renamed:{command}", *words, "changed")
+        found = contents(client)
+        server.kill()
+        os.remove(os.path.join(server.folder, "output"))
+        pack(name, {"data": server.folder}, found)
+    finally:
+        server.stop()
+
+
 MAKERS = {"alone": make_alone, "members": make_members, "transaction": make_transaction,
-          "producers": make_producers}
+          "producers": make_producers, "renames": make_renames}
 
 if __name__ == "__main__":
     if len(sys.argv) != 4 or sys.argv[2] not in MAKERS:

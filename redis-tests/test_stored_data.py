@@ -59,9 +59,12 @@ class StoredData(ClusterTest):
             client.call("SELECT", 0)
             self.assertEqual([client.call(*words) for words in ADDS], IDS)
 
-    def check_alone(self, name, *arguments):
+    def test_a_node_alone_of_format_6(self):
+        self.check_alone("format6-alone", more_keys_than=5)
+
+    def check_alone(self, name, *arguments, more_keys_than=250):
         folder, wanted = self.unpacked(name)
-        self.assertGreater(len(wanted), 250)
+        self.assertGreater(len(wanted), more_keys_than)
         server = start_quoris("--dir", os.path.join(folder, "data"), "--appendonly", "yes",
                               *arguments)
         self.addCleanup(server.stop)

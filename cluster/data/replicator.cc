@@ -12,6 +12,7 @@
 #include "cluster/data/format_keys.h"
 #include "cluster/member/contract/timing.h"
 #include "persistence/mutation_codec.h"
+#include "store/renames.h"
 
 namespace quoris::data {
 
@@ -373,6 +374,13 @@ void Replicator::on_batch(std::span<const store::Mutation> batch) {
 void Replicator::on_own_change(PartitionIndex partition, std::span<const store::Mutation> batch) {
   if (raw(partition) >= count()) return;  // an internal database, which is not replicated
   invalidations_.note(batch);
+  // Restarting the resync for each rename instead could keep it from ever ending.
+  std::optional<store::ExpandedBatch> expanded;
+  if (store::has_rename(batch) && at(partition).replica().resync_sender().resync_count() > 0 &&
+      !QUORIS_PLANTED("data: a resync applies renames")) [[unlikely]] {
+    QUORIS_REACHED("data: a rename during a resync sends the value");
+    batch = expanded.emplace(context_.parts().store, batch).mutations();
+  }
   const size_t size_max = persistence::MutationEncoder::size_max(batch);
   if (encoded_.size() < size_max) encoded_.resize(size_max);
   persistence::MutationEncoder encoder;

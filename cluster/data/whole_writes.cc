@@ -3,7 +3,7 @@
 #include <span>
 #include <vector>
 
-#include "store/elements.h"
+#include "store/renames.h"
 
 namespace quoris::data {
 
@@ -11,9 +11,6 @@ namespace {
 
 using store::Mutation;
 using store::MutationKind;
-
-// A large value is encoded in pieces of this size. Each piece repeats the key.
-constexpr size_t kPieceBytes = size_t{128} << 10;
 
 bool is_piece(MutationKind kind) {
   return kind == MutationKind::set_elements || kind == MutationKind::list_insert;
@@ -36,32 +33,7 @@ void EncodedWrites::emit(const Mutation& mutation) {
 }
 
 void EncodedWrites::add(const store::Entry& entry, DbIndex db, store::Version version) {
-  Mutation mutation{.kind = MutationKind::put_collection,
-                    .db = db,
-                    .type = entry.type(),
-                    .encoding = entry.encoding(),
-                    .version = version,
-                    .expire_at_ms = entry.expire_at_ms(),
-                    .key = entry.key(),
-                    .value = {}};
-  if (entry.type() == store::Type::string) {
-    const store::StringView value = entry.string();
-    mutation.kind = MutationKind::put_string;
-    mutation.integer = value.integer;
-    mutation.value = value.bytes;
-    return emit(mutation);
-  }
-  uint64_t done = 0;
-  store::for_each_piece(entry, kPieceBytes, [&](std::string_view elements, size_t count) {
-    if (done > 0) {
-      mutation.kind = entry.type() == store::Type::list ? MutationKind::list_insert
-                                                        : MutationKind::set_elements;
-    }
-    mutation.offset = done;
-    mutation.value = elements;
-    emit(mutation);
-    done += count;
-  });
+  store::emit_value(entry, db, version, *this);
 }
 
 bool take_writes(store::Store& store, store::MutationSink* sink, DbIndex db, std::string_view bytes,

@@ -142,6 +142,7 @@ Status Backup::find_copies() {
   options.on_batch = [&](std::span<const store::Mutation> batch) { scanner.on_batch(batch); };
   options.on_snapshot_end = [&] { scanner.on_snapshot_end(); };
   options.is_wanted = [this](const store::Mutation& mutation) {
+    if (mutation.kind == store::MutationKind::rename) renamed_.emplace(mutation.value);
     return partitions_ > 0 && !store::PartitionLayout(partitions_).holds_keys(mutation.db);
   };
   const Result<Recovery::Report> report = read_all(disk_, *beside, std::move(options));
@@ -187,7 +188,8 @@ Result<Backup::Loaded> Backup::load(const Share& share, const Cut& cut) const {
       return false;
     }
     if (partitions_ > 0 && layout.is_records(mutation.db)) return true;
-    return share.parts == 1 || share.has(hash_bytes(mutation.key, secret));
+    return share.parts == 1 || share.has(hash_bytes(mutation.key, secret)) ||
+           renamed_.contains(mutation.key);
   };
   std::vector<bool> is_past_cut(partitions_);
   const auto is_rolled_back = [&](const store::Mutation& mutation) {
@@ -210,11 +212,23 @@ Result<Backup::Loaded> Backup::load(const Share& share, const Cut& cut) const {
   }
   const Result<Recovery::Report> report = read_all(disk_, *loaded.store, std::move(options));
   if (!report) return report.error();
+  drop_foreign_sources(share, *loaded.store);
   for (uint16_t i = 0; i < partitions_; ++i) {
     if (!share.partitions[i] || !cut.applies_prepared[i]) continue;
     if (Status done = apply_prepared(PartitionIndex{i}, share, loaded); !done) return done.error();
   }
   return loaded;
+}
+
+void Backup::drop_foreign_sources(const Share& share, store::Store& store) const {
+  for (const DbIndex db : store.created()) {
+    store::Keyspace& keyspace = store.db(db);
+    if (keyspace.size() == 0) continue;
+    if (partitions_ > 0 && !store::PartitionLayout(partitions_).holds_keys(db)) continue;
+    for (const std::string& key : renamed_) {
+      if (!share.has(hash_bytes(key, identity_.secret))) keyspace.remove(keyspace.hashed(key));
+    }
+  }
 }
 
 Status Backup::apply_prepared(PartitionIndex partition, const Share& share, Loaded& loaded) const {

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -91,6 +92,8 @@ class Backup {
   [[nodiscard]] Status find_cluster();
   [[nodiscard]] Status read_own_libraries();
   [[nodiscard]] Status find_copies();
+  // Removes the keys in `renamed_` that belong to other shares.
+  void drop_foreign_sources(const Share& share, store::Store& store) const;
   [[nodiscard]] Status apply_prepared(PartitionIndex partition, const Share& share,
                                       Loaded& loaded) const;
   [[nodiscard]] persistence::Recovery::Options recovery_options() const;
@@ -111,6 +114,8 @@ class Backup {
   std::vector<data::ReplicaState> replicas_;
   TransactionHistory history_{0};
   uint64_t bytes_ = 0;
+  // The sources of the log's rename mutations. Every share loads them, as it may have the target.
+  std::set<std::string, std::less<>> renamed_;
   std::unique_ptr<store::Store> beside_;    // the databases behind those of the partitions
   std::unique_ptr<data::HintStore> hints_;  // in one of them
 };

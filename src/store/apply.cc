@@ -12,6 +12,10 @@ uint32_t access_of_applied(Store& store, Version version, const Entry* present) 
 
 namespace {
 
+// A put of this size is probably the first of many pieces. These come in the order of the hash,
+// which is the slowest order for a growing table, so the table gets its final size at once.
+constexpr size_t kFirstPieceBytesMin = size_t{64} << 10;
+
 bool apply_put(Store& store, Keyspace& db, const HashedKey& key, Entry* present,
                const Mutation& mutation) {
   if (mutation.value.size() > kLengthMax || mutation.encoding > Encoding::integer) return false;
@@ -63,7 +67,13 @@ bool apply_to_key(Store& store, Keyspace& db, const HashedKey& key, Entry* prese
     case MutationKind::append:
     case MutationKind::set_range:
       return apply_in_place(store, db, key, present, mutation);
+    case MutationKind::rename:
+      return apply_rename(store, db, key, present, mutation);
     case MutationKind::put_collection:
+      if (is_member_table(mutation) && mutation.value.size() >= kFirstPieceBytesMin) {
+        return load_collection(store, db, key, present, mutation);
+      }
+      [[fallthrough]];
     case MutationKind::set_elements:
     case MutationKind::remove_elements:
     case MutationKind::list_insert:
@@ -95,6 +105,9 @@ bool apply(Store& store, const Mutation& mutation, bool flushes_lazily) {
     Keyspace& db = store.db(mutation.db);
     const HashedKey key = db.hashed(mutation.key);
     store.before_change(mutation.db, key);
+    if (mutation.kind == MutationKind::rename) {
+      store.before_change(mutation.db, db.hashed(mutation.value));
+    }
     applied = apply_to_key(store, db, key, db.find(key), mutation);
   }
   if (applied) store.versions().observe(mutation.version);

@@ -48,6 +48,13 @@ class ElementCheck {
 [[nodiscard]] bool apply_to_collection(Store& store, Keyspace& db, const HashedKey& key,
                                        Entry* present, const Mutation& mutation);
 
+// Returns false unless the source has the mutation's base version.
+[[nodiscard]] bool apply_rename(Store& store, Keyspace& db, const HashedKey& key, Entry* present,
+                                const Mutation& mutation);
+
+// Returns true if the mutation's collection is a large hash, set or sorted set.
+[[nodiscard]] bool is_member_table(const Mutation& mutation);
+
 // A put_collection of a walk, faster: what was a block becomes one as it stands, and a large value
 // that comes in pieces gets a table of its size at once. Elements that are there once in the
 // mutation, in their order, are the caller's to promise: checksums say so.

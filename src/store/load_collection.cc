@@ -68,15 +68,19 @@ std::unique_ptr<LargeValue> make_large(Type type, HashSecret secret, size_t size
 
 }  // namespace
 
+bool is_member_table(const Mutation& mutation) {
+  return mutation.encoding == Encoding::timed_large ||
+         (mutation.encoding == Encoding::large && mutation.type != Type::list &&
+          mutation.type != Type::stream);
+}
+
 bool load_collection(Store& store, Keyspace& db, const HashedKey& key, Entry* present,
                      const Mutation& mutation) {
   if (mutation.type == Type::string) return false;
   if (mutation.type == Type::stream && mutation.encoding != Encoding::large) return false;
   const bool is_timed = elements_of_field(mutation.encoding) == 3;
   if (is_timed && mutation.type != Type::hash) return false;
-  const bool is_table = mutation.encoding == Encoding::timed_large ||
-                        (mutation.encoding == Encoding::large && mutation.type != Type::list &&
-                         mutation.type != Type::stream);
+  const bool is_table = is_member_table(mutation);
   if (!is_table && mutation.encoding != Encoding::packed && !is_timed) {
     return apply_to_key(store, db, key, present, mutation);
   }

@@ -48,6 +48,9 @@ enum class MutationKind : uint8_t {
   list_remove = 15,
   // Hash with a timed encoding: fields that are there, each followed by its new time.
   set_field_times = 16,
+  // `key` takes the value and expiry of the key named in `value`, which must have `base_version`. A
+  // remove of that key follows, so that listeners see each changed key in `key` (store/renames.h).
+  rename = 17,
 };
 
 // Kinds that change what is there; the others say all that the key is afterwards.
@@ -59,6 +62,7 @@ enum class MutationKind : uint8_t {
     case MutationKind::expire:
     case MutationKind::flush:
     case MutationKind::swap:
+    case MutationKind::rename:
       return false;
     case MutationKind::set_expiry:
     case MutationKind::append:

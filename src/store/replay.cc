@@ -134,6 +134,16 @@ void Replay::prefetch(std::span<const Mutation> mutations) {
   }
 }
 
+void Replay::salvage(const Mutation& mutation) {
+  if (mutation.kind != MutationKind::rename) return;
+  Keyspace& db = store_.db(mutation.db);
+  const Entry* const source = db.find(db.hashed(mutation.value));
+  if (source == nullptr) return;
+  Mutation outdated = mutation;
+  outdated.version = outdated.base_version = source->version();
+  apply(store_, outdated);
+}
+
 void Replay::end_of_snapshot() {
   in_snapshot_ = false;
   empty_.clear();

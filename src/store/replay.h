@@ -8,6 +8,7 @@
 //     replaced, or else the walk would have met it, and the log says so further on.
 // A flush or the removal of a key may take away what is newer than it: the log makes it anew.
 // Behind the end, and without a snapshot, every delta finds its base, or the log is damaged.
+// A rename occurs only there (store/renames.h), and must find its source.
 //
 // A large collection was read in pieces, under the version it had at the first of them. Deltas
 // since then apply to the whole; what of them the pieces include does no harm, for they say how
@@ -56,6 +57,10 @@ class Replay {
   // The same for what says how keys are, whatever versions stood there: puts, with their pieces,
   // and removals apply in any case. What changes a value in place is replayed as ever.
   Outcome impose(const Mutation& mutation);
+
+  // Handles a mutation that is damage because a repair has cut changes out of the log. A rename
+  // moves what there is of its source, which keeps its outdated version. Others change nothing.
+  void salvage(const Mutation& mutation);
 
   void end_of_snapshot();
 

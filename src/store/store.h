@@ -67,6 +67,12 @@ class Store {
     needed_ |= 1U << raw(format);
   }
 
+  // Sets the check that all readers of a database's mutations know rename mutations. Without one,
+  // writers emit none.
+  void set_rename_gate(std::function<bool(DbIndex)> gate) { rename_gate_ = std::move(gate); }
+
+  [[nodiscard]] bool allows_renames(DbIndex db) const { return rename_gate_ && rename_gate_(db); }
+
   AccessPolicy& access() { return access_; }
 
   CollectionLimits& limits() { return limits_; }
@@ -139,6 +145,7 @@ class Store {
   UndoLog* undo_log_ = nullptr;
   KeyObserver* observer_ = nullptr;
   ChangeObserver* change_observer_ = nullptr;
+  std::function<bool(DbIndex)> rename_gate_;
   size_t lazily_freed_ = 0;
   DataFormat format_ = DataFormat::first;
   unsigned needed_ = 0;  // a bit for each DataFormat

@@ -355,6 +355,8 @@ class Writer {
   void emit_whole(Entry& entry, Version base);
   // Emits a flush, then stamps and emits every entry.
   void rewrite_all();
+  // Does the work of move(), and emits the whole value.
+  void move_value(const HashedKey& from, Entry& entry, Writer& target, const HashedKey& to);
   void notify_replaced(const HashedKey& key);
   void put_block(const HashedKey& key, const NewBlock& block, int64_t expire_at_ms);
   void put_large(const HashedKey& key, Type type, std::unique_ptr<LargeValue> value,

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "store/elements.h"
 #include "store/hash_value.h"
+#include "store/renames.h"
 #include "store/set_value.h"
 #include "store/streams/stream_access.h"
 #include "store/undo_log.h"
@@ -383,6 +384,27 @@ void Writer::put_large(const HashedKey& key, Type type, std::unique_ptr<LargeVal
 }
 
 void Writer::move(const HashedKey& from, Entry& entry, Writer& target, const HashedKey& to) {
+  if (sink_ == nullptr || &target != this || !emits_rename(store_, db_, entry)) {
+    return move_value(from, entry, target, to);
+  }
+  store_.need_format(DataFormat::renames);
+  const Version base = entry.version();
+  MutationSink* const sink = std::exchange(sink_, nullptr);
+  move_value(from, entry, target, to);
+  sink_ = sink;
+  emit({.kind = MutationKind::rename,
+        .base_version = base,
+        .version = keyspace_.find(to)->version(),
+        .key = to.bytes,
+        .value = from.bytes});
+  emit({.kind = MutationKind::remove,
+        .base_version = base,
+        .version = stamp(),
+        .key = from.bytes,
+        .value = {}});
+}
+
+void Writer::move_value(const HashedKey& from, Entry& entry, Writer& target, const HashedKey& to) {
   if (!entry.is_large()) {
     target.copy(entry, to);
     if (remove(from)) --stats_.changes;

@@ -149,7 +149,8 @@ TEST_CASE("replies: a slot of a session that has gone is filled without harm", "
   CHECK(f.other.ask({"PING"}) == "+PONG\r\n");
 }
 
-TEST_CASE("replies: a client that hung up gets nothing from the slots of its commands", "[replies]") {
+TEST_CASE("replies: a client that hung up gets nothing from the slots of its commands",
+          "[replies]") {
   Pipeline f;
   REQUIRE(f.node.settings().apply({.name = "enable-debug-command",
                                    .words = {"yes"},

@@ -4,11 +4,13 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/fault_point.h"
 #include "base/planted.h"
 #include "base/units.h"
 #include "command/errors.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
+#include "store/renames.h"
 
 namespace quoris::server {
 namespace {
@@ -297,7 +299,13 @@ std::string Durability::disk_problem() const {
 }
 
 void Durability::on_batch(std::span<const store::Mutation> batch) {
-  log_->append(batch);
+  if (store::has_rename(batch) && saving_.is_walking() &&
+      !QUORIS_PLANTED("server: a rename is logged during a snapshot")) [[unlikely]] {
+    QUORIS_REACHED("server: a rename during a snapshot logs the value");
+    log_->append(store::ExpandedBatch(storage_.store(), batch).mutations());
+  } else {
+    log_->append(batch);
+  }
   turn_has_batches_ = true;
   for (const store::Mutation& mutation : batch) {
     if (removes(mutation)) last_removal_ = std::max(last_removal_, mutation.version);

@@ -110,6 +110,8 @@ void Saving::begin_walk() {
     const Error& error = opened.error();
     return conclude(&error);
   }
+  // A rename mutation from earlier in this turn must lie before the snapshot's part of the log.
+  if (storage_.store().has_needed(store::DataFormat::renames)) durability_.log()->finish_turn();
   const persistence::LogPosition from = durability_.log()->appended();
   std::string name = persistence::snapshot_name(from);
   const auto is_taken = [&](const ManifestSnapshot& each) { return each.name == name; };
@@ -129,6 +131,11 @@ void Saving::begin_walk() {
       [this](const Result<SnapshotInfo>& info) { finished(info); });
   runtime_.log().write(LogLevel::notice, "saving a snapshot of {} keys", figures_.entries_total);
   schedule_slice(0);
+}
+
+bool Saving::is_walking() const {
+  return writer_ != nullptr && (writer_->phase() == SnapshotWriter::Phase::walking ||
+                                writer_->phase() == SnapshotWriter::Phase::waiting);
 }
 
 // Never within a command: batches of the outbox may be open there.

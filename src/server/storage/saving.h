@@ -73,6 +73,9 @@ class Saving {
   // Begins one as soon as the one that runs is done.
   void schedule_another(Kind kind, Waiter done);
 
+  // Returns true while a snapshot reads the store: what is logged now is replayed over that walk.
+  [[nodiscard]] bool is_walking() const;
+
   [[nodiscard]] bool is_running() const {
     return writer_ != nullptr || publishing_ || waits_for_log_;
   }

@@ -39,6 +39,16 @@ store::Store first_store(Runtime& runtime, const persistence::DataDirectory* dir
   return {static_cast<size_t>(runtime.values().databases), secret, NodeNumber{0}};
 }
 
+void connect_store(store::Store& store, Runtime& runtime) {
+  store.breath() = Breath(&runtime.edge());
+  store.set_rename_gate([&runtime](DbIndex db) {
+    if (runtime.cluster() == nullptr) return true;
+    // The sequencer's workspace is excluded, because its keys belong to different partitions.
+    return runtime.replication() != nullptr && runtime.layout().holds_keys(db) &&
+           runtime.cluster()->supports(topology::Feature::rename_mutation);
+  });
+}
+
 bool is_lfu(EvictionPolicy policy) {
   return policy == EvictionPolicy::allkeys_lfu || policy == EvictionPolicy::volatile_lfu;
 }
@@ -78,7 +88,7 @@ Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirecto
       memory_limit_(runtime, *this),
       defragmentation_(runtime, *this),
       durability_(runtime, *this, directory) {
-  store_.breath() = Breath(&runtime.edge());
+  connect_store(store_, runtime);
   outbox_.breath() = Breath(&runtime.edge());
   data_settings_.is_partition = runtime.cluster() != nullptr;
   data_settings_.cluster_databases = [&runtime] { return runtime.cluster_databases(); };
@@ -87,7 +97,7 @@ Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirecto
 
 void Storage::join_cluster() {
   store_ = member_store(*runtime_.cluster(), runtime_.values());
-  store_.breath() = Breath(&runtime_.edge());
+  connect_store(store_, runtime_);
 }
 
 void Storage::settings_changed() {
@@ -102,6 +112,7 @@ void Storage::settings_changed() {
   data_settings_.hll_sparse_max_bytes = now.hll_sparse_max_bytes;
   data_settings_.idmp = {.duration_s = static_cast<uint64_t>(now.stream_idmp_duration_s),
                          .max_size = static_cast<uint64_t>(now.stream_idmp_maxsize)};
+  data_settings_.always_shows_idmp = now.stream_idmp_always_show;
   data_settings_.lfu = is_lfu(now.maxmemory_policy);
   // Redis shares its small integers unless entries need an access clock of their own.
   data_settings_.shared_integers =

@@ -25,6 +25,7 @@ extern const ScenarioRow kPipelinesScenario;
 extern const ScenarioRow kQueuesScenario;
 extern const ScenarioRow kQuickRestartsScenario;
 extern const ScenarioRow kReadyNodesScenario;
+extern const ScenarioRow kRenamesScenario;
 extern const ScenarioRow kRenewedTtlsScenario;
 extern const ScenarioRow kReplicaofScenario;
 extern const ScenarioRow kSecondFounderScenario;
@@ -64,6 +65,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kQueuesScenario,                //
       &kQuickRestartsScenario,         //
       &kReadyNodesScenario,            //
+      &kRenamesScenario,               //
       &kRenewedTtlsScenario,           //
       &kReplicaofScenario,             //
       &kSecondFounderScenario,         //

@@ -1,0 +1,42 @@
+// Rename mutations: RENAME of a large value without the value's bytes in the log or on the network.
+//
+// A rename is the only mutation that reads one key and writes another. So it is valid only in a
+// store whose keys are all as of the same moment. That doesn't hold while the log is replayed over
+// a snapshot's walk, nor during a resync. Batches for these go through ExpandedBatch.
+#pragma once
+
+#include <deque>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "store/store.h"
+
+namespace quoris::store {
+
+// Returns true if RENAME of this entry is to emit a rename mutation instead of the value.
+[[nodiscard]] bool emits_rename(const Store& store, DbIndex db, const Entry& entry);
+
+[[nodiscard]] bool has_rename(std::span<const Mutation> batch);
+
+// A batch with the same effect as a given one, but with whole values instead of renames.
+class ExpandedBatch final : private MutationSink {
+ public:
+  // REQUIRES: `batch` is the latest change of its keys in `store`, and its bytes outlive this.
+  ExpandedBatch(Store& store, std::span<const Mutation> batch);
+
+  [[nodiscard]] std::span<const Mutation> mutations() const { return mutations_; }
+
+ private:
+  void emit(const Mutation& mutation) override;
+
+  Breath& breath_;
+  std::vector<Mutation> mutations_;
+  std::deque<std::string> values_;
+};
+
+// Emits a put of the entry's value, followed by the further pieces of a large collection. All
+// mutations have the same version.
+void emit_value(const Entry& entry, DbIndex db, Version version, MutationSink& out);
+
+}  // namespace quoris::store
