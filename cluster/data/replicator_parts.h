@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string_view>
 
 #include "base/log.h"
@@ -13,6 +14,10 @@
 #include "cluster/member/contract/executor.h"
 #include "cluster/member/contract/journal.h"
 #include "store/outbox.h"
+
+namespace quoris::topology {
+struct ReplaceSetting;
+}  // namespace quoris::topology
 
 namespace quoris::data {
 
@@ -44,6 +49,11 @@ struct ResyncSizes {
   uint8_t segment_height = 12;
 };
 
+struct NodeMemory {
+  uint64_t used = 0;
+  uint64_t limit = 0;  // `maxmemory`; 0: none
+};
+
 struct ReplicatorParts {
   std::function<uint64_t()> now_us;          // returns the time of the monotonic clock
   std::function<int64_t()> now_ms;           // the cluster time
@@ -54,6 +64,9 @@ struct ReplicatorParts {
   // Called when the partition has no pending request and can get another primary. The callee must
   // retry until the Raft leader has the report, and must not call on_map().
   std::function<void(PartitionIndex, Epoch)> report_drained = {};
+  // Pins need the next two. A proposal is made once, and its outcome shows in the map.
+  std::function<void(const topology::ReplaceSetting&)> propose_setting = {};
+  std::function<std::optional<NodeMemory>(NodeNumber)> memory_of = {};  // as last reported
   std::function<void(std::string_view)> log;
   store::Store& store;
   store::Outbox& outbox;

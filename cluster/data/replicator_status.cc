@@ -64,6 +64,7 @@ ResyncCounts Replicator::resync_counts() const {
 member::TransactionStats Replicator::transaction_stats() const {
   member::TransactionStats stats = context_.transaction_stats();
   stats.queued = sequencer_.queued();
+  stats.pinned_partitions = topology::valid_pins(context_.map()).size();
   stats.commit_records = sequencer_.commit_records();
   for (uint16_t i = 0; i < count(); ++i) {
     if (context_.records().summary(PartitionIndex{i}).is_prepared) ++stats.prepare_records;

@@ -62,6 +62,16 @@ bool propose_if_outvoted(Member& member, const data::Replicator& replicator,
   return true;
 }
 
+void propose_once(Member& member, const topology::ReplaceSetting& change) {
+  member.propose(change, [](const auto& /*result*/) {});
+}
+
+std::optional<data::NodeMemory> reported_memory(const Member& member, NodeNumber node) {
+  const std::optional<NodeLoad> load = member.details(node).load;
+  if (!load) return std::nullopt;
+  return data::NodeMemory{.used = load->memory, .limit = load->maxmemory};
+}
+
 }  // namespace
 
 // The replicator's transport to other members.
@@ -147,6 +157,8 @@ void Replication::start(RecoveredReplicas found) {
                 }
                 has_events_ = true;
               },
+          .propose_setting = std::bind_front(&propose_once, std::ref(parts_.member)),
+          .memory_of = std::bind_front(&reported_memory, std::cref(parts_.member)),
           .log = [this](std::string_view line) { parts_.log.write(LogLevel::warning, "{}", line); },
           .store = parts_.store,
           .outbox = parts_.outbox,

@@ -272,7 +272,8 @@ void Writer::swap_with(DbIndex other_db) {
 }
 
 Version Writer::watched_version(const HashedKey& key) {
-  const Entry* entry = look_up(key);
+  if (store_.observer() != nullptr) store_.observer()->on_key_name(db_, key);
+  const Entry* entry = keyspace_.find(key);
   return entry == nullptr || is_over(*entry) ? kNoVersion : entry->version();
 }
 

@@ -26,14 +26,6 @@ constexpr size_t kRunBytes = size_t{4} << 20;
 // time stops advancing, so that keys named after the time stay the same.
 constexpr unsigned kEagerRunsMax = 3;
 
-// Returns true if this node's replica of the partition can be expected to have the primary's
-// values.
-bool has_replica(const Context& context, PartitionIndex partition) {
-  const topology::Partition* const entry = context.entry(partition);
-  return entry != nullptr && topology::contains(entry->replicas, context.self()) &&
-         !QUORIS_FAULT_POINT("data: the sequencer borrows values that it has");
-}
-
 // Fault point: every other batch with a cancelled request fails, as if a partition had refused.
 bool is_aborted_by_fault(BatchId id, const Transactions& requests) {
   return FaultPoints::installed != nullptr && raw(id) % 2 == 0 &&
@@ -53,8 +45,8 @@ bool is_held_by_fault(const Context& context, const Transactions& requests) {
 
 }  // namespace
 
-Batch::Batch(Context& context, StepSender& sender, ValueCache& cache, TransactionQueue& queue,
-             BatchId id, Transactions requests)
+Batch::Batch(Context& context, StepSender& sender, ValueCache& cache, PinKeeper& pins,
+             TransactionQueue& queue, BatchId id, Transactions requests)
     : context_(context),
       sender_(sender),
       cache_(cache),
@@ -63,6 +55,7 @@ Batch::Batch(Context& context, StepSender& sender, ValueCache& cache, Transactio
       requests_(std::move(requests)),
       level_(requests_.front().level()),
       locks_(context.partitions()),
+      fetcher_(context, locks_, cache, pins),
       began_us_(context.busy().working_us()),
       busy_before_us_(context.busy().busy_us()) {
   take_in(0);
@@ -71,6 +64,7 @@ Batch::Batch(Context& context, StepSender& sender, ValueCache& cache, Transactio
 void Batch::take_in(size_t first) {
   for (auto one = std::next(requests_.begin(), static_cast<ptrdiff_t>(first));
        one != requests_.end(); ++one) {
+    one->needs.lacking.clear();
     locks_.add(one->needs);
     if (one->trace == 0) continue;
     is_traced_ = true;
@@ -112,7 +106,7 @@ void Batch::advance() {
     phase_ = Phase::voted;
     return;
   }
-  if (locks_.bytes() + borrowed_bytes_ > context_.parts().transaction_bytes_max) {
+  if (locks_.bytes() + fetcher_.unplanned_bytes() > context_.parts().transaction_bytes_max) {
     return exceed_limit(TransactionFailure::too_large);
   }
   if (request_locks()) return;
@@ -141,6 +135,7 @@ void Batch::advance() {
   }
   if (searched_us > context_.timeouts().key_search_us())
     return exceed_limit(TransactionFailure::unstable_keys);
+  fetch_lacking();
   set_aside_unavailable();
   for (const Transaction& transaction : requests_) locks_.add(transaction.needs);
 }
@@ -169,19 +164,21 @@ bool Batch::request_locks() {
   for (auto& [partition, share] : locks_.shares()) {
     if (phase_ != Phase::locking) return true;
     if (!locks_.needs_request(share)) continue;
-    share.needs_values = share.needs_values || !has_replica(context_, partition);
     LockStep step = locks_.take_request(share);
     step.level = level_;
-    step.bytes_max = context_.parts().transaction_bytes_max;
-    for (WantedKey& key : step.keys) {
-      if (step.needs_values) key.cached = raw(cache_.use(key.database, key.name, began_us_));
-    }
     if (QUORIS_PLANTED("transactions: a later grant may come from a new lock"))
       step.is_first = true;
-    await(partition, share, sender_.send(Purpose::lock, partition, id_, std::move(step)));
+    StepAction action = fetcher_.complete(partition, share, std::move(step));
+    await(partition, share, sender_.send(Purpose::lock, partition, id_, std::move(action)));
   }
-  start_timeout(0);
+  start_timeout(fetcher_.take_requested_bytes());
   return awaited_ > 0 || phase_ != Phase::locking;
+}
+
+void Batch::fetch_lacking() {
+  Transactions leaving = fetcher_.fetch_lacking(requests_);
+  queue_.put_back(leaving);
+  if (requests_.empty()) phase_ = Phase::failed;
 }
 
 // Puts back the first request that needs an unavailable partition, and all behind it.
@@ -221,7 +218,7 @@ void Batch::on_answer(const Answer& answer, Grant* grant) {
   if (grant == nullptr || !locks_.on_grant(share, *grant)) return fail(partition);
   if (grant->is_too_large) return exceed_limit(TransactionFailure::too_large);
   has_grant_ = true;
-  borrowed_bytes_ += grant->values.size();
+  fetcher_.on_grant(partition, share, *grant);
   granted_ms_ = std::max(granted_ms_, grant->now_ms);
   refusals_.add(grant->refusals);
   // The first state is enough: the link changes nothing in a partition while that has locks.

@@ -11,6 +11,7 @@
 
 #include "cluster/data/transactions/step_sender.h"
 #include "cluster/data/transactions/transaction_queue.h"
+#include "cluster/data/transactions/value_fetcher.h"
 #include "cluster/data/transactions/workspace.h"
 
 namespace quoris::data {
@@ -25,8 +26,8 @@ class Batch {
     unavailable,  // like `failed`, but its level ALL can't be met
   };
 
-  Batch(Context& context, StepSender& sender, ValueCache& cache, TransactionQueue& queue,
-        BatchId id, Transactions requests);
+  Batch(Context& context, StepSender& sender, ValueCache& cache, PinKeeper& pins,
+        TransactionQueue& queue, BatchId id, Transactions requests);
 
   [[nodiscard]] BatchId id() const { return id_; }
 
@@ -76,6 +77,7 @@ class Batch {
   void take_in(size_t first);
   // Sends the missing lock requests. Returns false if there are none.
   bool request_locks();
+  void fetch_lacking();
   void set_aside_unavailable();
   [[nodiscard]] Run run(Workspace& workspace);
   void run_request(Transaction& transaction, Workspace& workspace);
@@ -94,6 +96,7 @@ class Batch {
   Transactions requests_;
   Level level_;
   LockSet locks_;
+  ValueFetcher fetcher_;
   Phase phase_ = Phase::locking;
   size_t awaited_ = 0;
   unsigned runs_ = 0;
@@ -104,7 +107,6 @@ class Batch {
   member::Refusals refusals_;
   member::LinkStates link_states_;
   int64_t granted_ms_ = 0;  // the latest time of any grant
-  size_t borrowed_bytes_ = 0;
   uint64_t began_us_;
   uint64_t busy_before_us_;  // this node's total busy time when the batch began
   uint64_t sent_us_ = 0;     // when the awaited steps were sent

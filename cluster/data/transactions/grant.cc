@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/fault_point.h"
+#include "base/field_codec.h"
 #include "base/text.h"
 #include "cluster/data/whole_writes.h"
 #include "store/link_marker_key.h"
@@ -43,23 +44,31 @@ std::vector<store::Mutation> changes_since(Context& context, const Replica& repl
   return {};
 }
 
-// Adds what the sequencer lacks of a value to the grant, unless that exceeds `bytes_max`.
-void add_value(Context& context, const Replica& replica, DbIndex db, const store::Entry& entry,
-               store::Version cached, uint64_t bytes_max, EncodedWrites& values, Grant& grant) {
-  if (entry.version() == cached) return;
-  if (cached != store::kNoVersion) {
-    const std::vector<store::Mutation> changes = changes_since(context, replica, db, entry, cached);
-    for (size_t i = changes.size(); i-- > 0;) values.emit(changes[i]);
-    if (!changes.empty()) {
-      QUORIS_REACHED("data: a cached value is updated from the backlog");
-      return;
-    }
-  }
-  if (grant.values.size() + entry.memory() > bytes_max) {
-    grant.is_too_large = true;
-    return;
-  }
-  values.add(entry, db, entry.version());
+// Adds the changes that bring a cached value up to date. Returns false if that is not possible.
+bool add_changes(Context& context, const Replica& replica, DbIndex db, const store::Entry& entry,
+                 store::Version cached, EncodedWrites& values) {
+  if (entry.version() == cached) return true;
+  if (cached == store::kNoVersion) return false;
+  const std::vector<store::Mutation> changes = changes_since(context, replica, db, entry, cached);
+  if (changes.empty()) return false;
+  for (size_t i = changes.size(); i-- > 0;) values.emit(changes[i]);
+  QUORIS_REACHED("data: a cached value is updated from the backlog");
+  return true;
+}
+
+KeyMetadata metadata_of(const store::Entry* entry) {
+  if (entry == nullptr) return {};
+  return {.type = entry->type(),
+          .expire_at_ms = entry->expire_at_ms(),
+          .bytes = entry->memory(),
+          .has_field_times = entry->has_field_times()};
+}
+
+// Returns true if the grant has room for the whole value of the step's key `index`.
+bool fits_grant(const LockStep& step, size_t index, size_t bytes, const Grant& grant) {
+  if (step.fetches.empty()) return grant.values.size() + bytes <= step.bytes_max;
+  return step.fetches[index] == ValueFetch::always ||
+         (bytes <= step.small_value_bytes && grant.values.size() + bytes <= step.small_total_bytes);
 }
 
 Listed list_keys(store::Store& store, DbIndex db, const Listing& listing, int64_t now_ms,
@@ -91,15 +100,29 @@ Grant make_grant(Context& context, PartitionIndex partition, const Replica& repl
   Grant grant{.now_ms = context.now_ms()};
   EncodedWrites values(grant.values, &store.breath());
   grant.versions.reserve(step.keys.size());
-  for (const WantedKey& key : step.keys) {
+  if (!step.fetches.empty()) {
+    grant.metadata =
+        GrantMetadata{.keys = {}, .partition_bytes = context.replica_store().memory(partition)};
+    grant.metadata->keys.reserve(step.keys.size());
+  }
+  for (size_t i = 0; i < step.keys.size(); ++i) {
+    const WantedKey& key = step.keys[i];
     const store::Entry* const entry =
         context.replica_store().find(partition, key.database, key.name);
     grant.versions.push_back(entry == nullptr ? 0 : raw(entry->version()));
-    if (entry == nullptr || !step.needs_values) continue;
-    add_value(context, replica, layout.keyspace(partition, key.database), *entry,
-              store::Version{key.cached}, step.bytes_max, values, grant);
+    if (grant.metadata) grant.metadata->keys.push_back(metadata_of(entry));
+    const bool is_wanted =
+        grant.metadata ? step.fetches[i] != ValueFetch::never : step.needs_values;
+    if (entry == nullptr || !is_wanted) continue;
+    const DbIndex db = layout.keyspace(partition, key.database);
+    if (add_changes(context, replica, db, *entry, store::Version{key.cached}, values)) continue;
+    if (fits_grant(step, i, entry->memory(), grant)) {
+      values.add(*entry, db, entry->version());
+    } else if (!grant.metadata) {
+      grant.is_too_large = true;
+    }
   }
-  size_t bytes = grant.values.size();
+  size_t bytes = grant.metadata && step.listings.empty() ? 0 : grant.values.size();
   for (const Listing& listing : step.listings) {
     grant.listed.push_back(list_keys(store, layout.keyspace(partition, listing.database), listing,
                                      grant.now_ms, bytes, step.bytes_max));
@@ -108,6 +131,21 @@ Grant make_grant(Context& context, PartitionIndex partition, const Replica& repl
     grant.is_too_large = true;
     grant.listed.clear();
   }
+  return grant;
+}
+
+std::string encode_grant(const Grant& grant) {
+  std::string bytes = encode_fields(grant);
+  if (grant.metadata) append_fields(bytes, *grant.metadata);
+  return bytes;
+}
+
+std::optional<Grant> decode_grant(std::string_view bytes) {
+  FieldReader reader(bytes);
+  Grant grant;
+  if (!reader.get(grant)) return std::nullopt;
+  if (reader.at_end()) return grant;
+  if (!reader.get(grant.metadata.emplace()) || !reader.at_end()) return std::nullopt;
   return grant;
 }
 

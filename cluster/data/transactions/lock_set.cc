@@ -3,12 +3,17 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/data/whole_writes.h"
+
 namespace quoris::data {
 
 void LockSet::add(const Needs& needs) {
   for (const Needs::Key& needed : needs.keys) {
     const auto [slot, is_new] = by_id_.try_emplace(needed.id);
-    if (!is_new) continue;
+    if (!is_new) {
+      slot->second->wanted = std::max(slot->second->wanted, needed.wanted);
+      continue;
+    }
     slot->second = &keys_.emplace_back(Key{needed});
     shares_[needed.partition].missing.push_back(slot->second);
     bytes_ += sizeof(Key) + needed.name.size();
@@ -20,17 +25,16 @@ void LockSet::add(const Needs& needs) {
   for (uint16_t i = 0; i < partitions_; ++i) shares_.try_emplace(PartitionIndex{i});
 }
 
-void LockSet::add_value(Key& key) {
+void LockSet::add_value(Key& key, ValueFetch fetch) {
   Share& share = shares_.at(key.partition);
   key.is_granted = false;
-  share.needs_values = true;
+  key.is_lacking = true;
+  key.wanted = fetch;
   share.missing.push_back(&key);
 }
 
 LockStep LockSet::take_request(Share& share) const {
-  LockStep step{.is_first = share.epoch == Epoch{0},
-                .is_whole = is_whole_,
-                .needs_values = share.needs_values};
+  LockStep step{.is_first = share.epoch == Epoch{0}, .is_whole = is_whole_};
   share.is_whole = is_whole_;
   share.requested = std::exchange(share.missing, {});
   step.keys.reserve(share.requested.size());
@@ -45,7 +49,13 @@ LockStep LockSet::take_request(Share& share) const {
 
 bool LockSet::on_grant(Share& share, Grant& grant) {
   if (grant.versions.size() != share.requested.size()) return false;
+  if (grant.metadata) {
+    if (grant.metadata->keys.size() != share.requested.size()) return false;
+    share.partition_bytes = grant.metadata->partition_bytes;
+  }
   for (size_t i = 0; i < share.requested.size(); ++i) {
+    if (grant.versions[i] > raw(kVersionMax)) return false;
+    if (grant.metadata) share.requested[i]->metadata = grant.metadata->keys[i];
     share.requested[i]->version = store::Version{grant.versions[i]};
     share.requested[i]->is_granted = true;
   }

@@ -21,11 +21,15 @@ struct Needs {
     DbIndex database{0};
     std::string name;
     uint64_t id = 0;  // from key_id()
+    ValueFetch wanted = ValueFetch::if_small;
   };
 
   std::vector<Key> keys;
   std::vector<Listing> listings;
   bool is_whole = false;  // all partitions must be locked; implied by a listing
+  unsigned searches = 0;  // the runs in which it has used keys whose values were unknown
+  // The ids of the locked keys whose placeholders it has tried to read in the current batch.
+  std::vector<uint64_t> lacking;
 };
 
 // Identifies a key of a database by its hash. Ids collide once in 2^64, as tombstones do.
@@ -39,13 +43,20 @@ class LockSet {
   struct Key : Needs::Key {
     bool is_granted = false;
     store::Version version = store::kNoVersion;
+    std::optional<KeyMetadata> metadata = {};  // a primary of release 0.2.0 sends none
+    ValueFetch asked = ValueFetch::never;
+    bool is_lacking = false;  // the local replica, if there is one, lacks the granted version
+    bool was_cached = false;
+    bool has_placeholder = false;  // in the current run
+
+    [[nodiscard]] uint64_t bytes() const { return metadata ? metadata->bytes : 0; }
   };
 
   // The batch's business with one partition.
   struct Share {
     Epoch epoch{0};        // the epoch of the first lock request; 0 before it
     uint64_t awaited = 0;  // the id of the step that has no answer yet, or 0
-    bool needs_values = false;
+    uint64_t partition_bytes = 0;
     bool is_whole = false;
     size_t listings = 0;          // how many of the batch's listings were requested
     std::vector<Key*> missing;    // keys that are still to be requested
@@ -56,7 +67,7 @@ class LockSet {
 
   void add(const Needs& needs);
   // Requests a granted key again, this time with its value.
-  void add_value(Key& key);
+  void add_value(Key& key, ValueFetch fetch);
 
   [[nodiscard]] bool needs_request(const Share& share) const {
     return !share.missing.empty() || share.is_whole != is_whole_ ||

@@ -8,6 +8,7 @@
 #include "base/fault_point.h"
 #include "base/invariant.h"
 #include "base/planted.h"
+#include "cluster/data/format_keys.h"
 #include "cluster/data/transactions/grant.h"
 #include "cluster/data/transactions/pending_notices.h"
 #include "cluster/data/watcher.h"
@@ -73,7 +74,8 @@ bool Participant::is_valid(const LockStep& step) const {
   const uint16_t databases = context_.replica_store().layout().databases();
   const auto exists = [databases](const auto& one) { return raw(one.database) < databases; };
   return data::is_valid(step.level) && std::ranges::all_of(step.keys, exists) &&
-         std::ranges::all_of(step.listings, exists);
+         std::ranges::all_of(step.listings, exists) &&
+         (step.fetches.empty() || step.fetches.size() == step.keys.size());
 }
 
 bool Participant::has_intact_locks(BatchId batch) const {
@@ -121,7 +123,7 @@ void Participant::grant(const Call& call, const LockStep& step) {
   grant.refusals = std::move(refusals);
   grant.link_state = context_.transactions().link_state(index_);
   const bool is_early = QUORIS_PLANTED("transactions: a grant does not wait for a quorum");
-  answer(call, is_early ? Level::one : Level::quorum, encode_fields(grant));
+  answer(call, is_early ? Level::one : Level::quorum, encode_grant(grant));
 }
 
 // The requests that have waited run first, so that a stream of batches can't starve them.
@@ -171,29 +173,52 @@ void Participant::on(const Call& call, ValidateStep& /*step*/) {
   release();
 }
 
+void Participant::report_loss(std::string_view what) {
+  ++context_.transaction_stats().losses;
+  context_.log(fmt::format("Partition {}: {}", raw(index_), what));
+}
+
+// A mutation fails only if memory is damaged, here or at the sequencer. It is not replicated,
+// because a replica that failed to apply it too would give up its whole partition.
+void Participant::apply(std::string_view encoded) {
+  const auto mutations = context_.replica_store().read(index_, encoded);
+  if (!mutations) {
+    return report_loss(
+        "its part of a committed transaction is lost, because the prepare record is damaged");
+  }
+  std::vector<store::Mutation> failed;
+  for (store::Mutation mutation : *mutations) {
+    restore_base_version(context_.parts().store, mutation);
+    if (store::apply(context_.parts().store, mutation, true)) {
+      context_.parts().outbox.emit(mutation);
+    } else {
+      failed.push_back(mutation);
+    }
+  }
+  if (!failed.empty() && !QUORIS_PLANTED("values: a mutation that fails is not reported")) {
+    report_loss(
+        fmt::format("writes of a committed transaction are lost, because they do not fit the "
+                    "values in this node's memory: {}",
+                    format_keys(failed)));
+  }
+  context_.transactions().on_applied(*mutations);
+}
+
 void Participant::on(const Call& call, ApplyStep& /*step*/) {
   if (!is_started_) return refuse(call);
   const PartitionRecord record = context_.records().read(index_);
   if (!is_prepared_ || !record.prepared || record.prepared->batch != call.batch) {
     if (record.applied < call.batch) {
-      ++context_.transaction_stats().losses;
-      context_.log(fmt::format(
-          "Partition {}: its part of a committed transaction is lost, because a majority of its "
-          "replicas has lost the prepare record",
-          raw(index_)));
+      report_loss(
+          "its part of a committed transaction is lost, because a majority of its replicas has "
+          "lost the prepare record");
     }
     return confirm(call);
   }
   store::Outbox& outbox = context_.parts().outbox;
   is_applying_ = true;
   outbox.begin();
-  if (const auto mutations = context_.replica_store().read(index_, record.prepared->mutations)) {
-    for (store::Mutation mutation : *mutations) {
-      restore_base_version(context_.parts().store, mutation);
-      if (store::apply(context_.parts().store, mutation, true)) outbox.emit(mutation);
-    }
-    context_.transactions().on_applied(*mutations);
-  }
+  apply(record.prepared->mutations);
   context_.records().write(index_, {.applied = call.batch}, context_.now_ms());
   outbox.end();
   is_applying_ = false;

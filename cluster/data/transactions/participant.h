@@ -64,6 +64,9 @@ class Participant {
   [[nodiscard]] bool has_intact_locks(BatchId batch) const;
   [[nodiscard]] bool is_outdated(BatchId batch) const;
   void grant(const Call& call, const LockStep& step);
+  // Applies a prepare record's mutations. REQUIRES: a batch of the outbox is open.
+  void apply(std::string_view encoded);
+  void report_loss(std::string_view what);
   void release();
   void ask_sequencer();
   // Keeps the requests that wait for the locks from timing out while a long command delays the

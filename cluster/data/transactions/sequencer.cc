@@ -8,6 +8,7 @@
 #include "base/planted.h"
 #include "cluster/data/admission.h"
 #include "cluster/data/request_faults.h"
+#include "cluster/data/transactions/grant.h"
 #include "cluster/data/transactions/pending_notices.h"
 #include "cluster/member/contract/timing.h"
 
@@ -37,6 +38,7 @@ void Sequencer::admit(NodeNumber from, Request&& request) {
   for (const member::Footprint::Key& key : footprint.keys) {
     if (raw(key.database) >= context_.replica_store().layout().databases()) continue;
     transaction.needs.keys.push_back(needed_key(context_, key.database, key.name));
+    if (!key.reads_value) transaction.needs.keys.back().wanted = ValueFetch::never;
   }
   transaction.trace = context_.transactions().begin_trace(from, transaction.request.content);
   queue_.add(std::move(transaction));
@@ -81,6 +83,7 @@ void Sequencer::on_epochs() {
   });
   sender_.reset();
   commits_.reset();
+  if (own().entry().primary.node != context_.self()) pins_.reset();
   epoch_ = own().entry().epoch;
   last_number_ = 0;
   is_started_ = has_messages_ = false;
@@ -93,6 +96,7 @@ void Sequencer::tick() {
   if (!is_started_) return;
   is_stalled_ = false;
   if (batch_) batch_->tick();
+  pins_.tick();
   report_pending();
   if (awaited_change_) return;
   commits_.deliver();
@@ -158,7 +162,7 @@ void Sequencer::on_answer(Answer& answer) {
     return;
   }
   std::optional<Grant> grant;
-  if (purpose == Purpose::lock) grant = decode_fields<Grant>(answer.reply);
+  if (purpose == Purpose::lock) grant = decode_grant(answer.reply);
   // Keep the values of a late grant too, or a value that takes long to send would never arrive.
   if (grant && !grant->values.empty()) {
     context_.transaction_stats().borrowed_bytes += grant->values.size();
@@ -197,7 +201,8 @@ void Sequencer::report_pending() {
   const uint64_t now_us = context_.now_us();
   if (now_us < noticed_us_ + member::timing().pending_notice_interval_us) return;
   const uint64_t runs = context_.transaction_stats().batches + context_.transaction_stats().reruns;
-  if (std::exchange(runs_, runs) == runs && !context_.busy().is_any_busy()) return;
+  if (std::exchange(runs_, runs) == runs && !context_.busy().is_any_busy() && !pins_.has_requests())
+    return;
   if (!context_.transactions().is_supported()) return;
   if (!PendingNotices::is_progress_possible(context_)) return;
   noticed_us_ = now_us;
@@ -246,7 +251,9 @@ Choice Sequencer::choose(Transaction& transaction) {
     return Choice::drop;
   }
   const auto is_unavailable = [this](PartitionIndex one) { return !sender_.is_available(one); };
-  if (!needs_any(transaction, is_unavailable)) return Choice::run;
+  if (!needs_any(transaction, is_unavailable)) {
+    return pins_.delays(transaction) ? Choice::wait : Choice::run;
+  }
   QUORIS_REACHED("data: a transaction waits for a partition");
   transaction.note(context_.transactions(), TransactionEvent::set_aside);
   if (waited_us < context_.timeouts().set_aside_us()) return Choice::wait;
@@ -275,7 +282,7 @@ void Sequencer::begin_batch() {
   fill(requests);
   is_stalled_ = requests.empty();
   if (is_stalled_) return;
-  batch_.emplace(context_, sender_, cache_, queue_, batch_id(epoch_, ++last_number_),
+  batch_.emplace(context_, sender_, cache_, pins_, queue_, batch_id(epoch_, ++last_number_),
                  std::move(requests));
 }
 

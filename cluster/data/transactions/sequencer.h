@@ -83,6 +83,7 @@ class Sequencer {
   StepSender sender_{context_};
   CommitLog commits_{context_, sender_};
   ValueCache cache_;
+  PinKeeper pins_{context_, partitions_};
   TransactionQueue queue_;
   std::optional<Batch> batch_;
 

@@ -46,6 +46,9 @@ struct Listing {
   static constexpr FieldList<&Listing::database, &Listing::pattern> kFields{};
 };
 
+// Whether a grant carries a key's value. For a cached value the latest changes count as small.
+enum class ValueFetch : uint8_t { never, if_small, always };
+
 // Locks keys or the whole partition. The answer is a Grant. A request that locks nothing only
 // waits until the partition can grant locks.
 struct LockStep {
@@ -56,10 +59,23 @@ struct LockStep {
   std::vector<WantedKey> keys = {};
   std::vector<Listing> listings = {};
   uint64_t bytes_max = 0;  // the limit for values and names in the Grant
+  // Only a SelectiveLockStep has these. They replace `needs_values`, and `bytes_max` for values.
+  std::vector<ValueFetch> fetches = {};  // one for each key
+  uint64_t small_value_bytes = 0;
+  uint64_t small_total_bytes = 0;
 
   static constexpr FieldList<&LockStep::is_first, &LockStep::is_whole, &LockStep::needs_values,
                              &LockStep::level, &LockStep::keys, &LockStep::listings,
                              &LockStep::bytes_max>
+      kFields{};
+};
+
+// A LockStep whose Grant has GrantMetadata. It needs Feature::grant_metadata.
+struct SelectiveLockStep : LockStep {
+  static constexpr FieldList<&LockStep::is_first, &LockStep::is_whole, &LockStep::level,
+                             &LockStep::keys, &LockStep::listings, &LockStep::bytes_max,
+                             &LockStep::fetches, &LockStep::small_value_bytes,
+                             &LockStep::small_total_bytes>
       kFields{};
 };
 
@@ -85,7 +101,8 @@ struct AbortStep {
   static constexpr FieldList<> kFields{};
 };
 
-using StepAction = std::variant<LockStep, PrepareStep, ValidateStep, ApplyStep, AbortStep>;
+using StepAction =
+    std::variant<LockStep, PrepareStep, ValidateStep, ApplyStep, AbortStep, SelectiveLockStep>;
 
 // An Answer with this attempt number belongs to a BatchStep. Requests count theirs from 1.
 inline constexpr uint32_t kStepAttempt = 0;
@@ -116,6 +133,24 @@ struct Listed {
   static constexpr FieldList<&Listed::database, &Listed::count, &Listed::keys> kFields{};
 };
 
+struct KeyMetadata {
+  store::Type type = store::Type::string;
+  int64_t expire_at_ms = store::kNoExpiry;
+  uint64_t bytes = 0;
+  bool has_field_times = false;  // then only the value says whether the key still exists
+
+  static constexpr FieldList<&KeyMetadata::type, &KeyMetadata::expire_at_ms, &KeyMetadata::bytes,
+                             &KeyMetadata::has_field_times>
+      kFields{};
+};
+
+struct GrantMetadata {
+  std::vector<KeyMetadata> keys;  // one for each wanted key
+  uint64_t partition_bytes = 0;
+
+  static constexpr FieldList<&GrantMetadata::keys, &GrantMetadata::partition_bytes> kFields{};
+};
+
 struct Grant {
   int64_t now_ms = 0;
   member::Refusals refusals = {};
@@ -125,6 +160,7 @@ struct Grant {
   std::vector<Listed> listed = {};
   bool is_too_large = false;    // values or names were left out because of LockStep::bytes_max
   std::string link_state = {};  // see member::LinkStates
+  std::optional<GrantMetadata> metadata = {};  // encode_grant() appends it to the other fields
 
   static constexpr FieldList<&Grant::now_ms, &Grant::refusals, &Grant::versions, &Grant::values,
                              &Grant::listed, &Grant::is_too_large, &Grant::link_state>

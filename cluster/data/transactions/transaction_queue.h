@@ -17,12 +17,20 @@
 
 namespace quoris::data {
 
+// The local replicas that a transaction needs, because it cannot fetch its values (pin_keeper.h).
+struct ReplicaWait {
+  std::vector<std::pair<PartitionIndex, uint64_t>> partitions;  // each with its size in bytes
+  uint64_t since_us = 0;
+  uint64_t retry_us = 0;  // the earliest time of the next run
+};
+
 // A request at the sequencer: a command, a MULTI or a script.
 struct Transaction {
   NodeNumber from{0};
   Request request;        // always has `retry`
   uint64_t since_us = 0;  // when its timeout began: at its arrival, or with a pending notice
   Needs needs = {};
+  ReplicaWait replica_wait = {};
   std::string reply = {};  // of the latest run
   unsigned timeouts = 0;   // how many of its batches have timed out
   unsigned aborts = 0;     // how many of its batches were aborted

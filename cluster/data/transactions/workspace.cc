@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "cluster/data/transactions/pin_keeper.h"
 #include "cluster/data/whole_writes.h"
 #include "store/link_marker_key.h"
 
@@ -16,6 +17,18 @@ namespace {
 bool is_link_marker(const store::PartitionLayout& layout, const store::Mutation& mutation) {
   return !layout.is_workspace(mutation.db) && mutation.key == store::kLinkMarkerKey;
 }
+
+void put_placeholder(store::Keyspace& keyspace, const store::HashedKey& key, store::Type type,
+                     store::Version version, int64_t expire_at_ms) {
+  if (type == store::Type::string) {
+    keyspace.put_string(key, {.bytes = {}}, version, expire_at_ms, 0, nullptr);
+  } else {
+    keyspace.put_block(key, {.type = type, .block = {}}, version, expire_at_ms, 0, nullptr);
+  }
+}
+
+// Most scripts find all their keys in this many runs, and don't pay for a search.
+constexpr unsigned kRunsBeforeSearch = 2;
 
 }  // namespace
 
@@ -48,6 +61,11 @@ Workspace::~Workspace() {
     loaded.home->attach(entry);
   }
   // Only placeholders are left.
+  for (LockSet::Key& key : locks_.keys()) {
+    if (!std::exchange(key.has_placeholder, false)) continue;
+    store::Keyspace& own = keyspace(key.database);
+    own.remove(own.hashed(key.name));
+  }
   for (const Listed& listed : locks_.listed()) {
     store::Keyspace& own = keyspace(listed.database);
     if (own.size() > 0) own.clear([this] { store_.breath().breathe(); });
@@ -80,20 +98,37 @@ bool Workspace::load() {
     store_.breath().work();
     QUORIS_ASSERT(key.is_granted);
     if (key.version == store::kNoVersion || move_in(key, key.version)) continue;
+    const bool is_described = key.metadata && key.metadata->type <= store::Type::stream;
+    if (is_described && key.asked == key.wanted) {
+      key.has_placeholder = true;
+      add_placeholder(key);
+      continue;
+    }
     QUORIS_REACHED("data: the sequencer's replica lacks a granted version");
-    locks_.add_value(key);
+    locks_.add_value(key, is_described ? key.wanted : ValueFetch::always);
     has_all = false;
   }
   if (!has_all || !locks_.is_whole()) return has_all;
-  add_placeholders();
+  add_listed_placeholders();
   for (uint16_t i = 0; i < layout_.databases(); ++i) {
     initial_sizes_[i] = std::as_const(store_).db(layout_.workspace(DbIndex{i})).size();
   }
   return true;
 }
 
-// A placeholder has only a name and a type. on_key() removes it before a command can read it.
-void Workspace::add_placeholders() {
+void Workspace::add_placeholder(const LockSet::Key& key) {
+  QUORIS_REACHED("data: a locked key has a placeholder");
+  // The version of a write must exceed the one that it replaces.
+  store_.versions().observe(key.version);
+  const KeyMetadata metadata = key.metadata.value_or(KeyMetadata());
+  const bool keeps_expiry = !QUORIS_PLANTED("values: a placeholder has no expiry");
+  store::Keyspace& own = keyspace(key.database);
+  put_placeholder(own, own.hashed(key.name), metadata.type, key.version,
+                  keeps_expiry ? metadata.expire_at_ms : store::kNoExpiry);
+}
+
+// These have only a name and a type. on_key() removes one before a command can read it.
+void Workspace::add_listed_placeholders() {
   for (const Listed& listed : locks_.listed()) {
     store::Keyspace& own = keyspace(listed.database);
     for (const ListedKey& one : listed.keys) {
@@ -101,12 +136,7 @@ void Workspace::add_placeholders() {
       const store::HashedKey key = own.hashed(one.name);
       const bool is_known = locks_.find(key_id(listed.database, key.hash)) != nullptr;
       if (is_known || one.type > store::Type::stream || own.find(key) != nullptr) continue;
-      if (one.type == store::Type::string) {
-        own.put_string(key, {.bytes = {}}, store::kNoVersion, store::kNoExpiry, 0, nullptr);
-      } else {
-        own.put_block(key, {.type = one.type, .block = {}}, store::kNoVersion, store::kNoExpiry, 0,
-                      nullptr);
-      }
+      put_placeholder(own, key, one.type, store::kNoVersion, store::kNoExpiry);
     }
   }
 }
@@ -117,7 +147,11 @@ void Workspace::on_key(DbIndex db, const store::HashedKey& key) {
   if (!layout_.is_workspace(db)) return;
   const DbIndex database = layout_.number_of(db);
   const uint64_t id = key_id(database, key.hash);
-  if (locks_.find(id) != nullptr) return;
+  if (const LockSet::Key* const locked = locks_.find(id)) {
+    if (locked->has_placeholder) on_placeholder(*locked, key);
+    return;
+  }
+  if (!has_local_replica(context_, context_.partition_of(key.bytes))) note_unknown(key.bytes);
   if (!QUORIS_PLANTED("transactions: a key is used without its lock")) is_speculative_ = true;
   // Look every time: a flush sets placeholders aside, and the undo of its script brings them back.
   store::Keyspace& own = keyspace(database);
@@ -129,6 +163,40 @@ void Workspace::on_key(DbIndex db, const store::HashedKey& key) {
   // The undo of a flush would free an entry that was moved in after it.
   if (!is_new || has_flushed_) return;
   move_in(met_.emplace_back(needs_->keys.back()), store::kNoVersion);
+}
+
+void Workspace::on_key_name(DbIndex db, const store::HashedKey& key) {
+  if (!layout_.is_workspace(db)) return;
+  if (locks_.find(key_id(layout_.number_of(db), key.hash)) == nullptr) on_key(db, key);
+}
+
+// Removes the placeholder before a command can read it. The undo log has no record of it then.
+void Workspace::on_placeholder(const LockSet::Key& locked, const store::HashedKey& key) {
+  store::Keyspace& own = keyspace(locked.database);
+  store::Entry* const present = own.find(key);
+  if (present != nullptr && present->version() == locked.version) {
+    const bool has_field_times = locked.metadata && locked.metadata->has_field_times;
+    if (use_ != nullptr && !use_->needs_value(key.bytes) && !has_field_times) return;
+    own.remove(key, *present);
+    if (QUORIS_PLANTED("values: a value that was not fetched counts as absent")) return;
+  } else if (!met_by_.contains(locked.id)) {
+    return;  // this run has replaced or deleted the key
+  } else if (use_ != nullptr && !use_->needs_value(key.bytes)) {
+    return note_unknown(key.bytes);
+  }
+  is_speculative_ = true;
+  note_unknown(key.bytes);
+  if (std::exchange(met_by_[locked.id], needs_) != needs_) needs_->lacking.push_back(locked.id);
+}
+
+void Workspace::note_unknown(std::string_view key) {
+  if (!std::exchange(has_met_unknown_, true)) ++needs_->searches;
+  if (!unknown_key_) unknown_key_ = key;
+}
+
+bool Workspace::is_searching() const {
+  return needs_ != nullptr && needs_->searches >= kRunsBeforeSearch &&
+         !QUORIS_PLANTED("values: a script finds one key in each run");
 }
 
 void Workspace::require(const Listing& listing) {

@@ -1,11 +1,13 @@
 // Workspace: the keyspaces in which the sequencer runs a batch, one for each database.
 //
 // For one run, the entries of the locked keys are moved here from the local replicas and the cache,
-// so commands see a single Redis database. Listed keys get placeholders. After the run is undone,
-// the entries move back. Entries are never copied, so the cost does not depend on their size.
+// so commands see a single Redis database. Listed keys, and locked keys whose values were not
+// fetched, get *placeholders*: entries without a value. After the run is undone, the entries move
+// back. Entries are never copied, so the cost does not depend on their size.
 //
 // A run that uses a key without its lock becomes *speculative*: it goes on with the local replica's
-// value, or without any, only to find out which locks it needs.
+// value, or without any, only to find out which locks it needs. So does a run that needs the value
+// of a placeholder.
 //
 // Invariant: the workspace is empty between runs, and the data path handles nothing during a run.
 #pragma once
@@ -35,12 +37,16 @@ class Workspace final : public store::KeyObserver {
   Workspace(const Workspace&) = delete;
   Workspace& operator=(const Workspace&) = delete;
 
-  // Moves the locked keys in. Returns false if this node lacks a granted version; the LockSet then
-  // asks for that value. REQUIRES: all requested locks are granted.
+  // Moves the locked keys in. Returns false if the LockSet must first ask for values that this
+  // node lacks. REQUIRES: all requested locks are granted.
   [[nodiscard]] bool load();
 
   // Records in `needs` what the following commands use without a lock.
-  void begin_request(Needs& needs) { needs_ = &needs; }
+  void begin_request(Needs& needs) {
+    needs_ = &needs;
+    has_met_unknown_ = false;
+    unknown_key_.reset();
+  }
 
   // Checks that the request's mutations are covered by locks.
   void end_request(std::span<const store::Mutation> mutations);
@@ -52,9 +58,18 @@ class Workspace final : public store::KeyObserver {
       std::span<const store::Mutation> mutations) const;
 
   void on_key(DbIndex db, const store::HashedKey& key) override;
+  void on_key_name(DbIndex db, const store::HashedKey& key) override;
   void on_listing(DbIndex db, std::string_view pattern) override;
   [[nodiscard]] size_t on_count(DbIndex db) override;
   void on_flush(DbIndex db) override;
+
+  store::KeyUse* set_use(store::KeyUse* use) override { return std::exchange(use_, use); }
+
+  [[nodiscard]] bool is_searching() const override;
+
+  [[nodiscard]] std::optional<std::string> take_unknown_key() override {
+    return std::exchange(unknown_key_, std::nullopt);
+  }
 
  private:
   struct Loaded {
@@ -70,7 +85,10 @@ class Workspace final : public store::KeyObserver {
   // Moves the key in from the local replica or the cache, if one of them has `version`. Any version
   // will do if it is kNoVersion. `key` must outlive the workspace.
   bool move_in(const Needs::Key& key, store::Version version);
-  void add_placeholders();
+  void add_placeholder(const LockSet::Key& key);
+  void add_listed_placeholders();
+  void on_placeholder(const LockSet::Key& locked, const store::HashedKey& key);
+  void note_unknown(std::string_view key);
   void require(const Listing& listing);
 
   Context& context_;
@@ -83,6 +101,9 @@ class Workspace final : public store::KeyObserver {
   std::deque<Needs::Key> met_;
   std::unordered_map<uint64_t, const Needs*> met_by_;  // the last request that met each key
   Needs* needs_ = nullptr;
+  store::KeyUse* use_ = nullptr;
+  std::optional<std::string> unknown_key_;
+  bool has_met_unknown_ = false;  // the running request has
   bool is_speculative_ = false;
   bool has_flushed_ = false;
 };

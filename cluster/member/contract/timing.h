@@ -120,6 +120,16 @@ struct Timing {
   uint64_t release_wait_us = 1'000'000;
   // The sequencer drops a cached value that has not been used for this long.
   uint64_t value_cache_ttl_us = 60'000'000;
+  // A pin is removed once no transaction has used a large value of its partition for this long.
+  uint64_t pin_ttl_us = 600'000'000;
+  // The interval between proposals of pins, and between runs of a request that needs a replica.
+  uint64_t pin_retry_us = 250'000;
+  // The time in which gossip shows the memory that a moved partition takes. Nodes with `maxmemory`
+  // get no further pin until then.
+  uint64_t pin_memory_report_us = 3'000'000;
+  // How long a request waits for the move of a pinned partition to begin, and to end.
+  uint64_t pin_start_wait_us = 30'000'000;
+  uint64_t pin_move_wait_us = 300'000'000;
   // A primary asks the sequencer about a prepare record after this time, and again at this
   // interval.
   uint64_t outcome_query_interval_us = 200'000;

@@ -33,6 +33,7 @@ struct Footprint {
   struct Key {
     DbIndex database{0};
     std::string_view name;
+    bool reads_value = true;  // false: the key's metadata is enough
   };
 
   std::vector<Key> keys;
@@ -72,13 +73,14 @@ struct TransactionStats {
   // --- counted at primaries
   uint64_t waits = 0;      // requests and hints that waited for a lock
   uint64_t redirects = 0;  // scripts that were undone and sent to the sequencer
-  uint64_t losses = 0;     // committed batches whose prepare record was missing
+  uint64_t losses = 0;     // committed batches that could not be applied in full
   // --- current values
   uint64_t queued = 0;
   uint64_t locked_keys = 0;  // a lock on a whole partition counts as one more
   uint64_t prepare_records = 0;
   uint64_t prepare_age_seconds = 0;  // of the oldest prepare record at a primary
   uint64_t commit_records = 0;
+  uint64_t pinned_partitions = 0;
 };
 
 class TransactionRunner {

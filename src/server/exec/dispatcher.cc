@@ -14,6 +14,7 @@
 #include "server/exec/access_level.h"
 #include "server/exec/exec.h"
 #include "server/exec/expiring_reads.h"
+#include "server/exec/key_use.h"
 #include "server/exec/link_gate.h"
 #include "server/exec/min_replicas.h"
 #include "server/exec/node_context.h"
@@ -689,7 +690,12 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
                                 .databases = caller.databases},
                                arguments);
   context.know_hash(key.argument, key.hash);
-  spec.handler(context);
+  if (store::KeyObserver* const observer = storage_.store().observer()) [[unlikely]] {
+    CommandKeyUse use(*observer, command, arguments);
+    spec.handler(context);
+  } else {
+    spec.handler(context);
+  }
   // A reader's reply is no safer than what it tells of.
   const Durability& durability = storage_.durability();
   if (QUORIS_PLANTED("server: a reader does not wait for what it saw")) return;

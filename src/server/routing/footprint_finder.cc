@@ -1,6 +1,7 @@
 #include "server/routing/footprint_finder.h"
 
 #include "base/planted.h"
+#include "server/exec/key_use.h"
 #include "server/exec/rights/rights.h"
 
 namespace quoris::server {
@@ -11,7 +12,7 @@ namespace {
 
 void add_watched_keys(RemoteRequestReader& request, DbIndex database, Footprint& footprint) {
   for (uint64_t left = request.number(); left > 0 && request.is_good(); --left) {
-    footprint.keys.push_back({.database = database, .name = request.word()});
+    footprint.keys.push_back({.database = database, .name = request.word(), .reads_value = false});
     static_cast<void>(request.number());
   }
 }
@@ -25,7 +26,9 @@ void FootprintFinder::add_command(DbIndex database, Footprint& footprint) const 
   if (!keys || keys->empty() || needs_rules(*command)) footprint.is_open_ended = true;
   if (!keys) return;
   for (const command::FoundKey& key : *keys) {
-    footprint.keys.push_back({.database = database, .name = words_[key.position]});
+    footprint.keys.push_back({.database = database,
+                              .name = words_[key.position],
+                              .reads_value = reads_value(*command, key)});
   }
 }
 
@@ -49,7 +52,7 @@ void FootprintFinder::add_request(RemoteRequestReader& request, Footprint& footp
   DbIndex database = request.database();
   if (request.kind() == Kind::versions) {
     request.words(words_);
-    for (const std::string_view key : words_) footprint.keys.push_back({database, key});
+    for (const std::string_view key : words_) footprint.keys.push_back({database, key, false});
     return;
   }
   if (request.kind() == Kind::transaction) {

@@ -77,6 +77,9 @@ constexpr auto kTransactionFields = std::to_array({
     transaction_field<&TransactionStats::commit_records>(
         "quoris_transaction_commit_records",
         "Committed batches that some partition may not have applied yet."),
+    transaction_field<&TransactionStats::pinned_partitions>(
+        "quoris_transaction_pinned_partitions",
+        "Partitions that are kept on the sequencer's nodes because of their large values."),
 });
 
 constexpr auto kTransactionMetrics = [] {

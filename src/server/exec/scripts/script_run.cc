@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/fault_point.h"
 #include "base/units.h"
 #include "cluster/member/busy_nodes.h"
 #include "cluster/member/member.h"
@@ -12,9 +13,11 @@
 #include "server/connection/session.h"
 #include "server/exec/exec.h"
 #include "server/exec/min_replicas.h"
+#include "server/exec/scripts/key_search.h"
 #include "server/exec/tracking/script_reads.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
+#include "store/key_observer.h"
 
 namespace quoris::server {
 
@@ -55,6 +58,12 @@ ScriptRun::ScriptRun(Runtime& runtime, Storage& storage, Exec& exec, UndoScope& 
     start_ = undo.savepoint();
   } else if (!rules.is_readonly && undo_limit > 0) {
     start_ = undo.begin(undo_limit);
+  }
+  const store::KeyObserver* const observer = storage.store().observer();
+  if (observer == nullptr || !observer->is_searching()) return;
+  search_ = std::make_unique<KeySearch>();
+  if (const Scripts::Running* const function = exec.scripts().running_function()) {
+    for (const std::string_view word : function->arguments.subspan(3)) search_->names.record(word);
   }
 }
 
@@ -114,8 +123,35 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
   exec_.dispatcher().call(session_, *command, arguments, {}, reply);
   if (caller_.script_reads != nullptr && command->has(command::readonly)) [[unlikely]]
     report_read(*command, arguments);
+  if (search_ != nullptr) [[unlikely]]
+    search_keys(arguments, reply);
   undo_.enforce_limit();
   return {};
+}
+
+void ScriptRun::search_keys(Arguments arguments, resp::ReplyWriter& reply) {
+  store::KeyObserver& observer = *storage_.store().observer();
+  const std::optional<std::string> unknown = observer.take_unknown_key();
+  const bool is_function = exec_.scripts().running_function() != nullptr;
+  if (!unknown) {
+    if (reply.errors() > 0 || reply.out().size() > KeySearch::kReplyBytesMax) return;
+    std::string bytes;
+    reply.out().copy_to(bytes);
+    if (!is_function) return search_->replies.record(arguments, std::move(bytes));
+    resp::ReplyParser parser;
+    parser.feed(bytes);
+    if (const auto value = parser.next(); value && *value) search_->names.record(**value);
+  } else if (!is_function) {
+    const std::string_view guess = search_->replies.guess(arguments);
+    if (guess.empty()) return;
+    QUORIS_REACHED("server: a speculative script gets a guessed reply");
+    reply.out().clear();
+    reply.raw(guess);
+  } else if (!std::exchange(search_->has_predicted, true)) {
+    for (const std::string& name : search_->names.predict(*unknown)) {
+      observer.on_key_name(session_.db, storage_.store().db(session_.db).hashed(name));
+    }
+  }
 }
 
 void ScriptRun::report_read(const command::Command& command, Arguments arguments) {

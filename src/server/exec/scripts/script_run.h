@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,6 +20,7 @@ class Exec;
 class Runtime;
 class Session;
 class Storage;
+struct KeySearch;
 
 class ScriptRun final : public script::Host {
  public:
@@ -65,6 +67,8 @@ class ScriptRun final : public script::Host {
   [[nodiscard]] bool spans_partitions(const command::Command& command, Arguments arguments) const;
   // Adds the keys of a read to Caller::script_reads.
   void report_read(const command::Command& command, Arguments arguments);
+  // Passes a finished call to the KeySearch, which may replace the reply.
+  void search_keys(Arguments arguments, resp::ReplyWriter& reply);
   // Returns true if the script is speculative, and has had its time to find keys.
   [[nodiscard]] bool has_speculated_enough(uint64_t now_ns);
   [[nodiscard]] std::string refuse(const command::Command* command, std::string error);
@@ -77,6 +81,7 @@ class ScriptRun final : public script::Host {
   Session& session_;
   Caller& caller_;
   Rules rules_;
+  std::unique_ptr<KeySearch> search_;  // null unless the script keeps meeting unknown keys
   uint64_t began_ns_;
   uint64_t breathed_ns_;
   int steps_ = kStepsFirst;    // until the next interrupt()

@@ -1,0 +1,135 @@
+#include "cluster/data/transactions/value_fetcher.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/fault_point.h"
+#include "cluster/member/contract/timing.h"
+#include "cluster/topology/features.h"
+
+namespace quoris::data {
+
+namespace {
+
+// Fractions of `transaction-size-limit`.
+constexpr uint64_t kSmallValueDivisor = 64;  // a value up to this size is small
+constexpr uint64_t kSmallValuesDivisor = 2;  // the total of the small values of a batch
+constexpr uint64_t kPinnedValueDivisor = 4;  // fetching a larger value pins its partition
+
+}  // namespace
+
+StepAction ValueFetcher::complete(PartitionIndex partition, const LockSet::Share& share,
+                                  LockStep step) {
+  const bool is_remote = !has_local_replica(context_, partition) ||
+                         QUORIS_FAULT_POINT("data: the sequencer borrows values that it has");
+  step.bytes_max = limit();
+  step.fetches.reserve(step.keys.size());
+  for (size_t i = 0; i < step.keys.size(); ++i) {
+    LockSet::Key& key = *share.requested[i];
+    if (is_remote || key.is_lacking) {
+      step.needs_values = true;
+      key.asked = key.wanted;
+      step.keys[i].cached = raw(cache_.use(key.database, key.name, context_.busy().working_us()));
+      key.was_cached = step.keys[i].cached != 0;
+    }
+    step.fetches.push_back(key.asked);
+  }
+  // The primary alone decides this, as only it reads the step.
+  const topology::Partition* const entry = context_.entry(partition);
+  const topology::Member* const primary =
+      entry == nullptr ? nullptr : context_.map().find(entry->primary.node);
+  if (primary == nullptr || !topology::supports(*primary, topology::Feature::grant_metadata)) {
+    step.fetches.clear();
+    return step;
+  }
+  if (!QUORIS_FAULT_POINT("data: no value is fetched before it is read")) {
+    const uint64_t budget = limit() / kSmallValuesDivisor;
+    step.small_value_bytes = limit() / kSmallValueDivisor;
+    step.small_total_bytes = (budget - std::min(budget, received_bytes_)) / locks_.shares().size();
+  }
+  return SelectiveLockStep{std::move(step)};
+}
+
+void ValueFetcher::on_grant(PartitionIndex partition, const LockSet::Share& share,
+                            const Grant& grant) {
+  received_bytes_ += grant.values.size();
+  if (!grant.metadata) unplanned_bytes_ += grant.values.size();
+  for (const LockSet::Key* const key : share.requested) {
+    if (key->wanted == ValueFetch::never || key->bytes() <= limit() / kSmallValueDivisor) continue;
+    pins_.renew(partition);
+    // A cached value grows without being fetched again.
+    const bool is_fetched = key->was_cached || key->asked == ValueFetch::always;
+    if (is_fetched && key->bytes() > limit() / kPinnedValueDivisor) {
+      pins_.request(partition, share.partition_bytes);
+    }
+  }
+}
+
+Transactions ValueFetcher::fetch_lacking(Transactions& requests) {
+  Transactions leaving;
+  std::set<std::pair<NodeNumber, uint64_t>> held;
+  for (auto next = requests.begin(); next != requests.end();) {
+    const auto one = next++;
+    if (!held.contains(one->connection()) && fetch_for(*one)) continue;
+    held.insert(one->connection());
+    leaving.splice(leaving.end(), requests, one);
+  }
+  return leaving;
+}
+
+bool ValueFetcher::fetch_for(Transaction& transaction) {
+  std::vector<uint64_t>& lacking = transaction.needs.lacking;
+  std::ranges::sort(lacking);
+  lacking.erase(std::unique(lacking.begin(), lacking.end()), lacking.end());
+  uint64_t bytes = 0;
+  uint64_t new_bytes = 0;
+  for (const uint64_t id : lacking) {
+    const LockSet::Key& key = *locks_.find(id);
+    bytes += key.bytes();
+    if (key.wanted != ValueFetch::always) new_bytes += key.bytes();
+  }
+  if (bytes > limit()) {
+    await_replicas(transaction, bytes);
+    return false;
+  }
+  if (new_bytes > 0 && planned_bytes_ + new_bytes > limit()) {
+    transaction.runs_alone = true;
+    return false;
+  }
+  planned_bytes_ += new_bytes;
+  requested_bytes_ += new_bytes;
+  for (const uint64_t id : lacking) {
+    LockSet::Key& key = *locks_.find(id);
+    if (key.wanted != ValueFetch::always) locks_.add_value(key, ValueFetch::always);
+  }
+  return true;
+}
+
+// Chooses the fewest partitions without which the transaction's values fit the limit.
+void ValueFetcher::await_replicas(Transaction& transaction, uint64_t bytes) {
+  std::map<PartitionIndex, uint64_t> lacking;
+  for (const uint64_t id : transaction.needs.lacking) {
+    const LockSet::Key& key = *locks_.find(id);
+    lacking[key.partition] += key.bytes();
+  }
+  ReplicaWait& wait = transaction.replica_wait;
+  while (bytes > limit() && wait.partitions.size() < PinKeeper::kPinsMax) {
+    const auto largest =
+        std::ranges::max_element(lacking, {}, [](const auto& one) { return one.second; });
+    wait.partitions.emplace_back(largest->first,
+                                 locks_.shares().at(largest->first).partition_bytes);
+    bytes -= largest->second;
+    lacking.erase(largest);
+  }
+  if (bytes > limit()) {
+    wait.partitions.clear();
+    transaction.failure = member::TransactionFailure::too_large;
+    return;
+  }
+  QUORIS_REACHED("data: a transaction waits for a local replica");
+  if (wait.since_us == 0) wait.since_us = context_.now_us();
+  wait.retry_us = context_.now_us() + member::timing().pin_retry_us;
+}
+
+}  // namespace quoris::data

@@ -1,0 +1,49 @@
+#include "server/exec/key_use.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/planted.h"
+#include "server/exec/rights/rights.h"
+
+namespace quoris::server {
+
+namespace {
+
+// Key flags cannot identify these: STRLEN has the flags of EXISTS, and DELIFEQ those of DEL.
+constexpr auto kMetadataCommands = std::to_array<std::string_view>(
+    {"DEL", "EXISTS", "EXPIRETIME", "PEXPIRETIME", "PTTL", "TOUCH", "TTL", "TYPE", "UNLINK"});
+
+// A key that the command names twice is unread only if both uses are.
+std::vector<std::string_view> unread_keys(const command::Command& command,
+                                          std::span<const std::string_view> arguments) {
+  const auto keys = command::find_keys(command, arguments);
+  if (!keys) return {};
+  std::vector<std::string_view> read;
+  std::vector<std::string_view> unread;
+  for (const command::FoundKey& key : *keys) {
+    (reads_value(command, key) ? read : unread).push_back(arguments[key.position]);
+  }
+  std::ranges::sort(read);
+  std::erase_if(unread,
+                [&](std::string_view key) { return std::ranges::binary_search(read, key); });
+  std::ranges::sort(unread);
+  return unread;
+}
+
+}  // namespace
+
+bool reads_value(const command::Command& command, const command::FoundKey& key) {
+  if (QUORIS_PLANTED("values: every command fetches its values")) return true;
+  // A pattern of SORT may match the key that it stores to.
+  if ((key.flags & command::key_ow) != 0) return reads_unnamed_keys(command);
+  return command.parent != nullptr ||
+         std::ranges::find(kMetadataCommands, command.spec->name) == kMetadataCommands.end();
+}
+
+bool CommandKeyUse::needs_value(std::string_view key) {
+  if (!unread_) unread_ = unread_keys(command_, arguments_);
+  return !std::ranges::binary_search(*unread_, key);
+}
+
+}  // namespace quoris::server
