@@ -6,8 +6,8 @@
 
 #include "base/field_codec.h"
 #include "base/planted.h"
+#include "cluster/topology/failure_domains.h"
 #include "cluster/topology/features.h"
-#include "cluster/topology/operator_settings.h"
 
 namespace quoris::topology {
 
@@ -25,12 +25,14 @@ struct StoredPin {
 bool is_spread_as_well(const ClusterMap& map, const std::vector<NodeNumber>& nodes,
                        const std::vector<NodeNumber>& others) {
   if (QUORIS_PLANTED("pins: racks are ignored")) return true;
-  const auto holds_for = [&](const auto& domain_of) {
+  const auto holds_for = [&](DomainKind kind) {
+    const FailureDomains domains = failure_domains(map, kind);
     const auto measure = [&](const std::vector<NodeNumber>& replicas) {
-      std::map<std::string, size_t> counts;
+      std::map<uint32_t, size_t> counts;
       size_t fullest = 0;
       for (const NodeNumber node : replicas) {
-        fullest = std::max(fullest, ++counts[domain_of(*map.find(node))]);
+        const auto member = static_cast<size_t>(map.find(node) - map.members.data());
+        fullest = std::max(fullest, ++counts[domains.of_member[member]]);
       }
       return std::pair(counts.size(), fullest);
     };
@@ -38,8 +40,7 @@ bool is_spread_as_well(const ClusterMap& map, const std::vector<NodeNumber>& nod
     const auto [other_domains, other_fullest] = measure(others);
     return own_domains >= other_domains && own_fullest <= other_fullest;
   };
-  return holds_for([&](const Member& member) { return rack_of(map, member); }) &&
-         holds_for([&](const Member& member) { return member.addresses.host; });
+  return holds_for(DomainKind::rack) && holds_for(DomainKind::host);
 }
 
 bool is_valid_pin(const ClusterMap& map, const StoredPin& pin) {

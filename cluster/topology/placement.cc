@@ -12,6 +12,7 @@ Placement::Placement(const ClusterMap& map, size_t limit)
     : map_(map), limit_(limit), ring_(Ring::of(map)), is_even_(spreads_replicas(map)) {
   take_nodes();
   take_table();
+  follow_pins();
   for (size_t partition = 0; partition < holders_.size() && !is_full(); ++partition) {
     if (!is_fixed(partition)) complete(partition);
   }
@@ -76,6 +77,26 @@ void Placement::take_table() {
       const size_t node = index_of(number);
       if (node != kNone) add(partition, node);
     }
+  }
+}
+
+// Each pin widens the bounds by one replica, so that no other partition moves to make up for it.
+void Placement::follow_pins() {
+  for (const auto& [index, replicas] : pins_) {
+    const size_t partition = raw(index);
+    const Partition& entry = map_.partitions[partition];
+    const bool moves = !entry.is_moving() && entry.replicas != replicas && !is_full();
+    for (size_t node = 0; node < nodes_.size(); ++node) {
+      Bounds& bounds = loads_[node].bounds;
+      if (contains(replicas, nodes_[node].number)) {
+        ++bounds.high;
+        if (moves && !holds(partition, node)) add(partition, node);
+      } else {
+        if (bounds.low > 0) --bounds.low;
+        if (moves && holds(partition, node)) remove(partition, node);
+      }
+    }
+    if (moves) note_change(partition);
   }
 }
 
@@ -230,7 +251,8 @@ void Placement::move_replica(size_t partition, size_t from, size_t to) {
 }
 
 bool Placement::is_fixed(size_t partition) const {
-  return map_.partitions[partition].is_moving() || is_blocked(partition);
+  return map_.partitions[partition].is_moving() || is_blocked(partition) ||
+         pins_.contains(static_cast<PartitionIndex>(partition));
 }
 
 void Placement::note_change(size_t partition) {

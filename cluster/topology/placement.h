@@ -16,6 +16,7 @@
 // A partition that moves already is left alone, and counted as it will be, and so is one that has
 // to change but can't (blocked). Members that are down keep what they hold and their share, but get
 // nothing.
+// A pinned partition (pins.h) goes to its nodes first, and stays there.
 // Pure.
 #pragma once
 
@@ -28,6 +29,7 @@
 #include "cluster/topology/balance.h"
 #include "cluster/topology/cluster_map.h"
 #include "cluster/topology/failure_domains.h"
+#include "cluster/topology/pins.h"
 #include "cluster/topology/ring.h"
 
 namespace quoris::topology {
@@ -92,6 +94,7 @@ class Placement {
 
   void take_nodes();
   void take_table();
+  void follow_pins();
   void complete(size_t partition);
   void drop_surplus(size_t partition);
   void fill(size_t partition);
@@ -128,6 +131,7 @@ class Placement {
   const Ring ring_;
   const bool is_even_;        // spreads_replicas()
   bool has_domains_ = false;  // some placements are spread better than others
+  const Pins pins_ = valid_pins(map_);
   uint8_t copies_ = 0;
   uint32_t racks_ = 0;
   std::vector<Node> nodes_;

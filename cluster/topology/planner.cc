@@ -221,8 +221,11 @@ size_t moves_under_way(const ClusterMap& map) {
 Plan make_plan(const ClusterMap& map, size_t at_once) {
   Plan plan;
   if (!map.is_founded()) return plan;
-  plan.cancels =
-      plan_cancels(map, [&map](const Partition& moving) { return is_hopeless(map, moving); });
+  const Pins pins = valid_pins(map);
+  plan.cancels = plan_cancels(map, [&](const Partition& moving) {
+    const auto pin = pins.find(static_cast<PartitionIndex>(&moving - map.partitions.data()));
+    return is_hopeless(map, moving) || (pin != pins.end() && pin->second != moving.future);
+  });
   plan.finished = plan_removals(map);
   plan_steps(map, at_once, plan);
   return plan;

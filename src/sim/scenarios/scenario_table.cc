@@ -40,6 +40,7 @@ extern const ScenarioRow kTransactionOrderScenario;
 extern const ScenarioRow kTransactionQueuesScenario;
 extern const ScenarioRow kTransactionTransfersScenario;
 extern const ScenarioRow kTransactionTtlsScenario;
+extern const ScenarioRow kTransactionValuesScenario;
 extern const ScenarioRow kUniqueKeysScenario;
 
 // NOLINTEND(readability-identifier-naming)
@@ -79,6 +80,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kTransactionQueuesScenario,     //
       &kTransactionTransfersScenario,  //
       &kTransactionTtlsScenario,       //
+      &kTransactionValuesScenario,     //
       &kUniqueKeysScenario,            //
   };
   return kScenarios;
