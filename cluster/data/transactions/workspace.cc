@@ -146,6 +146,7 @@ void Workspace::add_listed_placeholders() {
 void Workspace::on_key(DbIndex db, const store::HashedKey& key) {
   if (!layout_.is_workspace(db)) return;
   const DbIndex database = layout_.number_of(db);
+  if (!ignored_refusals_.empty()) check_refusals(database, key.bytes);
   const uint64_t id = key_id(database, key.hash);
   if (const LockSet::Key* const locked = locks_.find(id)) {
     if (locked->has_placeholder) on_placeholder(*locked, key);
@@ -182,6 +183,7 @@ void Workspace::on_placeholder(const LockSet::Key& locked, const store::HashedKe
   } else if (!met_by_.contains(locked.id)) {
     return;  // this run has replaced or deleted the key
   } else if (use_ != nullptr && !use_->needs_value(key.bytes)) {
+    met_by_.erase(locked.id);  // the command may replace the value that an earlier one has lacked
     return note_unknown(key.bytes);
   }
   is_speculative_ = true;
@@ -199,8 +201,15 @@ bool Workspace::is_searching() const {
          !QUORIS_PLANTED("values: a script finds one key in each run");
 }
 
+void Workspace::check_refusals(DbIndex database, std::string_view key) {
+  if (!std::ranges::binary_search(ignored_refusals_, context_.partition_of(key))) return;
+  is_speculative_ = true;
+  needs_->keys.push_back(needed_key(context_, database, key));
+  std::erase(ignored_refusals_, needs_->keys.back().partition);
+}
+
 void Workspace::require(const Listing& listing) {
-  if (locks_.has(listing)) return;
+  if (locks_.has(listing) && ignored_refusals_.empty()) return;
   is_speculative_ = needs_->is_whole = true;
   if (std::ranges::find(needs_->listings, listing) == needs_->listings.end()) {
     needs_->listings.push_back(listing);
@@ -224,7 +233,7 @@ size_t Workspace::on_count(DbIndex db) {
 
 void Workspace::on_flush(DbIndex /*db*/) {
   has_flushed_ = true;
-  if (!locks_.is_whole()) is_speculative_ = needs_->is_whole = true;
+  if (!locks_.is_whole() || !ignored_refusals_.empty()) is_speculative_ = needs_->is_whole = true;
 }
 
 void Workspace::end_request(std::span<const store::Mutation> mutations) {

@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <span>
 #include <unordered_set>
+#include <utility>
 #include <vector>
 
 #include "cluster/data/context.h"
@@ -46,6 +47,12 @@ class Workspace final : public store::KeyObserver {
     needs_ = &needs;
     has_met_unknown_ = false;
     unknown_key_.reset();
+  }
+
+  // Names the partitions whose refusals the following commands don't obey, in ascending order.
+  // Using one of them makes the run speculative, even if another request has locked the key.
+  void set_ignored_refusals(std::vector<PartitionIndex> partitions) {
+    ignored_refusals_ = std::move(partitions);
   }
 
   // Checks that the request's mutations are covered by locks.
@@ -90,6 +97,7 @@ class Workspace final : public store::KeyObserver {
   void on_placeholder(const LockSet::Key& locked, const store::HashedKey& key);
   void note_unknown(std::string_view key);
   void require(const Listing& listing);
+  void check_refusals(DbIndex database, std::string_view key);
 
   Context& context_;
   store::Store& store_;
@@ -104,6 +112,7 @@ class Workspace final : public store::KeyObserver {
   store::KeyUse* use_ = nullptr;
   std::optional<std::string> unknown_key_;
   bool has_met_unknown_ = false;  // the running request has
+  std::vector<PartitionIndex> ignored_refusals_;
   bool is_speculative_ = false;
   bool has_flushed_ = false;
 };

@@ -15,11 +15,14 @@ extern const ScenarioRow kDamagedValuesScenario;
 extern const ScenarioRow kEvictionScenario;
 extern const ScenarioRow kFailoverScenario;
 extern const ScenarioRow kFlushesScenario;
+extern const ScenarioRow kFullNodeScenario;
 extern const ScenarioRow kIdempotentProducersScenario;
+extern const ScenarioRow kLargeRenamesScenario;
 extern const ScenarioRow kLongScriptsScenario;
 extern const ScenarioRow kMinReplicasScenario;
 extern const ScenarioRow kMixedLevelsScenario;
 extern const ScenarioRow kOutOfMemoryScenario;
+extern const ScenarioRow kOverloadScenario;
 extern const ScenarioRow kOwnKeysScenario;
 extern const ScenarioRow kPipelinesScenario;
 extern const ScenarioRow kQueuesScenario;
@@ -55,11 +58,14 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kEvictionScenario,              //
       &kFailoverScenario,              //
       &kFlushesScenario,               //
+      &kFullNodeScenario,              //
       &kIdempotentProducersScenario,   //
+      &kLargeRenamesScenario,          //
       &kLongScriptsScenario,           //
       &kMinReplicasScenario,           //
       &kMixedLevelsScenario,           //
       &kOutOfMemoryScenario,           //
+      &kOverloadScenario,              //
       &kOwnKeysScenario,               //
       &kPipelinesScenario,             //
       &kQueuesScenario,                //
