@@ -38,6 +38,8 @@ MARKS = {
         "test_cases_cluster.*AtSequencer.*",
         "test_cluster_large.*",
         "test_cluster_long_transactions.Waiting*",
+        "test_cluster_values.NodeDown.*",
+        "test_cluster_values.SidekiqBacklog.*",
         "test_export_transactions.FiveNodes.*",
         "test_failover.Soak.*",
         "test_jobs.*.test_celery",

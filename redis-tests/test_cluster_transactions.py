@@ -394,14 +394,6 @@ class FiveNodes(SharedCluster):
         self.assertIsNone(self.client.call("EVAL", read_first, 0, *jobs))
         self.assertEqual(self.values("jobs:ann"), [str(2 * len(jobs))])
 
-    def test_a_value_over_the_size_limit_is_not_fetched(self):
-        source = self.remote_list(200_000)
-        self.configure("transaction-size-limit", MIB)
-        self.assertRegex(self.client.raw("LMOVE", source, self.a, "LEFT", "RIGHT"),
-                         b"^-ERR nothing was done.*transaction-size-limit")
-        self.assertEqual(run_multi(self.client, ("INCR", self.a), ("INCR", self.b)).plain(), [1, 1])
-        self.assertEqual(self.client.call("LLEN", source), 200_000)
-
 
 class NodeDown(ClusterTest):
     def test_a_script_that_only_publishes_is_not_repeated_after_a_failover(self):

@@ -1,6 +1,7 @@
 // The scenarios of client workloads pass on the code as it is, and each reports a planted bug.
 #include <catch2/catch.hpp>
 #include <numeric>
+#include <set>
 #include <string>
 
 #include "base/planted.h"
@@ -33,6 +34,21 @@ TEST_CASE("client scenarios: transactions stay atomic under crashes and partitio
       run_simulation(small_cluster_with(scenarios, {"--faults", "kill,long_cut"}), 1);
   INFO(complaints_of(report));
   CHECK(report.passed());
+}
+
+TEST_CASE("client scenarios: values that are too large to fetch are pinned", "[sim]") {
+  const SimOptions options = options_of({"--search", "--scenario", "transaction-values", "--nodes",
+      "5", "--replication-factor", "3", "--faults", "none", "--time", "15s"});
+  std::set<std::string> unreached = {"data: a partition is pinned",
+      "server: a speculative script gets a guessed reply",
+      "sim: a committed mutation does not fit a damaged value"};
+  for (uint64_t seed = 1; seed <= 20 && !unreached.empty(); ++seed) {
+    const SimReport report = run_simulation(options, seed);
+    INFO("seed " << seed << ": " << complaints_of(report));
+    REQUIRE(report.passed());
+    std::erase_if(unreached, [&](const std::string& name) { return report.reached.contains(name); });
+  }
+  CHECK(unreached.empty());
 }
 
 TEST_CASE("client scenarios: a failover causes no error at the other nodes", "[sim]") {
