@@ -94,7 +94,7 @@ class Values(FiveNodes):
         for fill, command in itertools.product(fills, commands):
             self.assertEqual(outcome(remote, fill, command), outcome(local, fill, command),
                              (fill, command))
-        self.assertEqual(self.counter("borrowed_bytes"), before)
+            self.assertEqual(self.counter("borrowed_bytes"), before, (fill, command))
 
     def test_a_command_that_reads_the_key_it_replaces_gets_the_value(self):
         key, value = self.new_key(), "7" * 100_000

@@ -37,16 +37,18 @@ TEST_CASE("client scenarios: transactions stay atomic under crashes and partitio
 }
 
 TEST_CASE("client scenarios: values that are too large to fetch are pinned", "[sim]") {
-  const SimOptions options = options_of({"--search", "--scenario", "transaction-values", "--nodes",
-      "5", "--replication-factor", "3", "--faults", "none", "--time", "15s"});
+  const SimOptions options =
+      options_of({"--search", "--scenario", "transaction-values", "--nodes", "5",
+                  "--replication-factor", "3", "--faults", "none", "--time", "15s"});
   std::set<std::string> unreached = {"data: a partition is pinned",
-      "server: a speculative script gets a guessed reply",
-      "sim: a committed mutation does not fit a damaged value"};
+                                     "server: a speculative script gets a guessed reply",
+                                     "sim: a committed mutation does not fit a damaged value"};
   for (uint64_t seed = 1; seed <= 20 && !unreached.empty(); ++seed) {
     const SimReport report = run_simulation(options, seed);
     INFO("seed " << seed << ": " << complaints_of(report));
     REQUIRE(report.passed());
-    std::erase_if(unreached, [&](const std::string& name) { return report.reached.contains(name); });
+    std::erase_if(unreached,
+                  [&](const std::string& name) { return report.reached.contains(name); });
   }
   CHECK(unreached.empty());
 }

@@ -690,12 +690,7 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
                                 .databases = caller.databases},
                                arguments);
   context.know_hash(key.argument, key.hash);
-  if (store::KeyObserver* const observer = storage_.store().observer()) [[unlikely]] {
-    CommandKeyUse use(*observer, command, arguments);
-    spec.handler(context);
-  } else {
-    spec.handler(context);
-  }
+  run_handler(command, context);
   // A reader's reply is no safer than what it tells of.
   const Durability& durability = storage_.durability();
   if (QUORIS_PLANTED("server: a reader does not wait for what it saw")) return;

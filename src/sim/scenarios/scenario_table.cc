@@ -18,6 +18,12 @@ extern const ScenarioRow kFlushesScenario;
 extern const ScenarioRow kFullNodeScenario;
 extern const ScenarioRow kIdempotentProducersScenario;
 extern const ScenarioRow kLargeRenamesScenario;
+extern const ScenarioRow kLivenessScenario;
+extern const ScenarioRow kLivenessFlapScenario;
+extern const ScenarioRow kLivenessLinksScenario;
+extern const ScenarioRow kLivenessMtuScenario;
+extern const ScenarioRow kLivenessRackScenario;
+extern const ScenarioRow kLivenessSlowScenario;
 extern const ScenarioRow kLongScriptsScenario;
 extern const ScenarioRow kMinReplicasScenario;
 extern const ScenarioRow kMixedLevelsScenario;
@@ -61,6 +67,12 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kFullNodeScenario,              //
       &kIdempotentProducersScenario,   //
       &kLargeRenamesScenario,          //
+      &kLivenessScenario,              //
+      &kLivenessFlapScenario,          //
+      &kLivenessLinksScenario,         //
+      &kLivenessMtuScenario,           //
+      &kLivenessRackScenario,          //
+      &kLivenessSlowScenario,          //
       &kLongScriptsScenario,           //
       &kMinReplicasScenario,           //
       &kMixedLevelsScenario,           //

@@ -1,7 +1,7 @@
 // Scenario: transactions on values of which the sequencer has no replica, under a tiny
 // `transaction-size-limit`.
 //
-// In each round a client writes new keys, sends transactions whose replies it knows, and deletes the
+// In each round a client writes new keys, sends transactions with known replies, and deletes the
 // keys. Some values exceed the limit, so their partitions must be pinned. The pins themselves must
 // respect their limit, the racks and `maxmemory`, and must expire.
 #include <fmt/format.h>
