@@ -109,6 +109,14 @@ spec:
         runAsGroup: 6379
         fsGroup: 6379
         seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels: {app: quoris}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -122,6 +130,8 @@ spec:
           env:
             - name: QUORIS_NODE_ID
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: QUORIS_RACK
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - name: POD_NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: POD_UID
@@ -142,6 +152,11 @@ spec:
             - {name: redis, containerPort: 6379}
             - {name: cluster, containerPort: 16379}
             - {name: http, containerPort: 8080}
+          # Kubernetes removes a terminating pod from the Service while this hook runs. After it, the
+          # node fails its readiness check for 7 s, for load balancers that check pods directly.
+          lifecycle:
+            preStop:
+              exec: {command: [sleep, "5"]}
           livenessProbe:
             httpGet: {path: /health/live, port: http}
             periodSeconds: 10
