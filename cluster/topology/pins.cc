@@ -1,6 +1,7 @@
 #include "cluster/topology/pins.h"
 
 #include <algorithm>
+#include <array>
 #include <tuple>
 #include <utility>
 
@@ -20,30 +21,42 @@ struct StoredPin {
   static constexpr FieldList<&StoredPin::partition, &StoredPin::replicas> kFields{};
 };
 
-// Returns true if `nodes` are on at least as many racks as `others`, and no rack has more of them
-// than the fullest rack of `others`. The same must hold for hosts.
-bool is_spread_as_well(const ClusterMap& map, const std::vector<NodeNumber>& nodes,
-                       const std::vector<NodeNumber>& others) {
-  if (QUORIS_PLANTED("pins: racks are ignored")) return true;
-  const auto holds_for = [&](DomainKind kind) {
-    const FailureDomains domains = failure_domains(map, kind);
-    const auto measure = [&](const std::vector<NodeNumber>& replicas) {
-      std::map<uint32_t, size_t> counts;
-      size_t fullest = 0;
-      for (const NodeNumber node : replicas) {
-        const auto member = static_cast<size_t>(map.find(node) - map.members.data());
-        fullest = std::max(fullest, ++counts[domains.of_member[member]]);
-      }
-      return std::pair(counts.size(), fullest);
-    };
-    const auto [own_domains, own_fullest] = measure(nodes);
-    const auto [other_domains, other_fullest] = measure(others);
-    return own_domains >= other_domains && own_fullest <= other_fullest;
-  };
-  return holds_for(DomainKind::rack) && holds_for(DomainKind::host);
-}
+// Compares sets of replicas by their spread over racks and hosts.
+class SpreadOrder {
+ public:
+  explicit SpreadOrder(const ClusterMap& map)
+      : map_(map),
+        kinds_{failure_domains(map, DomainKind::rack), failure_domains(map, DomainKind::host)} {}
 
-bool is_valid_pin(const ClusterMap& map, const StoredPin& pin) {
+  // Returns true if `nodes` are in at least as many domains of each kind as `others`, and no domain
+  // has more of them than the fullest domain of `others`.
+  [[nodiscard]] bool is_as_good(const std::vector<NodeNumber>& nodes,
+                                const std::vector<NodeNumber>& others) const {
+    if (QUORIS_PLANTED("pins: racks are ignored")) return true;
+    return std::ranges::all_of(kinds_, [&](const FailureDomains& domains) {
+      const auto [own_domains, own_fullest] = measure(domains, nodes);
+      const auto [other_domains, other_fullest] = measure(domains, others);
+      return own_domains >= other_domains && own_fullest <= other_fullest;
+    });
+  }
+
+ private:
+  [[nodiscard]] std::pair<size_t, size_t> measure(const FailureDomains& domains,
+                                                  const std::vector<NodeNumber>& nodes) const {
+    std::map<uint32_t, size_t> counts;
+    size_t fullest = 0;
+    for (const NodeNumber node : nodes) {
+      const auto member = static_cast<size_t>(map_.find(node) - map_.members.data());
+      fullest = std::max(fullest, ++counts[domains.of_member[member]]);
+    }
+    return {counts.size(), fullest};
+  }
+
+  const ClusterMap& map_;
+  std::array<FailureDomains, 2> kinds_;
+};
+
+bool is_valid_pin(const ClusterMap& map, const SpreadOrder& spread, const StoredPin& pin) {
   const Partition* const entry = map.find(pin.partition);
   if (entry == nullptr || !is_node_set(pin.replicas)) return false;
   const auto may_hold = [&](NodeNumber node) {
@@ -54,8 +67,8 @@ bool is_valid_pin(const ClusterMap& map, const StoredPin& pin) {
   if (pin.replicas.size() != map.replication_wanted) return false;
   if (!std::ranges::all_of(pin.replicas, may_hold)) return false;
   // Partition 0 is never pinned, so it shows what a new rack or host has made possible.
-  return is_spread_as_well(map, pin.replicas, entry->replicas) &&
-         (entry->is_moving() || is_spread_as_well(map, pin.replicas, map.partitions[0].replicas));
+  return spread.is_as_good(pin.replicas, entry->replicas) &&
+         (entry->is_moving() || spread.is_as_good(pin.replicas, map.partitions[0].replicas));
 }
 
 }  // namespace
@@ -65,9 +78,10 @@ Pins valid_pins(const ClusterMap& map) {
   if (value == nullptr || !supports(map, Feature::partition_pins)) return {};
   const auto stored = decode_fields<std::vector<StoredPin>>(*value);
   if (!stored) return {};
+  const SpreadOrder spread(map);
   Pins pins;
   for (const StoredPin& pin : *stored) {
-    if (is_valid_pin(map, pin)) pins.emplace(pin.partition, pin.replicas);
+    if (is_valid_pin(map, spread, pin)) pins.emplace(pin.partition, pin.replicas);
   }
   return pins;
 }
@@ -89,6 +103,7 @@ std::optional<std::vector<NodeNumber>> choose_pinned_replicas(
     return std::tuple(can_take_data(*map.find(node)), is_wanted(node), node == entry.primary.node,
                       node);
   };
+  const SpreadOrder spread(map);
   std::vector<NodeNumber> replicas = entry.settled();
   for (const NodeNumber newcomer : wanted) {
     if (contains(replicas, newcomer)) continue;
@@ -99,12 +114,12 @@ std::optional<std::vector<NodeNumber>> choose_pinned_replicas(
       std::vector<NodeNumber> changed = replicas;
       std::ranges::replace(changed, replaced, newcomer);
       std::ranges::sort(changed);
-      if (!is_spread_as_well(map, changed, replicas)) continue;
+      if (!spread.is_as_good(changed, replicas)) continue;
       replicas = std::move(changed);
       break;
     }
   }
-  if (!contains(replicas, wanted.front()) || !is_valid_pin(map, {partition, replicas})) {
+  if (!contains(replicas, wanted.front()) || !is_valid_pin(map, spread, {partition, replicas})) {
     return std::nullopt;
   }
   return replicas;

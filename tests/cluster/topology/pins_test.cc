@@ -62,6 +62,7 @@ TEST_CASE("pins: a pin gives way to the cluster's other needs", "[topology]") {
   SECTION("the replication factor changes") { cluster.must(SetReplicationFactor{.wanted = 2}); }
   SECTION("a member is downgraded") { cluster.map.find(first)->program = "0.2.0"; }
   SECTION("two of its nodes share a host") {
+    ++cluster.map.find(first)->addresses.cluster_port;
     cluster.map.find(first)->addresses.host = cluster.map.find(cluster.wanted[1])->addresses.host;
   }
   SECTION("the setting is malformed") {
