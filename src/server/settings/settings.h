@@ -126,6 +126,7 @@ struct SettingValues {
   uint64_t replication_buffer_limit = 64 * kMiB;
   int64_t repair_interval_s = 30;
   int64_t moves_per_second = 0;   // 0: no limit
+  int64_t degraded_latency = 50;  // milliseconds; 0: no node is marked as degraded
   int64_t maxmemory_clients = 0;  // bytes; negative: percent of maxmemory
   EvictionPolicy maxmemory_policy = EvictionPolicy::noeviction;
   int64_t maxmemory_samples = 5;
