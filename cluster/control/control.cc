@@ -239,10 +239,23 @@ void Control::on_link_down(bus::PeerId peer, bus::LinkKind link, bus::EndReason 
 }
 
 Status Control::on_message(const bus::Sender& from, bus::Words words) {
+  if (HealthMonitor::takes(words)) return on_health_message(from, words);
   auto decoded = bus::Channel<ControlMessages>::decode(from, words);
   if (!decoded) return decoded.error();
   if (from.number == topology::kNoNode) peers_.note_stranger(from.peer);
   std::visit([&](const auto& message) { dispatch(from, message); }, *decoded);
+  return ok();
+}
+
+Status Control::on_health_message(const bus::Sender& from, bus::Words words) {
+  if (!context_.is_taking_part()) return ok();
+  const auto relayed = health_.on_message(from, words, *gossip_);
+  if (!relayed) return relayed.error();
+  if (!*relayed) return ok();
+  const std::optional<bus::PeerId> peer = links_.find((*relayed)->from);
+  if (!peer) return ok();
+  const bus::Sender origin{.peer = *peer, .number = (*relayed)->from};
+  std::visit([&](const auto& message) { dispatch(origin, message); }, (*relayed)->message);
   return ok();
 }
 
@@ -337,6 +350,7 @@ void Control::do_what_is_due() {
     publish_notes();
     announcer_.run(leader() != raft::kNobody);
   }
+  if (raft_ != nullptr && health_.due_us() <= now) health_.run(*raft_, *gossip_, is_breathing_);
   proposals_.own().give_up(now);
   if (raft_ != nullptr) proposals_.send_due(*raft_);
 }
@@ -450,7 +464,7 @@ void Control::note_commit() {
 uint64_t Control::next_due_us() const {
   uint64_t due = kNever;
   if (raft_ != nullptr) due = std::min({due, raft_->wake_at_us(), leases_.renewal_due_us()});
-  if (gossip_ != nullptr) due = std::min(due, gossip_->next_due_us());
+  if (gossip_ != nullptr) due = std::min({due, gossip_->next_due_us(), health_.due_us()});
   if (commit_due_us_ != 0) due = std::min(due, commit_due_us_);
   if (phase_ == Phase::newcomer) due = std::min(due, joiner_.due_us());
   if (raft_ != nullptr && raft_->is_leader()) due = std::min(due, duties_.due_us());
@@ -490,6 +504,7 @@ void Control::map_changed(const topology::ClusterMap& before) {
   proposals_.own().on_applied(map_.version);
   // From now on the members are those of the map, not those of the log as it was at the start.
   if (peers_.take_end_of_ahead(before.version)) update_peers();
+  log_degraded_members(context_, before);
   if (before.members == map_.members && before.partitions == map_.partitions) return;
   log_member_changes(context_, before, *gossip_, time_);
   if (before.find(self_.number) != nullptr && context_.own_entry() == nullptr) {

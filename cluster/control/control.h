@@ -163,6 +163,8 @@ class Control final : private raft::StorageOwner {
   // Returns true if gossip shows that another member is alive and fit to be a primary.
   [[nodiscard]] bool is_well(NodeNumber member) const;
 
+  [[nodiscard]] const HealthMonitor& health() const { return health_; }
+
   // The protocol versions of the members that this node has met: see PeerDirectory.
   [[nodiscard]] std::vector<NodeNumber> members_before(uint16_t protocol) const {
     return peers_.members_before(protocol);
@@ -258,6 +260,7 @@ class Control final : private raft::StorageOwner {
 
   template <class Message>
   void dispatch(const bus::Sender& from, const Message& message);
+  [[nodiscard]] Status on_health_message(const bus::Sender& from, bus::Words words);
   void note_lateness();
   void on_timer();
   void pump();
@@ -306,7 +309,8 @@ class Control final : private raft::StorageOwner {
   LocalStatus status_{context_, peers_, time_};
   LeaseKeeper leases_{context_, peers_, time_, status_};
   Forming forming_;
-  DutyRunner duties_{context_, time_, status_, leases_.grants(), forming_};
+  HealthMonitor health_{context_, links_, peers_};
+  DutyRunner duties_{context_, time_, status_, leases_.grants(), forming_, health_};
   ProposalRouter proposals_{context_, peers_, duties_};
   MapApplier applier_{context_, map_, peers_, proposals_};
   Joiner joiner_{context_, self_, links_};

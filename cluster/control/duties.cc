@@ -7,6 +7,7 @@
 #include "base/planted.h"
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/cluster_views.h"
+#include "cluster/topology/degraded.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/merge.h"
 #include "cluster/topology/operator_settings.h"
@@ -53,10 +54,10 @@ class Decider {
       const bool is_back = member.state == MemberState::down && seen.alive_us > return_us;
       if (member.state != MemberState::up && !is_back) return false;
       return seen.health == Health::alive && seen.was_heard && seen.boot == member.boot &&
-             seen.silent_us > limits_.link_away_us;
+             std::max(seen.silent_us, seen.unlinked_us) > limits_.link_away_us;
     };
     if (limits_.link_away_us == 0 || !std::ranges::any_of(map_.members, is_cut_off)) return;
-    orders_.hand_over = true;
+    orders_.lacks_link = true;
   }
 
   void look_at_voters() {
@@ -157,14 +158,16 @@ class Decider {
 
   // A member that declines partitions stays up, but it is stopping or its disk takes no writes.
   [[nodiscard]] NodeNumber choose_client_master() const {
-    const auto declines = [](const MemberView& seen) {
-      return (seen.flags & membership::Notes::kDeclinesPartitions) != 0;
+    const auto declines = [this](NodeNumber node) {
+      return (view_.look(node).flags & membership::Notes::kDeclinesPartitions) != 0 ||
+             topology::is_degraded(map_, node);
     };
     const NodeNumber master = topology::client_master(map_);
-    if (!declines(view_.look(master))) return master;
+    if (!declines(master)) return master;
     const auto successor = std::ranges::find_if(map_.members, [&](const Member& member) {
       const MemberView seen = view_.look(member.number);
-      return member.state == MemberState::up && seen.health == Health::alive && !declines(seen);
+      return member.state == MemberState::up && seen.health == Health::alive &&
+             !declines(member.number);
     });
     return successor != map_.members.end() ? successor->number : master;
   }

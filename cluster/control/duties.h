@@ -8,8 +8,8 @@
 //  - Raft: every member learns, an odd number of up to seven votes (two of two); one change at a
 //    time. A voter's place is never given up because it is down or its disk fails, only to
 //    somebody else.
-//  - Links: while a member answers others, but not the leader, another voter is the better leader,
-//    or that member would get neither leases nor the map.
+//  - Links: while a member answers others, but not the leader, another voter may be the better
+//    leader. Until then that member gets leases and the map only through a relay.
 //  - Partitions: who is without a primary gets one; the planner's next steps. Where data is shared
 //    they move through joint epochs, some at a time, or all while there are no keys; else they hold
 //    nothing that others would have to fetch, and are placed at once. While moves are paused those
@@ -47,9 +47,10 @@ struct MemberView {
   bool has_caught_up = false;      // its Raft answers, and its log is near the leader's end
   bool lacks_map = false;          // it has not acknowledged the log entry of the current map
   bool is_lease_over = false;
-  uint64_t down_us = 0;    // since when gossip takes it for down; 0: it doesn't
-  uint64_t alive_us = 0;   // the same for alive
-  uint64_t silent_us = 0;  // since when its Raft has not been heard
+  uint64_t down_us = 0;      // since when gossip takes it for down; 0: it doesn't
+  uint64_t alive_us = 0;     // the same for alive
+  uint64_t silent_us = 0;    // since when its Raft has not been heard
+  uint64_t unlinked_us = 0;  // for how long the leader has had no direct link to it
 };
 
 class LeaderView {
@@ -82,6 +83,7 @@ struct Orders {
   std::optional<raft::Change> configuration;
   std::vector<NodeNumber> withhold;  // leases; of all others they may be granted
   bool hand_over = false;            // this node is not to lead any more
+  bool lacks_link = false;           // a voter that reaches more members should lead
 };
 
 class Duties {

@@ -1,6 +1,8 @@
 #include "cluster/control/duty_runner.h"
 
 #include <algorithm>
+#include <optional>
+#include <utility>
 
 #include "base/planted.h"
 
@@ -18,6 +20,7 @@ class DutyRunner::View final : public LeaderView {
     const Context& context = runner_.context_;
     MemberView view;
     view.is_lease_over = runner_.grants_.is_over(node, now_us_);
+    view.unlinked_us = runner_.health_.unlinked_us(node);
     const auto& followers = raft_.followers();
     if (const auto found = followers.find(node); found != followers.end()) {
       const uint64_t match = raw(found->second.match());
@@ -113,6 +116,7 @@ bool DutyRunner::run(raft::Raft* raft, const membership::Gossip* gossip) {
       grants_.allow(member.number);
     }
   }
+  if (orders.changes.empty()) orders.changes = health_.judge().verdicts(context_.map);
   forming_.add_merge(orders.changes);
   forming_.add_end_of_forming(orders.changes, raft->configuration().voters.size());
   bool has_proposed = false;
@@ -129,14 +133,28 @@ bool DutyRunner::run(raft::Raft* raft, const membership::Gossip* gossip) {
       has_proposed = true;
     }
   }
-  if (orders.hand_over) {
-    // A successor that is no better would hand leadership back, but a stopping node accepts any.
-    const NodeNumber successor = best_successor(*raft, *gossip);
-    if (successor != raft::kNobody || context_.phase == Phase::stopping) {
-      static_cast<void>(raft->hand_over(now, successor));
-    }
-  }
+  hand_over(*raft, *gossip, orders);
   return has_proposed;
+}
+
+void DutyRunner::hand_over(raft::Raft& raft, const membership::Gossip& gossip,
+                           const Orders& orders) {
+  const NodeNumber self = context_.self.number;
+  const bool is_degraded = topology::is_degraded(context_.map, self) &&
+                           !QUORIS_PLANTED("health: a degraded node stays the leader");
+  if (!orders.hand_over && !orders.lacks_link && !is_degraded) return;
+  // A successor that is no better would hand leadership back, but a stopping node accepts any.
+  const NodeNumber successor = best_successor(raft, gossip);
+  if (successor == raft::kNobody && context_.phase != Phase::stopping) return;
+  if (!orders.hand_over) {
+    if (topology::is_degraded(context_.map, successor)) return;
+    // An older release sends no reports, and is given a try.
+    const std::optional<size_t> unreached = health_.unreached_by(successor, gossip);
+    const bool reaches_more = !unreached || unreached < health_.unreached_by(self, gossip) ||
+                              QUORIS_PLANTED("health: leadership goes to a node that is no better");
+    if (!is_degraded && !reaches_more) return;
+  }
+  static_cast<void>(raft.hand_over(context_.now_us(), successor));
 }
 
 NodeNumber DutyRunner::best_successor(const raft::Raft& raft,
@@ -145,15 +163,21 @@ NodeNumber DutyRunner::best_successor(const raft::Raft& raft,
   constexpr uint32_t kHarmless = Notes::kClockKnown | Notes::kHasLoaded | Notes::kHasHints |
                                  Notes::kBehind | Notes::kSpare | Notes::kDamaged;
   const View view(*this, raft, gossip);
+  const auto defects = [&](NodeNumber voter) {
+    return std::pair(topology::is_degraded(context_.map, voter),
+                     health_.unreached_by(voter, gossip).value_or(0));
+  };
+  NodeNumber best = raft::kNobody;
   for (const NodeNumber voter : raft.configuration().voters) {
     const Member* member = context_.map.find(voter);
     const MemberView seen = view.look(voter);
     const bool is_here = member != nullptr && member->state == MemberState::up &&
                          !member->departs && seen.health == membership::Health::alive &&
                          (seen.flags & ~kHarmless) == 0 && seen.has_caught_up;
-    if (voter != context_.self.number && is_here) return voter;
+    if (voter == context_.self.number || !is_here || seen.unlinked_us > 0) continue;
+    if (best == raft::kNobody || defects(voter) < defects(best)) best = voter;
   }
-  return raft::kNobody;
+  return best;
 }
 
 }  // namespace quoris::control

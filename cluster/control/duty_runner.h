@@ -4,6 +4,7 @@
 
 #include "cluster/control/duties.h"
 #include "cluster/control/forming.h"
+#include "cluster/control/health_monitor.h"
 #include "cluster/control/leases.h"
 
 namespace quoris::control {
@@ -11,8 +12,13 @@ namespace quoris::control {
 class DutyRunner {
  public:
   DutyRunner(const Context& context, const Timekeeper& time, const LocalStatus& status,
-             LeaseGrants& grants, Forming& forming)
-      : context_(context), time_(time), status_(status), grants_(grants), forming_(forming) {}
+             LeaseGrants& grants, Forming& forming, const HealthMonitor& health)
+      : context_(context),
+        time_(time),
+        status_(status),
+        grants_(grants),
+        forming_(forming),
+        health_(health) {}
 
   // Acts if the period is over or the map has changed. True if it has proposed something. Both
   // pointers are null on a newcomer.
@@ -29,13 +35,14 @@ class DutyRunner {
 
   [[nodiscard]] bool has_unapplied_proposals() const { return context_.map.version < proposed_; }
 
-  // A healthy voter whose log is nearly complete; kNobody leaves the choice to Raft.
+  // The best connected of the healthy voters whose log is nearly complete; kNobody leaves the choice to Raft.
   [[nodiscard]] NodeNumber best_successor(const raft::Raft& raft,
                                           const membership::Gossip& gossip) const;
 
  private:
   class View;
 
+  void hand_over(raft::Raft& raft, const membership::Gossip& gossip, const Orders& orders);
   [[nodiscard]] bool hand_over_if_slow(raft::Raft& raft, const membership::Gossip& gossip,
                                        uint64_t now);
 
@@ -44,6 +51,7 @@ class DutyRunner {
   const LocalStatus& status_;
   LeaseGrants& grants_;
   Forming& forming_;
+  const HealthMonitor& health_;
   Duties duties_;
   uint64_t due_us_ = 0;
   uint64_t leads_since_us_ = 0;  // when the leader or the term last changed

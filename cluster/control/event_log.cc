@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "cluster/topology/cluster_views.h"
+#include "cluster/topology/degraded.h"
 
 namespace quoris::control {
 
@@ -42,6 +43,12 @@ std::string why_stale(const Member& member, const membership::Gossip& gossip,
   return fmt::format(": its clock is off by {} ms", offset_us / 1000);
 }
 
+std::string_view why_degraded(topology::Degradation reason) {
+  if (reason == topology::Degradation::slow) return "it answers much later than the other nodes";
+  if (reason == topology::Degradation::flapping) return "it has failed repeatedly";
+  return "data or the cluster map does not get through to it";
+}
+
 }  // namespace
 
 void log_member_changes(const Context& context, const topology::ClusterMap& before,
@@ -59,6 +66,21 @@ void log_member_changes(const Context& context, const topology::ClusterMap& befo
                       raw(old.number));
   }
   if (!is_pair(before)) warn_if_two_members(context);
+}
+
+void log_degraded_members(const Context& context, const topology::ClusterMap& before) {
+  for (const Member& member : context.map.members) {
+    const topology::Degradation reason = topology::degradation_of(context.map, member.number);
+    if (reason == topology::degradation_of(before, member.number)) continue;
+    if (reason == topology::Degradation::none) {
+      context.log.write(LogLevel::notice, "cluster: {} (node {}) is no longer degraded",
+                        member.name, raw(member.number));
+    } else {
+      context.log.write(LogLevel::warning, "cluster: {} (node {}) is degraded ({}): {}",
+                        member.name, raw(member.number), topology::name_of(reason),
+                        why_degraded(reason));
+    }
+  }
 }
 
 void warn_if_two_members(const Context& context) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "cluster/bus/bus_options.h"
+#include "cluster/control/health_options.h"
 #include "cluster/membership/options.h"
 #include "cluster/raft/raft.h"
 
@@ -14,6 +15,7 @@ struct Options {
   bus::BusOptions bus;
   raft::Options raft;  // `self` is filled in
   membership::Options gossip;
+  HealthOptions health;
 
   // A holder asks whenever the leader's heartbeat has come, in the packet that answers it, and is
   // answered with the next one; if none comes it asks so often. A lease lasts no longer than the

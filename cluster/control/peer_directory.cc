@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/field_codec.h"
 #include "cluster/topology/map_change.h"
 
 namespace quoris::control {
@@ -27,6 +28,16 @@ bool is_loopback(std::string_view host) {
 std::string host_of(const std::string& address) {
   const Result<HostPort> parsed = parse_host_port(address);
   return parsed ? parsed->host : std::string();
+}
+
+void PeerDirectory::send_relayed(NodeNumber to, const RelayedMessage& message) {
+  const Relay& relay = relays_.at(to);
+  const Relayed relayed{.from = context_.self.number,
+                        .from_boot = context_.self.file.boot,
+                        .to = to,
+                        .to_boot = relay.boot,
+                        .message = encode_fields(message)};
+  static_cast<void>(bus::Channel<HealthMessages>(links_).send(relay.via, relayed));
 }
 
 void PeerDirectory::update_bus() {

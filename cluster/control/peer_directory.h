@@ -11,11 +11,13 @@
 
 #include <map>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include "cluster/bus/channel.h"
 #include "cluster/control/context.h"
+#include "cluster/control/health_messages.h"
 #include "cluster/control/messages.h"
 #include "cluster/raft/types.h"
 
@@ -35,12 +37,23 @@ class PeerDirectory {
   // Sends to a member or a stranger. A message that cannot be sent is lost: all protocols retry.
   template <class Message>
   void send(NodeNumber to, const Message& message) {
+    if constexpr (std::is_constructible_v<RelayedMessage, Message>) {
+      if (relays_.contains(to)) return send_relayed(to, message);
+    }
     if (links_.find(to)) {
       static_cast<void>(channel_.send(to, message));
     } else if (const auto stranger = strangers_.find(to); stranger != strangers_.end()) {
       static_cast<void>(channel_.send(stranger->second, message));
     }
   }
+
+  struct Relay {
+    NodeNumber via{0};
+    BootNumber boot{0};  // of the receiver
+  };
+
+  // Sets the members to which send() goes through a relay.
+  void set_relays(std::map<NodeNumber, Relay> relays) { relays_ = std::move(relays); }
 
   // Gives the bus this node's handshake data, and the members and seeds to connect to.
   void update_bus();
@@ -103,6 +116,8 @@ class PeerDirectory {
   [[nodiscard]] bool is_alone_with_seeds() const { return is_alone_with_seeds_; }
 
  private:
+  void send_relayed(NodeNumber to, const RelayedMessage& message);
+
   const Context& context_;
   const topology::ClusterMap& map_;
   bus::Links& links_;
@@ -113,6 +128,7 @@ class PeerDirectory {
   std::map<NodeNumber, bus::PeerId> strangers_;
   std::map<NodeNumber, uint16_t> versions_;
   std::map<NodeNumber, HostPort> moved_;
+  std::map<NodeNumber, Relay> relays_;
   bool has_moved_ = false;
   std::vector<HostPort> seeds_;
   bool is_alone_with_seeds_ = false;

@@ -4,6 +4,7 @@
 
 #include "cluster/bus/channel_messages.h"
 #include "cluster/bus/message_table.h"
+#include "cluster/control/health_messages.h"
 #include "cluster/control/messages.h"
 #include "cluster/data/messages.h"
 #include "cluster/member/busy_messages.h"
@@ -14,7 +15,7 @@ namespace quoris::member {
 using DataMessages = bus::MessageTable<bus::Row<"TURN", 60, bus::LinkKind::data, data::Frame>,
                                        bus::Row<"WORD", 61, bus::LinkKind::data, Notification>>;
 
-using AllMessages =
-    bus::JoinedTable<bus::ChannelMessages, control::ControlMessages, DataMessages, BusyMessages>;
+using AllMessages = bus::JoinedTable<bus::ChannelMessages, control::ControlMessages, DataMessages,
+                                     BusyMessages, control::HealthMessages>;
 
 }  // namespace quoris::member

@@ -7,6 +7,7 @@
 #include "base/fault_point.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/degraded.h"
 #include "cluster/topology/planner.h"
 #include "cluster/topology/primaries.h"
 
@@ -52,7 +53,11 @@ void PrimaryTransfers::check(data::Replicator& replicator, uint64_t now_us) {
   if (gives_all_) {
     choose_of_all(replicator);
   } else {
-    choose_for_balance(now_us);
+    if (topology::is_degraded(member_.map(), member_.number())) {
+      choose_of_all(replicator);
+    } else {
+      choose_for_balance(now_us);
+    }
     choose_outvoted(replicator);
     if (wanted_.empty() && QUORIS_FAULT_POINT("member: a primary hands over without need")) {
       choose_of_all(replicator);
@@ -74,7 +79,9 @@ void PrimaryTransfers::choose_of_all(const data::Replicator& replicator) {
   if (choices.empty()) return;
   std::vector<NodeNumber> unfit;
   for (const topology::Member& member : map.members) {
-    if (!member_.is_well(member.number)) unfit.push_back(member.number);
+    // A degraded node is a better primary only than one that is stopping or has no disk.
+    const bool is_no_better = !gives_all_ && topology::is_degraded(map, member.number);
+    if (is_no_better || !member_.is_well(member.number)) unfit.push_back(member.number);
   }
   wanted_ = topology::choose_successors(map, member_.number(), unfit, choices);
 }

@@ -103,6 +103,7 @@ void Switchboard::dispatch_events() {
     data_->on_lease(*control_->first_lease_map());
   }
   for (const LinkEvent& news : std::exchange(link_events_, {})) {
+    if (news.link == bus::LinkKind::data && bypassed_.contains(news.member)) continue;
     switch (news.kind) {
       case LinkEvent::Kind::up:
         data_->on_link_up(news.member, news.link);
@@ -115,6 +116,22 @@ void Switchboard::dispatch_events() {
         break;
     }
   }
+  follow_bypasses();
+}
+
+// The data path looks for a relay when it is told that a link is down.
+void Switchboard::follow_bypasses() {
+  constexpr bus::LinkKind kLink = bus::LinkKind::data;
+  const std::set<NodeNumber>& wanted = control_->health().bypassed();
+  if (wanted == bypassed_) return;
+  for (const NodeNumber member : wanted) {
+    if (!bypassed_.contains(member) && bus_.is_up(member, kLink))
+      data_->on_link_down(member, kLink);
+  }
+  for (const NodeNumber member : bypassed_) {
+    if (!wanted.contains(member) && bus_.is_up(member, kLink)) data_->on_link_up(member, kLink);
+  }
+  bypassed_ = wanted;
 }
 
 }  // namespace quoris::member

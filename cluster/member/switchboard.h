@@ -7,6 +7,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -63,6 +64,7 @@ class Switchboard final : private bus::BusOwner {
   [[nodiscard]] bool has_events() const;
   [[nodiscard]] bool may_report_lease() const;
   void dispatch_events();
+  void follow_bypasses();
 
   bus::Bus bus_;
   control::Control* control_ = nullptr;
@@ -74,6 +76,7 @@ class Switchboard final : private bus::BusOwner {
   // forgotten the node number by the time a link goes down.
   std::map<std::pair<bus::PeerId, bus::LinkKind>, NodeNumber> up_;
   std::vector<LinkEvent> link_events_;
+  std::set<NodeNumber> bypassed_;  // their data links count as down, even while they are open
   LogIndex told_map_{0};
   bool is_lease_told_ = false;
 };

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/topology/balance.h"
+#include "cluster/topology/degraded.h"
 #include "cluster/topology/placement.h"
 #include "cluster/topology/primaries.h"
 
@@ -35,12 +36,17 @@ class PrimaryPlacement {
   }
 
  private:
+  [[nodiscard]] bool takes_primaries(size_t index) const {
+    const Placement::Node& node = placement_.nodes()[index];
+    return node.takes && !is_degraded(map_, node.number);
+  }
+
   // No more than the copies that a node holds.
   void take_shares() {
     std::vector<Claim> claims;
     for (size_t i = 0; i < placement_.nodes().size(); ++i) {
       const Placement::Node& node = placement_.nodes()[i];
-      const uint64_t high = node.takes ? placement_.loads()[i].items * kShareUnit : 0;
+      const uint64_t high = takes_primaries(i) ? placement_.loads()[i].items * kShareUnit : 0;
       claims.push_back({.weight = node.weight, .low = 0, .high = high});
     }
     const auto shares = divide(map_.partitions.size() * kShareUnit, claims);
@@ -48,7 +54,7 @@ class PrimaryPlacement {
       loads_.push_back({.items = 0,
                         .share = shares[i],
                         .bounds = bounds_of(shares[i], kPrimarySlack),
-                        .takes = placement_.nodes()[i].takes});
+                        .takes = takes_primaries(i)});
     }
   }
 

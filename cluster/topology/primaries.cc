@@ -4,6 +4,7 @@
 #include <iterator>
 #include <tuple>
 
+#include "cluster/topology/degraded.h"
 #include "cluster/topology/operator_settings.h"
 
 namespace quoris::topology {
@@ -57,7 +58,7 @@ class Chooser {
       const bool is_synced = std::ranges::find(choice.synced, node) != choice.synced.end();
       const bool is_replica = contains(map_.find(choice.partition)->replicas, node);
       const bool is_up = map_.find(node)->state == MemberState::up;
-      return std::tuple(!is_synced, !is_replica, !is_up);
+      return std::tuple(!is_synced, !is_replica, is_degraded(map_, node), !is_up);
     };
     if (defects(a) != defects(b)) return defects(a) < defects(b);
     const uint64_t of_a = uint64_t{counts_[raw(a)]} * weights_[raw(b)];

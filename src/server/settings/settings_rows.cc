@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cluster/topology/cluster_map.h"
+#include "cluster/topology/degraded.h"
 #include "server/settings/setting_row.h"
 #include "server/settings/special_settings.h"
 
@@ -646,6 +647,15 @@ constexpr SettingRow kRows[] = {
              "its primary is repaired, and the repair is logged. A check costs a few bytes per "
              "partition. A background scrub also rereads and compares the values in memory, "
              "which takes a few milliseconds per second. 0: never."},
+    {.name = "degraded-latency",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis | in_map,
+     .kind = Integer{.field = &V::degraded_latency,
+                     .low = 0,
+                     .high = int64_t{topology::kDegradedLatencyMaxMs}},
+     .help = "Round-trip time in milliseconds from which a node is degraded, if it is also eight "
+             "times slower than the majority. Other nodes take over a degraded node's partitions. "
+             "0: no node is ever degraded, not even an unreachable or flapping one."},
     {.name = "rebalance-rate",
      .alias = "moves-per-second",
      .group = SettingGroup::cluster,

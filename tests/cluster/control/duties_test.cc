@@ -91,7 +91,7 @@ const topology::ChangeState& only_state_change(const Orders& orders) {
 
 bool is_empty(const Orders& orders) {
   return orders.changes.empty() && !orders.configuration && orders.withhold.empty() &&
-         !orders.hand_over;
+         !orders.hand_over && !orders.lacks_link;
 }
 
 bool is_change(const Orders& orders, raft::ChangeKind kind, uint16_t number) {
@@ -124,19 +124,19 @@ TEST_CASE("duties: who can't hear a member that others hear leaves the lead to o
   Scene scene(3);
   scene.limits.link_away_us = 1'000'000;
   scene.seen[node(2)].silent_us = 900'000;
-  CHECK_FALSE(scene.decide().hand_over);
+  CHECK_FALSE(scene.decide().lacks_link);
   scene.seen[node(2)].silent_us = 1'100'000;
-  CHECK(scene.decide().hand_over);
+  CHECK(scene.decide().lacks_link);
   // It may be dead.
   scene.seen[node(2)].health = Health::suspect;
-  CHECK_FALSE(scene.decide().hand_over);
+  CHECK_FALSE(scene.decide().lacks_link);
   // It was taken for that, and others have heard it since.
   scene.cluster.set_state(node(2), MemberState::down);
   scene.seen[node(2)].health = Health::alive;
   scene.seen[node(2)].alive_us = 900'000;
-  CHECK_FALSE(scene.decide().hand_over);
+  CHECK_FALSE(scene.decide().lacks_link);
   scene.seen[node(2)].alive_us = 3'100'000;
-  CHECK(scene.decide().hand_over);
+  CHECK(scene.decide().lacks_link);
 }
 
 TEST_CASE("duties: an earlier life that is gone says nothing of the present one", "[control]") {

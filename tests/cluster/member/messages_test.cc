@@ -7,7 +7,8 @@ namespace quoris::member {
 TEST_CASE("messages: no ordinal and no name stands twice, the channel's own included", "[member]") {
   CHECK(AllMessages::kRows.size() == bus::ChannelMessages::kRows.size() +
                                          control::ControlMessages::kRows.size() +
-                                         DataMessages::kRows.size() + BusyMessages::kRows.size());
+                                         DataMessages::kRows.size() + BusyMessages::kRows.size() +
+                                         control::HealthMessages::kRows.size());
 }
 
 }  // namespace quoris::member

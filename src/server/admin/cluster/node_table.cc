@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/host_port.h"
+#include "cluster/topology/degraded.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/planner.h"
@@ -22,6 +23,11 @@ using topology::Member;
 
 std::string cluster_address(const Member& member) {
   return format_host_port({.host = member.addresses.host, .port = member.addresses.cluster_port});
+}
+
+std::string_view degraded_text(const ClusterMap& map, const Member& member) {
+  const topology::Degradation reason = degradation_of(map, member.number);
+  return reason == topology::Degradation::none ? "no" : topology::name_of(reason);
 }
 
 std::string percent(uint32_t part, size_t whole) {
@@ -78,12 +84,16 @@ std::vector<std::string> node_table(const ClusterView& view, const topology::Mov
       std::ranges::any_of(effects, [](std::string_view effect) { return effect != kNothingStops; });
   if (has_effects) rows.front().emplace_back("IF IT FAILS");
   const std::vector<Member>& members = view.map().members;
+  const bool has_degraded = std::ranges::any_of(
+      members, [&view](const Member& member) { return is_degraded(view.map(), member.number); });
+  if (has_degraded) rows.front().emplace_back("DEGRADED");
   for (size_t i = 0; i < members.size(); ++i) {
     rows.push_back({members[i].name, client_address(members[i]),
                     std::string(role_of(view, members[i])),
                     std::string(name_of(view.statuses[i].state))});
     if (has_moves) rows.back().push_back(describe_moves(moves, i));
     if (has_effects) rows.back().emplace_back(effects[i]);
+    if (has_degraded) rows.back().emplace_back(degraded_text(view.map(), members[i]));
   }
   return align_columns(rows, rows.front().size());
 }
@@ -124,6 +134,7 @@ void write_nodes_full(resp::ReplyWriter& reply, const ClusterView& view,
     fields.number("failures-tolerated", tolerated);
     fields.number(Aliased{"replicas-moved", "copies-moved"}, moving_replicas_of(moves, i).done);
     fields.number(Aliased{"replicas-to-move", "copies-to-move"}, moving_replicas_of(moves, i).left);
+    fields.text("degraded", degraded_text(view.map(), member));
   }
 }
 
@@ -161,6 +172,11 @@ PlanState plan_state(const ClusterMap& map, const PlanStatus& shown) {
     const bool is_up = topology::can_be_primary(map, member.number) &&
                        !topology::contains(shown.suspects, member.number);
     if (is_needed && !is_up) are_all_up = false;
+    // A slow member is a dependable replica, and may be slow for good because it is far away.
+    const topology::Degradation reason = degradation_of(map, member.number);
+    if (reason != topology::Degradation::none && reason != topology::Degradation::slow) {
+      are_all_up = false;
+    }
     if (map.members[i].state == topology::MemberState::down) state.down += holdings[i].replica;
     if (holdings[i].primary == 0) continue;
     // Use a member's count of out-of-sync partitions only if it was made with the current map.

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "cluster/member/member.h"
+#include "cluster/topology/degraded.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/operator_settings.h"
 #include "server/admin/map/map_changes.h"
@@ -64,6 +65,7 @@ std::optional<std::string> value_in_map(const ClusterMap& map, const SettingRow&
   if (const std::string* value = map.find_setting(name_in_map(row))) return *value;
   // The leader reads these settings only from the map, so a missing entry means the default.
   if (name_in_map(row) == topology::kMoveRateSetting ||
+      row.name == topology::kDegradedLatencySetting ||
       (row.name == topology::kBootstrapExpectSetting && topology::is_forming(map))) {
     return default_value(row);
   }

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "base/units.h"
+#include "cluster/topology/degraded.h"
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/metric_writer.h"
 #include "server/admin/monitoring/metrics.h"
@@ -20,6 +21,17 @@ void write_states(const Scrape& scrape, MetricWriter& out) {
     const auto count =
         std::ranges::count(scrape.view.statuses, state, &member::MemberStatus::state);
     out.add({{"state", to_lower(member::name_of(state))}}, as_number(count));
+  }
+}
+
+void write_degraded(const Scrape& scrape, MetricWriter& out) {
+  using topology::Degradation;
+  for (const topology::Member& member : scrape.view.map().members) {
+    const Degradation found = topology::degradation_of(scrape.view.map(), member.number);
+    for (const auto reason : {Degradation::slow, Degradation::unreachable, Degradation::flapping}) {
+      out.add({{"node", member.name}, {"reason", topology::name_of(reason)}},
+              reason == found ? 1.0 : 0.0);
+    }
   }
 }
 
@@ -212,6 +224,10 @@ constexpr auto kClusterMetrics = std::to_array<Metric>({
      .help = "Version of the map that the node has.",
      .of_cluster = true,
      .value = [](const Scrape& scrape) { return as_number(raw(scrape.view.map().version)); }},
+    {.name = "quoris_node_degraded",
+     .help = "1 if the leader has marked the node as degraded for this reason.",
+     .of_cluster = true,
+     .write = &write_degraded},
     {.name = "quoris_clock_offset_seconds",
      .help = "By how much another node's clock is ahead of this one's.",
      .of_cluster = true,

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/degraded.h"
 #include "cluster/topology/operator_settings.h"
 #include "server/admin/cluster/failures.h"
 #include "server/admin/modules.h"
@@ -133,6 +134,11 @@ void write_member(const Look& look, size_t index, const topology::Holding& holdi
   out.text("address", client_address(member));
   out.text("role", to_lower(role_of(look.view, member)));
   out.text("state", to_lower(member::name_of(look.view.statuses[index].state)));
+  if (topology::is_degraded(look.map(), member.number)) {
+    out.text("degraded", topology::name_of(topology::degradation_of(look.map(), member.number)));
+  } else {
+    out.null("degraded");
+  }
   out.boolean("is_self", member.number == look.view.self);
   out.text("rack", topology::rack_of(look.map(), member));
   out.number("weight", topology::weight_of(look.map(), member));

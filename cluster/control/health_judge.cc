@@ -1,0 +1,241 @@
+#include "cluster/control/health_judge.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "base/planted.h"
+
+namespace quoris::control {
+
+namespace {
+
+using topology::ClusterMap;
+using topology::Degradation;
+
+// Three freezes or six restarts are flapping. A restart counts less: it is detected sooner, and an
+// operator may have asked for it.
+constexpr uint32_t kFreezePenalty = 2;
+constexpr uint32_t kRestartPenalty = 1;
+constexpr uint32_t kFlappingPenalty = 6;
+
+// CPU use in thousandths of a core: an event loop is saturated above the first value, and too idle
+// to be delayed by its own work below the second. Smaller differences than the third are noise.
+constexpr uint64_t kSaturatedPermille = 700;
+constexpr uint64_t kWorkingPermille = 100;
+constexpr uint64_t kNoisePermille = 20;
+
+// REQUIRES: `values` is not empty.
+uint64_t lower_median(std::vector<uint64_t> values) {
+  std::ranges::sort(values);
+  return values[(values.size() - 1) / 2];
+}
+
+// Compares the members that are in service with each other, as of one probe round.
+class Comparison {
+ public:
+  Comparison(const ClusterMap& map, const HealthReports& reports) {
+    for (const auto& [author, report] : reports) {
+      if (topology::can_be_primary(map, author)) reports_.emplace(author, &report);
+    }
+    std::vector<uint64_t> all;
+    for (const topology::Member& member : map.members) {
+      if (!topology::can_be_primary(map, member.number)) continue;
+      const std::vector<uint64_t> seen = round_trips_to(member.number);
+      all.push_back(seen.empty() ? kUnreachableUs : lower_median(seen));
+      // One observer cannot tell which end of its link is at fault.
+      if (seen.size() > 1) round_trips_us_[member.number] = all.back();
+    }
+    std::ranges::sort(all);
+    if (!all.empty()) majority_us_ = all[all.size() / 2];
+    if (QUORIS_PLANTED("health: nodes are not compared")) majority_us_ = 0;
+  }
+
+  // The round trip within which a majority of the members is reached.
+  [[nodiscard]] uint64_t majority_us() const { return majority_us_; }
+
+  [[nodiscard]] Degradation symptom(NodeNumber member, uint64_t limit_us) const {
+    const auto found = round_trips_us_.find(member);
+    if (found == round_trips_us_.end() || found->second < limit_us) return Degradation::none;
+    if (is_slowed_by_work(member) && !QUORIS_PLANTED("health: a busy node is degraded")) {
+      return Degradation::none;
+    }
+    return found->second >= kUnreachableUs ? Degradation::unreachable : Degradation::slow;
+  }
+
+ private:
+  [[nodiscard]] std::vector<uint64_t> round_trips_to(NodeNumber member) const {
+    std::vector<uint64_t> seen;
+    for (const auto& [author, report] : reports_) {
+      if (author != member) seen.push_back(report->link_to(member).round_trip_us);
+    }
+    return seen;
+  }
+
+  // The member does more work than the others. That work would follow its roles to the next node.
+  [[nodiscard]] bool is_slowed_by_work(NodeNumber member) const {
+    const auto own = reports_.find(member);
+    if (own == reports_.end()) return false;
+    if (own->second->is_busy) return true;
+    std::vector<uint64_t> others;
+    for (const auto& [author, report] : reports_) {
+      if (author != member) others.push_back(report->cpu_permille);
+    }
+    const uint64_t usual = lower_median(std::move(others));
+    const uint64_t used = own->second->cpu_permille;
+    if (used >= kSaturatedPermille) return used > usual + kNoisePermille;
+    // On a shared machine, an event loop is saturated with less than a whole core.
+    return own->second->is_lagging && used >= kWorkingPermille && used > usual + usual / 4;
+  }
+
+  std::map<NodeNumber, const HealthReport*> reports_;
+  std::map<NodeNumber, uint64_t> round_trips_us_;  // most observers measure at least this
+  uint64_t majority_us_ = 0;
+};
+
+}  // namespace
+
+void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
+                          const std::set<NodeNumber>& without_map, uint64_t now_us) {
+  const uint64_t round_us = options_.round_us(map.members.size());
+  // A late round counts for more, or a leader that is short of CPU would judge itself too late. But
+  // the time of a long freeze proves nothing.
+  const uint64_t step_us = std::min(now_us - std::exchange(now_us_, now_us), 3 * round_us);
+  std::erase_if(records_, [&map](const auto& each) { return map.find(each.first) == nullptr; });
+  const Comparison comparison(map, reports);
+  const uint64_t floor_us = topology::degraded_latency_us(map);
+  const uint64_t limit_us = std::max(floor_us, options_.slow_ratio * comparison.majority_us());
+  for (const topology::Member& member : map.members) {
+    Record& record = records_[member.number];
+    const bool is_marked = topology::is_degraded(map, member.number);
+    count_failures(member, record);
+    follow_mark(is_marked, step_us, record);
+    if (floor_us == 0 || !topology::can_be_primary(map, member.number)) {
+      record.symptom = Degradation::none;
+      record.evidence_us = record.well_us = 0;
+      continue;
+    }
+    record.symptom = comparison.symptom(member.number, is_marked ? limit_us / 2 : limit_us);
+    if (without_map.contains(member.number)) record.symptom = Degradation::unreachable;
+    if (record.symptom == Degradation::none) {
+      record.evidence_us -= std::min(record.evidence_us, step_us);
+      record.well_us += step_us;
+    } else {
+      record.evidence_us =
+          std::min(record.evidence_us + step_us, options_.confirm_rounds * round_us);
+      record.well_us = 0;
+    }
+  }
+}
+
+// A failure is counted when the member returns, because only then is a restart known.
+void HealthJudge::count_failures(const topology::Member& member, Record& record) const {
+  std::erase_if(record.failures, [this](const Failure& failure) {
+    return now_us_ > failure.at_us + options_.flap_window_us;
+  });
+  if (member.state == topology::MemberState::down) record.was_down = true;
+  if (member.state != topology::MemberState::up) return;
+  const bool has_restarted = std::exchange(record.boot, member.boot) != member.boot;
+  if (!std::exchange(record.was_down, false)) return;
+  if (QUORIS_PLANTED("health: a flapping node regains its partitions")) return;
+  record.failures.push_back(
+      {.at_us = now_us_, .penalty = has_restarted ? kRestartPenalty : kFreezePenalty});
+}
+
+void HealthJudge::follow_mark(bool is_marked, uint64_t step_us, Record& record) const {
+  if (!is_marked) {
+    record.marked_us = 0;
+    if (record.well_us >= 2 * options_.hold_us_max) record.hold_us = 0;
+    return;
+  }
+  if (record.marked_us == 0) {
+    record.hold_us = std::clamp(2 * record.hold_us, options_.hold_us, options_.hold_us_max);
+    record.well_us = 0;
+  }
+  record.marked_us += step_us;
+  record.failures.clear();
+}
+
+HealthJudge::Claim HealthJudge::claim_of(const ClusterMap& map, NodeNumber member) const {
+  using Priority = Claim::Priority;
+  const Degradation mark = topology::degradation_of(map, member);
+  const auto found = records_.find(member);
+  if (found == records_.end() || !topology::can_be_primary(map, member)) {
+    return {member, mark, Priority::absent};
+  }
+  const Record& record = found->second;
+  if (mark != Degradation::none) {
+    if (record.symptom != Degradation::none) return {member, mark, Priority::still_sick};
+    const bool has_recovered = record.marked_us > 0 && record.well_us >= record.hold_us &&
+                               !QUORIS_PLANTED("health: a node stays degraded");
+    return {member, has_recovered ? Degradation::none : mark, Priority::recovering};
+  }
+  if (record.evidence_us >= options_.confirm_rounds * options_.round_us(map.members.size()) &&
+      !QUORIS_PLANTED("health: a sick node keeps its partitions")) {
+    return {member, record.symptom, Priority::newly_sick};
+  }
+  uint32_t penalty = 0;
+  for (const Failure& failure : record.failures) penalty += failure.penalty;
+  if (penalty < kFlappingPenalty) return {};
+  return {member, Degradation::flapping, Priority::flapping};
+}
+
+std::vector<topology::MapChange> HealthJudge::verdicts(const ClusterMap& map) const {
+  std::vector<Claim> claims;
+  for (const topology::Member& member : map.members) {
+    const Claim claim = claim_of(map, member.number);
+    if (claim.reason != Degradation::none) claims.push_back(claim);
+  }
+  std::ranges::stable_sort(claims, std::greater{}, &Claim::priority);
+  if (!QUORIS_PLANTED("health: a majority is degraded")) {
+    claims.resize(std::min(claims.size(), (map.members.size() - 1) / 2));
+  }
+  if (topology::degraded_latency_us(map) == 0) claims.clear();
+  // Removals come first, so that no version of the map has too many marks.
+  std::vector<topology::MapChange> changes = topology::forget_degraded(map);
+  for (const topology::Member& member : map.members) {
+    if (std::ranges::count(claims, member.number, &Claim::member) > 0) continue;
+    if (!topology::is_degraded(map, member.number)) continue;
+    changes.emplace_back(topology::mark_degraded(member.number, Degradation::none));
+  }
+  // A full map would refuse the mark again and again.
+  const bool has_room = map.settings.size() < topology::kSettingsMax;
+  for (const Claim& claim : claims) {
+    if (!has_room || topology::is_degraded(map, claim.member)) continue;
+    changes.emplace_back(topology::mark_degraded(claim.member, claim.reason));
+  }
+  if (changes.empty()) return failovers(map);
+  return changes;
+}
+
+// A node without a symptom is left to transfer its partitions itself, which loses nothing.
+std::vector<topology::MapChange> HealthJudge::failovers(const ClusterMap& map) const {
+  std::vector<topology::MapChange> changes;
+  if (QUORIS_PLANTED("health: the leader waits for a sick node's transfers")) return changes;
+  for (const auto& [member, record] : records_) {
+    if (record.symptom == Degradation::none || record.marked_us < options_.transfer_us) continue;
+    if (!topology::is_degraded(map, member)) continue;
+    std::vector<topology::PrimaryStep> steps = topology::fail_over_degraded(map, member);
+    if (!steps.empty()) changes.emplace_back(topology::SetPrimaries{.steps = std::move(steps)});
+  }
+  return changes;
+}
+
+NodeNumber choose_relay(const HealthReports& reports, NodeNumber from, NodeNumber to) {
+  const auto own = reports.find(from);
+  NodeNumber best = topology::kNoNode;
+  if (own == reports.end()) return best;
+  uint64_t best_us = kUnreachableUs;
+  for (const auto& [relay, report] : reports) {
+    const LinkReport first = own->second.link_to(relay);
+    const LinkReport second = report.link_to(to);
+    if (relay == from || relay == to || first.is_silent || second.is_silent) continue;
+    const uint64_t both_us = uint64_t{first.round_trip_us} + second.round_trip_us;
+    if (both_us >= best_us) continue;
+    best = relay;
+    best_us = both_us;
+  }
+  return best;
+}
+
+}  // namespace quoris::control

@@ -1,0 +1,224 @@
+#include "cluster/control/health_monitor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/field_codec.h"
+#include "base/planted.h"
+#include "cluster/topology/features.h"
+
+namespace quoris::control {
+
+namespace {
+
+// These are counted in probe rounds.
+constexpr uint64_t kReportEveryRounds = 2;
+constexpr uint64_t kReportLifeRounds = 8;
+constexpr uint64_t kPadEveryRounds = 4;
+constexpr uint64_t kWithoutMapRounds = 4;
+constexpr uint64_t kTimelyEchoRounds = 3;
+
+// Faster links are left out of reports, which keeps the reports of a healthy cluster short.
+constexpr uint32_t kFastLinkUs = 1'000;
+
+// More than a jumbo frame. A suspect link has recovered only if large packets get through.
+constexpr size_t kProbePaddingBytes = 10'000;
+
+}  // namespace
+
+template <class Message>
+void HealthMonitor::send(NodeNumber to, const Message& message) {
+  if (!directory_.speaks(to, bus::kVersionOfThirdRelease)) return;
+  static_cast<void>(bus::Channel<HealthMessages>(links_).send(to, message));
+}
+
+// --- a probe round -------------------------------------------------------------------------------
+
+void HealthMonitor::run(const raft::Raft& raft, const membership::Gossip& gossip,
+                        bool is_in_command) {
+  const topology::ClusterMap& known = directory_.known_map();
+  const uint64_t now = context_.now_us();
+  load_.add({.now_us = now,
+             .cpu_us = context_.env.clock.thread_cpu_ns() / kNsPerUs,
+             .late_us = now - due_us_,
+             .is_in_command = is_in_command});
+  // Rounds fall on the bus's ticks, so an idle node wakes up once for both.
+  const uint64_t round_us = context_.options.health.round_us(known.members.size());
+  due_us_ = now - now % round_us + round_us;
+  ++round_;
+  std::erase_if(peers_, [&known](const auto& each) { return known.find(each.first) == nullptr; });
+  for (const topology::Member& member : known.members) {
+    if (member.number == context_.self.number) continue;
+    const auto [peer, is_new] = peers_.try_emplace(member.number);
+    if (is_new || links_.is_up(member.number, bus::LinkKind::control)) peer->second.linked_us = now;
+  }
+  std::erase_if(reports_, [this](const auto& each) {
+    const auto peer = peers_.find(each.first);
+    return peer == peers_.end() || round_ > peer->second.report_round + kReportLifeRounds;
+  });
+  report();
+  choose_routes(gossip);
+  for (auto& [member, peer] : peers_) probe(member, peer);
+  judge_.observe(context_.map, reports_, find_without_map(raft), now);
+}
+
+void HealthMonitor::report() {
+  HealthReport own = load_.report();
+  bool is_due = round_ % kReportEveryRounds == 0;
+  for (auto& [member, peer] : peers_) {
+    const bool is_up = links_.is_up(member, bus::LinkKind::data);
+    if (!is_up) peer.meter.on_link_down();
+    // An older release answers no probes.
+    const bool is_unknown = is_up && !directory_.speaks(member, bus::kVersionOfThirdRelease);
+    const LinkReport link =
+        is_unknown ? LinkReport{} : peer.meter.report(member, context_.now_us());
+    if (std::exchange(peer.is_silent, link.is_silent) != link.is_silent) is_due = true;
+    if (link.is_silent || link.round_trip_us >= kFastLinkUs) own.links.push_back(link);
+  }
+  if (is_due) {
+    for (const auto& [member, peer] : peers_) send(member, own);
+  }
+  reports_[context_.self.number] = std::move(own);
+}
+
+void HealthMonitor::probe(NodeNumber member, Peer& peer) {
+  if (!links_.is_up(member, bus::LinkKind::data)) return;
+  const size_t queued = links_.queued_bytes(member, bus::LinkKind::data);
+  if (queued < std::exchange(peer.queued_bytes, queued)) peer.drained_round = round_;
+  DataProbe message{.sent_us = context_.now_us()};
+  const bool is_suspect =
+      bypassed_.contains(member) ||
+      topology::degradation_of(context_.map, member) == topology::Degradation::unreachable;
+  if (is_suspect && round_ % kPadEveryRounds == 0) message.padding.assign(kProbePaddingBytes, ' ');
+  peer.meter.on_probe(message.sent_us);
+  send(member, message);
+}
+
+void HealthMonitor::choose_routes(const membership::Gossip& gossip) {
+  std::map<NodeNumber, PeerDirectory::Relay> relays;
+  const std::set<NodeNumber> before = std::exchange(bypassed_, {});
+  for (const auto& [member, peer] : peers_) {
+    if (!peer.is_silent && !before.contains(member)) continue;
+    const membership::Member* const seen = gossip.find(member);
+    const NodeNumber via = choose_relay(reports_, context_.self.number, member);
+    if (seen == nullptr || via == topology::kNoNode) continue;
+    if (!topology::supports(directory_.known_map(), topology::Feature::node_health)) break;
+    if (!QUORIS_PLANTED("health: the map is not relayed")) {
+      relays[member] = {.via = via, .boot = seen->standing.boot};
+    }
+    // A link that is working off a long queue is slow, but does not need to be replaced.
+    const bool is_stalled =
+        peer.meter.is_stalled() && round_ > peer.drained_round + kHealthWindow / 2;
+    if (!is_stalled && !before.contains(member)) continue;
+    if (QUORIS_PLANTED("health: a stalled link is not bypassed")) continue;
+    bypassed_.insert(member);
+    if (before.contains(member)) continue;
+    context_.log.write(
+        LogLevel::warning,
+        "cluster: the data link to node {} is open but delivers nothing; using a relay",
+        raw(member));
+  }
+  directory_.set_relays(std::move(relays));
+}
+
+std::set<NodeNumber> HealthMonitor::find_without_map(const raft::Raft& raft) {
+  std::set<NodeNumber> found;
+  const uint64_t silence_us = kWithoutMapRounds * context_.options.health.probe_us;
+  for (auto& [member, peer] : peers_) {
+    const auto follower = raft.followers().find(member);
+    if (follower == raft.followers().end()) {
+      peer.match_round = round_;
+      continue;
+    }
+    const LogIndex match = follower->second.match();
+    if (std::exchange(peer.match, match) != match || match >= context_.map.version) {
+      peer.match_round = round_;
+    }
+    const bool is_silent = context_.now_us() > follower->second.heard_us + silence_us;
+    if (is_silent || round_ > peer.match_round + kWithoutMapRounds) found.insert(member);
+  }
+  return found;
+}
+
+// --- messages ------------------------------------------------------------------------------------
+
+bool HealthMonitor::takes(bus::Words words) {
+  return !words.empty() && bus::find_row(HealthMessages::kRows, words.front()) != nullptr;
+}
+
+Result<std::optional<HealthMonitor::Delivery>> HealthMonitor::on_message(
+    const bus::Sender& from, bus::Words words, const membership::Gossip& gossip) {
+  auto message = bus::Channel<HealthMessages>::decode(from, words);
+  if (!message) return message.error();
+  if (const auto* relayed = std::get_if<Relayed>(&*message)) {
+    return on_relayed(from.number, *relayed, gossip);
+  }
+  if (auto* data_probe = std::get_if<DataProbe>(&*message)) {
+    on_probe(from.number, std::move(*data_probe));
+  } else if (const auto peer = peers_.find(from.number); peer != peers_.end()) {
+    auto& received = std::get<HealthReport>(*message);
+    if (received.links.size() > topology::kNodeNumberMax ||
+        !std::ranges::is_sorted(received.links, {}, &LinkReport::peer)) {
+      return Error{Errc::corrupt, "HEALTH has an invalid list of links"};
+    }
+    peer->second.report_round = round_;
+    reports_[from.number] = std::move(received);
+  }
+  return std::optional<Delivery>();
+}
+
+void HealthMonitor::on_probe(NodeNumber from, DataProbe message) {
+  if (!std::exchange(message.is_echo, true)) return send(from, message);
+  const auto peer = peers_.find(from);
+  if (peer == peers_.end()) return;
+  const uint64_t now = context_.now_us();
+  peer->second.meter.on_echo(message.sent_us, now);
+  const bool is_timely =
+      now - message.sent_us < kTimelyEchoRounds * context_.options.health.probe_us;
+  if (is_timely && !message.padding.empty() && bypassed_.erase(from) > 0) {
+    context_.log.write(LogLevel::notice, "cluster: the data link to node {} works again",
+                       raw(from));
+  }
+}
+
+Result<std::optional<HealthMonitor::Delivery>> HealthMonitor::on_relayed(
+    NodeNumber from, const Relayed& relayed, const membership::Gossip& gossip) {
+  std::optional<Delivery> delivery;
+  if (!peers_.contains(from) || !peers_.contains(relayed.from)) return delivery;
+  if (relayed.to != context_.self.number) {
+    // Only the original sender's messages are forwarded, so there is one relay at most.
+    if (relayed.from == from && peers_.contains(relayed.to)) send(relayed.to, relayed);
+    return delivery;
+  }
+  const membership::Member* const sender = gossip.find(relayed.from);
+  if (sender == nullptr || relayed.from_boot < sender->standing.boot ||
+      relayed.to_boot != context_.self.file.boot) {
+    return delivery;
+  }
+  std::optional<RelayedMessage> message = decode_fields<RelayedMessage>(relayed.message);
+  if (!message) return Error{Errc::corrupt, "RELAYED holds no valid message"};
+  delivery = Delivery{.from = relayed.from, .message = *std::move(message)};
+  return delivery;
+}
+
+// --- queries -------------------------------------------------------------------------------------
+
+uint64_t HealthMonitor::unlinked_us(NodeNumber member) const {
+  const auto peer = peers_.find(member);
+  if (peer == peers_.end() || links_.is_up(member, bus::LinkKind::control)) return 0;
+  return context_.now_us() - peer->second.linked_us;
+}
+
+std::optional<size_t> HealthMonitor::unreached_by(NodeNumber node,
+                                                  const membership::Gossip& gossip) const {
+  const auto found = reports_.find(node);
+  if (found == reports_.end()) return std::nullopt;
+  return static_cast<size_t>(
+      std::ranges::count_if(found->second.links, [&](const LinkReport& link) {
+        const membership::Member* const seen =
+            context_.map.find(link.peer) != nullptr ? gossip.find(link.peer) : nullptr;
+        return link.is_silent && seen != nullptr && !seen->is_down();
+      }));
+}
+
+}  // namespace quoris::control

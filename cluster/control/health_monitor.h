@@ -1,0 +1,86 @@
+// HealthMonitor: probes the data link to each member, exchanges reports with all members, and feeds
+// the judge. From the same reports it finds a way around a single bad link.
+//
+// It keeps reporting while a long command blocks the node, but probes are not answered then.
+// Source: docs/protocol.md, "Node health".
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+
+#include "cluster/control/health_judge.h"
+#include "cluster/control/health_meters.h"
+#include "cluster/control/peer_directory.h"
+#include "cluster/membership/gossip.h"
+
+namespace quoris::control {
+
+class HealthMonitor {
+ public:
+  HealthMonitor(const Context& context, bus::Links& links, PeerDirectory& peers)
+      : context_(context), links_(links), directory_(peers), judge_(context.options.health) {}
+
+  [[nodiscard]] uint64_t due_us() const { return due_us_; }
+
+  // Runs one probe round. `is_in_command`: a long command blocks the event loop.
+  void run(const raft::Raft& raft, const membership::Gossip& gossip, bool is_in_command);
+
+  // A control message for this node that has come through a relay.
+  struct Delivery {
+    NodeNumber from{0};
+    RelayedMessage message;
+  };
+
+  [[nodiscard]] static bool takes(bus::Words words);
+  [[nodiscard]] Result<std::optional<Delivery>> on_message(const bus::Sender& from,
+                                                           bus::Words words,
+                                                           const membership::Gossip& gossip);
+
+  [[nodiscard]] const HealthJudge& judge() const { return judge_; }
+
+  // The members whose data link delivers nothing, although a third node reaches them.
+  [[nodiscard]] const std::set<NodeNumber>& bypassed() const { return bypassed_; }
+
+  // For how long this node has had no control link to the member.
+  [[nodiscard]] uint64_t unlinked_us(NodeNumber member) const;
+
+  // How many live members `node` does not reach directly. Nothing: it has sent no recent report.
+  [[nodiscard]] std::optional<size_t> unreached_by(NodeNumber node,
+                                                   const membership::Gossip& gossip) const;
+
+ private:
+  struct Peer {
+    LinkMeter meter;
+    bool is_silent = false;
+    size_t queued_bytes = 0;     // on the data link
+    uint64_t drained_round = 0;  // when that queue last became shorter
+    uint64_t report_round = 0;   // when its last report arrived
+    uint64_t linked_us = 0;      // when the control link was last open
+    LogIndex match{0};           // on the leader: the end of its Raft log
+    uint64_t match_round = 0;    // when that log last grew or had the whole map
+  };
+
+  void report();
+  void probe(NodeNumber member, Peer& peer);
+  void choose_routes(const membership::Gossip& gossip);
+  [[nodiscard]] std::set<NodeNumber> find_without_map(const raft::Raft& raft);
+  void on_probe(NodeNumber from, DataProbe message);
+  [[nodiscard]] Result<std::optional<Delivery>> on_relayed(NodeNumber from, const Relayed& relayed,
+                                                           const membership::Gossip& gossip);
+  template <class Message>
+  void send(NodeNumber to, const Message& message);
+
+  const Context& context_;
+  bus::Links& links_;
+  PeerDirectory& directory_;
+  HealthJudge judge_;
+  LoadMeter load_;
+  std::map<NodeNumber, Peer> peers_;
+  HealthReports reports_;
+  std::set<NodeNumber> bypassed_;
+  uint64_t round_ = 0;
+  uint64_t due_us_ = 0;
+};
+
+}  // namespace quoris::control

@@ -1,0 +1,45 @@
+// HealthReport: what one node has measured of its data links and of its own load.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "base/fields.h"
+#include "base/ids.h"
+
+namespace quoris::control {
+
+// The round trip that is reported for a link that is closed or delivers nothing.
+inline constexpr uint32_t kUnreachableUs = 60'000'000;
+
+struct LinkReport {
+  NodeNumber peer{0};
+  uint32_t round_trip_us = 0;  // a third of the recent probes took at least this long
+  bool is_silent = false;      // the link is closed, or the latest probes are unanswered
+
+  static constexpr FieldList<&LinkReport::peer, &LinkReport::round_trip_us, &LinkReport::is_silent>
+      kFields{};
+};
+
+struct HealthReport {
+  std::vector<LinkReport> links{};  // by peer. Fast links are left out.
+  uint16_t cpu_permille = 0;        // the event loop's use of one core
+  bool is_lagging = false;          // the event loop runs its timers late
+  bool is_busy = false;             // long commands have blocked the event loop recently
+
+  [[nodiscard]] LinkReport link_to(NodeNumber peer) const {
+    const auto found = std::ranges::lower_bound(links, peer, {}, &LinkReport::peer);
+    return found != links.end() && found->peer == peer ? *found : LinkReport{.peer = peer};
+  }
+
+  static constexpr FieldList<&HealthReport::links, &HealthReport::cpu_permille,
+                             &HealthReport::is_lagging, &HealthReport::is_busy>
+      kFields{};
+};
+
+// The recent reports, by author.
+using HealthReports = std::map<NodeNumber, HealthReport>;
+
+}  // namespace quoris::control

@@ -1,0 +1,240 @@
+#include "cluster/control/health_judge.h"
+
+#include <catch2/catch.hpp>
+
+#include "cluster/control/health_meters.h"
+#include "tests/cluster/topology/test_cluster.h"
+
+namespace quoris::control {
+namespace {
+
+using topology::Degradation;
+using topology::MemberState;
+using topology::testing::node;
+
+// A judge whose verdicts are applied to a map. All links are fast until a test says otherwise.
+struct JudgedCluster {
+  explicit JudgedCluster(uint16_t size) {
+    while (cluster.map.members.size() < size) static_cast<void>(cluster.join());
+    static_cast<void>(cluster.settle());
+    set(topology::kDataSetting, topology::kSharedData);
+    for (topology::Member& member : cluster.map.members) {
+      member.program = "0.3.0";
+      for (uint16_t peer = 1; peer <= size; ++peer) {
+        reports[member.number].links.push_back({.peer = node(peer)});
+      }
+    }
+    run(1);
+  }
+
+  void set(std::string_view name, std::string_view value) {
+    cluster.must(topology::SetSetting{.name = std::string(name), .value = std::string(value)});
+  }
+
+  void delay_link(uint16_t one, uint16_t other, uint32_t ms) {
+    reports[node(one)].links[other - 1U].round_trip_us = ms * 1000;
+    reports[node(other)].links[one - 1U].round_trip_us = ms * 1000;
+  }
+
+  void delay_node(uint16_t one, uint32_t ms) {
+    for (const topology::Member& other : cluster.map.members)
+      delay_link(one, raw(other.number), ms);
+  }
+
+  void run(uint64_t seconds) {
+    for (uint64_t round = 0; round < 4 * seconds; ++round) {
+      now_us += HealthOptions().probe_us;
+      judge.observe(cluster.map, reports, without_map, now_us);
+      for (const topology::MapChange& change : judge.verdicts(cluster.map)) cluster.must(change);
+    }
+  }
+
+  void freeze(uint16_t one) {
+    cluster.set_state(node(one), MemberState::down);
+    run(1);
+    cluster.set_state(node(one), MemberState::up);
+    run(1);
+  }
+
+  // One letter for each member: the first of its reason, or a dot.
+  [[nodiscard]] std::string marks() const {
+    std::string text;
+    for (const topology::Member& member : cluster.map.members) {
+      const Degradation reason = topology::degradation_of(cluster.map, member.number);
+      text += reason == Degradation::none ? '.' : topology::name_of(reason).front();
+    }
+    return text;
+  }
+
+  [[nodiscard]] std::string after(uint64_t seconds) {
+    run(seconds);
+    return marks();
+  }
+
+  [[nodiscard]] bool is_primary(uint16_t one) const {
+    return std::ranges::any_of(cluster.map.partitions, [one](const topology::Partition& partition) {
+      return partition.primary.node == node(one);
+    });
+  }
+
+  topology::testing::TestCluster cluster;
+  HealthJudge judge{HealthOptions()};
+  HealthReports reports;
+  std::set<NodeNumber> without_map;
+  uint64_t now_us = 0;
+};
+
+}  // namespace
+
+TEST_CASE("health judge: a slow node is marked, then failed over, and gets nothing back",
+          "[health]") {
+  JudgedCluster test(3);
+  test.delay_node(3, 100);
+  CHECK(test.after(3) == "...");
+  CHECK(test.after(2) == "..s");
+  CHECK(test.is_primary(3));
+  test.run(1);
+  CHECK_FALSE(test.is_primary(3));
+  static_cast<void>(test.cluster.settle());
+  CHECK_FALSE(test.is_primary(3));
+}
+
+TEST_CASE("health judge: no failover is ordered that would need the degraded node", "[health]") {
+  JudgedCluster test(3);
+  test.without_map = {node(3)};
+  test.cluster.set_state(node(2), MemberState::down);
+  CHECK(test.after(10) == "..u");
+  CHECK(test.is_primary(3));
+}
+
+TEST_CASE("health judge: a node that is not clearly at fault is not degraded", "[health]") {
+  JudgedCluster test(3);
+  test.delay_node(3, 900);
+  SECTION("all nodes are slow") { test.delay_link(1, 2, 200); }
+  SECTION("one link is slow") { test.delay_link(1, 3, 0); }
+  SECTION("the delay is small") { test.delay_node(3, 40); }
+  SECTION("there is one observer") { test.reports.erase(node(2)); }
+  SECTION("it runs a long command") { test.reports[node(3)].is_busy = true; }
+  SECTION("it does most of the work") { test.reports[node(3)].cpu_permille = 950; }
+  SECTION("it does most of the work on a shared machine") {
+    test.reports[node(3)].cpu_permille = 200;
+    test.reports[node(3)].is_lagging = true;
+  }
+  SECTION("a member runs an older release") { test.cluster.map.members[0].program = "0.2.0"; }
+  SECTION("the threshold is higher") { test.set(topology::kDegradedLatencySetting, "1000"); }
+  CHECK(test.after(10) == "...");
+}
+
+TEST_CASE("health judge: CPU use does not excuse a throttled or distant node", "[health]") {
+  JudgedCluster test(3);
+  test.delay_node(3, 100);
+  for (auto& [author, report] : test.reports) report.cpu_permille = 150;
+  SECTION("throttled") { test.reports[node(3)].is_lagging = true; }
+  SECTION("distant") { test.reports[node(3)].cpu_permille = 400; }
+  CHECK(test.after(5) == "..s");
+  test.set(topology::kDegradedLatencySetting, "0");
+  CHECK(test.after(1) == "...");
+}
+
+TEST_CASE("health judge: two sick nodes of five do not discredit the others", "[health]") {
+  JudgedCluster test(5);
+  test.delay_node(1, 200);
+  test.delay_node(4, kUnreachableUs / 1000);
+  CHECK(test.after(5) == "s..u.");
+}
+
+TEST_CASE("health judge: recovery needs half the threshold, and longer after a relapse",
+          "[health]") {
+  JudgedCluster test(3);
+  const auto check_hold = [&test](uint64_t seconds) {
+    test.delay_node(2, 60);
+    REQUIRE(test.after(5) == ".s.");
+    test.delay_node(2, 30);
+    CHECK(test.after(seconds + 1) == ".s.");
+    test.delay_node(2, 20);
+    CHECK(test.after(seconds - 1) == ".s.");
+    CHECK(test.after(2) == "...");
+  };
+  for (const uint64_t seconds : {10U, 20U, 40U}) check_hold(seconds);
+  test.run(640);
+  check_hold(10);
+}
+
+TEST_CASE("health judge: three failures in a minute are flapping", "[health]") {
+  JudgedCluster test(3);
+  test.freeze(3);
+  test.run(60);
+  test.freeze(3);
+  test.freeze(3);
+  CHECK(test.marks() == "...");
+  for (int i = 0; i < 5; ++i) {
+    test.freeze(3);
+    CHECK(test.after(5) == "..f");
+  }
+  CHECK(test.after(5) == "...");
+}
+
+TEST_CASE("health judge: only a minority is degraded, and a sick node comes first", "[health]") {
+  JudgedCluster test(3);
+  for (int i = 0; i < 3; ++i) {
+    test.freeze(3);
+    test.freeze(2);
+  }
+  CHECK(test.marks() == "..f");
+  test.delay_node(1, 100);
+  CHECK(test.after(5) == "s..");
+}
+
+TEST_CASE("health judge: the relay is the fastest node that reaches both ends", "[health]") {
+  JudgedCluster test(5);
+  test.reports[node(3)].links[1].is_silent = true;
+  test.delay_link(1, 4, 30);
+  CHECK(choose_relay(test.reports, node(1), node(2)) == node(5));
+  test.reports[node(1)].links[4].is_silent = true;
+  CHECK(choose_relay(test.reports, node(1), node(2)) == node(4));
+  test.reports.erase(node(4));
+  CHECK(choose_relay(test.reports, node(1), node(2)) == topology::kNoNode);
+}
+
+TEST_CASE("link meter: unanswered probes make a link silent, slow and then stalled", "[health]") {
+  LinkMeter meter;
+  uint64_t now_us = 0;
+  const auto probe = [&](size_t count, bool is_answered) {
+    for (size_t i = 0; i < count; ++i, now_us += 250'000) {
+      meter.on_probe(now_us);
+      if (is_answered) meter.on_echo(now_us, now_us + 300);
+    }
+    return meter.report(node(2), now_us);
+  };
+  CHECK(probe(12, true).round_trip_us == 300);
+  CHECK_FALSE(probe(2, false).is_silent);
+  CHECK(probe(1, false).is_silent);
+  CHECK(probe(0, false).round_trip_us == 300);
+  CHECK(probe(1, false).round_trip_us == 250'000);
+  CHECK(probe(6, false).round_trip_us == kUnreachableUs);
+  CHECK_FALSE(probe(1, true).is_silent);
+  CHECK(probe(8, true).round_trip_us == 300);
+}
+
+TEST_CASE("load meter: a long command is reported for longer than its slow probes", "[health]") {
+  LoadMeter meter;
+  uint64_t now_us = 0;
+  const auto sample = [&](size_t count, bool is_blocked) {
+    for (size_t i = 0; i < count; ++i, now_us += 250'000) {
+      meter.add({.now_us = now_us,
+                 .cpu_us = now_us / 4,
+                 .late_us = is_blocked ? 9'000U : 0U,
+                 .is_in_command = is_blocked});
+    }
+    return meter.report();
+  };
+  CHECK_FALSE(sample(2, true).is_busy);
+  CHECK(sample(1, true).is_lagging);
+  const HealthReport later = sample(kHealthWindow, false);
+  CHECK(later.is_busy);
+  CHECK_FALSE(later.is_lagging);
+  CHECK(later.cpu_permille == 250);
+  CHECK_FALSE(sample(kHealthWindow, false).is_busy);
+}
+
+}  // namespace quoris::control
