@@ -218,6 +218,7 @@ void Control::on_link_up(bus::PeerId peer, bus::LinkKind link) {
   if (link != bus::LinkKind::control) return;
   joiner_.ask_soon();
   if (const topology::Member* member = peers_.member_of(peer)) {
+    peers_.forget_relay(member->number);
     if (gossip_ != nullptr) gossip_->on_link_made(member->number, time_.moment());
   } else {
     peers_.note_stranger(peer);

@@ -165,7 +165,11 @@ HealthJudge::Claim HealthJudge::claim_of(const ClusterMap& map, NodeNumber membe
   }
   const Record& record = found->second;
   if (mark != Degradation::none) {
-    if (record.symptom != Degradation::none) return {member, mark, Priority::still_sick};
+    // The reason changes in one direction only, so that it does not alternate.
+    const bool is_worse = mark == Degradation::slow && record.symptom == Degradation::unreachable;
+    if (record.symptom != Degradation::none) {
+      return {member, is_worse ? record.symptom : mark, Priority::still_sick};
+    }
     const bool has_recovered = record.marked_us > 0 && record.well_us >= record.hold_us &&
                                !QUORIS_PLANTED("health: a node stays degraded");
     return {member, has_recovered ? Degradation::none : mark, Priority::recovering};
@@ -201,7 +205,7 @@ std::vector<topology::MapChange> HealthJudge::verdicts(const ClusterMap& map) co
   // A full map would refuse the mark again and again.
   const bool has_room = map.settings.size() < topology::kSettingsMax;
   for (const Claim& claim : claims) {
-    if (!has_room || topology::is_degraded(map, claim.member)) continue;
+    if (!has_room || topology::degradation_of(map, claim.member) == claim.reason) continue;
     changes.emplace_back(topology::mark_degraded(claim.member, claim.reason));
   }
   if (changes.empty()) return failovers(map);

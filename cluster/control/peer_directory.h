@@ -55,6 +55,8 @@ class PeerDirectory {
   // Sets the members to which send() goes through a relay.
   void set_relays(std::map<NodeNumber, Relay> relays) { relays_ = std::move(relays); }
 
+  void forget_relay(NodeNumber member) { relays_.erase(member); }
+
   // Gives the bus this node's handshake data, and the members and seeds to connect to.
   void update_bus();
 

@@ -1,0 +1,118 @@
+// Node health in whole clusters. The stand-ins transfer nothing, so the leader has to fail over.
+#include <catch2/catch.hpp>
+
+#include "cluster/topology/client_master.h"
+#include "cluster/topology/degraded.h"
+#include "tests/cluster/control/shared_world.h"
+
+namespace quoris::control::testing {
+namespace {
+
+using topology::Degradation;
+
+class HealthWorld : public SharedWorld {
+ public:
+  explicit HealthWorld(size_t size) : SharedWorld(size, 16) {
+    world.start_all();
+    rest(size, 10'000);
+    REQUIRE(world.leader() == 0);
+  }
+
+  void set_links_of(size_t index, const sim::LinkQuality& quality) {
+    for (size_t other = 0; other < world.size(); ++other) {
+      world.network().set_quality(world.node(other).host(), world.node(index).host(), quality);
+    }
+  }
+
+  [[nodiscard]] Degradation mark_of(size_t index) {
+    return topology::degradation_of(map(), world.control(index).number());
+  }
+
+  [[nodiscard]] bool has_a_role(size_t index) {
+    return world.leader() == index || primacies(world.node(index).config.name) > 0 ||
+           topology::client_master(map()) == world.control(index).number();
+  }
+
+  // For 12 s, the leader and the map stay as they are, and every node has a lease.
+  void check_stable() {
+    const LogIndex version = map().version;
+    for (int second = 0; second < 12; ++second) {
+      world.advance_ms(1'000);
+      REQUIRE(world.is_settled());
+      for (size_t i = 0; i < world.size(); ++i) REQUIRE(world.control(i).lease_left_us() > 0);
+    }
+    CHECK(map().version == version);
+  }
+};
+
+}  // namespace
+
+TEST_CASE("health: a delayed leader loses every role, and is a primary again later", "[health]") {
+  HealthWorld test(3);
+  test.set_links_of(0, {.latency_us = 100'000});
+  test.world.until([&] { return !test.has_a_role(0); }, 9'000, "n1 has no role");
+  CHECK(test.mark_of(0) == Degradation::slow);
+  CHECK(test.world.node(1).has_logged("n1 (node 1) is degraded (slow)"));
+  test.check_stable();
+  test.set_links_of(0, {});
+  CHECK(test.world.until([&] { return test.has_a_role(0); }, 15'000, "n1 is back") > 10'000);
+  CHECK(test.world.node(1).has_logged("n1 (node 1) is no longer degraded"));
+}
+
+TEST_CASE("health: a node that is short of CPU loses every role", "[health]") {
+  const size_t index = GENERATE(0U, 2U);
+  const uint64_t period_ms = GENERATE(200U, 600U);
+  HealthWorld test(3);
+  for (uint64_t ms = 0; ms < 9'000; ms += period_ms) {
+    test.world.node(index).pause();
+    test.world.advance_ms(period_ms * 9 / 10);
+    test.world.node(index).resume();
+    test.world.advance_ms(period_ms / 10);
+  }
+  CHECK(test.mark_of(index) == Degradation::slow);
+  CHECK_FALSE(test.has_a_role(index));
+}
+
+TEST_CASE("health: a uniformly slow network changes nothing", "[health]") {
+  HealthWorld test(3);
+  test.world.network().set_quality({.latency_us = 30'000, .jitter_us = 10'000});
+  test.check_stable();
+}
+
+TEST_CASE("health: only the third freeze in a row keeps a node from its partitions", "[health]") {
+  HealthWorld test(3);
+  for (int freeze = 1; freeze <= 5; ++freeze) {
+    test.world.node(2).pause();
+    test.world.advance_ms(2'500);
+    test.world.node(2).resume();
+    test.world.advance_ms(5'000);
+    CHECK(test.mark_of(2) == (freeze < 3 ? Degradation::none : Degradation::flapping));
+    if (freeze != 3) CHECK(test.has_a_role(2) == (freeze < 3));
+  }
+}
+
+TEST_CASE("health: leadership goes to the node that reaches both sides, and stays", "[health]") {
+  HealthWorld test(5);
+  for (const size_t one : {0U, 1U}) {
+    for (const size_t other : {2U, 3U}) test.world.cut(one, other);
+  }
+  test.world.advance_ms(8'000);
+  CHECK(test.world.leader() == 4);
+  test.check_stable();
+}
+
+TEST_CASE("health: if no node reaches all others, maps and leases are relayed", "[health]") {
+  HealthWorld test(5);
+  test.world.cut(0, 1);
+  test.world.cut(2, 3);
+  test.world.cut(4, 1);
+  test.world.advance_ms(3'000);
+  test.world.control(1).propose(topology::SetSetting{.name = "relayed", .value = "yes"},
+                                [](const ProposalResult& /*result*/) {});
+  test.world.advance_ms(1'000);
+  CHECK(test.world.control(1).map().find_setting("relayed") != nullptr);
+  test.check_stable();
+  CHECK(test.world.leader() == 0);
+}
+
+}  // namespace quoris::control::testing
