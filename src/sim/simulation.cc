@@ -14,6 +14,7 @@
 #include "sim/check/commit_checker.h"
 #include "sim/check/convergence_checker.h"
 #include "sim/check/copies_checker.h"
+#include "sim/check/health_checker.h"
 #include "sim/check/hints_checker.h"
 #include "sim/check/lease_checker.h"
 #include "sim/check/losses.h"
@@ -146,6 +147,7 @@ class Run {
   LeaseChecker leases_;
   ClusterChecker cluster_;
   ReplicationChecker replication_;
+  HealthChecker health_{world_, faults_.disturbances()};
   CommitChecker commits_;
   CopiesChecker copies_;
   AvailabilityChecker availability_;
@@ -200,7 +202,8 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
       checkers_({&fault_points_, &losses_, &time_, &registers_, &order_, &convergence_}) {
   if (options.clients > 0) checkers_.push_back(&progress_);
   if (options.is_cluster()) {
-    checkers_.insert(checkers_.end(), {&raft_, &maps_, &map_changes_, &leases_, &cluster_});
+    checkers_.insert(checkers_.end(),
+                     {&raft_, &maps_, &map_changes_, &leases_, &cluster_, &health_});
   }
   if (options.shared) {
     checkers_.insert(checkers_.end(), {&replication_, &copies_, &stamps_});
@@ -276,7 +279,7 @@ void Run::come_to_rest() {
   const uint64_t until_us = world_.now_us() + ClusterChecker::kRestUs;
   while (world_.now_us() < until_us && !is_over_early() &&
          (!cluster_.unrest().empty() || !copies_in_disorder(world_).empty() ||
-          !plan_left(world_).empty() || !debts_left(world_).empty() ||
+          !plan_left(world_).empty() || !debts_left(world_).empty() || health_.awaits_recovery() ||
           !copies_apart(world_).empty())) {
     world_.queue().run_until(world_.now_us() + kRestLookUs);
   }

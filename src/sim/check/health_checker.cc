@@ -39,7 +39,8 @@ void HealthChecker::check_marks(const topology::ClusterMap& map) {
 void HealthChecker::check_reason(const topology::Member& member, topology::Degradation reason) {
   const uint64_t now_us = world().now_us();
   const uint64_t from_us = now_us - std::min(now_us, 10 * kUsPerSecond);
-  if (reason == topology::Degradation::flapping || disturbances_.of_network(from_us, now_us)) return;
+  if (reason == topology::Degradation::flapping || disturbances_.of_network(from_us, now_us))
+    return;
   Machine* const machine = machine_of(world(), member.number);
   if (machine == nullptr || disturbances_.of_node(machine->index(), from_us, now_us)) return;
   complain(fmt::format("{} us: {} is degraded ({}) without a fault", now_us, member.name,
@@ -54,7 +55,8 @@ void HealthChecker::check_leader(Machine& leader) {
     Machine* const machine = machine_of(world(), voter);
     return machine != nullptr && !machine->is_leaving() && control.is_well(voter) &&
            topology::can_be_primary(control.map(), voter) &&
-           !topology::is_degraded(control.map(), voter) && control.health().unlinked_us(voter) == 0 &&
+           !topology::is_degraded(control.map(), voter) &&
+           control.health().unlinked_us(voter) == 0 &&
            !disturbances_.of_node(machine->index(), now_us, now_us);
   };
   if (topology::is_degraded(control.map(), control.number()) &&
@@ -73,7 +75,8 @@ bool HealthChecker::awaits_recovery() const {
 
 void HealthChecker::on_rest() {
   if (!awaits_recovery()) return;
-  complain(fmt::format("{} us: a member is still degraded long after the faults", world().now_us()));
+  complain(
+      fmt::format("{} us: a member is still degraded long after the faults", world().now_us()));
 }
 
 }  // namespace quoris::sim

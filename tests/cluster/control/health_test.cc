@@ -73,6 +73,19 @@ TEST_CASE("health: a node that is short of CPU loses every role", "[health]") {
   CHECK_FALSE(test.has_a_role(index));
 }
 
+TEST_CASE("health: a node that loses large packets stays degraded until they pass", "[health]") {
+  HealthWorld test(3);
+  test.set_links_of(2, {.packet_bytes_max = 1'400});
+  test.world.control(0).propose(
+      topology::SetSetting{.name = "large", .value = std::string(4'000, 'v')},
+      [](const ProposalResult& /*result*/) {});
+  test.world.until([&] { return !test.has_a_role(2); }, 9'000, "n3 has no role");
+  test.world.advance_ms(30'000);
+  CHECK_FALSE(test.has_a_role(2));
+  test.set_links_of(2, {});
+  test.world.until([&] { return test.has_a_role(2); }, 25'000, "n3 is back");
+}
+
 TEST_CASE("health: a uniformly slow network changes nothing", "[health]") {
   HealthWorld test(3);
   test.world.network().set_quality({.latency_us = 30'000, .jitter_us = 10'000});
