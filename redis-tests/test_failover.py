@@ -259,6 +259,10 @@ class Restart(FailoverTest):
 
 
 class Soak(FailoverTest):
+    def start(self, *arguments):
+        """A node has to regain its partitions after each fault, although it is flapping."""
+        super().start("--degraded-latency", "0", *arguments)
+
     def test_every_fault_at_the_leader_and_at_a_follower(self):
         self.start()
         for fault in (kill, restart, freeze, cut_off):

@@ -38,7 +38,7 @@ void HealthChecker::check_marks(const topology::ClusterMap& map) {
 // A verdict may come well after its fault: TCP backs off, and the symptom has to be confirmed.
 void HealthChecker::check_reason(const topology::Member& member, topology::Degradation reason) {
   const uint64_t now_us = world().now_us();
-  const uint64_t from_us = now_us - std::min(now_us, 10 * kUsPerSecond);
+  const uint64_t from_us = now_us - std::min<uint64_t>(now_us, 10 * kUsPerSecond);
   if (reason == topology::Degradation::flapping || disturbances_.of_network(from_us, now_us))
     return;
   Machine* const machine = machine_of(world(), member.number);

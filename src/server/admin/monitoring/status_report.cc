@@ -137,7 +137,8 @@ void write_member(const Look& look, size_t index, const topology::Holding& holdi
   if (topology::is_degraded(look.map(), member.number)) {
     out.text("degraded", topology::name_of(topology::degradation_of(look.map(), member.number)));
   } else {
-    out.null("degraded");
+    out.name("degraded");
+    out.null();
   }
   out.boolean("is_self", member.number == look.view.self);
   out.text("rack", topology::rack_of(look.map(), member));
