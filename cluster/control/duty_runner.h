@@ -35,7 +35,8 @@ class DutyRunner {
 
   [[nodiscard]] bool has_unapplied_proposals() const { return context_.map.version < proposed_; }
 
-  // The best connected of the healthy voters whose log is nearly complete; kNobody leaves the choice to Raft.
+  // The best connected of the healthy voters whose log is nearly complete; kNobody leaves the
+  // choice to Raft.
   [[nodiscard]] NodeNumber best_successor(const raft::Raft& raft,
                                           const membership::Gossip& gossip) const;
 
