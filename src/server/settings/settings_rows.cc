@@ -494,11 +494,13 @@ constexpr SettingRow kRows[] = {
              "ONE. Existing data is replaced. The command REPLICAOF changes the source at run "
              "time. In a cluster, use that command instead of this setting."},
     {.name = "masterauth",
+     .alias = "primaryauth",
      .group = SettingGroup::data,
      .flags = sensitive,
      .kind = Text{.field = &V::masterauth},
      .help = "Password for the `replicaof` source. Empty: none."},
     {.name = "masteruser",
+     .alias = "primaryuser",
      .group = SettingGroup::data,
      .kind = Text{.field = &V::masteruser},
      .help = "User name for the `replicaof` source. Empty: the default user."},
@@ -549,12 +551,20 @@ constexpr SettingRow kRows[] = {
      .help = "Name or address at which nodes and clients reach this node. Empty: the address that "
              "other nodes see. Set it behind NAT or in containers."},
     {.name = "rack",
+     .alias = "availability-zone",
      .group = SettingGroup::cluster,
-     .flags = not_in_redis | immutable | in_map,
+     .flags = not_in_redis | in_map,
      .kind = Text{.field = &V::rack, .rule = Text::Rule::name},
      .help = "This node's failure domain, such as a rack or an availability zone. Replicas of a "
              "partition go to different racks where possible. To change the rack of a member, "
              "send CONFIG SET to that node, which starts rebalancing."},
+    {.name = "spread-replicas",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis | in_map,
+     .kind = YesNo{&V::spread_replicas},
+     .help = "Spreads each partition's replicas evenly over racks, and over the hosts within a "
+             "rack. With `no`, placement ignores hosts. A cluster created before 0.3.0 has `no` "
+             "until CONFIG SET changes it, which may start rebalancing."},
     {.name = "weight",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable | in_map,
@@ -772,7 +782,7 @@ std::span<const SettingRow> setting_rows() {
       return row.group == SettingGroup::network;
     };
     auto place = std::ranges::find_if_not(all, is_network);
-    for (const auto more : {encryption_rows(), http_rows()}) {
+    for (const auto more : {listener_rows(), encryption_rows(), http_rows()}) {
       place = all.insert(place, more.begin(), more.end()) + std::ssize(more);
     }
     place = std::ranges::find(all, "zset-max-listpack-entries", &SettingRow::name);
