@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/field_codec.h"
 #include "cluster/topology/map_change.h"
 
 namespace quoris::control {
@@ -29,6 +30,16 @@ std::string host_of(const std::string& address) {
   return parsed ? parsed->host : std::string();
 }
 
+void PeerDirectory::send_relayed(NodeNumber to, const RelayedMessage& message) {
+  const Relay& relay = relays_.at(to);
+  const Relayed relayed{.from = context_.self.number,
+                        .from_boot = context_.self.file.boot,
+                        .to = to,
+                        .to_boot = relay.boot,
+                        .message = encode_fields(message)};
+  static_cast<void>(bus::Channel<HealthMessages>(links_).send(relay.via, relayed));
+}
+
 void PeerDirectory::update_bus() {
   const Self& self = context_.self;
   bus::LocalNode local = links_.local();
@@ -39,7 +50,7 @@ void PeerDirectory::update_bus() {
   local.facts.number = self.number;
   local.facts.boot = self.file.boot;
   local.facts.name = self.file.name;
-  local.facts.client_address = {.host = self.host, .port = self.file.client_port};
+  local.facts.client_address = {.host = self.host, .port = self.file.announced_port()};
   local.facts.cluster_address = {.host = self.host, .port = self.file.cluster_port};
   links_.set_local(std::move(local));
 

@@ -52,7 +52,10 @@ Status Backup::lock() {
   const Result<std::vector<std::string>> names = disk_.list(directory_);
   if (!names) return names.error();
   if (std::ranges::find(*names, persistence::kIdentityName) == names->end()) {
-    return Error{Errc::not_found, directory_ + " is not a data directory of Quoris"};
+    return Error{Errc::not_found,
+                 fmt::format("{0} is not a data directory of Quoris, nor a finished backup. If it "
+                             "holds several directories, pass {0}/*",
+                             directory_)};
   }
   auto lock = disk_.lock(directory_);
   if (lock) {
@@ -96,7 +99,8 @@ Status Backup::find_cluster() {
   cluster_id_ = map->id;
   cluster_name_ = map->name;
   partitions_ = static_cast<uint16_t>(map->partitions.size());
-  sequencer_partition_ = map->partitions[raw(data::kSequencerPartition)];
+  member_ = (*file)->number;
+  map_partitions_ = map->partitions;
   return ok();
 }
 
@@ -137,7 +141,7 @@ Recovery::Options Backup::recovery_options() const {
 // All but the keys of clients.
 Status Backup::find_copies() {
   std::unique_ptr<store::Store> beside = make_store();
-  HistoryScanner scanner(*beside, partitions_);
+  HistoryScanner scanner(*beside, partitions_, !manifest_.snapshots.empty());
   Recovery::Options options = recovery_options();
   options.on_batch = [&](std::span<const store::Mutation> batch) { scanner.on_batch(batch); };
   options.on_snapshot_end = [&] { scanner.on_snapshot_end(); };
@@ -150,8 +154,8 @@ Status Backup::find_copies() {
   bytes_ = report->snapshot_bytes + report->log_bytes;
   replicas_ = scanner.replica_states();
   history_ = scanner.finish();
-  history_.map_epoch = sequencer_partition_.epoch;
-  history_.map_replicas = sequencer_partition_.replicas.size();
+  history_.member = member_;
+  history_.map = map_partitions_;
   hints_.reset();
   beside_ = std::move(beside);
   if (partitions_ > 0) {

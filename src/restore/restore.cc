@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "base/assert.h"
@@ -13,15 +14,17 @@
 #include "base/units.h"
 #include "cluster/data/hint_store.h"
 #include "cluster/data/whole_writes.h"
-#include "resp/refusals.h"
 #include "restore/backup.h"
 #include "restore/choice.h"
+#include "restore/libraries.h"
 
 namespace quoris::restore {
 
 namespace {
 
 constexpr uint64_t kReportUs = 2'000'000;
+// Above the replication lag of a healthy node, and the lead of a clock that restarts after a crash.
+constexpr int64_t kDiscardedMsMax = 10'000;
 
 class Restorer {
  public:
@@ -41,7 +44,7 @@ class Restorer {
       ++jobs_done_;
     }
     print_(filler_.summary("restored"));
-    return load_libraries();
+    return load_libraries(filler_, with_newest_map().libraries(), print_);
   }
 
  private:
@@ -55,7 +58,15 @@ class Restorer {
 
   // --- what there is ----------------------------------------------------------------------------
 
+  [[nodiscard]] const Backup& with_newest_map() const {
+    return **std::ranges::max_element(backups_, {}, &Backup::map_version);
+  }
+
   Status open_all() {
+    if (options_.restores_users || options_.restores_settings) {
+      return Error{Errc::invalid_argument,
+                   "--users and --settings need a backup from `quoris backup`"};
+    }
     for (const std::string& directory : options_.directories) {
       print_(fmt::format("reading {}", directory));
       auto opened = Backup::open(disk_, directory, now_ms());
@@ -63,6 +74,12 @@ class Restorer {
       backups_.push_back(std::move(opened).value());
       const Backup& first = *backups_.front();
       const Backup& backup = *backups_.back();
+      if (backup.is_unlogged()) {
+        print_(
+            fmt::format("WARNING: {} was written with `appendonly no`, and lacks any write after "
+                        "its last snapshot",
+                        directory));
+      }
       if (backups_.size() == 1) continue;
       if (first.cluster_id().empty() || backup.cluster_id() != first.cluster_id()) {
         return Error{Errc::invalid_argument,
@@ -81,6 +98,7 @@ class Restorer {
     }
     if (Status whole = check_whole(choose_replicas(replica_states())); !whole) return whole;
     if (Status found = choose_cut(); !found) return found;
+    warn_of_missing_members();
     for (size_t i = 0; i < backups_.size(); ++i) {
       std::vector<bool> partitions;
       for (const auto& source : cut_.sources) partitions.push_back(source == i);
@@ -124,7 +142,19 @@ class Restorer {
                    "their logs don't reach back to a common point. --newest restores the newest "
                    "replica of each partition, which may hold only a part of a transaction"};
     }
+    if (cut->discarded_ms > kDiscardedMsMax && !options_.is_partial) {
+      return Error{Errc::not_found,
+                   fmt::format("restoring whole transactions would discard the last {} s of writes "
+                               "in {}. Name the directories of more nodes, keep those writes with "
+                               "--newest, or discard them with --partial",
+                               cut->discarded_ms / 1000, counted(cut->rolled_back, "partition"))};
+    }
     cut_ = std::move(*cut);
+    if (cut_.with_losses > 0) {
+      print_(fmt::format(
+          "the cluster had lost writes in {} before this backup; restoring what it kept",
+          counted(cut_.with_losses, "partition")));
+    }
     if (cut_.rolled_back > 0) {
       print_(fmt::format("rolling back {} to the last transaction that the backup holds whole",
                          counted(cut_.rolled_back, "partition")));
@@ -137,6 +167,23 @@ class Restorer {
           counted(cut_.unverified, "partition")));
     }
     return ok();
+  }
+
+  // A write is on a majority of its replicas, so any half of them has it.
+  void warn_of_missing_members() const {
+    std::set<NodeNumber> members;
+    for (const auto& backup : backups_) members.insert(backup->history().member);
+    uint64_t uncovered = 0;
+    for (const topology::Partition& partition : with_newest_map().history().map) {
+      size_t present = 0;
+      for (const NodeNumber node : partition.replicas) present += members.count(node);
+      if (2 * present < partition.replicas.size()) ++uncovered;
+    }
+    if (uncovered == 0) return;
+    print_(
+        fmt::format("WARNING: these directories come from {}, and hold fewer than half of the "
+                    "replicas of {}. Writes that only other members had are missing",
+                    counted(members.size(), "member"), counted(uncovered, "partition")));
   }
 
   Status check_whole(const Choice& choice) {
@@ -213,46 +260,6 @@ class Restorer {
     }
   }
 
-  // --- functions --------------------------------------------------------------------------------
-
-  // Those of the newest map. What is refused is tried again while others are taken: one of these
-  // may have replaced a library that had a function of the same name.
-  Status load_libraries() {
-    const Backup& newest = **std::ranges::max_element(backups_, {}, &Backup::map_version);
-    std::vector<std::string> left = newest.libraries();
-    std::string refusals;
-    for (size_t tried = 0; tried != left.size();) {
-      tried = left.size();
-      refusals.clear();
-      for (std::string& code : std::exchange(left, {})) {
-        const Result<std::string> refusal = load_library(code);
-        if (!refusal) return filler_.after_some(refusal.error());
-        if (refusal->empty()) continue;
-        refusals +=
-            fmt::format("\n{}: {}", quote_for_display(code.substr(0, code.find('\n'))), *refusal);
-        left.push_back(std::move(code));
-      }
-    }
-    if (libraries_loaded_ > 0) print_(libraries_summary(libraries_loaded_));
-    if (left.empty()) return ok();
-    return Error{
-        Errc::invalid_argument,
-        "the keys are restored, but these libraries of functions were refused:" + refusals};
-  }
-
-  // Why it is refused. Empty: the target has a library of its name now.
-  Result<std::string> load_library(std::string_view code) {
-    const Result<resp::Value> reply = filler_.load_library(code);
-    if (!reply) return reply.error();
-    const std::string_view refusal = resp::error_in(*reply);
-    if (refusal.empty()) ++libraries_loaded_;
-    if (!refusal.starts_with("ERR Library ") || !refusal.ends_with(" already exists")) {
-      return std::string(refusal);
-    }
-    print_(fmt::format("{}, and stays as it is", refusal.substr(refusal.find(' ') + 1)));
-    return std::string();
-  }
-
   // --- progress ---------------------------------------------------------------------------------
 
   void report() {
@@ -282,7 +289,6 @@ class Restorer {
   uint64_t keys_of_job_ = 0;
   uint64_t seen_before_job_ = 0;
   uint64_t reported_us_ = 0;
-  uint64_t libraries_loaded_ = 0;
 };
 
 }  // namespace

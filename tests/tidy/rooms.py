@@ -71,7 +71,7 @@ ROOMS = {
         "src/sim",
         [
             "base", "resp", "store", "persistence", "command", "fault", "bus", "raft", "membership",
-            "topology", "control", "data", "member", "sim_env", *SERVER,
+            "topology", "contract", "control", "data", "member", "sim_env", *SERVER,
         ],
     ),
     "restore": (
@@ -83,6 +83,13 @@ ROOMS = {
         [
             "base", "resp", "store", "rdb", "command", "persistence", "raft", "topology", "control",
             "data", "restore",
+        ],
+    ),
+    "tools": (
+        "src/tools",
+        [
+            "base", "resp", "store", "rdb", "command", "persistence", "raft", "topology", "control",
+            "data", "restore", "importing",
         ],
     ),
     "net": ("src/net", ["base"]),

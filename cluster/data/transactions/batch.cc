@@ -1,10 +1,13 @@
 #include "cluster/data/transactions/batch.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "base/units.h"
 #include "cluster/data/request_faults.h"
 #include "cluster/member/contract/timing.h"
 
@@ -26,13 +29,9 @@ constexpr size_t kRunBytes = size_t{4} << 20;
 // time stops advancing, so that keys named after the time stay the same.
 constexpr unsigned kEagerRunsMax = 3;
 
-// Returns true if this node's replica of the partition can be expected to have the primary's
-// values.
-bool has_replica(const Context& context, PartitionIndex partition) {
-  const topology::Partition* const entry = context.entry(partition);
-  return entry != nullptr && topology::contains(entry->replicas, context.self()) &&
-         !QUORIS_FAULT_POINT("data: the sequencer borrows values that it has");
-}
+// A script gets this many runs however long each takes, so that a slow one can follow a few links
+// from key to key. More runs let a script that never repeats its keys delay others for longer.
+constexpr unsigned kSlowRunsMax = 8;
 
 // Fault point: every other batch with a cancelled request fails, as if a partition had refused.
 bool is_aborted_by_fault(BatchId id, const Transactions& requests) {
@@ -53,8 +52,8 @@ bool is_held_by_fault(const Context& context, const Transactions& requests) {
 
 }  // namespace
 
-Batch::Batch(Context& context, StepSender& sender, ValueCache& cache, TransactionQueue& queue,
-             BatchId id, Transactions requests)
+Batch::Batch(Context& context, StepSender& sender, ValueCache& cache, PinKeeper& pins,
+             TransactionQueue& queue, BatchId id, Transactions requests)
     : context_(context),
       sender_(sender),
       cache_(cache),
@@ -63,6 +62,7 @@ Batch::Batch(Context& context, StepSender& sender, ValueCache& cache, Transactio
       requests_(std::move(requests)),
       level_(requests_.front().level()),
       locks_(context.partitions()),
+      fetcher_(context, locks_, cache, pins),
       began_us_(context.busy().working_us()),
       busy_before_us_(context.busy().busy_us()) {
   take_in(0);
@@ -71,6 +71,7 @@ Batch::Batch(Context& context, StepSender& sender, ValueCache& cache, Transactio
 void Batch::take_in(size_t first) {
   for (auto one = std::next(requests_.begin(), static_cast<ptrdiff_t>(first));
        one != requests_.end(); ++one) {
+    one->needs.lacking.clear();
     locks_.add(one->needs);
     if (one->trace == 0) continue;
     is_traced_ = true;
@@ -112,13 +113,13 @@ void Batch::advance() {
     phase_ = Phase::voted;
     return;
   }
-  if (locks_.bytes() + borrowed_bytes_ > context_.parts().transaction_bytes_max) {
+  if (locks_.bytes() + fetcher_.unplanned_bytes() > context_.parts().transaction_bytes_max) {
     return exceed_limit(TransactionFailure::too_large);
   }
   if (request_locks()) return;
   // Without a grant, the sequencer's own partition says whether memory is full.
-  if (locks_.shares().empty())
-    refusals_ = context_.transactions().on_locked(kSequencerPartition, {});
+  if (std::ranges::any_of(requests_, is_keyless, &Transaction::needs))
+    refusals_.set_for_keyless(context_.transactions().on_locked(kSequencerPartition, {}));
   Run result;
   {
     Workspace workspace(context_, locks_, cache_);
@@ -133,16 +134,44 @@ void Batch::advance() {
   }
   ++context_.transaction_stats().reruns;
   trace(TransactionEvent::run_undone);
-  const uint64_t searched_us = runs_ > kEagerRunsMax ? context_.busy().working_us() - began_us_ : 0;
-  if (requests_.size() > 1 && searched_us > member::timing().shared_key_search_us) {
-    requests_.front().runs_alone = true;
-    phase_ = Phase::failed;
-    return;
-  }
-  if (searched_us > context_.timeouts().key_search_us())
-    return exceed_limit(TransactionFailure::unstable_keys);
+  if (stop_reruns()) return;
+  fetch_lacking();
   set_aside_unavailable();
   for (const Transaction& transaction : requests_) locks_.add(transaction.needs);
+}
+
+// --- reruns -------------------------------------------------------------------------------------
+
+uint64_t Batch::searched_us() const {
+  return runs_ > kEagerRunsMax ? context_.busy().working_us() - began_us_ + busy_runs_us_ : 0;
+}
+
+bool Batch::stop_reruns() {
+  if (runs_ <= kEagerRunsMax) return false;
+  Transaction& first = requests_.front();
+  if (first.is_cancelled ||
+      (requests_.size() > 1 && searched_us() > member::timing().shared_key_search_us)) {
+    first.runs_alone = true;
+    phase_ = Phase::failed;
+    return true;
+  }
+  const uint64_t excused_us = runs_ < kSlowRunsMax ? busy_runs_us_ : 0;
+  if (searched_us() <= context_.timeouts().key_search_us() + excused_us) return false;
+  context_.log(fmt::format(
+      "A script across partitions has failed, because it still used new keys after {} runs. "
+      "Other transactions have waited for {} ms",
+      runs_, searched_us() / kUsPerMs));
+  exceed_limit(TransactionFailure::unstable_keys);
+  return true;
+}
+
+bool Batch::kill_reruns() {
+  if (phase_ != Phase::locking || searched_us() <= member::timing().shared_key_search_us) {
+    return false;
+  }
+  requests_.front().failure = TransactionFailure::killed;
+  phase_ = Phase::failed;
+  return true;
 }
 
 // --- locks --------------------------------------------------------------------------------------
@@ -169,19 +198,21 @@ bool Batch::request_locks() {
   for (auto& [partition, share] : locks_.shares()) {
     if (phase_ != Phase::locking) return true;
     if (!locks_.needs_request(share)) continue;
-    share.needs_values = share.needs_values || !has_replica(context_, partition);
     LockStep step = locks_.take_request(share);
     step.level = level_;
-    step.bytes_max = context_.parts().transaction_bytes_max;
-    for (WantedKey& key : step.keys) {
-      if (step.needs_values) key.cached = raw(cache_.use(key.database, key.name, began_us_));
-    }
     if (QUORIS_PLANTED("transactions: a later grant may come from a new lock"))
       step.is_first = true;
-    await(partition, share, sender_.send(Purpose::lock, partition, id_, std::move(step)));
+    StepAction action = fetcher_.complete(partition, share, std::move(step));
+    await(partition, share, sender_.send(Purpose::lock, partition, id_, std::move(action)));
   }
-  start_timeout(0);
+  start_timeout(fetcher_.take_requested_bytes());
   return awaited_ > 0 || phase_ != Phase::locking;
+}
+
+void Batch::fetch_lacking() {
+  Transactions leaving = fetcher_.fetch_lacking(requests_);
+  queue_.put_back(leaving);
+  if (requests_.empty()) phase_ = Phase::failed;
 }
 
 // Puts back the first request that needs an unavailable partition, and all behind it.
@@ -212,6 +243,7 @@ void Batch::on_answer(const Answer& answer, Grant* grant) {
   --awaited_;
   if (answer.outcome == Outcome::unavailable) {
     phase_ = Phase::unavailable;
+    lacking_ = partition;
     return;
   }
   if (answer.outcome != Outcome::done) return fail(partition);
@@ -221,9 +253,9 @@ void Batch::on_answer(const Answer& answer, Grant* grant) {
   if (grant == nullptr || !locks_.on_grant(share, *grant)) return fail(partition);
   if (grant->is_too_large) return exceed_limit(TransactionFailure::too_large);
   has_grant_ = true;
-  borrowed_bytes_ += grant->values.size();
+  fetcher_.on_grant(partition, share, *grant);
   granted_ms_ = std::max(granted_ms_, grant->now_ms);
-  refusals_.add(grant->refusals);
+  refusals_.add(partition, grant->refusals);
   // The first state is enough: the link changes nothing in a partition while that has locks.
   if (!grant->link_state.empty()) link_states_.try_emplace(partition, std::move(grant->link_state));
 }
@@ -233,7 +265,10 @@ void Batch::on_answer(const Answer& answer, Grant* grant) {
 void Batch::run_request(Transaction& transaction, Workspace& workspace) {
   member::TransactionRunner& runner = context_.transactions();
   const Request& request = transaction.request;
-  runner.begin_request(request.id * (uint64_t{1} << kNodeNumberBits) + raw(transaction.from));
+  PartitionRefusals::OfRequest own = refusals_.of(transaction.needs);
+  runner.begin_request(request.id * (uint64_t{1} << kNodeNumberBits) + raw(transaction.from),
+                       std::move(own.refusals));
+  workspace.set_ignored_refusals(std::move(own.ignored));
   if (transaction.failure) {
     transaction.reply = runner.failure_reply(request.content, *transaction.failure);
     return;
@@ -253,9 +288,9 @@ Batch::Run Batch::run(Workspace& workspace) {
   store::Outbox& outbox = context_.parts().outbox;
   member::TransactionRunner& runner = context_.transactions();
   const uint64_t began_us = context_.now_us();
+  const uint64_t busy_us = context_.busy().busy_us();
   outbox.begin();
-  runner.begin_run({.refusals = refusals_,
-                    .link_states = link_states_,
+  runner.begin_run({.link_states = link_states_,
                     .earliest_ms = granted_ms_,
                     .keeps_time = runs_ >= kEagerRunsMax,
                     .is_speculative = [&workspace] { return workspace.is_speculative(); }});
@@ -283,6 +318,7 @@ Batch::Run Batch::run(Workspace& workspace) {
     result.mutations = workspace.split(outbox.open_batch().first(kept_mutations));
   runner.end_run(result.kept);
   outbox.end();
+  busy_runs_us_ += context_.busy().busy_us() - busy_us;
   return result;
 }
 

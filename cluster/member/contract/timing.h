@@ -66,8 +66,8 @@ struct Timing {
   uint64_t eviction_interval_us = 1'000;
   // The pause after a round that evicted nothing. A new `maxmemory-policy` may wait this long.
   uint64_t eviction_idle_us = 100'000;
-  // The minimum interval between two access scans of a partition. A shorter interval loses less LRU and
-  // LFU information in a crash, but sends the clocks of hot keys more often.
+  // The minimum interval between two access scans of a partition. A shorter interval loses less LRU
+  // and LFU information in a crash, but sends the clocks of hot keys more often.
   uint64_t access_scan_interval_us = 1'000'000;
 
   // --- replicas and resync -----------------------------------------------------------------------
@@ -120,6 +120,16 @@ struct Timing {
   uint64_t release_wait_us = 1'000'000;
   // The sequencer drops a cached value that has not been used for this long.
   uint64_t value_cache_ttl_us = 60'000'000;
+  // A pin is removed once no transaction has used a large value of its partition for this long.
+  uint64_t pin_ttl_us = 600'000'000;
+  // The interval between proposals of pins, and between runs of a request that needs a replica.
+  uint64_t pin_retry_us = 250'000;
+  // The time in which gossip shows the memory that a moved partition takes. Nodes with `maxmemory`
+  // get no further pin until then.
+  uint64_t pin_memory_report_us = 3'000'000;
+  // How long a request waits for the move of a pinned partition to begin, and to end.
+  uint64_t pin_start_wait_us = 30'000'000;
+  uint64_t pin_move_wait_us = 300'000'000;
   // A primary asks the sequencer about a prepare record after this time, and again at this
   // interval.
   uint64_t outcome_query_interval_us = 200'000;
@@ -182,8 +192,8 @@ struct Timing {
   uint64_t route_timeout_us = 1'000'000;
 
   // --- routing -----------------------------------------------------------------------------------
-  // The timeout for sending one slice of merged keys. It is long because a single value may be gigabytes,
-  // and a slice that always timed out would be resent forever.
+  // The timeout for sending one slice of merged keys. It is long because a single value may be
+  // gigabytes, and a slice that always timed out would be resent forever.
   uint64_t merge_slice_timeout_us = 120'000'000;
   // The first and the longest delay before a merge retries a failed snapshot. Shorter delays burden
   // a full disk and the log. Longer ones resume the merge later.

@@ -33,6 +33,7 @@ struct Footprint {
   struct Key {
     DbIndex database{0};
     std::string_view name;
+    bool reads_value = true;  // false: the key's metadata is enough
   };
 
   std::vector<Key> keys;
@@ -43,7 +44,7 @@ struct Footprint {
 // What each locked partition has said of the REPLICAOF link. The bytes are opaque to the data path.
 using LinkStates = std::map<PartitionIndex, std::string>;
 
-// The reasons for which the partitions of a batch refuse commands. Empty errors mean none.
+// The reasons for which the partitions of a request refuse commands. Empty errors mean none.
 struct Refusals {
   bool is_out_of_memory = false;
   std::string of_writes;
@@ -72,13 +73,14 @@ struct TransactionStats {
   // --- counted at primaries
   uint64_t waits = 0;      // requests and hints that waited for a lock
   uint64_t redirects = 0;  // scripts that were undone and sent to the sequencer
-  uint64_t losses = 0;     // committed batches whose prepare record was missing
+  uint64_t losses = 0;     // committed batches that could not be applied in full
   // --- current values
   uint64_t queued = 0;
   uint64_t locked_keys = 0;  // a lock on a whole partition counts as one more
   uint64_t prepare_records = 0;
   uint64_t prepare_age_seconds = 0;  // of the oldest prepare record at a primary
   uint64_t commit_records = 0;
+  uint64_t pinned_partitions = 0;
 };
 
 class TransactionRunner {
@@ -100,7 +102,6 @@ class TransactionRunner {
 
   // --- at the sequencer --------------------------------------------------------------------------
   struct Run {
-    Refusals refusals;
     LinkStates link_states;
     int64_t earliest_ms = 0;  // the run's time is not before this
     bool keeps_time = false;  // use the time of the previous run instead
@@ -115,7 +116,7 @@ class TransactionRunner {
   // after a call of begin_request(). REQUIRES: a batch of the outbox is open.
   virtual void begin_run(Run run) = 0;
   // The same `seed` makes a request draw the same random numbers in each run.
-  virtual void begin_request(uint64_t seed) = 0;
+  virtual void begin_request(uint64_t seed, Refusals refusals) = 0;
   // Returns true if SCRIPT KILL has ended a script of this run.
   [[nodiscard]] virtual bool was_killed() const = 0;
   // Undoes the whole run, and saves the messages of its first `kept` requests for publish().

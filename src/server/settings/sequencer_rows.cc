@@ -26,11 +26,12 @@ constexpr SettingRow kTransactionSettingRows[] = {
      .group = SettingGroup::cluster,
      .flags = not_in_redis,
      .kind = MemorySize{.field = &V::transaction_size_limit, .low = kMiB, .high = 400 * kMiB},
-     .help = "Maximum bytes that a transaction across partitions may write, or fetch from other "
-             "nodes. The highest setting is `400mb`. A fetched value counts in full, however "
-             "little of it is used. A larger transaction fails and has no effect. The node that "
-             "runs these transactions (the sequencer) also caches fetched values up to this "
-             "size."},
+     .help =
+         "Maximum bytes that a transaction across partitions may write, or fetch from other "
+         "nodes. The highest setting is `400mb`. A transaction that writes more fails and has no "
+         "effect. One that would fetch more waits until its partitions have moved to the node "
+         "that runs these transactions (the sequencer). That node also caches fetched values up "
+         "to this size."},
 };
 
 }  // namespace
