@@ -54,6 +54,10 @@ class SessionLine::End final : public Stream {
     if (line_ != nullptr) line_->on_news_();
   }
 
+  void read_now() override {
+    if (line_ != nullptr) line_->pump();
+  }
+
   void close_after_write() override {
     if (line_ == nullptr) return;
     line_->is_closing_ = true;
@@ -71,6 +75,12 @@ class SessionLine::End final : public Stream {
   [[nodiscard]] bool is_unix() const override { return is_unix_; }
 
   [[nodiscard]] bool is_encrypted() const override { return is_encrypted_; }
+
+  [[nodiscard]] std::vector<std::string> peer_names(CertificateField field) const override {
+    return line_ == nullptr ? std::vector<std::string>() : line_->outside_.peer_names(field);
+  }
+
+  [[nodiscard]] bool is_http() const override { return true; }
 
   [[nodiscard]] uint64_t unseen() const override { return line_ == nullptr ? 0 : line_->unseen_; }
 

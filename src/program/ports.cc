@@ -65,7 +65,8 @@ Status Ports::open(const SettingValues& values) {
                                 .log = context_.node.runtime().log()},
                                {.path = values.unixsocket,
                                 .permissions = static_cast<unsigned>(values.unixsocketperm),
-                                .backlog = static_cast<int>(values.tcp_backlog)});
+                                .backlog = static_cast<int>(values.tcp_backlog),
+                                .group = values.unixsocketgroup});
   if (!listener) return listener.error();
   unix_ = std::move(listener).value();
   return ok();
@@ -117,7 +118,9 @@ void Ports::close() {
 void Ports::accept_ready() {
   plain_.accept_ready();
   tls_.accept_ready();
+  tls_acceptor_.read_now();
   if (unix_) unix_->accept_ready();
+  if (http_) http_->serve_while_busy();
 }
 
 Status Ports::set_keepalive(int64_t keepalive_s) {

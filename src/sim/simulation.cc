@@ -14,6 +14,7 @@
 #include "sim/check/commit_checker.h"
 #include "sim/check/convergence_checker.h"
 #include "sim/check/copies_checker.h"
+#include "sim/check/health_checker.h"
 #include "sim/check/hints_checker.h"
 #include "sim/check/lease_checker.h"
 #include "sim/check/losses.h"
@@ -25,6 +26,7 @@
 #include "sim/check/register_checker.h"
 #include "sim/check/replication_checker.h"
 #include "sim/check/service_checker.h"
+#include "sim/check/spread_checker.h"
 #include "sim/check/stamps_checker.h"
 #include "sim/check/tombstones_checker.h"
 #include "sim/clients/cluster_operator.h"
@@ -84,6 +86,7 @@ World::Options world_options(const SimOptions& options, uint64_t seed) {
           .settings = settings_of(options),
           .partitions = options.partitions,
           .replication_factor = options.replication_factor,
+          .racks = options.racks,
           .link = options.link,
           .disk_latency_us = options.disk_latency_us};
 }
@@ -145,7 +148,9 @@ class Run {
   MapChangeChecker map_changes_;
   LeaseChecker leases_;
   ClusterChecker cluster_;
+  SpreadChecker spread_{world_};
   ReplicationChecker replication_;
+  HealthChecker health_{world_, faults_.disturbances()};
   CommitChecker commits_;
   CopiesChecker copies_;
   AvailabilityChecker availability_;
@@ -164,7 +169,7 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
     : options_(options),
       director_(director),
       world_(world_options(options, seed)),
-      fault_points_(world_, options.has_fault_points),
+      fault_points_(world_, options.has_fault_points, options.has_tiny_limits),
       workload_(options.weights ? Workload(*options.weights)
                                 : Workload::named(options.workload).value()),
       faults_(world_, {.kinds = options.fault_kinds,
@@ -200,7 +205,8 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
       checkers_({&fault_points_, &losses_, &time_, &registers_, &order_, &convergence_}) {
   if (options.clients > 0) checkers_.push_back(&progress_);
   if (options.is_cluster()) {
-    checkers_.insert(checkers_.end(), {&raft_, &maps_, &map_changes_, &leases_, &cluster_});
+    checkers_.insert(checkers_.end(),
+                     {&raft_, &maps_, &map_changes_, &leases_, &cluster_, &spread_, &health_});
   }
   if (options.shared) {
     checkers_.insert(checkers_.end(), {&replication_, &copies_, &stamps_});
@@ -276,8 +282,8 @@ void Run::come_to_rest() {
   const uint64_t until_us = world_.now_us() + ClusterChecker::kRestUs;
   while (world_.now_us() < until_us && !is_over_early() &&
          (!cluster_.unrest().empty() || !copies_in_disorder(world_).empty() ||
-          !plan_left(world_).empty() || !debts_left(world_).empty() ||
-          !copies_apart(world_).empty())) {
+          !plan_left(world_).empty() || !debts_left(world_).empty() || health_.awaits_recovery() ||
+          !copies_apart(world_).empty() || !spread_.violation().empty())) {
     world_.queue().run_until(world_.now_us() + kRestLookUs);
   }
   for (Observer* observer : world_.observers()) observer->on_rest();

@@ -51,6 +51,7 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
   uint16_t serve = 0;  // the port where the run is shown; 0: it isn't
   uint16_t partitions = 32;
   uint8_t replication_factor = topology::kReplicationFactorDefault;
+  std::string racks{};  // one letter per machine, repeated for further machines; empty: no racks
   std::vector<std::string> scenarios;  // scenarios/scenario.h
 
   size_t database = 0;  // see SimClient::Options
@@ -68,6 +69,7 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
   uint64_t think_us = SimClient::Options().think_us;
   uint64_t pipeline_permille = SimClient::Options().pipeline_permille;
   bool has_fault_points = false;
+  bool has_tiny_limits = false;  // the seed may shrink the limits named "overload: ..."
   std::vector<std::pair<std::string_view, uint64_t>> durations;  // changed fields of member::Timing
 
   [[nodiscard]] bool is_given(std::string_view option) const { return given.contains(option); }

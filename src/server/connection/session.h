@@ -85,6 +85,7 @@ struct Progress {
   uint64_t ran_ns = 0;     // how long they ran in this turn
   bool is_behind = false;  // commands were left over for the next turn
   bool is_ready = false;   // the session stands in the list of those with commands to run
+  bool is_paused = false;  // commands were left over until earlier ones are answered
 };
 
 enum class ReplyMode : uint8_t { on, off, skip_next, skip_this };
@@ -210,6 +211,11 @@ class Session final : public StreamHandler, public Caller {
 
   void set_postponed(bool postponed) { postponed_ = postponed; }
 
+  // In a cluster: its EXEC is at a primary, and has commands that run here afterwards (PUBLISH).
+  bool awaits_exec = false;
+  // In a cluster: it is in a command such as WAIT, which may never end.
+  bool awaits_replicas = false;
+
   // Limits of rates have counted its next command already, which had to wait since.
   bool has_counted_next = false;
 
@@ -278,6 +284,10 @@ class Session final : public StreamHandler, public Caller {
   // Its client may be gone, or it is about to be closed: nothing is taken from a key for it.
   [[nodiscard]] bool is_leaving() const { return closing_ || input_ended_ || peer_gone_; }
 
+  // Returns true if the session must outlive its connection, because a command has not had all its
+  // effects yet, or because commands that the client sent before it hung up can still run.
+  [[nodiscard]] bool has_unfinished_commands() const;
+
   // The session closes without sending what waits.
   [[nodiscard]] bool closes_now() const { return close_dropping_; }
 
@@ -337,6 +347,10 @@ class Session final : public StreamHandler, public Caller {
   [[nodiscard]] Runtime& runtime() const;
   // Parses what `count` more bytes have brought.
   void parse(size_t count);
+
+  // Returns true if commands of earlier turns have to run or end before more is read.
+  [[nodiscard]] bool has_backlog() const;
+  [[nodiscard]] bool has_read_its_share() const;
 
   // Its input has ended, and all of it was executed that is going to be.
   [[nodiscard]] bool is_through() const;

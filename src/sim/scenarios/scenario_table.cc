@@ -15,7 +15,9 @@ extern const ScenarioRow kDamagedValuesScenario;
 extern const ScenarioRow kEvictionScenario;
 extern const ScenarioRow kFailoverScenario;
 extern const ScenarioRow kFlushesScenario;
+extern const ScenarioRow kFullNodeScenario;
 extern const ScenarioRow kIdempotentProducersScenario;
+extern const ScenarioRow kLargeRenamesScenario;
 extern const ScenarioRow kLivenessScenario;
 extern const ScenarioRow kLivenessFlapScenario;
 extern const ScenarioRow kLivenessLinksScenario;
@@ -26,11 +28,13 @@ extern const ScenarioRow kLongScriptsScenario;
 extern const ScenarioRow kMinReplicasScenario;
 extern const ScenarioRow kMixedLevelsScenario;
 extern const ScenarioRow kOutOfMemoryScenario;
+extern const ScenarioRow kOverloadScenario;
 extern const ScenarioRow kOwnKeysScenario;
 extern const ScenarioRow kPipelinesScenario;
 extern const ScenarioRow kQueuesScenario;
 extern const ScenarioRow kQuickRestartsScenario;
 extern const ScenarioRow kReadyNodesScenario;
+extern const ScenarioRow kRenamesScenario;
 extern const ScenarioRow kRenewedTtlsScenario;
 extern const ScenarioRow kReplicaofScenario;
 extern const ScenarioRow kSecondFounderScenario;
@@ -39,6 +43,7 @@ extern const ScenarioRow kSlowReadersScenario;
 extern const ScenarioRow kSplitCommandsScenario;
 extern const ScenarioRow kStrangerScenario;
 extern const ScenarioRow kStreamsScenario;
+extern const ScenarioRow kStuckClientsScenario;
 extern const ScenarioRow kTransactionGroupsScenario;
 extern const ScenarioRow kTransactionListsScenario;
 extern const ScenarioRow kTransactionMemoryScenario;
@@ -46,6 +51,7 @@ extern const ScenarioRow kTransactionOrderScenario;
 extern const ScenarioRow kTransactionQueuesScenario;
 extern const ScenarioRow kTransactionTransfersScenario;
 extern const ScenarioRow kTransactionTtlsScenario;
+extern const ScenarioRow kTransactionValuesScenario;
 extern const ScenarioRow kUniqueKeysScenario;
 
 // NOLINTEND(readability-identifier-naming)
@@ -60,7 +66,9 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kEvictionScenario,              //
       &kFailoverScenario,              //
       &kFlushesScenario,               //
+      &kFullNodeScenario,              //
       &kIdempotentProducersScenario,   //
+      &kLargeRenamesScenario,          //
       &kLivenessScenario,              //
       &kLivenessFlapScenario,          //
       &kLivenessLinksScenario,         //
@@ -71,11 +79,13 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kMinReplicasScenario,           //
       &kMixedLevelsScenario,           //
       &kOutOfMemoryScenario,           //
+      &kOverloadScenario,              //
       &kOwnKeysScenario,               //
       &kPipelinesScenario,             //
       &kQueuesScenario,                //
       &kQuickRestartsScenario,         //
       &kReadyNodesScenario,            //
+      &kRenamesScenario,               //
       &kRenewedTtlsScenario,           //
       &kReplicaofScenario,             //
       &kSecondFounderScenario,         //
@@ -84,6 +94,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kSplitCommandsScenario,         //
       &kStrangerScenario,              //
       &kStreamsScenario,               //
+      &kStuckClientsScenario,          //
       &kTransactionGroupsScenario,     //
       &kTransactionListsScenario,      //
       &kTransactionMemoryScenario,     //
@@ -91,6 +102,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kTransactionQueuesScenario,     //
       &kTransactionTransfersScenario,  //
       &kTransactionTtlsScenario,       //
+      &kTransactionValuesScenario,     //
       &kUniqueKeysScenario,            //
   };
   return kScenarios;

@@ -46,6 +46,7 @@ class Swarm {
   void draw_clients();
   void draw_scenarios();
   void configure_scenarios();
+  void draw_racks();
 
  private:
   [[nodiscard]] SimRng rng(std::string_view dimension) const {
@@ -89,6 +90,18 @@ void Swarm::draw_cluster() {
   if (is_open("time")) options_.time_us = rng("time").between(15, 30) * kUsPerSecond;
 }
 
+// The first nodes often share a rack, as when a cluster is started rack by rack.
+void Swarm::draw_racks() {
+  SimRng draws = rng("racks");
+  if (!is_open("racks") || !options_.racks.empty() || options_.nodes < 4 || draws.chance(500))
+    return;
+  const auto racks = pick<uint64_t>(rng("number of racks"), {{2, 15}, {3, 75}, {4, 10}});
+  for (uint64_t i = 0; i < options_.nodes; ++i) {
+    options_.racks += static_cast<char>('a' + (i < racks ? i : draws.below(racks)));
+  }
+  if (draws.chance(700)) std::ranges::sort(options_.racks);
+}
+
 void Swarm::draw_environment() {
   SimRng network = rng("network");
   options_.link.latency_us = log_uniform(network, 50, 6'400);
@@ -96,6 +109,7 @@ void Swarm::draw_environment() {
   SimRng disk = rng("disk");
   options_.disk_latency_us = log_uniform(disk, 200, 25'600);
   options_.has_fault_points = rng("fault points").chance(750);
+  options_.has_tiny_limits = options_.has_fault_points && rng("tiny limits").chance(200);
 }
 
 void Swarm::draw_settings() {
@@ -194,6 +208,7 @@ SimOptions draw_options(const SimOptions& asked, uint64_t seed) {
     swarm.draw_scenarios();
   }
   swarm.configure_scenarios();
+  if (options.is_search) swarm.draw_racks();  // scenarios may have changed the number of nodes
   return options;
 }
 
@@ -223,6 +238,7 @@ std::string describe_options(const SimOptions& drawn) {
       drawn.time_us / kUsPerSecond, fmt::join(faults, ","), drawn.fault_gap_us / kUsPerMs,
       drawn.scenarios.empty() ? "none" : fmt::format("{}", fmt::join(drawn.scenarios, ",")),
       drawn.link.latency_us, drawn.disk_latency_us, drawn.has_fault_points ? "on" : "off");
+  if (!drawn.racks.empty()) text += fmt::format(", racks {}", drawn.racks);
   if (drawn.database != 0) text += fmt::format(", database {}", drawn.database);
   for (const auto& [name, value] : drawn.settings) text += fmt::format(", {} {}", name, value);
   for (const auto& [name, us] : drawn.durations) text += fmt::format(", {} {}", name, us);
