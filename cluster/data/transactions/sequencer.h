@@ -86,6 +86,7 @@ class Sequencer {
   StepSender sender_{context_};
   CommitLog commits_{context_, sender_};
   ValueCache cache_;
+  PinKeeper pins_{context_, partitions_};
   TransactionQueue queue_;
   // The limit has room for the full windows of 32 nodes (server/connection/backpressure.h).
   QueueLimit limit_{{.requests = 32'768, .bytes = size_t{64} << 20}};

@@ -15,6 +15,7 @@
 #include "server/exec/exec.h"
 #include "server/exec/expiring_reads.h"
 #include "server/exec/flush_log.h"
+#include "server/exec/key_use.h"
 #include "server/exec/link_gate.h"
 #include "server/exec/min_replicas.h"
 #include "server/exec/node_context.h"
@@ -267,8 +268,7 @@ bool Dispatcher::run(const Planned& planned) {
       queue(session, command, planned.arguments, reply);
     } else {
       const ReplyBehindMessages order(connections_.replies(), session);
-      const Routed routed = route(session, command, planned.arguments, planned.key, reply);
-      if (routed == Routed::here) {
+      if (route(session, command, planned.arguments, planned.key, reply) == Routed::here) {
         run_batch(session, [&] { call(session, command, planned.arguments, planned.key, reply); });
       }
       if (Backpressure* const backpressure = connections_.backpressure()) {
@@ -692,7 +692,7 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
                                 .databases = caller.databases},
                                arguments);
   context.know_hash(key.argument, key.hash);
-  spec.handler(context);
+  run_handler(command, context);
   // A reader's reply is no safer than what it tells of.
   const Durability& durability = storage_.durability();
   if (QUORIS_PLANTED("server: a reader does not wait for what it saw")) return;

@@ -130,6 +130,7 @@ struct SettingValues {
   uint64_t replication_buffer_limit = 64 * kMiB;
   int64_t repair_interval_s = 30;
   int64_t moves_per_second = 0;   // 0: no limit
+  int64_t degraded_latency = 50;  // milliseconds; 0: no node is marked as degraded
   int64_t maxmemory_clients = 0;  // bytes; negative: percent of maxmemory
   EvictionPolicy maxmemory_policy = EvictionPolicy::noeviction;
   int64_t maxmemory_samples = 5;
@@ -160,6 +161,7 @@ struct SettingValues {
   int64_t stream_node_max_entries = 100;
   int64_t stream_idmp_duration_s = 100;
   int64_t stream_idmp_maxsize = 100;
+  bool stream_idmp_always_show = false;
   int64_t busy_reply_threshold_ms = 5000;   // 0 and less: never
   int64_t busy_failover_delay_ms = 10'000;  // 0: never
   uint64_t script_memory_limit = 1024 * kMiB;

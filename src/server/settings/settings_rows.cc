@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cluster/topology/cluster_map.h"
+#include "cluster/topology/degraded.h"
 #include "server/settings/setting_row.h"
 #include "server/settings/special_settings.h"
 
@@ -393,6 +394,12 @@ constexpr SettingRow kRows[] = {
      .kind = Integer{.field = &V::stream_idmp_maxsize, .low = 1, .high = 10'000},
      .help = "Maximum number of idempotency IDs of `XADD IDMP` that a stream remembers per "
              "producer. XCFGSET overrides it per stream."},
+    {.name = "stream-idmp-always-show",
+     .group = SettingGroup::data,
+     .flags = not_in_redis,
+     .kind = YesNo{&V::stream_idmp_always_show},
+     .help = "Whether XINFO STREAM has the idempotency fields of Redis 8.6 even for a stream that "
+             "doesn't use them. Some older clients fail on these fields."},
 
     // --- commands ---
     {.name = "busy-reply-threshold",
@@ -656,6 +663,15 @@ constexpr SettingRow kRows[] = {
              "its primary is repaired, and the repair is logged. A check costs a few bytes per "
              "partition. A background scrub also rereads and compares the values in memory, "
              "which takes a few milliseconds per second. 0: never."},
+    {.name = "degraded-latency",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis | in_map,
+     .kind = Integer{.field = &V::degraded_latency,
+                     .low = 0,
+                     .high = int64_t{topology::kDegradedLatencyMaxMs}},
+     .help = "Round-trip time in milliseconds from which a node is degraded, if it is also eight "
+             "times slower than the majority. Other nodes take over a degraded node's partitions. "
+             "0: no node is ever degraded, not even an unreachable or flapping one."},
     {.name = "rebalance-rate",
      .alias = "moves-per-second",
      .group = SettingGroup::cluster,

@@ -34,6 +34,7 @@ extern const ScenarioRow kPipelinesScenario;
 extern const ScenarioRow kQueuesScenario;
 extern const ScenarioRow kQuickRestartsScenario;
 extern const ScenarioRow kReadyNodesScenario;
+extern const ScenarioRow kRenamesScenario;
 extern const ScenarioRow kRenewedTtlsScenario;
 extern const ScenarioRow kReplicaofScenario;
 extern const ScenarioRow kSecondFounderScenario;
@@ -50,6 +51,7 @@ extern const ScenarioRow kTransactionOrderScenario;
 extern const ScenarioRow kTransactionQueuesScenario;
 extern const ScenarioRow kTransactionTransfersScenario;
 extern const ScenarioRow kTransactionTtlsScenario;
+extern const ScenarioRow kTransactionValuesScenario;
 extern const ScenarioRow kUniqueKeysScenario;
 
 // NOLINTEND(readability-identifier-naming)
@@ -83,6 +85,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kQueuesScenario,                //
       &kQuickRestartsScenario,         //
       &kReadyNodesScenario,            //
+      &kRenamesScenario,               //
       &kRenewedTtlsScenario,           //
       &kReplicaofScenario,             //
       &kSecondFounderScenario,         //
@@ -99,6 +102,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kTransactionQueuesScenario,     //
       &kTransactionTransfersScenario,  //
       &kTransactionTtlsScenario,       //
+      &kTransactionValuesScenario,     //
       &kUniqueKeysScenario,            //
   };
   return kScenarios;
