@@ -46,6 +46,16 @@ std::string unix_text(const sockaddr_un& address, socklen_t length) {
   return std::string(path, strnlen(path, longest)) + ":0";
 }
 
+// While a script holds the loop, a reply gets only one write. A new socket's send buffer is too
+// small for the metrics of a large cluster. If this fails, the rest is sent after the script.
+void reserve_send_buffer(int descriptor) {
+  constexpr int kWantedBytes = 256 * 1024;
+  int bytes = 0;
+  socklen_t length = sizeof bytes;
+  if (getsockopt(descriptor, SOL_SOCKET, SO_SNDBUF, &bytes, &length) != 0) return;
+  if (bytes < kWantedBytes) setsockopt(descriptor, SOL_SOCKET, SO_SNDBUF, &kWantedBytes, length);
+}
+
 }  // namespace
 
 // A write that libuv has not finished, and all that waits behind it.
@@ -183,7 +193,9 @@ void UvStream::read_now() {
   const std::span<char> room = next_read_buffer();
   if (room.empty()) return;
   const ssize_t count = recv(descriptor(), room.data(), room.size(), MSG_DONTWAIT);
-  if (count > 0) read_done(count);  // ends and errors wait for the loop
+  if (count <= 0) return;  // ends and errors wait for the loop
+  reserve_send_buffer(descriptor());
+  read_done(count);
 }
 
 // Writing.
