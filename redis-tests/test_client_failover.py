@@ -86,6 +86,12 @@ class Libraries(ClusterTest):
         self.master.call("FAULT", "PARTITION", *[node.name for node in self.others])
         self.wait_for_writes(self.others, FAILOVER_S)
 
+    def test_the_master_is_degraded(self):
+        self.start_writers()
+        self.master.call("FAULT", "DELAY", 100)
+        self.wait_for_writes(self.others, FAILOVER_S)
+        self.assertEqual(self.others[0].state_of(self.master.name), "ALIVE")
+
     def test_the_master_drains(self):
         self.start_writers()
         self.master.call("CONFIG", "SET", "shutdown-drain-time", 600_000)

@@ -209,8 +209,7 @@ class Settings(unittest.TestCase):
             self.addCleanup(server.stop)
             with server.client(3) as client:
                 values = client.call("CONFIG", "GET", "*")
-            lines = [f'{name.decode()} "{value.decode()}"' for name, value in values.items()
-                     if name != b"availability-zone"]
+            lines = [f'{name.decode()} "{value.decode()}"' for name, value in values.items()]
             status, output = self.run_to_end("check-config", self.file("all", "\n".join(lines)))
             self.assertEqual(status, 0, f"{peer}: {output}")
 

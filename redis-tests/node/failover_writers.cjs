@@ -22,7 +22,8 @@ async function write([name, create]) {
   ignoreErrors(client);
   if (name.startsWith("node-redis")) await client.connect();
   for (;;) {
-    await client.incr(name).catch((error) => console.error(`${name}: ${error.message}`));
+    // Like the requests of a web server, a write does not wait for the previous one.
+    client.incr(name).catch((error) => console.error(`${name}: ${error.message}`));
     await sleep(200);
   }
 }

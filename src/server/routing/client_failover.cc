@@ -6,6 +6,7 @@
 #include "base/planted.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/client_master.h"
+#include "cluster/topology/degraded.h"
 #include "cluster/topology/tls_ports.h"
 #include "command/errors.h"
 #include "server/connection/connections.h"
@@ -23,11 +24,14 @@ bool depends_on_majority(const Session& session) {
   return session.consistency.read >= Level::quorum && session.consistency.write >= Level::quorum;
 }
 
-// A library may resend a whole pipeline or transaction, so no part of it may have run.
-bool starts_new_work(Session& session, const command::Command& command) {
+bool has_pending_replies(Session& session) {
+  return session.output().queue || !session.out().empty();
+}
+
+// A library must not resend the rest of a transaction without its MULTI or WATCH.
+bool starts_new_work(const Session& session, const command::Command& command) {
   const bool is_nested = session.last_command != &command || session.in_exec();
-  if (is_nested || session.in_multi() || session.is_watching()) return false;
-  if (session.output().queue || !session.out().empty() || session.muted()) return false;
+  if (is_nested || session.in_multi() || session.is_watching() || session.muted()) return false;
   return command.spec->handler != nullptr || command.has(command::watches) ||
          command.full_name == "multi" || command.full_name == "publish";
 }
@@ -38,7 +42,8 @@ void ClientFailover::update(bool is_isolated) {
   const member::Member& cluster = *runtime_.cluster();
   const bool is_master = runtime_.values().cluster_client_mode == ClusterClientMode::any &&
                          topology::client_master(cluster.map()) == cluster.number();
-  const bool is_unfit = runtime_.drain().is_active();
+  const bool is_unfit =
+      runtime_.drain().is_active() || topology::is_degraded(cluster.map(), cluster.number());
   was_master_ = is_master || (was_master_ && (is_unfit || is_isolated || !cluster.has_lease()));
   Reason reason = was_master_ && !is_master && is_unfit ? Reason::replaced : Reason::none;
   if (is_isolated) reason = Reason::isolated;
@@ -63,6 +68,9 @@ bool ClientFailover::must_leave(const Session& session) const {
 bool ClientFailover::disconnect(Session& session, const command::Command& command,
                                 Arguments arguments, resp::ReplyWriter& reply) {
   if (!must_leave(session) || !starts_new_work(session, command)) return false;
+  // Prefer the start of a pipeline, because some libraries resend all of it. A connection that many
+  // callers share may never be idle, so it is closed behind its pending replies after a while.
+  if (has_pending_replies(session) && updates_ < kUpdatesPerGracePeriod) return false;
   if (QUORIS_PLANTED("server: an isolated node keeps its clients")) return false;
   runtime_.log().write(LogLevel::verbose, "closing client id={}: it should use another node",
                        raw(session.id()));

@@ -75,4 +75,23 @@ TEST_CASE("client failover: a draining master closes a library once, between tra
   CHECK_FALSE(is_closed_by_write(master, unnamed));
 }
 
+TEST_CASE("client failover: a connection that is never idle is closed behind its replies",
+          "[server]") {
+  ThreeMembers members;
+  DurableMachine& master = members.machine(0);
+  Client library = connect_library(master, "ioredis");
+  REQUIRE(members.ask(0, {"CONFIG", "SET", "shutdown-drain-time", "60000"}) == "+OK\r\n");
+  members.run(1'000);
+  master.node().shutdown({}, [] {});
+  for (const std::string_view expected : {"+PONG\r\n:1\r\n", "+PONG\r\n"}) {
+    members.run(1'500);
+    CHECK_FALSE(library.record->closed_after_write);
+    master.send(library, {"PING"});
+    master.send(library, {"INCR", "n"});
+    members.run(100);
+    CHECK(library.received() == expected);
+  }
+  CHECK(library.record->closed_after_write);
+}
+
 }  // namespace quoris::server::client_failover_test
