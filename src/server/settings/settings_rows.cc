@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cluster/topology/cluster_map.h"
+#include "cluster/topology/degraded.h"
 #include "server/settings/setting_row.h"
 #include "server/settings/special_settings.h"
 
@@ -550,12 +551,20 @@ constexpr SettingRow kRows[] = {
      .help = "Name or address at which nodes and clients reach this node. Empty: the address that "
              "other nodes see. Set it behind NAT or in containers."},
     {.name = "rack",
+     .alias = "availability-zone",
      .group = SettingGroup::cluster,
-     .flags = not_in_redis | immutable | in_map,
+     .flags = not_in_redis | in_map,
      .kind = Text{.field = &V::rack, .rule = Text::Rule::name},
      .help = "This node's failure domain, such as a rack or an availability zone. Replicas of a "
              "partition go to different racks where possible. To change the rack of a member, "
              "send CONFIG SET to that node, which starts rebalancing."},
+    {.name = "spread-replicas",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis | in_map,
+     .kind = YesNo{&V::spread_replicas},
+     .help = "Spreads each partition's replicas evenly over racks, and over the hosts within a "
+             "rack. With `no`, placement ignores hosts. A cluster created before 0.3.0 has `no` "
+             "until CONFIG SET changes it, which may start rebalancing."},
     {.name = "weight",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable | in_map,
@@ -648,6 +657,15 @@ constexpr SettingRow kRows[] = {
              "its primary is repaired, and the repair is logged. A check costs a few bytes per "
              "partition. A background scrub also rereads and compares the values in memory, "
              "which takes a few milliseconds per second. 0: never."},
+    {.name = "degraded-latency",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis | in_map,
+     .kind = Integer{.field = &V::degraded_latency,
+                     .low = 0,
+                     .high = int64_t{topology::kDegradedLatencyMaxMs}},
+     .help = "Round-trip time in milliseconds from which a node is degraded, if it is also eight "
+             "times slower than the majority. Other nodes take over a degraded node's partitions. "
+             "0: no node is ever degraded, not even an unreachable or flapping one."},
     {.name = "rebalance-rate",
      .alias = "moves-per-second",
      .group = SettingGroup::cluster,

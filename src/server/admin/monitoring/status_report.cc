@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/degraded.h"
 #include "cluster/topology/operator_settings.h"
 #include "server/admin/cluster/failures.h"
 #include "server/admin/modules.h"
@@ -109,6 +110,10 @@ void write_cluster(const Look& look, JsonWriter& out) {
   out.number("failures_tolerated", look.plan.failures_tolerated);
   out.boolean("settled", look.is_member() && plan_state(map, look.plan).is_settled);
   write_moves(look, out);
+  out.number("racks", look.plan.losses.rack.domains);
+  out.boolean("survives_rack_loss", look.plan.losses.rack.is_survived);
+  out.number("hosts", look.plan.losses.host.domains);
+  out.boolean("survives_host_loss", look.plan.losses.host.is_survived);
   out.name("faults");
   out.begin_array();
   for (const std::string& rule : look.faults.rules) out.text(rule);
@@ -133,6 +138,12 @@ void write_member(const Look& look, size_t index, const topology::Holding& holdi
   out.text("address", client_address(member));
   out.text("role", to_lower(role_of(look.view, member)));
   out.text("state", to_lower(member::name_of(look.view.statuses[index].state)));
+  if (topology::is_degraded(look.map(), member.number)) {
+    out.text("degraded", topology::name_of(topology::degradation_of(look.map(), member.number)));
+  } else {
+    out.name("degraded");
+    out.null();
+  }
   out.boolean("is_self", member.number == look.view.self);
   out.text("rack", topology::rack_of(look.map(), member));
   out.number("weight", topology::weight_of(look.map(), member));
