@@ -34,6 +34,7 @@ class Libraries(ClusterTest):
         process = subprocess.Popen(command, env=node_packages.script_environment())
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
+        self.addCleanup(lambda: self.assertIsNone(process.poll(), "a library has crashed"))
         self.writers |= {f"{library}-{mode}" for library in ("ioredis", "node-redis")
                          for mode in ("cluster", "sentinel")}
 
@@ -90,7 +91,7 @@ class Libraries(ClusterTest):
         self.start_writers()
         self.master.call("FAULT", "DELAY", 100)
         self.wait_for_writes(self.others, FAILOVER_S)
-        self.assertEqual(self.others[0].state_of(self.master.name), "ALIVE")
+        self.assertIn("slow", [member["degraded"] for member in self.others[0].members().values()])
 
     def test_the_master_drains(self):
         self.start_writers()
