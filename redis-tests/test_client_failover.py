@@ -34,6 +34,7 @@ class Libraries(ClusterTest):
         process = subprocess.Popen(command, env=node_packages.script_environment())
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
+        self.addCleanup(lambda: self.assertIsNone(process.poll(), "a library has crashed"))
         self.writers |= {f"{library}-{mode}" for library in ("ioredis", "node-redis")
                          for mode in ("cluster", "sentinel")}
 
@@ -85,6 +86,12 @@ class Libraries(ClusterTest):
         self.start_writers(with_redis_py_4=True)
         self.master.call("FAULT", "PARTITION", *[node.name for node in self.others])
         self.wait_for_writes(self.others, FAILOVER_S)
+
+    def test_the_master_is_degraded(self):
+        self.start_writers()
+        self.master.call("FAULT", "DELAY", 100)
+        self.wait_for_writes(self.others, FAILOVER_S)
+        self.assertIn("slow", [member["degraded"] for member in self.others[0].members().values()])
 
     def test_the_master_drains(self):
         self.start_writers()
