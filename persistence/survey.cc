@@ -132,6 +132,10 @@ Result<Survey> survey_directory(Disk& disk, const std::string& directory,
   survey.has_ceiling = std::ranges::find(*names, kCeilingName) != names->end();
   survey.has_manifest = std::ranges::find(*names, kManifestName) != names->end();
   survey.identity = read_identity(disk, directory);
+  // The mutations of a newer format would look like damage, and a repair would cut them out.
+  if (!survey.identity && survey.identity.error().code == Errc::unsupported) {
+    return survey.identity.error();
+  }
   survey.same_boot = survey.identity && is_same_boot(*survey.identity, disk);
   survey.ceiling = read_ceiling(disk, directory);
   survey.manifest = read_manifest(disk, directory);

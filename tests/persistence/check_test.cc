@@ -139,6 +139,18 @@ TEST_CASE("check: what can't be told of other files does not keep the log's verd
   REQUIRE(damaged.has("DAMAGED; `quoris check"));
 }
 
+TEST_CASE("check: a directory of a newer format is neither judged nor repaired", "[persistence]") {
+  CheckBench bench;
+  Identity identity = *read_identity(bench.disk(), kDirectory);
+  identity.format = static_cast<store::DataFormat>(raw(store::kNewestFormat) + 1);
+  REQUIRE(write_identity(bench.disk(), kDirectory, identity));
+  bench.disk().flip_byte(bench.segments[1], kSegmentHeadSize + 5);
+  Said said;
+  CHECK_FALSE(check_directory(bench.disk(), kDirectory, said.sink()));
+  CHECK_FALSE(repair_directory(bench.disk(), kDirectory, said.sink()));
+  CHECK(said.text.empty());
+}
+
 TEST_CASE("check: a torn tail is no damage, and is told", "[persistence]") {
   CheckBench bench;
   const std::string& last = bench.segments.back();
