@@ -42,6 +42,7 @@ MARKS = {
         "test_client_failover.*_drains",
         "test_cluster_large.*",
         "test_cluster_long_transactions.Waiting*",
+        "test_cluster_values.HangUp.*",
         "test_cluster_values.NodeDown.*",
         "test_cluster_values.SidekiqBacklog.*",
         "test_export_transactions.FiveNodes.*",

@@ -183,6 +183,25 @@ class Pins(FiveNodes):
         self.assertEqual(self.transaction(("DEL", queue)), [b":1\r\n"])
 
 
+class HangUp(FiveNodes):
+    def test_workers_that_give_up_during_the_move_take_no_job(self):
+        queue = self.remote_list(2 * MIB)
+        for _ in range(40):
+            self.client.call("LPUSH", queue, *["j" * 10_000] * 100)
+        length = self.client.call("LLEN", queue)
+        # Over this link the move takes several seconds.
+        self.nodes.primary_of(queue).call("FAULT", "DELAY", 60, "WITH", self.sequencer.name)
+        workers = [self.entrance.client() for _ in range(30)]
+        for worker in workers:
+            worker.send("BRPOP", "urgent", queue, 0)
+        wait_until(lambda: self.counter("pinned_partitions") == 1, "the queue is pinned")
+        for worker in workers:
+            worker.close()
+        self.client.send("LMOVE", queue, "working", "RIGHT", "LEFT")
+        self.assertEqual(self.client.read(MOVE_S).plain()[:10], b"last")
+        self.assertEqual(self.client.call("LLEN", queue), length - 1)
+
+
 class NodeDown(FiveNodes):
     def test_a_queue_is_pinned_while_a_replica_of_partition_0_is_down(self):
         self.sequencer.kill()

@@ -11,6 +11,7 @@
 #include "cluster/member/member.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
+#include "server/routing/hang_up_watch.h"
 #include "server/routing/shared_data.h"
 #include "server/runtime/runtime.h"
 
@@ -61,6 +62,12 @@ class RemoteWaits::FirstAttempt final : public Plan {
 
   Step next(const PlanContext& context, Responses responses) override {
     if (responses.empty()) {
+      const bool is_delayed =
+          queued_us_ && waits_.pools_.now_us() > *queued_us_ + HangUpWatch::delay_us();
+      if (is_delayed && HangUpWatch::has_hung_up(&session_)) {
+        cancel();
+        return step::Reply{};
+      }
       if (pool_->shared_answer == nullptr) return attempt(context);
       block(take_wait(), *pool_->shared_answer);
       return step::Reply{};
@@ -96,6 +103,9 @@ class RemoteWaits::FirstAttempt final : public Plan {
     const Wait& wait = waits_.starting_.at(ticket_);
     if (pool_ != nullptr) ++pool_->attempts;
     last_ticket_ = waits_.last_ticket_;
+    if (waits_.spans_partitions(wait)) {
+      watch_ = HangUpWatch{waits_.runtime_, waits_.connections_.clients(), session_.id()}.start();
+    }
     RemoteRequestWriter content(RemoteRequestKind::blocking, session_);
     content.number(raw(waits_.runtime_.cluster()->number()));
     content.number(0);
@@ -130,6 +140,7 @@ class RemoteWaits::FirstAttempt final : public Plan {
 
   RemoteWaits& waits_;
   Session& session_;
+  HangUpWatch::Handle watch_;
   uint64_t ticket_;
   bool is_muted_;
   bool is_indexed_ = false;
@@ -343,8 +354,10 @@ void RemoteWaits::retry(SessionId id) {
   wait.is_sequenced = retries_at_sequencer(wait);
   wait.asked = std::move(wait.filled.front());
   wait.filled.pop_front();
-  const auto ended = [this, id, ticket = wait.ticket](member::Outcome outcome,
-                                                      std::string&& reply) {
+  HangUpWatch::Handle hang_up;
+  if (wait.is_sequenced) hang_up = HangUpWatch{runtime_, connections_.clients(), id}.start();
+  const auto ended = [this, id, ticket = wait.ticket, hang_up](member::Outcome outcome,
+                                                               std::string&& reply) {
     on_response(id, ticket, outcome, std::move(reply));
   };
   const std::string refusal =
