@@ -163,7 +163,9 @@ class RemoteValuesScenario final : public ClientScenario {
           check(*round, results);
           end_round(client, *round);
         };
-        client.send(round->requests, done, kPatienceUs);
+        // After a power cut only the client's timeout ends a connection.
+        const bool has_faults = !context().options.fault_kinds.empty();
+        client.send(round->requests, done, has_faults ? ScriptedClient::kTimeoutUs : kPatienceUs);
       });
     });
   }
