@@ -219,7 +219,7 @@ def staged(kind):
         cluster = Cluster("--protected-mode", "no", network=namespaces.Network())
         stack.callback(cluster.remove)
         for zone in ZONES:
-            cluster.add("--availability-zone", zone).begin()
+            cluster.add("--rack", zone).begin()
         cluster.wait_agreed(len(ZONES), HARD_LIMIT_S)
         cluster.wait_settled(HARD_LIMIT_S)
         cluster.wait_takes_transactions()
