@@ -5,6 +5,7 @@ import fnmatch
 MARKS = {
     "serial": (
         # Bounds on elapsed time or on CPU time.
+        "test_client_failover.*",
         "test_clients_cluster.Failover.*",
         "test_cluster.Faults.*",
         "test_cluster.Network.*",
@@ -28,7 +29,7 @@ MARKS = {
         # They keep every core busy and have fixed deadlines.
         "test_dashboard.*",
         "test_docs.*",
-        "test_jobs_defaults.*",
+        "test_jobs_defaults.*Nodes.*",
         "test_peers.Replicaof.*",
         "test_simulator.InTheBrowser.*",
         # Its classes build the same package file.
@@ -40,8 +41,11 @@ MARKS = {
         "test_cases_cluster.*AtSequencer.*",
         "test_cluster_large.*",
         "test_cluster_long_transactions.Waiting*",
+        "test_cluster_values.NodeDown.*",
+        "test_cluster_values.SidekiqBacklog.*",
         "test_export_transactions.FiveNodes.*",
         "test_failover.Soak.*",
+        "test_load_balancer.*rolling_restart*",
         "test_jobs.*.test_celery",
         "test_jobs.*.test_sidekiq",
         "test_jobs_defaults.FiveNodes.*_killed",

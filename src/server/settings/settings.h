@@ -71,6 +71,7 @@ struct SettingValues {
   int64_t tcp_keepalive_s = 300;
   int64_t timeout_s = 0;
   std::string unixsocket;
+  std::string unixsocketgroup;
   int64_t unixsocketperm = 0;  // octal; 0: as umask leaves it
   bool protected_mode = true;
   std::string requirepass;
@@ -97,6 +98,8 @@ struct SettingValues {
   std::string tls_ca_cert_file;
   std::string tls_ca_cert_dir;
   ClientCertificate tls_auth_clients = ClientCertificate::yes;
+  CertificateField tls_auth_clients_user = CertificateField::none;
+  int64_t tls_auto_reload_interval_s = 0;  // 0: never
   bool tls_replication = false;
   bool tls_cluster = false;
   bool tls_http = false;
@@ -107,7 +110,8 @@ struct SettingValues {
   bool tls_session_caching = true;
   int64_t tls_session_cache_size = 20'480;
   int64_t tls_session_cache_timeout_s = 300;
-  int64_t http_port = 0;  // 0: none
+  int64_t http_port = 0;                // 0: none
+  int64_t shutdown_drain_time_ms = -1;  // -1: automatic (runtime/drain.h)
   int64_t maxclients = 10000;
   int64_t databases = 16;
   std::string data_dir = "./data";
@@ -126,6 +130,7 @@ struct SettingValues {
   uint64_t replication_buffer_limit = 64 * kMiB;
   int64_t repair_interval_s = 30;
   int64_t moves_per_second = 0;   // 0: no limit
+  int64_t degraded_latency = 50;  // milliseconds; 0: no node is marked as degraded
   int64_t maxmemory_clients = 0;  // bytes; negative: percent of maxmemory
   EvictionPolicy maxmemory_policy = EvictionPolicy::noeviction;
   int64_t maxmemory_samples = 5;
@@ -156,6 +161,7 @@ struct SettingValues {
   int64_t stream_node_max_entries = 100;
   int64_t stream_idmp_duration_s = 100;
   int64_t stream_idmp_maxsize = 100;
+  bool stream_idmp_always_show = false;
   int64_t busy_reply_threshold_ms = 5000;   // 0 and less: never
   int64_t busy_failover_delay_ms = 10'000;  // 0: never
   uint64_t script_memory_limit = 1024 * kMiB;
@@ -195,6 +201,8 @@ struct SettingValues {
   std::string cluster_name;
   std::string cluster_secret;
   std::vector<HostPort> seeds;
+  int64_t cluster_announce_port = 0;
+  int64_t cluster_announce_tls_port = 0;
   std::string announce_host;
   std::string rack;
   bool spread_replicas = true;

@@ -34,6 +34,7 @@ extern const ScenarioRow kPipelinesScenario;
 extern const ScenarioRow kQueuesScenario;
 extern const ScenarioRow kQuickRestartsScenario;
 extern const ScenarioRow kReadyNodesScenario;
+extern const ScenarioRow kRenamesScenario;
 extern const ScenarioRow kRenewedTtlsScenario;
 extern const ScenarioRow kReplicaofScenario;
 extern const ScenarioRow kSecondFounderScenario;
@@ -42,6 +43,7 @@ extern const ScenarioRow kSlowReadersScenario;
 extern const ScenarioRow kSplitCommandsScenario;
 extern const ScenarioRow kStrangerScenario;
 extern const ScenarioRow kStreamsScenario;
+extern const ScenarioRow kStuckClientsScenario;
 extern const ScenarioRow kTransactionGroupsScenario;
 extern const ScenarioRow kTransactionListsScenario;
 extern const ScenarioRow kTransactionMemoryScenario;
@@ -49,6 +51,7 @@ extern const ScenarioRow kTransactionOrderScenario;
 extern const ScenarioRow kTransactionQueuesScenario;
 extern const ScenarioRow kTransactionTransfersScenario;
 extern const ScenarioRow kTransactionTtlsScenario;
+extern const ScenarioRow kTransactionValuesScenario;
 extern const ScenarioRow kUniqueKeysScenario;
 
 // NOLINTEND(readability-identifier-naming)
@@ -82,6 +85,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kQueuesScenario,                //
       &kQuickRestartsScenario,         //
       &kReadyNodesScenario,            //
+      &kRenamesScenario,               //
       &kRenewedTtlsScenario,           //
       &kReplicaofScenario,             //
       &kSecondFounderScenario,         //
@@ -90,6 +94,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kSplitCommandsScenario,         //
       &kStrangerScenario,              //
       &kStreamsScenario,               //
+      &kStuckClientsScenario,          //
       &kTransactionGroupsScenario,     //
       &kTransactionListsScenario,      //
       &kTransactionMemoryScenario,     //
@@ -97,6 +102,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kTransactionQueuesScenario,     //
       &kTransactionTransfersScenario,  //
       &kTransactionTtlsScenario,       //
+      &kTransactionValuesScenario,     //
       &kUniqueKeysScenario,            //
   };
   return kScenarios;
