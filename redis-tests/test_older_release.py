@@ -304,6 +304,30 @@ class TwoReleases(Ends):
                 self.assertEqual(node.ask("BRPOP", source, target, 1), [target, "1999"])
                 self.assertNotIn("malformed message", node.output())
 
+    def test_rename_mutations_wait_for_the_last_upgrade_and_then_exclude_older_nodes(self):
+        only_before(0, 3)
+        cluster = self.older_cluster(2)
+        first, last = cluster.nodes
+
+        def rename_large_list(tag):
+            first.call("RPUSH", f"{{{tag}}}old", *["x" * 1000] * 500)
+            first.call("RENAME", f"{{{tag}}}old", tag)
+            self.assertEqual(last.ask("LLEN", tag), 500)
+
+        self.restart_as(cluster, first, QUORIS)
+        rename_large_list(next(tag for tag in range(100) if cluster.primary_of(tag) is first))
+        for node, binary in ((first, OLDER), (first, QUORIS), (last, QUORIS)):
+            self.restart_as(cluster, node, binary)
+        rename_large_list("upgraded")
+
+        newcomer = cluster.add()
+        newcomer.binary = OLDER
+        newcomer.begin()
+        cluster.wait(lambda: "data format 6" in newcomer.output(), "it is refused", JOIN_S)
+        self.assertEqual(last.terminate(), 0)
+        last.binary = OLDER
+        self.assertIn("format 6", last.run_to_the_end()[1])
+
     def test_an_export_has_the_keys_of_older_primaries(self):
         cluster = self.older_cluster(2)
         upgraded = cluster.nodes[0]

@@ -69,6 +69,23 @@ TEST_CASE("failure domains: replicas are spread in any order of joining", "[topo
   }
 }
 
+TEST_CASE("failure domains: any placement is repaired in domains of similar size", "[topology]") {
+  const auto seed = GENERATE(range(0U, 60U));
+  std::mt19937 random(seed);
+  const size_t domains = 3 + random() % 2;
+  std::string hosts(4 + random() % 7, 'a');
+  for (size_t i = 0; i < hosts.size(); ++i) hosts[i] = static_cast<char>('a' + i % domains);
+  std::ranges::shuffle(hosts, random);
+  const auto partitions = static_cast<uint16_t>(1U << (random() % 5));
+  const auto factor = static_cast<uint8_t>(std::min<size_t>(2 + random() % 5, hosts.size()));
+  CAPTURE(seed, hosts, partitions, int{factor});
+  LocatedCluster cluster(
+      {.hosts = hosts, .partitions = partitions, .factor = factor, .spreads = false});
+  cluster.spread_replicas();
+  cluster.settle_with_data(1 + random() % 4);
+  CHECK(most_in_one_domain(cluster.map, DomainKind::host) == (factor + domains - 1) / domains);
+}
+
 TEST_CASE("failure domains: two replicas in one rack are on different hosts", "[topology]") {
   const LocatedCluster cluster({.racks = "aaaabbbb", .hosts = "11223344"});
   CHECK(most_in_one_domain(cluster.map, DomainKind::rack) == 2);
