@@ -168,6 +168,7 @@ void Workspace::on_key(DbIndex db, const store::HashedKey& key) {
 
 void Workspace::on_key_name(DbIndex db, const store::HashedKey& key) {
   if (!layout_.is_workspace(db)) return;
+  if (!ignored_refusals_.empty()) check_refusals(layout_.number_of(db), key.bytes);
   if (locks_.find(key_id(layout_.number_of(db), key.hash)) == nullptr) on_key(db, key);
 }
 

@@ -136,9 +136,9 @@ void CommandBatches::finish_reading() {
     resp::RequestReader& reader = session->reader();
     reader.drop(session->progress.executed);
     session->progress = Progress();
-    session->progress.is_paused = (session->output().is_full || session->awaits_requests) &&
-                                  !reader.commands().empty() &&
-                                  !QUORIS_PLANTED("overload: a paused client's input piles up");
+    session->progress.is_paused =
+        (session->output().is_full || session->awaits_requests) && !reader.commands().empty() &&
+        !QUORIS_PLANTED("overload: the input of a paused client piles up");
     if (session->has_stopped_reading()) connections_.replies().mark(*session);  // it may go on now
     if (session->closing() || session->is_waiting()) continue;
     // What was parsed while nobody knew whether its AUTH would succeed goes on now.

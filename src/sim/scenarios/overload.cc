@@ -26,10 +26,7 @@ class FaultFreeScenario : public ClientScenario {
   void start() final {
     world().queue().schedule(kUsPerSecond, [this] {
       if (is_finished()) return;
-      const topology::ClusterMap* const map = newest_map(world());
-      const bool is_settled = map != nullptr && map->members.size() == context().options.nodes &&
-                              plan_left(world()).empty() && copies_in_disorder(world()).empty();
-      settled_seconds_ = is_settled ? settled_seconds_ + 1 : 0;
+      settled_seconds_ = is_settled() ? settled_seconds_ + 1 : 0;
       return settled_seconds_ < 2 ? start() : begin();
     });
   }
@@ -49,6 +46,14 @@ class FaultFreeScenario : public ClientScenario {
   }
 
  private:
+  [[nodiscard]] bool is_settled() {
+    for (size_t i = 0; i < context().options.nodes; ++i) {
+      server::Node* const node = world().machine(i).node();
+      if (node == nullptr || node->runtime().formation_gate().is_closed()) return false;
+    }
+    return is_healthy(world());
+  }
+
   unsigned settled_seconds_ = 0;
 };
 
@@ -73,15 +78,16 @@ class OverloadScenario final : public FaultFreeScenario {
   static constexpr const char* kIncrement = "return redis.call('INCR', KEYS[1])";
   static constexpr const char* kTimedKey =
       "redis.call('GET', table.concat(redis.call('TIME'))) return redis.call('INCR', KEYS[1])";
-  static constexpr size_t kHeavyClients = 5;
   static constexpr uint64_t kLightLatencyMaxUs = kUsPerSecond;
   // With a tiny window a client may have 16 commands open.
-  static constexpr size_t kTinyWindowRequestsMax = 16 * (kHeavyClients + 1);
+  static constexpr size_t kTinyShare = 16;
   static constexpr size_t kInputBytesMax = 6 * server::Session::kReadPerTurnMax;
   static constexpr size_t kPaddingBytes = 8'000;
 
   void begin() override {
-    for (size_t i = 0; i < kHeavyClients; ++i) {
+    // Tiny queues are contended by many short bursts, and others are filled by a few long ones.
+    heavy_clients_ = QUORIS_LIMIT("overload: tiny queues", 5U, 30U);
+    for (size_t i = 0; i < heavy_clients_; ++i) {
       ScriptedClient& client = add_client();
       pause(client, 50'000, [this, &client] { send_burst(client); });
     }
@@ -119,7 +125,7 @@ class OverloadScenario final : public FaultFreeScenario {
     const Kind kind = rng.chance(600) ? Kind::transaction : draw_up_to(rng, Kind::script);
     const size_t padding = rng.chance(150) ? kPaddingBytes : 0;
     std::vector<Words> commands;
-    const uint64_t depth = QUORIS_LIMIT("overload: tiny queues", 350U, 120U);
+    const uint64_t depth = QUORIS_LIMIT("overload: tiny queues", 400U, 40U);
     for (uint64_t left = is_mixed ? 40 : rng.between(depth / 2, depth); left > 0; --left) {
       add(commands, is_mixed ? draw_up_to(rng, Kind::multi) : kind, padding);
     }
@@ -144,7 +150,7 @@ class OverloadScenario final : public FaultFreeScenario {
       if (replies.back().ended_us > replies.back().sent_us + kLightLatencyMaxUs) {
         fail("a light client starves: " + describe(replies.back()));
       }
-      if (ended_bursts_ == kHeavyClients) return;
+      if (ended_bursts_ == heavy_clients_) return;
       if (client.rng().chance(300)) client.reconnect();
       pause(client, 50'000, [this, &client] { send_light(client); });
     });
@@ -154,7 +160,8 @@ class OverloadScenario final : public FaultFreeScenario {
     server::Node* const node = machine.node();
     if (node == nullptr || node->shared_data() == nullptr) return;
     const size_t open = node->shared_data()->backpressure().open_requests();
-    if (open > kTinyWindowRequestsMax && QUORIS_LIMIT("overload: a tiny window", false, true)) {
+    if (open > kTinyShare * (heavy_clients_ + 1) &&
+        QUORIS_LIMIT("overload: a tiny window", false, true)) {
       fail(fmt::format("{} has {} open requests, beyond its window", machine.name(), open));
     }
     for (server::Session* const session : node->connections().clients().all()) {
@@ -165,6 +172,7 @@ class OverloadScenario final : public FaultFreeScenario {
   }
 
   uint64_t increments_ = 0;
+  size_t heavy_clients_ = 0;
   size_t ended_bursts_ = 0;
 };
 
@@ -177,7 +185,6 @@ class FullNodeScenario final : public FaultFreeScenario {
 
  private:
   static constexpr size_t kClients = 4;
-  static constexpr const char* kWrite = "return redis.call('INCR', ARGV[1])";
 
   void begin() override {
     ScriptedClient& admin = add_client();
@@ -207,10 +214,13 @@ class FullNodeScenario final : public FaultFreeScenario {
     const bool is_full = rng.chance(500);
     const std::vector<std::string>& keys = is_full ? full_keys_ : free_keys_;
     const std::string& key = keys[rng.below(std::min<size_t>(keys.size(), 3))];
+    // The sequencer treats a write that needs no old value differently.
+    const std::string write = rng.chance(500) ? "return redis.call('INCR', ARGV[1])"
+                                              : "return redis.call('SET', ARGV[1], 1)";
     const std::vector<Words> choices = {{"LCS", key, free_keys_[0]},
-                                        {"EVAL", kWrite, "1", key, key},
-                                        {"EVAL", kWrite, "2", key, free_keys_[0], key},
-                                        {"EVAL", kWrite, "2", free_keys_[0], free_keys_[1], key}};
+                                        {"EVAL", write, "1", key, key},
+                                        {"EVAL", write, "2", key, free_keys_[0], key},
+                                        {"EVAL", write, "2", free_keys_[0], free_keys_[1], key}};
     const Words& command = choices[rng.below(choices.size())];
     client.send({command}, [this, &client, command, is_full](const Replies& replies) {
       if (!is_full || command[0] == "LCS") {
@@ -284,7 +294,7 @@ extern constexpr ScenarioRow kOverloadScenario = {
 extern constexpr ScenarioRow kFullNodeScenario = {
     .name = "full-node",
     .help = "one node is full: exactly the scripts that write its keys get -OOM",
-    .permille = 10,
+    .permille = 20,
     .is_exclusive = true,
     .configure =
         [](SimRng& rng, SimOptions& options) {
