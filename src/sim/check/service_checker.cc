@@ -8,6 +8,7 @@
 #include "base/fault_point.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/topology/pins.h"
+#include "command/errors.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
 
@@ -17,6 +18,8 @@ namespace {
 
 // Other errors, such as -OOM or -NOREPLICAS, follow from the command or from a setting.
 bool reports_outage(std::string_view error) {
+  if (error == command::errors::kCopyingSource)
+    return false;  // the operator has asked for REPLICAOF
   static constexpr auto kPrefixes = std::to_array<std::string_view>(
       {"BUSY ", "CLOSED by the node", "CLUSTERDOWN", "LOADING", "MISCONF", "NOPRIMARY", "TRYAGAIN",
        "UNAVAILABLE", "UNCERTAIN", "the connection broke"});

@@ -163,7 +163,7 @@ void ScriptedClient::report(std::string_view error) {
 
 void ScriptedClient::hang_up(std::string_view why) {
   if (stream_ == nullptr) return;
-  if (!open_.empty() && is_reading_) report(why);
+  if (!open_.empty() && is_reading_ && !expects_disconnects_) report(why);
   const bool was_sent = std::exchange(is_connected_, false);
   stream_.reset();
   unsent_.clear();

@@ -73,6 +73,9 @@ class ScriptedClient final : private ConnectHandler {
   // False: the client reads nothing, so its replies pile up at the node.
   void set_reading(bool is_reading);
 
+  // The client exceeds a limit on purpose, so a closed connection is not reported to observers.
+  void expect_disconnects() { expects_disconnects_ = true; }
+
   // Commands that begin every later connection, such as CONSISTENCY. If one of them fails, the
   // client closes the connection.
   void set_setup(std::vector<Words> commands) { setup_ = std::move(commands); }
@@ -130,6 +133,7 @@ class ScriptedClient final : private ConnectHandler {
   uint64_t life_ = 0;
   std::unique_ptr<Stream> stream_;
   bool is_connected_ = false;
+  bool expects_disconnects_ = false;
   bool is_reading_ = true;
   uint64_t progress_us_ = 0;  // when a reply last arrived, or reading resumed
   uint64_t connection_ = 1;

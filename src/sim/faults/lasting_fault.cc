@@ -122,10 +122,11 @@ void LastingFault::break_matrix() {
   const std::vector<size_t> order = shuffled_nodes();
   const size_t spared = *std::ranges::find_if(
       order, [&](size_t node) { return is_in_core(node) && voters.contains(node); });
+  const bool spares_voter = !leaves_core(sick_, true);
   const uint64_t permille = rng_.between(0, 1'000);
   for (const size_t node : sick_) {
     for (const size_t other : shuffled_nodes()) {
-      if (other == node || other == spared) continue;
+      if (other == node || (spares_voter && other == spared)) continue;
       if (may_need_relay(node) && !rng_.chance(permille)) continue;
       const auto [link, is_new] = matrix_.insert(std::minmax(node, other));
       if (!has_linked_majorities()) {

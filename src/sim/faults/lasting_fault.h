@@ -3,8 +3,8 @@
 // The core holds a majority of the members and of the voters. Its nodes are up and fast, and all
 // links between them work. Every partition has a majority of its replicas in the core.
 //
-// A matrix of broken links is different, because either end of a link could be the sick node. It
-// spares all links of one voter, and leaves each partition a replica that is linked to a majority.
+// A matrix of broken links may also have a core without those replicas. It then spares all links of
+// one voter, and leaves each partition a replica that is linked to a majority.
 #pragma once
 
 #include <cstdint>

@@ -164,7 +164,7 @@ constexpr ScenarioRow liveness_row(std::string_view name, std::string_view help,
 }  // namespace
 
 extern constexpr ScenarioRow kLivenessScenario = liveness_row<>(
-    "liveness", "a fault stays on: a healthy majority serves without errors or delay");
+    "liveness", "a fault stays on: a healthy majority serves without errors or delay", 60);
 extern constexpr ScenarioRow kLivenessFlapScenario =
     liveness_row<LastingFault::Kind::flap>("liveness-flap", "the same, with flapping nodes");
 extern constexpr ScenarioRow kLivenessLinksScenario =

@@ -117,6 +117,7 @@ class MemoryScenario final : public Scenario {
     }
     const bool is_slow = reader_.rng().chance(700);
     reader_.set_reading(!is_slow);
+    reader_.expect_disconnects();
     const std::vector<Words> reads(kReadsOfPipeline, {"GET", large_key()});
     reader_.send(
         reads,

@@ -96,6 +96,9 @@ constexpr std::array kDurationRows = {
 
 #undef QUORIS_DURATION
 
+static_assert(kDurationRows.size() * sizeof(uint64_t) == sizeof(member::Timing),
+              "kDurationRows must list every field of member::Timing");
+
 // Simulated clients give up after 5 s, and have to see a request time out before that.
 constexpr uint64_t kDrawnTimeoutMaxUs = 4'000'000;
 
