@@ -7,6 +7,7 @@
 
 #include "server/routing/shared_data.h"
 #include "sim/scenarios/client_scenario.h"
+#include "sim/search/swarm.h"
 
 namespace quoris::sim {
 
@@ -72,6 +73,8 @@ extern constexpr ScenarioRow kStuckClientsScenario = {
     .name = "stuck-clients",
     .help = "an isolated node closes the connections of client libraries",
     .permille = 300,
+    .configure = [](SimRng& /*rng*/,
+                    SimOptions& options) { add_fault(options, FaultKind::long_cut); },
     .make = &make_scenario<StuckClientsScenario>};
 
 }  // namespace quoris::sim
