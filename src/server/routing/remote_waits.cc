@@ -52,7 +52,7 @@ class RemoteWaits::FirstAttempt final : public Plan {
     // Another client's attempt would not wait for this connection's earlier requests and hints.
     const bool is_independent =
         session_.open_slots() == 1 && context.levels.write != Level::any && !session_.is_source;
-    if (is_indexed_ || !is_independent) return attempt(context);
+    if (is_indexed_ || !is_independent || session_.is_leaving()) return attempt(context);
     pool_ = &waits_.pools_.join(pool_name(wait, context.levels));
     std::function<void()>* const resume = waits_.pools_.enqueue(*pool_, ticket_);
     if (resume == nullptr) return attempt(context);
@@ -62,10 +62,10 @@ class RemoteWaits::FirstAttempt final : public Plan {
 
   Step next(const PlanContext& context, Responses responses) override {
     if (responses.empty()) {
-      const bool is_delayed =
-          queued_us_ && waits_.pools_.now_us() > *queued_us_ + HangUpWatch::delay_us();
-      if (is_delayed && HangUpWatch::has_hung_up(&session_)) {
+      // Like a blocked client, one that hangs up in the pool's queue pops and runs nothing more.
+      if (session_.is_leaving()) {
         cancel();
+        if (!session_.closing()) session_.close_after_reply();
         return step::Reply{};
       }
       if (pool_->shared_answer == nullptr) return attempt(context);

@@ -72,4 +72,32 @@ TEST_CASE("worker pools: idle workers cost few requests, and are served in order
   CHECK(members.now_ms() - last_sent_ms < 3'030);
 }
 
+TEST_CASE("worker pools: a queued client that hangs up takes no job", "[server]") {
+  constexpr size_t kWorkers = 20;
+  ThreeMembers members;
+  DurableMachine& machine = members.machine(0);
+  const std::array queues = {members.key_led_by(1), members.key_led_by(2)};
+  REQUIRE(members.ask(0, {"SINTER", queues[0], queues[1]}) == "*0\r\n");
+  std::vector<DurableMachine::Client> workers;
+  const auto add_worker = [&] {
+    machine.send(workers.emplace_back(machine.connect()), {"BLPOP", queues[0], queues[1], "0"});
+  };
+  while (workers.size() < kWorkers) add_worker();
+  const Clients& clients = machine.node().connections().clients();
+  REQUIRE(members.run_until([&] { return clients.blocked_count() == kWorkers; }));
+
+  // The pool pauses after its last attempt, so this worker is queued.
+  add_worker();
+  machine.send(workers.back(), {"SET", "behind", "1"});
+  machine.turn();
+  REQUIRE(workers.back().handler->on_end());
+  const std::string push =
+      fmt::format("for i = 0, {} do redis.call('RPUSH', KEYS[1], i) end return 1", kWorkers);
+  REQUIRE(members.ask(1, {"EVAL", push, "1", queues[0]}) == ":1\r\n");
+  REQUIRE(members.run_until(
+      [&] { return workers.back().record->closed_after_write && clients.blocked_count() == 0; }));
+  CHECK(members.ask(0, {"LLEN", queues[0]}) == ":1\r\n");
+  CHECK(members.ask(0, {"EXISTS", "behind"}) == ":0\r\n");
+}
+
 }  // namespace quoris::server
