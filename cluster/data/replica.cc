@@ -314,11 +314,12 @@ void Replica::change_in_resync(const Change& change, NodeNumber primary) {
   if (!covered) return fail(primary);
   // Little data is left after a flush, so restarting the resync is faster than continuing it.
   if (std::ranges::any_of(*covered, is_flush)) return report_position(primary);
-  // A rename's source may not have arrived. It is sent only if the primary has dropped this resync.
-  if (store::has_rename(*covered) && !QUORIS_PLANTED("data: a resync applies renames")) {
-    return report_position(primary);
-  }
   resync_->count = change.count;
+  // A rename's source may not have arrived. It is sent only if the primary has dropped this resync.
+  if (store::has_rename(*covered)) {
+    if (!QUORIS_PLANTED("data: a resync skips renames")) report_position(primary);
+    return;
+  }
   if (!apply_resync_batch(*covered)) fail(primary);
 }
 

@@ -377,7 +377,7 @@ void Replicator::on_own_change(PartitionIndex partition, std::span<const store::
   // Restarting the resync for each rename instead could keep it from ever ending.
   std::optional<store::ExpandedBatch> expanded;
   if (store::has_rename(batch) && at(partition).replica().resync_sender().resync_count() > 0 &&
-      !QUORIS_PLANTED("data: a resync applies renames")) [[unlikely]] {
+      !QUORIS_PLANTED("data: a resync skips renames")) [[unlikely]] {
     QUORIS_REACHED("data: a rename during a resync sends the value");
     batch = expanded.emplace(context_.parts().store, batch).mutations();
   }
