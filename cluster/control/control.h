@@ -165,6 +165,8 @@ class Control final : private raft::StorageOwner {
 
   [[nodiscard]] const HealthMonitor& health() const { return health_; }
 
+  [[nodiscard]] HealthMonitor& health() { return health_; }
+
   // The protocol versions of the members that this node has met: see PeerDirectory.
   [[nodiscard]] std::vector<NodeNumber> members_before(uint16_t protocol) const {
     return peers_.members_before(protocol);

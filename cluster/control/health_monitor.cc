@@ -24,6 +24,10 @@ constexpr uint32_t kFastLinkUs = 1'000;
 // More than a jumbo frame. A suspect link has recovered only if large packets get through.
 constexpr size_t kProbePaddingBytes = 10'000;
 
+// An empty probe would not notice a lack of bandwidth, so probes grow with the link's messages up
+// to this size. Larger probes detect milder shortages, but add to them.
+constexpr size_t kProbeBytesMax = 4'096;
+
 }  // namespace
 
 template <class Message>
@@ -86,6 +90,8 @@ void HealthMonitor::probe(NodeNumber member, Peer& peer) {
   const size_t queued = links_.queued_bytes(member, bus::LinkKind::data);
   if (queued < std::exchange(peer.queued_bytes, queued)) peer.drained_round = round_;
   DataProbe message{.sent_us = context_.now_us()};
+  message.padding.assign(peer.message_bytes, ' ');
+  peer.message_bytes = peer.message_bytes * 7 / 8;
   const bool is_suspect =
       bypassed_.contains(member) ||
       topology::degradation_of(context_.map, member) == topology::Degradation::unreachable;
@@ -142,6 +148,12 @@ std::set<NodeNumber> HealthMonitor::find_without_map(const raft::Raft& raft) {
 
 // --- messages ------------------------------------------------------------------------------------
 
+void HealthMonitor::note_data(NodeNumber from, size_t bytes) {
+  const auto peer = peers_.find(from);
+  if (peer == peers_.end()) return;
+  peer->second.message_bytes = std::clamp(bytes, peer->second.message_bytes, kProbeBytesMax);
+}
+
 bool HealthMonitor::takes(bus::Words words) {
   return !words.empty() && bus::find_row(HealthMessages::kRows, words.front()) != nullptr;
 }
@@ -175,7 +187,7 @@ void HealthMonitor::on_probe(NodeNumber from, DataProbe message) {
   peer->second.meter.on_echo(message.sent_us, now);
   const bool is_timely =
       now - message.sent_us < kTimelyEchoRounds * context_.options.health.probe_us;
-  if (is_timely && !message.padding.empty() && bypassed_.erase(from) > 0) {
+  if (is_timely && message.padding.size() >= kProbePaddingBytes && bypassed_.erase(from) > 0) {
     context_.log.write(LogLevel::notice, "cluster: the data link to node {} works again",
                        raw(from));
   }

@@ -37,6 +37,9 @@ class HealthMonitor {
                                                            bus::Words words,
                                                            const membership::Gossip& gossip);
 
+  // Called for each message of the data path, so that probes can be of a similar size.
+  void note_data(NodeNumber from, size_t bytes);
+
   [[nodiscard]] const HealthJudge& judge() const { return judge_; }
 
   // The members whose data link delivers nothing, although a third node reaches them.
@@ -53,6 +56,7 @@ class HealthMonitor {
   struct Peer {
     LinkMeter meter;
     bool is_silent = false;
+    size_t message_bytes = 0;    // of its largest recent data message; decays with each round
     size_t queued_bytes = 0;     // on the data link
     uint64_t drained_round = 0;  // when that queue last became shorter
     uint64_t report_round = 0;   // when its last report arrived

@@ -77,6 +77,9 @@ Status Switchboard::on_message(const bus::Sender& from, bus::Words words) {
   }
   QUORIS_ASSERT(from.link != bus::LinkKind::control);
   QUORIS_ASSERT(!is_breathing_);
+  size_t bytes = 0;
+  for (const std::string_view word : words) bytes += word.size();
+  control_->health().note_data(from.number, bytes);
   return data_->on_message(from, words);
 }
 

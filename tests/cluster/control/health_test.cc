@@ -1,6 +1,7 @@
 // Node health in whole clusters. The stand-ins transfer nothing, so the leader has to fail over.
 #include <catch2/catch.hpp>
 
+#include "base/planted.h"
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/degraded.h"
 #include "tests/cluster/control/shared_world.h"
@@ -126,6 +127,21 @@ TEST_CASE("health: if no node reaches all others, maps and leases are relayed", 
   CHECK(test.world.control(1).map().find_setting("relayed") != nullptr);
   test.check_stable();
   CHECK(test.world.leader() == 0);
+}
+
+TEST_CASE("health: without its rules, broken links cost leases or leaders", "[health]") {
+  if (!kHasPlantedBugs) return;
+  const std::string_view bug = GENERATE(as<std::string_view>(), "health: the map is not relayed",
+                                        "health: leadership goes to a node that is no better");
+  HealthWorld test(4);
+  const Term term = test.world.control(0).raft()->term();
+  test.world.cut(0, 1);
+  test.world.cut(2, 3);
+  plant_bug(bug);
+  test.world.advance_ms(7'000);
+  plant_bug({});
+  CHECK(
+      (test.world.control(1).lease_left_us() == 0 || test.world.control(0).raft()->term() > term));
 }
 
 }  // namespace quoris::control::testing
