@@ -27,6 +27,7 @@ constexpr size_t kProbePaddingBytes = 10'000;
 // An empty probe would not notice a lack of bandwidth, so probes grow with the link's messages up
 // to this size. Larger probes detect milder shortages, but add to them.
 constexpr size_t kProbeBytesMax = 4'096;
+constexpr size_t kEthernetFrameBytes = 1'500;
 
 }  // namespace
 
@@ -62,7 +63,14 @@ void HealthMonitor::run(const raft::Raft& raft, const membership::Gossip& gossip
   });
   report();
   choose_routes(gossip);
-  for (auto& [member, peer] : peers_) probe(member, peer);
+  for (auto& [member, peer] : peers_) {
+    // A member that lacks the map may be losing large packets, which an idle link would not show.
+    const membership::Member* const seen = gossip.find(member);
+    if (seen != nullptr && seen->notes.map_version < raw(context_.map.version)) {
+      peer.message_bytes = std::max(peer.message_bytes, kEthernetFrameBytes);
+    }
+    probe(member, peer);
+  }
   judge_.observe(context_.map, reports_, find_without_map(raft), now);
 }
 
