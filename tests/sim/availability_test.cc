@@ -3,6 +3,7 @@
 #include <memory>
 #include <string>
 
+#include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/contract/request.h"
 #include "cluster/member/control_timing.h"
@@ -41,6 +42,32 @@ TEST_CASE("service: an error or a long wait that no fault explains is reported",
   INFO(complaints_of(report));
   CHECK(is_complaint_of(report, "service", "an error without a fault") == !cuts_clients);
   if (cuts_clients) CHECK(is_complaint_of(report, "service", "starvation"));
+}
+
+SimOptions liveness_options(const std::string& kind) {
+  return options_of({"--search", "--scenario", "liveness-" + kind, "--nodes", "3", "--partitions",
+                     "4", "--replication-factor", "3"});
+}
+
+TEST_CASE("liveness: the healthy core is served beside each kind of lasting fault", "[sim]") {
+  const std::string kind = GENERATE("flap", "links", "mtu", "rack", "slow");
+  const SimReport report = run_simulation(liveness_options(kind), 1);
+  INFO(kind << ", " << complaints_of(report));
+  CHECK(report.passed());
+  CHECK(report.reached.contains("sim: a healthy core is judged beside a lasting fault"));
+}
+
+TEST_CASE("liveness: errors and delays that a sick node causes are reported", "[sim]") {
+  if (!kHasPlantedBugs) return;
+  const auto [kind, words] =
+      GENERATE(table<std::string, std::string>({{"mtu", "fails with"}, {"slow", "former rate"}}));
+  SimOptions options = liveness_options(kind);
+  options.plant = "health: a sick node keeps its partitions";
+  bool is_found = false;
+  for (uint64_t seed = 1; seed <= 10 && !is_found; ++seed) {
+    is_found = is_complaint_of(run_simulation(options, seed), "liveness", words);
+  }
+  CHECK(is_found);
 }
 
 TEST_CASE("timing: a violated relation is named", "[sim]") {
