@@ -124,7 +124,10 @@ void Peers::receive(NodeNumber from, LogIndex map, const Receiver& receiver) {
     const Frame frame = std::move(peer.held.front());
     peer.held.pop_front();
     peer.received_bytes += frame.parts.size();
-    const auto take = [&](std::string_view item) { return receiver.on_item(from, item); };
+    const auto take = [&](std::string_view item) {
+      parts_.outbox.breath().copied(item.size());
+      return receiver.on_item(from, item);
+    };
     if (!peer.pipe.receive(frame, take, receiver.preview)) peer.is_malformed = true;
   }
 }

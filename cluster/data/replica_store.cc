@@ -202,6 +202,7 @@ void ReplicaStore::expect(PartitionIndex partition, size_t keys) {
 std::optional<std::span<const Mutation>> ReplicaStore::read(PartitionIndex partition,
                                                             std::string_view batch,
                                                             Covered* covered) {
+  outbox_.breath().copied(batch.size());  // by the caller, out of a message or a record
   mutations_.clear();
   if (!persistence::decode_batches(batch, mutations_)) return std::nullopt;
   const auto is_odd = [this, partition](const Mutation& mutation) {

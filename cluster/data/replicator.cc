@@ -386,6 +386,7 @@ void Replicator::on_own_change(PartitionIndex partition, std::span<const store::
   persistence::MutationEncoder encoder;
   const char* const end = encoder.encode(batch, encoded_.data());
   const std::string_view bytes(encoded_.data(), static_cast<size_t>(end - encoded_.data()));
+  context_.parts().outbox.breath().copied(bytes.size());
   at(partition).on_own_change(batch, bytes);
   if (context_.is_debug_logged(LogTopic::replication)) {
     context_.debug_log(LogTopic::replication,

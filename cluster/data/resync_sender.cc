@@ -49,6 +49,7 @@ void ResyncSender::remember(Epoch epoch, std::string_view batch) {
   if (!resyncs_.empty()) note_change(batch);
   newest_ = context_.backlog().add(
       {.previous = newest_, .epoch = epoch, .count = state_.position.count, .batch = batch});
+  context_.parts().outbox.breath().copied(batch.size());
 }
 
 void ResyncSender::forget_changes() {

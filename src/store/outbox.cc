@@ -21,6 +21,7 @@ void Outbox::end() {
   const bool is_inner = --depth_ > 0 && !QUORIS_PLANTED("store: a transaction is many batches");
   if (is_inner || batch_.empty()) return;
   ++batches_;
+  breath_.copied(batch_bytes_);
   for (BatchListener* listener : listeners_) {
     listener->on_batch(batch_);
     breath_.copied(batch_bytes_);

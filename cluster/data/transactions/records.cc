@@ -87,6 +87,7 @@ void Records::put(PartitionIndex partition, std::string_view name, std::string_v
                                  .version = store_.versions().next(now_ms),
                                  .key = name,
                                  .value = value};
+  outbox_.breath().copied(value.size());
   const bool is_stored = store::apply(store_, mutation);
   QUORIS_ASSERT(is_stored);
   outbox_.begin();
