@@ -163,7 +163,9 @@ void ScriptedClient::report(std::string_view error) {
 
 void ScriptedClient::hang_up(std::string_view why) {
   if (stream_ == nullptr) return;
-  if (!open_.empty() && is_reading_ && !expects_disconnects_) report(why);
+  // After a power cut a connection stays half open, however long ago the node has restarted.
+  const bool is_half_open = is_connected_ && life_ != world_.machine(node_).lives();
+  if (!open_.empty() && is_reading_ && !is_half_open && !expects_disconnects_) report(why);
   const bool was_sent = std::exchange(is_connected_, false);
   stream_.reset();
   unsent_.clear();
