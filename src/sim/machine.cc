@@ -427,6 +427,7 @@ bool Machine::breathe_in_script() {
   member::Member& member = *life_->member;
   const uint64_t now_us = world_.now_us();
   if (now_us >= life_->script->ends_us) {
+    member.control().end_breath();
     member.busy().end_script();
     life_->script.reset();
     return false;
@@ -437,6 +438,8 @@ bool Machine::breathe_in_script() {
   member.begin_breath();
   member.run_turn();
   member.end_breath();
+  // In a real process, control's timers fire only within a breath while a script runs.
+  member.control().begin_breath();
   return true;
 }
 

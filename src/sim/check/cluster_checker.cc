@@ -229,7 +229,7 @@ void ClusterChecker::check_proposals() {
     Machine& machine = world().machine(proposal.node);
     const uint64_t well_us = answerable_since_us(proposal);
     const bool is_excused = machine.lives() != proposal.life || machine.control() == nullptr ||
-                            machine.is_leaving() ||
+                            machine.is_leaving() || machine.runs_long_script() ||
                             disturbances_.of_node(proposal.node, proposal.asked_us, now_us);
     const bool is_early =
         well_us == kNever || now_us - std::max(proposal.asked_us, well_us) <= kProposalUs;
