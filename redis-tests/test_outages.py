@@ -20,6 +20,9 @@ class EveryJobRunsOnce(unittest.TestCase):
         def wait(holds, what):
             outage.cluster.wait(holds, what, HARD_LIMIT_S, between_s=0.1)
 
+        def count(state):
+            return outage.entry_nodes()[0].call("ZCARD", f"bull:outage:{state}")
+
         with outage.injected() as injection:
             if outage.sick:
                 time.sleep(outage.recovery_s)  # errors are allowed for so long
@@ -28,8 +31,9 @@ class EveryJobRunsOnce(unittest.TestCase):
             recovered = application.counters()
             wait(lambda: application.counters()["run"] >= recovered["run"] + MORE_JOBS, "jobs run")
             added = application.counters("stop")["added"]
-            node = outage.entry_nodes()[0]
-            wait(lambda: node.ask("ZCARD", "bull:outage:completed") == added, "all are completed")
+            wait(lambda: count("completed") + count("failed") == added, "all jobs are finished")
+            # BullMQ files a job as failed if the report of its completion gets an error.
+            self.assertLessEqual(count("failed"), recovered["errors"])
         counters = application.counters()
         self.assertEqual((counters["run"], counters["repeated"]), (added, 0), counters)
         self.assertEqual(counters["errors"], recovered["errors"] if outage.sick else 0, counters)
