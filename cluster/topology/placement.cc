@@ -192,11 +192,10 @@ void Placement::spread_all() {
     }
     return has_improved;
   };
-  const bool may_swap = is_even_ && !QUORIS_PLANTED("topology: replicas are never swapped");
   for (bool goes_on = true; goes_on;) {
     SwapCursors cursors;
     goes_on = improve_each([this](size_t partition) { return spread_by_move(partition); }) ||
-              (may_swap &&
+              (is_even_ &&
                improve_each([&](size_t partition) { return spread_by_swap(partition, cursors); }));
   }
 }
@@ -278,7 +277,7 @@ void Placement::remove(size_t partition, size_t node) {
 }
 
 int Placement::crowding(size_t partition, size_t node, size_t without) const {
-  if (!has_domains_) return 0;
+  if (!has_domains_ || QUORIS_PLANTED("topology: replicas may share a rack")) return 0;
   int cost = 0;
   for (const size_t holder : holders_[partition]) {
     if (holder != without) cost += colocation_cost(nodes_[node].location, nodes_[holder].location);
