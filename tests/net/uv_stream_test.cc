@@ -421,8 +421,7 @@ TEST_CASE("stream: a flooding client is read up to its quota per turn, a quiet o
   size_t flood_seen = 0;
   size_t most = 0;
   for (int round = 0; round < 200; ++round) {
-    size_t sent = 0;
-    while (const size_t taken = flood.send_some(load)) sent += taken;
+    while (flood.send_some(load) > 0) continue;
     quiet.send_all("x");
     edge.loop->run_once();
     const size_t seen = edge.sessions[0]->received.size();

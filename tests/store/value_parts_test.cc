@@ -143,7 +143,8 @@ class Bench final : MutationSink {
         break;
       case Type::stream: {
         StreamRecords records;
-        records.added(++added_, {.ms = added_}, pair);
+        ++added_;
+        records.added(added_, {.ms = added_}, pair);
         writer.change_stream(key(), present, {.records = records});
         break;
       }
