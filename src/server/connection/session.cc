@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/log_limiter.h"
 #include "cluster/member/replication.h"
+#include "command/table.h"
 #include "server/connection/connections.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
@@ -33,7 +34,11 @@ Session::~Session() = default;
 Runtime& Session::runtime() const { return connections_.runtime_; }
 
 bool Session::has_backlog() const {
-  return progress.is_behind || progress.is_paused || output_.is_full || awaits_requests;
+  // Only reading shows that a client has hung up while its blocking command is under way.
+  const bool awaits_pop = output_.is_on_hold && last_command != nullptr &&
+                          last_command->has(command::blocking) && reader_.commands().empty();
+  return progress.is_behind || progress.is_paused || (output_.is_full && !awaits_pop) ||
+         awaits_requests;
 }
 
 // The more clients there are, the less each may read ahead of the commands that have run.
