@@ -19,7 +19,7 @@ bool ProgressChecker::is_excused(const Operation& operation) {
   if (world().is_cluster() && operation.outcome == Outcome::refused && to_us < kFoundingUs) {
     return true;
   }
-  if (has_fault_points_ && !is_quiet_) return true;
+  if (has_fault_points_ && (!is_quiet_ || from_us < quiet_from_us_)) return true;
   if (from_us < world().forming_until_us()) return true;
   // ALL waits until a lost replica is replaced, and any level may wait for a resync that the
   // simulator has slowed down. CopiesChecker bounds that time.
@@ -64,6 +64,11 @@ void ProgressChecker::on_operation(const Operation& operation) {
                   "node {} to {}, asked at {} us: {} ({})",
                   operation.ended_us, operation.client, operation.node + 1, operation.command,
                   operation.invoked_us, name_of(operation.outcome), operation.error));
+}
+
+void ProgressChecker::on_quiet() {
+  is_quiet_ = true;
+  quiet_from_us_ = world().now_us();
 }
 
 void ProgressChecker::on_turn(Machine& /*machine*/) {

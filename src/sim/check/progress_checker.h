@@ -32,7 +32,7 @@ class ProgressChecker final : public Checker {
   void on_process(Machine& machine, ProcessEvent event) override;
   void on_node_log(Machine& machine, LogLevel level, std::string_view line) override;
 
-  void on_quiet() override { is_quiet_ = true; }
+  void on_quiet() override;
 
   void on_end() override;
 
@@ -44,6 +44,7 @@ class ProgressChecker final : public Checker {
   uint64_t kept_ = 0;
   uint64_t kept_in_quiet_ = 0;
   bool is_quiet_ = false;
+  uint64_t quiet_from_us_ = 0;
   uint64_t next_look_us_ = 0;
   uint64_t all_in_sync_from_us_ = 0;  // since the faults ended
 };
