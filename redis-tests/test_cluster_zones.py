@@ -28,7 +28,9 @@ class Zones(ClusterTest):
         self.assertEqual((preview["racks"], preview["survives-rack-loss"]), (2, "no"))
         self.assertRegex(preview["warnings"][0], "loss of rack 'a' .* at least 3 racks")
         shard, = last.ask("CLUSTER", "SHARDS")
-        self.assertCountEqual([node["availability-zone"] for node in shard["nodes"]], "aabc")
+        self.assertEqual({field for node in shard["nodes"] for field in node},
+                         {"id", "port", "ip", "endpoint", "role", "replication-offset", "health"},
+                         "go-redis rejects unknown fields")
         slots, = last.ask("CLUSTER", "SLOTS")
         self.assertCountEqual([node[3]["availability-zone"] for node in slots[2:]], "aabc")
 

@@ -127,7 +127,8 @@ std::string_view health_of(const Member& member) {
   }
 }
 
-// Lists both the plain port and the TLS port, whichever the client uses.
+// Lists both the plain port and the TLS port, whichever the client uses. Valkey's
+// `availability-zone` is left out, because go-redis rejects a reply with an unknown field.
 void write_shards_node(resp::ReplyWriter& reply, const ClusterMap& map, const Member& member,
                        std::string_view role) {
   const std::string& host = topology::client_host(member);
@@ -142,9 +143,7 @@ void write_shards_node(resp::ReplyWriter& reply, const ClusterMap& map, const Me
     reply.bulk(name);
     reply.integer(number);
   };
-  const std::string zone = topology::rack_of(map, member);
-  reply.map((zone.empty() ? 6U : 7U) + (has_name ? 1U : 0U) + (has_plain_port ? 1U : 0U) +
-            (tls_port != 0 ? 1U : 0U));
+  reply.map(6U + (has_name ? 1U : 0U) + (has_plain_port ? 1U : 0U) + (tls_port != 0 ? 1U : 0U));
   field("id", member.identity);
   if (has_plain_port) port("port", member.addresses.client_port);
   if (tls_port != 0) port("tls-port", tls_port);
@@ -155,7 +154,6 @@ void write_shards_node(resp::ReplyWriter& reply, const ClusterMap& map, const Me
   reply.bulk("replication-offset");
   reply.integer(0);
   field("health", health_of(member));
-  if (!zone.empty()) field("availability-zone", zone);
 }
 
 // The caller adds the array of the shard's nodes.
