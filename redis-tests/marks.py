@@ -39,7 +39,6 @@ MARKS = {
     ),
     "slow": (
         "test_cases_cluster.*AtSequencer.*",
-        "test_client_failover.*_drains",
         "test_cluster_large.*",
         "test_cluster_long_transactions.Waiting*",
         "test_cluster_values.HangUp.*",

@@ -93,12 +93,6 @@ class Libraries(ClusterTest):
         self.wait_for_writes(self.others, FAILOVER_S)
         self.assertIn("slow", [member["degraded"] for member in self.others[0].members().values()])
 
-    def test_the_master_drains(self):
-        self.start_writers()
-        self.master.call("CONFIG", "SET", "shutdown-drain-time", 600_000)
-        self.master.process.terminate()
-        self.wait_for_writes(self.others, FAILOVER_S)
-
 
 del ClusterTest
 

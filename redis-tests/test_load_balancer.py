@@ -10,7 +10,7 @@ import threading
 import unittest
 
 import test_tls
-from cluster import RETURN_S, ClusterTest, steady_port
+from cluster import JOIN_S, RETURN_S, ClusterTest, steady_port
 from harness import start_quoris, wait_until
 from resp import Closed
 from test_http import Http
@@ -29,6 +29,10 @@ def is_ready(port):
     with contextlib.suppress(OSError, http.client.HTTPException):
         return get(port, "/health/ready")[0] == 200
     return False
+
+
+def master_port(node):
+    return int(node.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[1])
 
 
 class OneNode(unittest.TestCase):
@@ -112,6 +116,32 @@ class InACluster(ClusterTest):
             nodes.wait(lambda port=port: f":{port}@" in str(node.ask("CLUSTER", "NODES")),
                        "the port is announced", RETURN_S)
             node.terminate()
+
+    def drain_master(self, master, successor):
+        master.call("CONFIG", "SET", "shutdown-drain-time", 600_000)
+        with successor.client() as subscriber:
+            subscriber.ask("SUBSCRIBE", "+switch-master")
+            master.process.terminate()
+            event = subscriber.read().plain()[2]
+        self.assertEqual(int(event.split()[-1]), successor.port)
+
+    def test_a_draining_master_avoids_a_degraded_successor_and_keeps_its_clients(self):
+        nodes = self.cluster(0, "--partitions", "16")
+        master, slow, healthy = (nodes.add() for _ in range(3))
+        for count, node in enumerate(nodes.nodes, 1):
+            node.begin()
+            nodes.wait_agreed(count, JOIN_S)
+        nodes.wait_settled()
+        slow.call("FAULT", "DELAY", 100)
+        nodes.wait(lambda: "slow" in [member["degraded"] for member in master.members().values()],
+                   "it is degraded", 30)
+        slow.call("FAULT", "DELAY", 0)  # the mark outlasts the fault
+        self.assertEqual(master_port(master), master.port)
+        with master.client() as library:
+            library.call("CLIENT", "SETINFO", "LIB-NAME", "redis-py")
+            self.drain_master(master, healthy)
+            library.call("BLPOP", "empty", 1)  # spans two checks for clients that have to leave
+            self.assertEqual(library.call("INCR", "counter"), 1)
 
     def test_a_rolling_restart_shows_no_error(self):
         """With default settings. Like a load balancer, the client connects to the nodes that passed

@@ -42,8 +42,8 @@ void ClientFailover::update(bool is_isolated) {
   const member::Member& cluster = *runtime_.cluster();
   const bool is_master = runtime_.values().cluster_client_mode == ClusterClientMode::any &&
                          topology::client_master(cluster.map()) == cluster.number();
-  const bool is_unfit =
-      runtime_.drain().is_active() || topology::is_degraded(cluster.map(), cluster.number());
+  // A drain is no reason: clients behind a load balancer would see an error in a planned restart.
+  const bool is_unfit = topology::is_degraded(cluster.map(), cluster.number());
   was_master_ = is_master || (was_master_ && (is_unfit || is_isolated || !cluster.has_lease()));
   Reason reason = was_master_ && !is_master && is_unfit ? Reason::replaced : Reason::none;
   if (is_isolated) reason = Reason::isolated;

@@ -1,6 +1,8 @@
 // Which connections an isolated or replaced master closes, and when.
 #include <catch2/catch.hpp>
 
+#include "cluster/topology/client_master.h"
+#include "cluster/topology/degraded.h"
 #include "tests/server/cluster/three_members.h"
 
 namespace quoris::server::client_failover_test {
@@ -19,6 +21,17 @@ Client connect_library(DurableMachine& machine, std::string_view name,
 bool is_closed_by_write(DurableMachine& machine, Client& client) {
   const std::string reply = machine.at_once(client, {"INCR", "n"});
   return reply.empty() && client.record->closed_after_write;
+}
+
+// Returns once the node is marked and is not the master. The mark lasts for ten seconds.
+void degrade(ThreeMembers& members, size_t index) {
+  auto& node = members.world.node(index).member();
+  node.propose(topology::mark_degraded(node.number(), topology::Degradation::flapping),
+               [](const auto&... /*result*/) {});
+  REQUIRE(members.run_until([&] {
+    return topology::is_degraded(node.map(), node.number()) &&
+           topology::client_master(node.map()) != node.number();
+  }));
 }
 
 }  // namespace
@@ -51,16 +64,15 @@ TEST_CASE("client failover: an isolated master closes older connections", "[serv
   CHECK_FALSE(is_closed_by_write(master, idle));
 }
 
-TEST_CASE("client failover: a draining master closes a library once, between transactions",
+TEST_CASE("client failover: a degraded master closes a library once, between transactions",
           "[server]") {
   ThreeMembers members;
   DurableMachine& master = members.machine(0);
   Client unnamed = master.connect();
   Client library = connect_library(master, "ioredis");
   REQUIRE(master.at_once(library, {"MULTI"}) == "+OK\r\n");
-  REQUIRE(members.ask(0, {"CONFIG", "SET", "shutdown-drain-time", "60000"}) == "+OK\r\n");
   members.run(1'000);
-  master.node().shutdown({}, [] {});
+  degrade(members, 0);
   members.run(1'000);
   REQUIRE(master.at_once(library, {"INCR", "n"}) == "+QUEUED\r\n");
   const std::string reply = master.at_once(library, {"EXEC"});
@@ -80,9 +92,8 @@ TEST_CASE("client failover: a connection that is never idle is closed behind its
   ThreeMembers members;
   DurableMachine& master = members.machine(0);
   Client library = connect_library(master, "ioredis");
-  REQUIRE(members.ask(0, {"CONFIG", "SET", "shutdown-drain-time", "60000"}) == "+OK\r\n");
   members.run(1'000);
-  master.node().shutdown({}, [] {});
+  degrade(members, 0);
   for (const std::string_view expected : {"+PONG\r\n:1\r\n", "+PONG\r\n"}) {
     members.run(1'500);
     CHECK_FALSE(library.record->closed_after_write);

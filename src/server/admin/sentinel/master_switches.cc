@@ -8,6 +8,7 @@
 #include "cluster/member/member.h"
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/cluster_views.h"
+#include "cluster/topology/degraded.h"
 #include "server/admin/modules.h"
 #include "server/admin/sentinel/sentinel_replies.h"
 
@@ -55,12 +56,16 @@ void MasterSwitches::announce_lost_members() {
 }
 
 const topology::Member* MasterSwitches::successor() const {
+  const topology::Member* last_resort = nullptr;
   for (const topology::Member& member : cluster_.map().members) {
     const bool is_fit =
         member.state == topology::MemberState::up && cluster_.is_well(member.number);
-    if (is_fit && member.number != cluster_.number()) return &member;
+    if (!is_fit || member.number == cluster_.number()) continue;
+    // The leader would take the role from a degraded member, and might return it to this node.
+    if (!topology::is_degraded(cluster_.map(), member.number)) return &member;
+    last_resort = &member;
   }
-  return nullptr;
+  return last_resort;
 }
 
 void MasterSwitches::resign() {
