@@ -1,5 +1,5 @@
 // ClientFailover: makes client libraries leave a node that is isolated, or that has lost the role
-// of client master because it is degraded or draining.
+// of client master because it is degraded.
 //
 // Libraries ignore -UNAVAILABLE, and silently reopen a connection that was closed while idle. They
 // look for another node when a connection is lost under a command. So this node closes the
