@@ -227,6 +227,18 @@ void Sequencer::report_pending() {
   std::ranges::for_each(queue_.waiting(), report);
 }
 
+// A replica is briefly out of sync after each change of its primary. All requests share one timer,
+// so that a lasting outage fails a pipeline after one wait, and not after one for each request.
+bool Sequencer::wait_for_replica(Transaction& transaction) {
+  const uint64_t now_us = context_.now_us();
+  if (!replica_due_us_ || now_us > *replica_due_us_ + context_.timeouts().request_us) {
+    replica_due_us_ = now_us + member::timing().missing_replica_wait_us;
+  }
+  transaction.retry_us = now_us + member::timing().tick_us;
+  return now_us < *replica_due_us_ &&
+         !QUORIS_PLANTED("transactions: ALL does not wait for a replica");
+}
+
 Choice Sequencer::choose(Transaction& transaction) {
   Leadership& leadership = own().leadership();
   if (!has_room_for_reply(context_, leadership.gate(), transaction.from)) return Choice::wait;
@@ -244,7 +256,9 @@ Choice Sequencer::choose(Transaction& transaction) {
     return Choice::wait;
   }
   if (transaction.failure) transaction.needs = {};
+  if (context_.now_us() < transaction.retry_us) return Choice::wait;
   if (transaction.level() == Level::all && !leadership.progress().can_write_all()) {
+    if (wait_for_replica(transaction)) return Choice::wait;
     refuse(transaction, Outcome::unavailable);
     return Choice::drop;
   }
@@ -295,6 +309,7 @@ void Sequencer::decide() {
   RequestRunner& runner = own().leadership().runner();
   ReplyGate::Condition condition;
   context_.transactions().on_decided();
+  if (batch_->level() == Level::all) replica_due_us_.reset();
   // Messages need a commit record too, or a retry after a failover would publish them again.
   const bool commits = batch_->has_written() || context_.transactions().has_messages();
   if (commits) {
@@ -340,8 +355,8 @@ void Sequencer::abort() {
     sender_.abort(partition, batch_->id());
   if (batch_->phase() == Batch::Phase::unavailable) {
     const auto lacks_replica = [this](PartitionIndex one) { return batch_->lacks_replica(one); };
-    batch_->requests().remove_if([&](const Transaction& one) {
-      if (!needs_any(one, lacks_replica)) return false;
+    batch_->requests().remove_if([&](Transaction& one) {
+      if (!needs_any(one, lacks_replica) || wait_for_replica(one)) return false;
       refuse(one, Outcome::unavailable);
       return true;
     });

@@ -67,6 +67,8 @@ class Sequencer {
   void on_answer(Answer& answer);
   void on_outcome_query(const OutcomeQuery& query);
 
+  // Called when ALL lacks a replica. Schedules a retry, or returns false if the wait is over.
+  [[nodiscard]] bool wait_for_replica(Transaction& transaction);
   void begin_batch();
   void fill(Transactions& requests);
   void advance_batch();
@@ -95,7 +97,8 @@ class Sequencer {
   Epoch epoch_{0};  // the epoch of partition 0 to which the state belongs
   uint64_t last_number_ = 0;
   uint64_t paused_until_us_ = 0;
-  bool is_started_ = false;  // the commit records of earlier epochs were read
+  std::optional<uint64_t> replica_due_us_;  // when requests at ALL stop waiting for a replica
+  bool is_started_ = false;                 // the commit records of earlier epochs were read
   // The change that must be on a quorum before the commit records are delivered, and before the
   // next batch begins.
   std::optional<uint64_t> awaited_change_;

@@ -39,6 +39,7 @@ struct Transaction {
   unsigned aborts = 0;     // how many of its batches were aborted
   uint64_t trace = 0;      // from TransactionRunner::begin_trace()
   uint64_t round = 0;      // set by TransactionQueue
+  uint64_t retry_us = 0;   // the earliest next attempt, if ALL lacked a replica
   bool is_looked_up = false;
   bool runs_alone = false;  // a batch with this request has exceeded a limit
   bool is_cancelled = false;
