@@ -194,6 +194,8 @@ class HangUp(FiveNodes):
         workers = [self.entrance.client() for _ in range(30)]
         for worker in workers:
             worker.send("BRPOP", "urgent", queue, 0)
+        for worker in workers[::2]:
+            worker.send("PING")  # a pipelined command must not hide the hang-up
         wait_until(lambda: self.counter("pinned_partitions") == 1, "the queue is pinned")
         for worker in workers:
             worker.close()
