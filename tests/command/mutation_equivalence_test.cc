@@ -160,7 +160,7 @@ class Run {
   Bench bench_;
 };
 
-constexpr uint64_t kSeeds = 15;
+constexpr uint64_t kSeeds = 24;
 constexpr size_t kCommandsPerSeed = 3'000;
 
 constexpr MutationKind kKinds[] = {MutationKind::put_string,      MutationKind::remove,

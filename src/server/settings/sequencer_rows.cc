@@ -1,4 +1,4 @@
-// Settings of transactions across partitions, and the request timeout.
+// Settings of transactions across partitions, and of requests that time out.
 #include "server/settings/setting_row.h"
 
 namespace quoris::server {
@@ -32,6 +32,13 @@ constexpr SettingRow kTransactionSettingRows[] = {
          "effect. One that would fetch more waits until its partitions have moved to the node "
          "that runs these transactions (the sequencer). That node also caches fetched values up "
          "to this size."},
+    {.name = "close-on-uncertain",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis,
+     .kind = YesNo{&V::close_on_uncertain},
+     .help = "Closes the client's connection instead of replying `-UNCERTAIN`. To the client, "
+             "this looks like a Redis crash. Most libraries then reconnect. If they also retry, "
+             "a write may run twice."},
 };
 
 }  // namespace

@@ -634,13 +634,6 @@ constexpr SettingRow kRows[] = {
              "`slots`: as in Redis Cluster, clients are redirected with `-MOVED`, commands "
              "without keys cover only this node's share, and the keys of a command must be in one "
              "slot. `single`: like `any`, but the node describes itself as a standalone Redis."},
-    {.name = "close-on-uncertain",
-     .group = SettingGroup::cluster,
-     .flags = not_in_redis,
-     .kind = YesNo{&V::close_on_uncertain},
-     .help = "Closes the client's connection instead of replying `-UNCERTAIN`. To the client, "
-             "this looks like a Redis crash. Most libraries then reconnect. If they also retry, "
-             "a write may run twice."},
     {.name = "repl-backlog-size",
      .group = SettingGroup::cluster,
      .kind = MemorySize{.field = &V::repl_backlog_size, .low = 1, .high = kUint64Max},
@@ -795,7 +788,7 @@ std::span<const SettingRow> setting_rows() {
     all.insert(place, set_encoding_rows().begin(), set_encoding_rows().end());
     place = std::ranges::find(all, SettingGroup::monitoring, &SettingRow::group);
     all.insert(place, command_log_rows().begin(), command_log_rows().end());
-    place = std::ranges::find(all, "close-on-uncertain", &SettingRow::name);
+    place = std::ranges::find(all, "repl-backlog-size", &SettingRow::name);
     all.insert(place, sequencer_rows().begin(), sequencer_rows().end());
     return all;
   }();
