@@ -38,7 +38,7 @@ bool Session::has_backlog() const {
   const bool awaits_pop = output_.is_on_hold && last_command != nullptr &&
                           last_command->has(command::blocking) &&
                           reader_.buffered() < kReadPerTurnMax;
-  return progress.is_behind || progress.is_paused || (output_.is_full && !awaits_pop) ||
+  return progress.is_behind || ((progress.is_paused || output_.is_full) && !awaits_pop) ||
          awaits_requests;
 }
 
