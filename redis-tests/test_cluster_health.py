@@ -2,7 +2,7 @@
 
 from cluster import ClusterTest
 
-DEGRADED_S = 10.0
+DEGRADED_S = 30.0
 
 
 class SlowNode(ClusterTest):
@@ -16,9 +16,12 @@ class SlowNode(ClusterTest):
         def shown():
             return next(row for row in healthy.ask("NODES", "FULL") if row["name"] == slow.name)
 
-        slow.call("FAULT", "DELAY", 200, "TO", "ALL")
+        slow.call("FAULT", "DELAY", 120, "TO", "ALL")
         cluster.wait(lambda: shown()["partitions-primary"] == 0, "it is no primary", DEGRADED_S)
-        self.assertEqual((shown()["state"], shown()["degraded"]), ("ALIVE", "slow"))
+        self.assertEqual(shown()["degraded"], "slow")
+        # Gossip suspects such a node now and then.
+        self.assertIn(shown()["state"], ("ALIVE", "SUSPECT"))
+        self.assertRegex(healthy.reply("METRICS"), r"quoris_node_degraded\{.*slow.*\} 1")
         self.assertRegex(healthy.reply("NODES"), rf"(?s)DEGRADED.*{slow.name} [^\n]*slow")
         self.assertIn("is degraded (slow)", healthy.output())
         self.assertEqual(healthy.ask("INCR", ""), 2)

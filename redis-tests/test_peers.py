@@ -185,7 +185,10 @@ class Beside(unittest.TestCase):
     def check_recorded(self, name):
         """Those that test_newer.py plays from a file, with the replies of that time."""
         found = []
-        for pair in self.pairs(self.start(name)):
+        servers = self.start(name)
+        with servers[0].client() as client:
+            client.ask("CONFIG", "SET", "stream-idmp-always-show", "yes")
+        for pair in self.pairs(servers):
             for path in glob.glob(os.path.join(FOLDER, f"{name}_*.txt")):
                 for title, commands in sections(path):
                     pair.ask("FLUSHALL")

@@ -74,7 +74,8 @@ Status judge_cluster(restore::Target& server, Report& report) {
   if (!nodes) return nodes.error();
   for (const resp::Value& node : nodes->items) {
     std::string state = to_upper(field_of(node, "state").text);
-    if (state == "ALIVE" && !field_of(node, "degraded").text.empty()) state = "DEGRADED";
+    const std::string reason = field_of(node, "degraded").text;  // older releases have none
+    if (state == "ALIVE" && !reason.empty() && reason != "no") state = "DEGRADED (" + reason + ")";
     if (state == "ALIVE") continue;
     report.add(Health::degraded, fmt::format("{} is {}", field_of(node, "name").text, state));
   }
