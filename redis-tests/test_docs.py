@@ -32,6 +32,7 @@ may_owe() {
   until redis-cli -p "$1" INFO replication | grep -q may_owe_writes:1; do sleep 0.02; done
 }
 formed() { until redis-cli -p "$1" INFO persistence | grep -q '^loading:0'; do sleep 0.02; done; }
+pid_of() { redis-cli -p "$1" INFO server | grep ^process_id: | tr -dc 0-9; }
 settle() { until redis-cli -p "$1" CLUSTER PLAN | grep -qx settled; do sleep 0.02; done; }
 """
 
@@ -67,6 +68,8 @@ def script_of(page):
                     sorted(set(re.findall(r"-p (\d+) CONSISTENCY ANY", commands))))
     commands = re.sub(r"^(redis-cli .* FAULT PARTITION .*)$", waits + r"\1", commands,
                       flags=re.MULTILINE)
+    commands = re.sub(r"^redis-cli -p (\d+) SHUTDOWN(?=\nquoris check)",
+                      r'pid=$(pid_of \1)\n\g<0>\nwait "$pid"', commands, flags=re.MULTILINE)
     started = r"^(quoris (?:.*--port (\d+))?.*&)$"
     return re.sub(started, lambda line: f"{line[1]}\nawait {line[2] or '$QUORIS_PORT'}", commands,
                   flags=re.MULTILINE)
