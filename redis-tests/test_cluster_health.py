@@ -23,6 +23,8 @@ class SlowNode(ClusterTest):
         self.assertIn(shown()["state"], ("ALIVE", "SUSPECT"))
         self.assertRegex(healthy.reply("METRICS"), r"quoris_node_degraded\{.*slow.*\} 1")
         self.assertRegex(healthy.reply("NODES"), rf"(?s)DEGRADED.*{slow.name} [^\n]*slow")
+        self.assertIn(f"node '{slow.name}' is degraded (slow)",
+                      healthy.ask("CLUSTER", "PLAN")["warnings"])
         self.assertIn("is degraded (slow)", healthy.output())
         self.assertEqual(healthy.ask("INCR", ""), 2)
 

@@ -27,8 +27,8 @@ Status Filler::begin(DbIndex db) {
   if (size->kind != resp::Value::Kind::integer) return refused(Errc::invalid_argument, size->text);
   if (size->integer == 0 || replaces_) return ok();
   return Error{Errc::already_exists,
-               fmt::format("the target has {} in database {} already. With --replace those that "
-                           "are restored, too, are replaced, and others stay",
+               fmt::format("the target has {} in database {} already. Pass --replace to "
+                           "overwrite matching keys and keep the others",
                            counted(static_cast<uint64_t>(size->integer), "key"), raw(db))};
 }
 

@@ -9,7 +9,6 @@ namespace quoris::control::testing {
 
 TestNode::TestNode(ControlWorld& world, size_t index)
     : world_(world),
-      index_(index),
       rng_(world.seed_, index + 1),
       clock_(world.queue_),
       timers_(world.queue_, clock_),

@@ -72,7 +72,6 @@ class TestNode final : private LogSink {
   void write(LogLevel /*level*/, std::string_view line) override { lines.emplace_back(line); }
 
   ControlWorld& world_;
-  size_t index_;
   sim::SimRng rng_;
   sim::SimClock clock_;
   sim::SimTimers timers_;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "cluster/topology/degraded.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/merge.h"
 #include "server/admin/cluster/domain_loss.h"
@@ -142,6 +143,11 @@ std::vector<std::string> plan_warnings(const ClusterMap& map, const topology::Pl
   warn_of_departures(map, details, warnings);
   warn_of_memory(map, count_replicas(map, plan), details, warnings);
   warn_of_domain_loss(map, plan, warnings);
+  for (const topology::Member& node : map.members) {
+    const std::string_view reason = topology::name_of(topology::degradation_of(map, node.number));
+    if (reason.empty()) continue;
+    warnings.push_back(fmt::format("node '{}' is degraded ({})", node.name, reason));
+  }
   return warnings;
 }
 
