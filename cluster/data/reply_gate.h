@@ -82,7 +82,7 @@ class ReplyGate {
 
   // Prefetches the first and the next free slot of the queue.
   void prefetch() const {
-    store::prefetch_range(replies_.begin());
+    if (replies_.begin() != nullptr) store::prefetch_range(replies_.begin());
     if (!replies_.empty()) store::prefetch_range(replies_.end());
   }
 
