@@ -11,8 +11,8 @@ option(QUORIS_TESTS "Build the unit tests" ON)
 option(QUORIS_PLANTED_BUGS "Compile the planted bugs in, also without the unit tests" OFF)
 option(QUORIS_FUZZERS "Build the libFuzzer targets (clang only)" OFF)
 set(QUORIS_SANITIZE "" CACHE STRING "Sanitizers: address,undefined or thread")
-# With sanitizers -O0 compiles in less than half the time of -O1, and the code runs more slowly.
-set(QUORIS_OPTIMISED_MODULES "" CACHE STRING "Modules that take longer to test than to compile: -O1")
+# With sanitizers -Og compiles in about half the time of -O1, and the code runs more slowly.
+set(QUORIS_OG_MODULES "" CACHE STRING "Modules that take longer to compile than to test: built -Og")
 set(QUORIS_PROFILE "" CACHE STRING "Step of profile-guided optimisation: generate or use")
 
 include(QuorisTargets)

@@ -34,14 +34,7 @@ target_compile_options(quoris_options INTERFACE -Wall -Wextra -Wpedantic -Wshado
                                                 -Werror)
 # Messages name files from the repository's root, wherever that lies.
 target_compile_options(quoris_options INTERFACE -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
-if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
-  # The same language and warnings as g++ has. clang 14 takes `this` for unused in generic lambdas.
-  target_compile_options(quoris_options INTERFACE -fsized-deallocation -Wno-sign-conversion
-                         -Wno-string-conversion -Wno-unused-lambda-capture)
-  if(QUORIS_SANITIZE MATCHES address)
-    target_compile_definitions(quoris_options INTERFACE __SANITIZE_ADDRESS__)
-  endif()
-elseif(CMAKE_UNITY_BUILD)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_UNITY_BUILD)
   # g++ collects its garbage only above 768 MiB, instead of 128.
   target_compile_options(quoris_options INTERFACE --param=ggc-min-heapsize=786432)
 endif()
@@ -101,8 +94,8 @@ function(quoris_library room)
   else()
     set_property(GLOBAL APPEND PROPERTY QUORIS_HOT_OBJECTS $<TARGET_OBJECTS:quoris_${room}>)
   endif()
-  if(room IN_LIST QUORIS_OPTIMISED_MODULES)
-    target_compile_options(quoris_${room} PRIVATE -O1)
+  if(room IN_LIST QUORIS_OG_MODULES)
+    target_compile_options(quoris_${room} PRIVATE -Og)
   endif()
   foreach(dep ${ARG_DEPS})
     target_link_libraries(quoris_${room} PUBLIC quoris_${dep})

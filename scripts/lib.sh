@@ -13,8 +13,9 @@ build_packages=(g++ cmake ninja-build pkg-config libuv1-dev libxxhash-dev libspd
 # iproute2: ip and tc, for networks of our own. debootstrap: a bare Debian for the package.
 test_packages=(git ccache curl catch2 libhiredis-dev python3 python3-redis python3-rq python3-celery
   iproute2 debootstrap python3-yaml mold python3-pytest python3-pytest-xdist
-  python3-pytest-subtests clang-14 libclang-rt-14-dev llvm-14)
+  python3-pytest-subtests)
 lint_packages=(clang-format-14 clang-tidy-14 flake8 mypy shellcheck eslint node-typescript)
+fuzz_packages=(clang-14 libclang-rt-14-dev)
 package_packages=(dpkg-dev)
 node_packages=(nodejs npm ca-certificates)
 ruby_packages=(ruby-sidekiq ruby-activesupport)

@@ -10,11 +10,16 @@ add_library(quoris_test_options INTERFACE)
 target_compile_options(quoris_test_options INTERFACE -O0)
 # An exception then fails the test case instead of one assertion, which leaves less to compile.
 target_compile_definitions(quoris_test_options INTERFACE CATCH_CONFIG_FAST_COMPILE)
-if(QUORIS_SANITIZE MATCHES address AND CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+if(QUORIS_SANITIZE MATCHES address AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   # The same checks as calls instead of inline code, which leaves much less to compile.
-  target_compile_options(quoris_test_options INTERFACE -fsanitize-address-outline-instrumentation)
+  target_compile_options(quoris_test_options INTERFACE
+                         --param=asan-instrumentation-with-call-threshold=0)
 endif()
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 24)
+
+add_library(quoris_optimised_std OBJECT optimised_std.cc)
+target_link_libraries(quoris_optimised_std PRIVATE quoris_options)
+target_compile_options(quoris_optimised_std PRIVATE -O1)
 
 # quoris_test(<room> [DIR <folder>] LIBS <targets>...): the folder is named as the room by default.
 # Tests are not optimised: compiling them is most of the time that they take. Two dozen sources are
@@ -28,7 +33,7 @@ function(quoris_test room)
   if(NOT sources)
     return()
   endif()
-  add_executable(${room}_tests ${sources})
+  add_executable(${room}_tests $<TARGET_OBJECTS:quoris_optimised_std> ${sources})
   target_link_libraries(${room}_tests PRIVATE ${ARG_LIBS} quoris_options quoris_test_options
                                               Catch2::Catch2WithMain)
   add_dependencies(test_programs ${room}_tests)
