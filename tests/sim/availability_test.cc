@@ -51,10 +51,15 @@ SimOptions liveness_options(const std::string& kind) {
 
 TEST_CASE("liveness: the healthy core is served beside each kind of lasting fault", "[sim]") {
   const std::string kind = GENERATE("flap", "links", "mtu", "rack", "slow");
-  const SimReport report = run_simulation(liveness_options(kind), 1);
-  INFO(kind << ", " << complaints_of(report));
-  CHECK(report.passed());
-  CHECK(report.reached.contains("sim: a healthy core is judged beside a lasting fault"));
+  // The rate is not judged if the seed breaks a link of every core node.
+  bool is_judged = false;
+  for (uint64_t seed = 1; seed <= 10 && !is_judged; ++seed) {
+    const SimReport report = run_simulation(liveness_options(kind), seed);
+    INFO(kind << ", " << complaints_of(report));
+    CHECK(report.passed());
+    is_judged = report.reached.contains("sim: a healthy core is judged beside a lasting fault");
+  }
+  CHECK(is_judged);
 }
 
 TEST_CASE("liveness: errors and delays that a sick node causes are reported", "[sim]") {
