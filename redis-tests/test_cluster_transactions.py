@@ -4,6 +4,7 @@ scripts that find their keys, refusals, and what a transaction causes on other n
 import contextlib
 import hashlib
 import itertools
+import signal
 import threading
 import unittest
 
@@ -248,6 +249,21 @@ class ThreeNodes(SharedCluster):
             self.assertRegex(self.client.read().raw, b"^-ERR .*killed")
             self.assertEqual(self.values(), [None, None])
         self.assertEqual(self.client.call("MSETNX", self.a, 1, self.b, 1), 1)
+
+    def test_a_reply_does_not_wait_for_a_script_that_begins_in_its_turn(self):
+        self.configure("busy-reply-threshold", 50)
+        caller, other = self.connect(self.sequencer), self.connect(self.sequencer)
+        other.call("PING")
+        self.sequencer.process.send_signal(signal.SIGSTOP)  # so that one turn reads both commands
+        other.send("PING")
+        caller.send("EVAL", "while true do end", 0)
+        self.sequencer.process.send_signal(signal.SIGCONT)
+        try:
+            self.assertRegex(other.read().raw, rb"^(\+PONG|-BUSY)")
+        finally:
+            wait_until(lambda: self.sequencer.reply("PING").startswith("-BUSY"), "it is busy")
+            self.assertEqual(self.sequencer.reply("SCRIPT", "KILL"), "+OK\r\n")
+        self.assertRegex(caller.read().raw, b"^-ERR .*killed")
 
     # --- refusals -------------------------------------------------------------------------------
 

@@ -29,7 +29,11 @@ void CommandBatches::serve_while_busy() {
     const size_t executed = std::exchange(session->progress.executed, 0);
     if (executed > 0) session->reader().drop(executed);
     if (session->reader().commands().empty()) session->stream().read_now();
-    if (executed == 0 && session->reader().commands().empty()) continue;
+    // The sequencer runs a script after the turn's commands, but before their replies are sent.
+    const SessionOutput& output = session->output();
+    const bool has_reply =
+        running_ == nullptr && output.is_marked && !output.queue && !output.bytes.empty();
+    if (executed == 0 && !has_reply && session->reader().commands().empty()) continue;
     answer_while_busy(*session);
     session->progress = Progress();
     if (is_in_turn) {
