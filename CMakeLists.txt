@@ -51,7 +51,7 @@ quoris_library(routing DIR src/server/routing DEPS base resp store persistence c
                topology contract member settings stats runtime storage connection exec)
 quoris_library(interop DIR src/server/interop DEPS base resp rdb command script topology contract
                member settings stats runtime storage connection exec routing)
-quoris_library(admin DIR src/server/admin COLD DEPS base resp store persistence command script access
+quoris_library(admin DIR src/server/admin DEPS base resp store persistence command script access
                topology contract member settings stats runtime storage connection exec routing
                interop)
 quoris_library(node DIR src/server/node DEPS base member settings stats runtime storage connection
