@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "cluster/data/context.h"
-#include "cluster/data/leadership.h"
-#include "cluster/data/replica.h"
+#include "cluster/data/primary/leadership.h"
+#include "cluster/data/replica/replica.h"
 #include "cluster/topology/cluster_map.h"
 
 namespace quoris::data {

@@ -17,13 +17,13 @@
 #include <vector>
 
 #include "cluster/data/access_sync.h"
-#include "cluster/data/forwarder.h"
-#include "cluster/data/hint_delivery.h"
+#include "cluster/data/coordinator/forwarder.h"
+#include "cluster/data/hints/hint_delivery.h"
 #include "cluster/data/partition.h"
-#include "cluster/data/prefetcher.h"
 #include "cluster/data/remote_eviction.h"
-#include "cluster/data/scrub.h"
+#include "cluster/data/resync/scrub.h"
 #include "cluster/data/transactions/sequencer.h"
+#include "cluster/data/transport/prefetcher.h"
 #include "store/outbox.h"
 
 namespace quoris::data {

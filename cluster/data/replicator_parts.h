@@ -7,9 +7,9 @@
 #include <string_view>
 
 #include "base/log.h"
-#include "cluster/data/hint_store.h"
-#include "cluster/data/messages.h"
-#include "cluster/data/pipe.h"
+#include "cluster/data/hints/hint_store.h"
+#include "cluster/data/transport/messages.h"
+#include "cluster/data/transport/pipe.h"
 #include "cluster/member/contract/busy.h"
 #include "cluster/member/contract/executor.h"
 #include "cluster/member/contract/journal.h"

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "base/fault_point.h"
-#include "cluster/data/lanes.h"
+#include "cluster/data/coordinator/lanes.h"
 
 namespace quoris::data {
 

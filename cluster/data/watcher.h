@@ -7,7 +7,7 @@
 
 #include <cstdint>
 
-#include "cluster/data/messages.h"
+#include "cluster/data/transport/messages.h"
 #include "cluster/topology/cluster_map.h"
 
 namespace quoris::data {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "cluster/data/replica_store.h"
+#include "cluster/data/replica/replica_store.h"
 
 namespace quoris::member {
 

@@ -9,8 +9,8 @@
 #include <optional>
 #include <vector>
 
-#include "cluster/data/replica_state_scanner.h"
-#include "cluster/data/tombstones.h"
+#include "cluster/data/hints/tombstones.h"
+#include "cluster/data/replica/replica_state_scanner.h"
 #include "persistence/data_directory.h"
 #include "persistence/recovery.h"
 

@@ -11,7 +11,7 @@
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/bus/channel.h"
-#include "cluster/data/replica_store.h"
+#include "cluster/data/replica/replica_store.h"
 #include "cluster/data/replicator.h"
 #include "cluster/member/busy_nodes.h"
 #include "cluster/member/contract/timing.h"

@@ -25,7 +25,7 @@
 #include <variant>
 #include <vector>
 
-#include "cluster/data/messages.h"
+#include "cluster/data/transport/messages.h"
 #include "cluster/member/notification.h"
 #include "cluster/topology/cluster_map.h"
 

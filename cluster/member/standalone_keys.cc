@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "cluster/data/replica_store.h"
-#include "cluster/data/whole_writes.h"
+#include "cluster/data/hints/whole_writes.h"
+#include "cluster/data/replica/replica_store.h"
 #include "cluster/member/member.h"
 
 namespace quoris::member {

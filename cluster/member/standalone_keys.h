@@ -1,7 +1,7 @@
 // StandaloneKeys: the keys that this node held before the cluster began to share data.
 //
 // They are kept in a database that no command sees. The server sends them to their primaries in
-// slices, as whole-value writes (cluster/data/whole_writes.h) with their original versions, and
+// slices, as whole-value writes (cluster/data/hints/whole_writes.h) with their original versions, and
 // deletes them here once accepted (server/routing/key_merge.h). Sending a key twice is harmless.
 #pragma once
 

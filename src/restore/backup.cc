@@ -11,7 +11,7 @@
 #include "base/hash.h"
 #include "cluster/control/kept_map.h"
 #include "cluster/control/node_file.h"
-#include "cluster/data/replica_store.h"
+#include "cluster/data/replica/replica_store.h"
 #include "cluster/raft/raft_files.h"
 #include "cluster/topology/function_texts.h"
 #include "cluster/topology/slot.h"

@@ -2,7 +2,7 @@
 // changed.
 //
 // A directory of a cluster's member holds copies of partitions, and replicas() says where each of
-// them stands (cluster/data/replica_state.h), so that of several directories the newest copy can be
+// them stands (cluster/data/replica/replica_state.h), so that of several directories the newest copy can be
 // taken.
 // Beside them stands what the node owed: writes at ANY that their primaries may not have had yet.
 // Blocks. Errors name the directory.
@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "base/disk.h"
-#include "cluster/data/hint_store.h"
-#include "cluster/data/replica_state.h"
-#include "cluster/data/tombstones.h"
+#include "cluster/data/hints/hint_store.h"
+#include "cluster/data/hints/tombstones.h"
+#include "cluster/data/replica/replica_state.h"
 #include "cluster/topology/cluster_map.h"
 #include "persistence/identity.h"
 #include "persistence/manifest.h"

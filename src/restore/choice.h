@@ -1,7 +1,7 @@
 // Which directory a partition is restored from: the one whose copy is the newest.
 //
 // Copies are prefixes of what primaries did, so the one at the highest place has all that the
-// others have (cluster/data/replica_state.h). One that was being made when the directory was copied
+// others have (cluster/data/replica/replica_state.h). One that was being made when the directory was copied
 // is no prefix, and counts only if there is no other. Pure.
 #pragma once
 
@@ -10,7 +10,7 @@
 #include <span>
 #include <vector>
 
-#include "cluster/data/replica_state.h"
+#include "cluster/data/replica/replica_state.h"
 
 namespace quoris::restore {
 

@@ -5,7 +5,7 @@
 
 #include "base/field_codec.h"
 #include "base/text.h"
-#include "cluster/data/replica_store.h"
+#include "cluster/data/replica/replica_store.h"
 
 namespace quoris::restore {
 

@@ -9,7 +9,7 @@
 #include <span>
 #include <vector>
 
-#include "cluster/data/replica_state_scanner.h"
+#include "cluster/data/replica/replica_state_scanner.h"
 #include "cluster/data/transactions/records.h"
 #include "cluster/topology/cluster_map.h"
 #include "store/outbox.h"

@@ -6,7 +6,7 @@
 #include "base/fault_point.h"
 #include "base/field_codec.h"
 #include "base/text.h"
-#include "cluster/data/whole_writes.h"
+#include "cluster/data/hints/whole_writes.h"
 #include "store/link_marker_key.h"
 
 namespace quoris::data {

@@ -2,7 +2,7 @@
 // asks for them, their values and the names of other keys.
 #pragma once
 
-#include "cluster/data/replica.h"
+#include "cluster/data/replica/replica.h"
 
 namespace quoris::data {
 

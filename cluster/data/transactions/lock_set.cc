@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/data/whole_writes.h"
+#include "cluster/data/hints/whole_writes.h"
 
 namespace quoris::data {
 

@@ -11,7 +11,7 @@
 #include <span>
 #include <string>
 
-#include "cluster/data/request_queue.h"
+#include "cluster/data/primary/request_queue.h"
 
 namespace quoris::data {
 

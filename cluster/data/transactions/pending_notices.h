@@ -10,7 +10,7 @@
 
 #include "base/planted.h"
 #include "cluster/data/context.h"
-#include "cluster/data/progress.h"
+#include "cluster/data/primary/progress.h"
 
 namespace quoris::data {
 

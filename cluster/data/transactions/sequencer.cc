@@ -6,7 +6,7 @@
 
 #include "base/fault_point.h"
 #include "base/planted.h"
-#include "cluster/data/admission.h"
+#include "cluster/data/primary/admission.h"
 #include "cluster/data/request_faults.h"
 #include "cluster/data/transactions/grant.h"
 #include "cluster/data/transactions/pending_notices.h"

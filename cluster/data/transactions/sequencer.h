@@ -16,7 +16,7 @@
 #include <span>
 
 #include "cluster/data/partition.h"
-#include "cluster/data/queue_limit.h"
+#include "cluster/data/primary/queue_limit.h"
 #include "cluster/data/transactions/batch.h"
 #include "cluster/data/transactions/commit_log.h"
 

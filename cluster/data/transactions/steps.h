@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/consistency.h"
-#include "cluster/data/partition_epoch.h"
+#include "cluster/data/transport/partition_epoch.h"
 #include "cluster/member/contract/transactions.h"
 
 namespace quoris::data {

@@ -15,8 +15,8 @@
 #include <string>
 #include <utility>
 
-#include "cluster/data/messages.h"
 #include "cluster/data/transactions/lock_set.h"
+#include "cluster/data/transport/messages.h"
 
 namespace quoris::data {
 

@@ -4,7 +4,7 @@
 
 #include "base/fault_point.h"
 #include "base/planted.h"
-#include "cluster/data/whole_writes.h"
+#include "cluster/data/hints/whole_writes.h"
 #include "cluster/member/contract/timing.h"
 #include "store/apply_parts.h"
 

@@ -5,8 +5,8 @@
 #include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "cluster/data/hints/whole_writes.h"
 #include "cluster/data/transactions/pin_keeper.h"
-#include "cluster/data/whole_writes.h"
 #include "store/link_marker_key.h"
 
 namespace quoris::data {

@@ -2,7 +2,7 @@
 //
 // A client is paused while too many bytes of its commands are unanswered (reply_queue.h), and after
 // it publishes a message to a congested link. Its socket is not read meanwhile, so TCP slows it
-// down. Replies are bounded at the primary (cluster/data/deferred_requests.h).
+// down. Replies are bounded at the primary (cluster/data/primary/deferred_requests.h).
 //
 // All clients of the node also share one window of open requests. A client is paused once it uses
 // as much of the window as is still free, until its own requests have ended. So busy clients get

@@ -6,7 +6,7 @@
 #include <iterator>
 
 #include "base/field_codec.h"
-#include "cluster/data/lanes.h"
+#include "cluster/data/coordinator/lanes.h"
 #include "server/routing/shared_data.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"

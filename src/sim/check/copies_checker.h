@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/data/replica_state.h"
+#include "cluster/data/replica/replica_state.h"
 #include "cluster/data/replicator.h"
 #include "sim/observer.h"
 

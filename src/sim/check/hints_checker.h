@@ -13,7 +13,7 @@
 #include <span>
 #include <string_view>
 
-#include "cluster/data/replica_state.h"
+#include "cluster/data/replica/replica_state.h"
 #include "sim/observer.h"
 
 namespace quoris::sim {

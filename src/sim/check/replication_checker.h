@@ -33,7 +33,7 @@
 #include <vector>
 
 #include "cluster/data/partition.h"
-#include "cluster/data/replica_state_scanner.h"
+#include "cluster/data/replica/replica_state_scanner.h"
 #include "cluster/data/watcher.h"
 #include "sim/check/losses.h"
 #include "sim/observer.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "base/units.h"
-#include "cluster/data/lanes.h"
+#include "cluster/data/coordinator/lanes.h"
 #include "cluster/topology/stranded_moves.h"
 #include "sim/check/replication_checker.h"
 #include "sim/cluster_looks.h"

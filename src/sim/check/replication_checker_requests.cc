@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "base/hash.h"
-#include "cluster/data/lanes.h"
+#include "cluster/data/coordinator/lanes.h"
 #include "server/routing/remote_request.h"
 #include "sim/check/replication_checker.h"
 #include "sim/cluster_looks.h"

@@ -17,7 +17,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/data/replica_state.h"
+#include "cluster/data/replica/replica_state.h"
 #include "sim/observer.h"
 
 namespace quoris::sim {

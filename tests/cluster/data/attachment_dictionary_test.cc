@@ -1,4 +1,4 @@
-#include "cluster/data/attachment_dictionary.h"
+#include "cluster/data/transport/attachment_dictionary.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "cluster/data/backlog.h"
+#include "cluster/data/resync/backlog.h"
 
 #include <catch2/catch.hpp>
 #include <string>

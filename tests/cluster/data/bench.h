@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/field_codec.h"
-#include "cluster/data/replica_state_scanner.h"
+#include "cluster/data/replica/replica_state_scanner.h"
 #include "cluster/data/replicator.h"
 #include "store/writer.h"
 #include "tests/store/test_rng.h"

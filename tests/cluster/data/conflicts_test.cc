@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "cluster/data/whole_writes.h"
+#include "cluster/data/hints/whole_writes.h"
 #include "tests/cluster/data/bench.h"
 
 namespace quoris::data::testing {

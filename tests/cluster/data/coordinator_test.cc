@@ -1,4 +1,4 @@
-#include "cluster/data/coordinator.h"
+#include "cluster/data/coordinator/coordinator.h"
 
 #include <catch2/catch.hpp>
 #include <string>

@@ -17,7 +17,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/data/replica_state_scanner.h"
+#include "cluster/data/replica/replica_state_scanner.h"
 #include "cluster/data/replicator.h"
 #include "sim/history.h"
 #include "store/writer.h"

@@ -1,4 +1,4 @@
-#include "cluster/data/deferred_requests.h"
+#include "cluster/data/primary/deferred_requests.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,9 +1,9 @@
-#include "cluster/data/encoded_item.h"
+#include "cluster/data/transport/encoded_item.h"
 
 #include <catch2/catch.hpp>
 #include <string>
 
-#include "cluster/data/messages.h"
+#include "cluster/data/transport/messages.h"
 
 namespace quoris::data::encoded_item_test {
 namespace {

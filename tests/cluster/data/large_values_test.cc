@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/data/leaf_in_parts.h"
+#include "cluster/data/resync/leaf_in_parts.h"
 #include "persistence/mutation_codec.h"
 #include "store/elements.h"
 #include "store/packed.h"

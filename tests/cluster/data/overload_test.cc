@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 #include <vector>
 
-#include "cluster/data/queue_limit.h"
+#include "cluster/data/primary/queue_limit.h"
 #include "cluster/data/transactions/transaction_queue.h"
 
 namespace quoris::data {

@@ -1,4 +1,4 @@
-#include "cluster/data/pipe.h"
+#include "cluster/data/transport/pipe.h"
 
 #include <catch2/catch.hpp>
 #include <string>

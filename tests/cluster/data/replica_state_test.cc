@@ -1,10 +1,10 @@
-#include "cluster/data/replica_state.h"
+#include "cluster/data/replica/replica_state.h"
 
 #include <catch2/catch.hpp>
 
 #include "base/field_codec.h"
-#include "cluster/data/replica_state_scanner.h"
-#include "cluster/data/replica_store.h"
+#include "cluster/data/replica/replica_state_scanner.h"
+#include "cluster/data/replica/replica_store.h"
 
 namespace quoris::data {
 namespace {

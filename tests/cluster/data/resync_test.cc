@@ -4,7 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "base/field_codec.h"
-#include "cluster/data/installation.h"
+#include "cluster/data/resync/installation.h"
 #include "persistence/mutation_codec.h"
 #include "tests/cluster/data/bench.h"
 

@@ -1,9 +1,9 @@
 // What is remembered of removals, and for how long.
-#include "cluster/data/tombstones.h"
+#include "cluster/data/hints/tombstones.h"
 
 #include <catch2/catch.hpp>
 
-#include "cluster/data/installation.h"
+#include "cluster/data/resync/installation.h"
 #include "tests/cluster/data/bench.h"
 
 namespace quoris::data::testing {

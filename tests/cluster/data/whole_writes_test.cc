@@ -1,5 +1,5 @@
 // Writes that were made elsewhere and are given to the primary of their keys.
-#include "cluster/data/whole_writes.h"
+#include "cluster/data/hints/whole_writes.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>

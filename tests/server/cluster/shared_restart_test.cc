@@ -6,7 +6,7 @@
 #include <span>
 #include <vector>
 
-#include "cluster/data/replica_state_scanner.h"
+#include "cluster/data/replica/replica_state_scanner.h"
 #include "cluster/data/replicator.h"
 #include "server/admin/monitoring/keyspace_figures.h"
 #include "server/routing/shared_data.h"

@@ -1,0 +1,183 @@
+// Lanes: a coordinator's open requests. A lane is the requests of one connection for one partition,
+// in the order in which the client sent them. It exists while one of them is open.
+//
+// Ids grow with every request. A partition's *floor* is its lowest open id. Pure.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "base/chained_table.h"
+#include "cluster/data/coordinator/agreement.h"
+#include "cluster/data/transport/messages.h"
+#include "cluster/member/contract/request.h"
+#include "store/prefetch.h"
+
+namespace quoris::data {
+
+struct Lane;
+
+struct OpenRequest {
+  uint64_t id = 0;
+  member::Command command;
+  member::Ended ended;
+
+  // --- all attempts
+  uint32_t attempt = 0;
+  std::optional<InPlaceRun> in_place;  // the first attempt, if it ran directly on this node
+  Epoch first_epoch{0};                // the epoch of the first attempt that was sent
+  bool has_changed = false;            // the first, local attempt changed data
+  bool is_recorded = true;             // all attempts went to nodes that have result tables
+  bool is_in_doubt = false;            // an attempt may have changed something
+  bool is_given_up = false;
+  bool is_parked = false;     // a redirected script, which holds back the rest of its lane
+  bool was_lost = false;      // some attempt got no answer and may have run
+  bool may_run = true;        // false if a retry may only fetch an earlier attempt's result
+  bool may_be_seen = false;   // a later read at ONE may have seen the change of a lost attempt
+  bool is_abandoned = false;  // its connection has closed
+  topology::Primary awaited;  // the primary at the last tick
+  uint8_t failovers = 0;      // how many failovers have extended the deadline
+
+  // --- the last attempt
+  bool is_sent = false;
+  bool is_lost = false;  // the attempt may have run; false if it was refused
+  bool met_blocked_executor = false;
+  bool awaits_link = false;  // the link to the primary timed out behind a long command
+  Epoch epoch{0};
+  topology::Primary executor;
+  uint64_t position = 0;  // the attempt's position in the send queue, for take_back()
+  uint64_t sent_us = 0;
+  uint64_t executor_busy_us = 0;  // when the primary was last seen busy; 0 if never
+  uint64_t suspected_us = 0;      // the same, unless it was running another request's script
+  uint64_t outdated_us = 0;       // when a tick first saw a newer epoch; 0 if none has
+
+  // --- time
+  uint64_t held_us = 0;  // this node's total busy time when the request arrived
+  uint64_t not_before_us = 0;
+  uint64_t due_us = 0;                   // the deadline, in BusyWatch::working_us() time
+  uint64_t replicas_asked_us = 0;        // when replicas were last asked; at first, the arrival
+  std::unique_ptr<Agreement> agreement;  // null until the replicas are asked
+
+  // --- set by Lanes
+  Lane* lane = nullptr;
+  OpenRequest* previous = nullptr;
+  OpenRequest* next = nullptr;
+  OpenRequest* older = nullptr;  // `older` and `newer` link the requests of a partition
+  OpenRequest* newer = nullptr;
+  OpenRequest* next_in_table = nullptr;
+  OpenRequest* next_free = nullptr;
+
+  [[nodiscard]] uint64_t table_hash() const { return id; }
+
+  static void destroy(OpenRequest* request) noexcept {
+    std::default_delete<OpenRequest>()(request);
+  }
+
+  // Returns true if the request has run in place, and waits at this node's ReplyGate.
+  [[nodiscard]] bool waits_in_place() const { return in_place && attempt == 1 && is_sent; }
+};
+
+struct Lane {
+  OpenRequest* first = nullptr;
+  OpenRequest* last = nullptr;
+  size_t unsent = 0;
+  // `executed`: the highest id that has ended as done or uncertain. `written`: the highest id of a
+  // write that has ended that way or is in doubt.
+  uint64_t executed = 0;
+  uint64_t written = 0;
+  uint64_t confirmed = 0;  // the highest id that has ended as done, at QUORUM or above
+
+  // --- set by Lanes
+  PartitionIndex partition{0};
+  uint64_t connection = 0;
+  Lane* next_in_table = nullptr;
+  Lane* next_free = nullptr;
+
+  [[nodiscard]] static uint64_t hash_of(PartitionIndex partition, uint64_t connection) {
+    constexpr uint64_t kOdd = 0x9E3779B1;
+    return connection * kOdd + raw(partition);
+  }
+
+  [[nodiscard]] uint64_t table_hash() const { return hash_of(partition, connection); }
+
+  static void destroy(Lane* lane) noexcept { std::default_delete<Lane>()(lane); }
+};
+
+class Lanes {
+ public:
+  Lanes() = default;
+  Lanes(const Lanes&) = delete;
+  Lanes& operator=(const Lanes&) = delete;
+  ~Lanes();
+
+  // Appends an unsent request to its lane.
+  OpenRequest& add(member::Command&& command, member::Ended&& ended);
+  // Removes the request. Returns its lane, or null if the lane has no requests left.
+  Lane* remove(OpenRequest& request);
+
+  [[nodiscard]] OpenRequest* find(uint64_t id) {
+    return by_id_.find(id, [id](const OpenRequest& request) { return request.id == id; });
+  }
+
+  // Prefetches the request with this id, without reading it.
+  void prefetch(uint64_t id) const {
+    const OpenRequest* const request = by_id_.find(id, [](const OpenRequest&) { return true; });
+    if (request != nullptr) store::prefetch_range(request);
+  }
+
+  [[nodiscard]] Lane* find(PartitionIndex partition, uint64_t connection) const {
+    return lanes_.find(Lane::hash_of(partition, connection), [&](const Lane& lane) {
+      return lane.partition == partition && lane.connection == connection;
+    });
+  }
+
+  // Returns how many lanes the connection may have at most.
+  [[nodiscard]] size_t count_max(uint64_t connection) const {
+    return lane_counts_[connection % kLaneCounters];
+  }
+
+  [[nodiscard]] bool has_any(PartitionIndex partition) const {
+    return raw(partition) < by_partition_.size() && by_partition_[raw(partition)].oldest != nullptr;
+  }
+
+  // Returns the lowest id of the partition that has not ended. REQUIRES: it has had a request.
+  [[nodiscard]] uint64_t floor(PartitionIndex partition) const {
+    const OpenRequest* const oldest = by_partition_[raw(partition)].oldest;
+    return oldest == nullptr ? last_id_ + 1 : oldest->id;
+  }
+
+  [[nodiscard]] uint64_t last_id() const { return last_id_; }
+
+  [[nodiscard]] size_t size() const { return by_id_.size(); }
+
+  // Visits the requests by partition and id. `visit` must not add or remove any.
+  template <class Visit>
+  void for_each(const Visit& visit) {
+    if (size() == 0) return;
+    for (const OpenRequests& requests : by_partition_) {
+      for (OpenRequest* one = requests.oldest; one != nullptr; one = one->newer) visit(*one);
+    }
+  }
+
+  // Returns one more than the highest partition that has had a request.
+  [[nodiscard]] size_t partitions() const { return by_partition_.size(); }
+
+ private:
+  static constexpr size_t kLaneCounters = 4096;
+
+  struct OpenRequests {
+    OpenRequest* oldest = nullptr;
+    OpenRequest* newest = nullptr;
+  };
+
+  std::vector<OpenRequests> by_partition_;  // owns the requests, and through them the lanes
+  ChainedTable<OpenRequest> by_id_;
+  ChainedTable<Lane> lanes_;
+  // The number of lanes by connection, where many connections share each counter.
+  std::vector<uint32_t> lane_counts_ = std::vector<uint32_t>(kLaneCounters);
+  uint64_t last_id_ = 0;
+};
+
+}  // namespace quoris::data

@@ -1,0 +1,196 @@
+#include "cluster/data/hints/tombstones.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "base/field_codec.h"
+#include "base/planted.h"
+#include "cluster/data/replica/replica_store.h"
+
+namespace quoris::data {
+
+namespace {
+
+using store::Mutation;
+using store::MutationKind;
+
+// A tombstone record is logged as the delete of a key with this prefix in the replica state
+// database, whose real keys are numbers. So it reaches the log, but leaves nothing in the store.
+constexpr char kNoteMark = '!';
+
+// Returns true if the batch installs resync data; such a batch also deletes its own staged copy.
+// Keys that a resync discards get no tombstones: no client deleted them, and a tombstone would
+// reject a resent hint. The real tombstones arrive with the resync.
+bool is_installation_slice(std::span<const Mutation> batch, size_t state_db) {
+  return std::ranges::any_of(batch, [state_db](const Mutation& mutation) {
+    return raw(mutation.db) == state_db && mutation.kind == MutationKind::remove &&
+           !mutation.key.starts_with(kNoteMark);
+  });
+}
+
+std::vector<KeyVersion> sorted_versions(const std::unordered_map<uint64_t, uint64_t>& by_hash) {
+  std::vector<KeyVersion> keys;
+  keys.reserve(by_hash.size());
+  for (const auto& [hash, version] : by_hash) keys.push_back({.hash = hash, .version = version});
+  std::ranges::sort(keys);
+  return keys;
+}
+
+}  // namespace
+
+Tombstones::Tombstones(uint16_t partitions, HashSecret secret, size_t keys_max)
+    : secret_(secret), keys_max_(keys_max), layout_(partitions), partitions_(partitions) {}
+
+Tombstones::Memory& Tombstones::memory_of(DbIndex keyspace) {
+  if (raw(keyspace) < partitions_.size()) return partitions_[raw(keyspace)];
+  return numbered_[{layout_.partition_of(keyspace), layout_.number_of(keyspace)}];
+}
+
+void Tombstones::on_batch(std::span<const Mutation> batch) {
+  std::optional<bool> is_slice;
+  for (const Mutation& mutation : batch) {
+    const bool is_removal =
+        mutation.kind == MutationKind::remove || mutation.kind == MutationKind::expire;
+    if (!is_removal && mutation.kind != MutationKind::flush) [[likely]]
+      continue;
+    const size_t db = raw(mutation.db);
+    if (layout_.is_replicated(mutation.db)) {
+      if (is_removal) {
+        if (!is_slice) is_slice = is_installation_slice(batch, partitions_.size());
+        if (*is_slice) continue;
+        remember(memory_of(mutation.db), hash_bytes(mutation.key, secret_), raw(mutation.version));
+      } else {
+        remember_all(memory_of(mutation.db), raw(mutation.version));
+      }
+    } else if (db == partitions_.size() && mutation.key.starts_with(kNoteMark)) {
+      read(mutation.key.substr(1));
+    }
+  }
+}
+
+store::Version Tombstones::of(PartitionIndex partition, uint64_t hash, DbIndex number) const {
+  if (QUORIS_PLANTED("data: removals are not remembered")) return store::kNoVersion;
+  const auto numbered = numbered_.find({partition, number});
+  if (number != DbIndex{0} && numbered == numbered_.end()) return store::kNoVersion;
+  const Memory& memory = number == DbIndex{0} ? partitions_[raw(partition)] : numbered->second;
+  const auto key = memory.keys.find(hash);
+  return store::Version{std::max(memory.all, key == memory.keys.end() ? uint64_t{0} : key->second)};
+}
+
+void Tombstones::remember(Memory& memory, uint64_t hash, uint64_t version) {
+  const auto [key, is_new] = memory.keys.try_emplace(hash, version);
+  key->second = std::max(key->second, version);
+  if (!is_new) return;
+  ++keys_;
+  const size_t keyspaces = partitions_.size() + numbered_.size();
+  if (keys_ > keys_max_ && memory.keys.size() > keys_max_ / keyspaces) shorten(memory);
+}
+
+void Tombstones::remember_all(Memory& memory, uint64_t version) {
+  drop_until(memory, version);
+  memory.all = std::max(memory.all, version);
+  newest_of_all_ = std::max(newest_of_all_, version);
+}
+
+void Tombstones::drop_until(Memory& memory, uint64_t version) {
+  keys_ -= std::erase_if(memory.keys, [version](const auto& key) { return key.second <= version; });
+}
+
+void Tombstones::shorten(Memory& memory) {
+  std::vector<uint64_t> versions;
+  versions.reserve(memory.keys.size());
+  for (const auto& [hash, version] : memory.keys) versions.push_back(version);
+  const auto middle = versions.begin() + static_cast<ptrdiff_t>(versions.size() / 2);
+  std::ranges::nth_element(versions, middle);
+  remember_all(memory, *middle);
+}
+
+// --- notes --------------------------------------------------------------------------------------
+
+TombstoneSet Tombstones::whole(PartitionIndex partition) const {
+  const Memory& memory = partitions_[raw(partition)];
+  TombstoneSet tombstones{.all = memory.all, .keys = sorted_versions(memory.keys)};
+  for (auto one = numbered_.lower_bound({partition, DbIndex{0}});
+       one != numbered_.end() && one->first.first == partition; ++one) {
+    tombstones.numbered.push_back({.number = one->first.second,
+                                   .all = one->second.all,
+                                   .keys = sorted_versions(one->second.keys)});
+  }
+  return tombstones;
+}
+
+void Tombstones::write(store::Outbox& outbox, store::Version version, const Note& note) const {
+  std::string key(1, kNoteMark);
+  append_fields(key, note);
+  outbox.emit({.kind = MutationKind::remove,
+               .db = state_db_of(static_cast<uint16_t>(partitions_.size())),
+               .version = version,
+               .key = key,
+               .value = {}});
+}
+
+void Tombstones::keep(store::Outbox& outbox, store::Version version, PartitionIndex partition,
+                      const TombstoneSet& tombstones) const {
+  write(outbox, version, Kept{.partition = partition, .tombstones = tombstones});
+  if (tombstones.numbered.empty()) return;
+  write(outbox, version, KeptNumbered{.partition = partition, .databases = tombstones.numbered});
+}
+
+void Tombstones::forget(store::Outbox& outbox, store::Version version, store::Version until,
+                        const std::vector<NodeNumber>& speakers) const {
+  write(outbox, version, Told{.until = raw(until), .speakers = speakers});
+}
+
+void Tombstones::keep_all(store::Outbox& outbox, store::Version version) const {
+  if (!told_.speakers.empty()) write(outbox, version, told_);
+  for (size_t i = 0; i < partitions_.size(); ++i) {
+    const PartitionIndex partition{static_cast<uint16_t>(i)};
+    const TombstoneSet tombstones = whole(partition);
+    if (tombstones != TombstoneSet()) keep(outbox, version, partition, tombstones);
+  }
+}
+
+void Tombstones::read(std::string_view text) {
+  const std::optional<Note> note = decode_fields<Note>(text);
+  if (note) std::visit([this](const auto& one) { load(one); }, *note);
+}
+
+void Tombstones::load(const Kept& kept) {
+  if (raw(kept.partition) >= partitions_.size()) return;
+  auto numbered = numbered_.lower_bound({kept.partition, DbIndex{0}});
+  while (numbered != numbered_.end() && numbered->first.first == kept.partition) {
+    keys_ -= numbered->second.keys.size();
+    numbered = numbered_.erase(numbered);
+  }
+  Memory& memory = partitions_[raw(kept.partition)];
+  keys_ -= memory.keys.size();
+  memory = Memory();
+  remember_all(memory, kept.tombstones.all);
+  for (const KeyVersion& key : kept.tombstones.keys) remember(memory, key.hash, key.version);
+}
+
+void Tombstones::load(const KeptNumbered& kept) {
+  if (raw(kept.partition) >= partitions_.size()) return;
+  for (const DatabaseTombstones& database : kept.databases) {
+    if (raw(database.number) >= layout_.databases()) continue;
+    Memory& memory = memory_of(layout_.keyspace(kept.partition, database.number));
+    remember_all(memory, database.all);
+    for (const KeyVersion& key : database.keys) remember(memory, key.hash, key.version);
+  }
+}
+
+void Tombstones::load(const Told& told) {
+  told_ = told;
+  newest_of_all_ = 0;
+  const auto purge = [this](Memory& memory) {
+    drop_until(memory, told_.until);
+    if (memory.all <= told_.until) memory.all = 0;
+    newest_of_all_ = std::max(newest_of_all_, memory.all);
+  };
+  for (Memory& memory : partitions_) purge(memory);
+  for (auto& [name, memory] : numbered_) purge(memory);
+  std::erase_if(numbered_,
+                [](const auto& one) { return one.second.all == 0 && one.second.keys.empty(); });
+}
+
+}  // namespace quoris::data

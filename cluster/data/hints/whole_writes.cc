@@ -1,0 +1,67 @@
+#include "cluster/data/hints/whole_writes.h"
+
+#include <span>
+#include <vector>
+
+#include "store/renames.h"
+
+namespace quoris::data {
+
+namespace {
+
+using store::Mutation;
+using store::MutationKind;
+
+bool is_piece(MutationKind kind) {
+  return kind == MutationKind::set_elements || kind == MutationKind::list_insert;
+}
+
+}  // namespace
+
+bool says_all(MutationKind kind) {
+  return kind == MutationKind::put_string || kind == MutationKind::put_collection ||
+         kind == MutationKind::remove;
+}
+
+void EncodedWrites::emit(const Mutation& mutation) {
+  const size_t before = out_.size();
+  const std::span one(&mutation, 1);
+  out_.resize(before + persistence::MutationEncoder::size_max(one));
+  const char* const end = encoder_.encode(one, out_.data() + before);
+  out_.resize(static_cast<size_t>(end - out_.data()));
+  if (breath_ != nullptr) breath_->copied(mutation.value.size());
+}
+
+void EncodedWrites::add(const store::Entry& entry, DbIndex db, store::Version version) {
+  store::emit_value(entry, db, version, *this);
+}
+
+bool take_writes(store::Store& store, store::MutationSink* sink, DbIndex db, std::string_view bytes,
+                 const LostWrite& on_lost) {
+  std::vector<Mutation> writes;
+  if (!persistence::decode_batches(bytes, writes)) return false;
+  const store::Keyspace& keyspace = store.db(db);
+  const Mutation* put = nullptr;  // the last put; more pieces of its value may follow
+  bool is_taken = false;
+  for (const Mutation& write : writes) {
+    if (write.db != db || write.version > kVersionMax) return false;
+    if (is_piece(write.kind)) {
+      const bool fits = put != nullptr && put->kind == MutationKind::put_collection &&
+                        put->version == write.version && put->key == write.key;
+      if (!fits) return false;
+    } else {
+      if (!says_all(write.kind)) return false;
+      const store::Entry* const present = store.db(db).find(keyspace.hashed(write.key));
+      const store::Version has = present == nullptr ? store::kNoVersion : present->version();
+      put = &write;
+      is_taken = write.version > has;
+      if (!is_taken && on_lost) on_lost(write, has);
+    }
+    if (!is_taken) continue;
+    if (!store::apply(store, write)) return false;
+    if (sink != nullptr) sink->emit(write);
+  }
+  return true;
+}
+
+}  // namespace quoris::data

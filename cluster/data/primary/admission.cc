@@ -1,0 +1,144 @@
+#include "cluster/data/primary/admission.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/fault_point.h"
+#include "base/planted.h"
+#include "cluster/data/hints/hint_delivery.h"
+#include "cluster/data/partition.h"
+#include "cluster/data/request_faults.h"
+#include "cluster/data/transactions/sequencer.h"
+
+namespace quoris::data {
+
+bool has_room_for_reply(const Context& context, const ReplyGate& gate, NodeNumber from) {
+  if (QUORIS_PLANTED("data: replies to another node's clients have no limit")) return true;
+  const size_t limit = context.parts().waiting_bytes_max;
+  if (*context.unanswered_bytes() >= limit / kNodeShare) return false;
+  if (gate.bytes() >= limit / kPartitionShare) return false;
+  if (QUORIS_FAULT_POINT("data: a request waits for room for its reply")) return false;
+  // Don't count queued changes, because a slow replica must not stall the clients of its node.
+  const Peers::Peer* peer = from == context.self() ? nullptr : context.peers().find(from);
+  return peer == nullptr ||
+         peer->pipe.waiting_bytes() - peer->pipe.change_bytes() < limit / kPeerShare;
+}
+
+bool Admission::is_outdated(const Request& request) const {
+  return partition_of(request).entry().epoch != request.where.epoch;
+}
+
+bool Admission::has_room_for(NodeNumber from, const Request& request) const {
+  const Partition& partition = partition_of(request);
+  // No buffer space is needed yet: this request will be refused, or will wait for the takeover.
+  if (!partition.is_led_here() || is_outdated(request)) return true;
+  if (is_late_write(request.id, request.is_read) && holds_late_writes(context_.now_us())) {
+    return false;
+  }
+  return has_room_for_reply(context_, partition.leadership().gate(), from);
+}
+
+// Drops the reply kept for an earlier attempt: its lane's preceding requests may have run again.
+void Admission::drop_earlier_reply(NodeNumber from, const Request& request) {
+  if (request.attempt <= 1 || !request.retry) return;
+  partition_of(request).replica().results().drop_reply(
+      context_.origin_of(from, request.where.partition), request.id);
+}
+
+void Admission::refuse(NodeNumber from, const Request& request) {
+  drop_earlier_reply(from, request);
+  context_.refuse(from, request);
+}
+
+void Admission::admit(NodeNumber from, Request&& request) {
+  drop_earlier_reply(from, request);
+  if (context_.is_sequencer(request.where.partition)) [[unlikely]] {
+    return sequencer_.admit(from, std::move(request));
+  }
+  if (is_outdated(request) || (deferred_.empty() && has_room_for(from, request))) [[likely]] {
+    return pass_on(from, request);
+  }
+  const std::string client(context_.executor().client_of(request.content));
+  const Request head{.where = {}, .id = request.id, .attempt = request.attempt, .content = {}};
+  if (!deferred_.add(from, client, std::move(request), context_.now_us())) {
+    context_.refuse(from, head);
+  }
+}
+
+void Admission::pass_on(NodeNumber from, const Request& request) {
+  if (!request.batched.empty() && !is_outdated(request)) return batched_reads_.run(from, request);
+  partition_of(request).on_request(from, request);
+  context_.touched().add(request.where.partition);
+}
+
+bool Admission::can_run_in_place(PartitionIndex partition, Level write) const {
+  const topology::Partition* const entry = context_.entry(partition);
+  if (entry == nullptr || entry->primary.node != context_.self()) return false;
+  Partition& led = *partitions_[raw(partition)];
+  const bool follows_hint =
+      context_.mailbox().hints > 0 || context_.hint_delivery().hints().waiting_for(partition) != 0;
+  const bool is_locked =
+      led.locks() != nullptr && !QUORIS_PLANTED("transactions: a command in place ignores locks");
+  return led.is_led_here() && !is_locked && !follows_hint && deferred_.empty() &&
+         has_room_for_reply(context_, led.leadership().gate(), context_.self()) &&
+         led.leadership().queue().can_run(write);
+}
+
+void Admission::serve_deferred() {
+  if (deferred_.empty()) return;
+  const uint64_t now_us = context_.now_us();
+  deferred_.serve(
+      [this](NodeNumber from, const Request& request) { return has_room_for(from, request); },
+      [this](NodeNumber from, Request&& request) {
+        const size_t& unanswered = *context_.unanswered_bytes();
+        const size_t before = unanswered;
+        pass_on(from, request);
+        return unanswered - std::min(before, unanswered);
+      },
+      now_us);
+  for (const auto& stalled :
+       deferred_.take_stalled(now_us, context_.timeouts().stalled_queue_us())) {
+    QUORIS_REACHED("data: a request has waited for room in vain");
+    context_.refuse(stalled.from, stalled.request);
+  }
+}
+
+bool Admission::can_serve_deferred() const {
+  return !deferred_.empty() && deferred_.can_serve([this](NodeNumber from, const Request& request) {
+    return has_room_for(from, request);
+  });
+}
+
+void Admission::refuse_outdated() {
+  const auto matches = [this](NodeNumber /*from*/, const Request& request) {
+    return is_outdated(request);
+  };
+  for (const auto& outdated : deferred_.take_if(matches)) {
+    context_.refuse(outdated.from, outdated.request);
+  }
+}
+
+void Admission::drop_requests_of(NodeNumber node) {
+  sequencer_.drop_requests_of(node);
+  deferred_.take_if([node](NodeNumber from, const Request& /*request*/) { return from == node; });
+}
+
+void Admission::on_floor(NodeNumber from, const RequestFloor& floor) {
+  partitions_[raw(context_.serving(floor.partition))]->replica().results().raise_floor(
+      context_.origin_of(from, floor.partition), floor.floor);
+}
+
+size_t Admission::cancel(NodeNumber from, const Cancellation& cancellation) {
+  if (context_.is_sequencer(cancellation.partition))
+    return sequencer_.cancel(from, cancellation.ids);
+  const auto matches = [&](NodeNumber node, const Request& request) {
+    return node == from && std::ranges::binary_search(cancellation.ids, request.id);
+  };
+  const size_t dropped = deferred_.take_if(matches).size() +
+                         partitions_[raw(cancellation.partition)]->cancel(from, cancellation.ids);
+  if (dropped > 0) QUORIS_REACHED("data: a request is cancelled while it waits");
+  return dropped;
+}
+
+}  // namespace quoris::data

@@ -1,0 +1,303 @@
+#include "cluster/data/primary/request_runner.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/fault_point.h"
+#include "base/invariant.h"
+#include "base/planted.h"
+#include "cluster/data/hints/hint_delivery.h"
+#include "cluster/data/watcher.h"
+
+namespace quoris::data {
+
+namespace {
+
+using Verdict = ResultTable::Verdict;
+
+// A larger change counts as this many bytes, so that one huge value doesn't stop other requests.
+constexpr size_t kChangeWeightMax = size_t{8} << 20;
+
+// The buffer for held changes is freed when it has grown past this.
+constexpr size_t kHeldBytesKept = size_t{64} << 10;
+
+Verdict verdict_of(const ReplicaState& state, const InPlaceRun& run) {
+  const bool has_survived = state.passed({.synced = run.epoch, .count = run.last});
+  if (has_survived || QUORIS_PLANTED("data: a command that ran in place always survives")) {
+    return Verdict::answered;
+  }
+  const bool is_partly_there = state.passed({.synced = run.epoch, .count = run.first});
+  const bool is_forgotten =
+      state.past.size() == ReplicaState::kPastMax && state.past[0].epoch > run.epoch;
+  return is_partly_there || is_forgotten ? Verdict::unknown : Verdict::absent;
+}
+
+}  // namespace
+
+// --- running ------------------------------------------------------------------------------------
+
+void RequestRunner::run(NodeNumber from, const Request& request) {
+  QUORIS_INVARIANT(request.where.epoch == entry_.epoch);
+  if (!redirected_.empty() && follows_redirect(from, request)) [[unlikely]] {
+    return context_.refuse(from, request);
+  }
+  Watcher* const watcher = Watcher::installed;
+  if (watcher != nullptr) [[unlikely]] {
+    watcher->on_request({.node = from, .boot = context_.boot_of(from)}, request);
+  }
+  Origin origin;
+  if (request.retry) {
+    origin = context_.origin_of(from, index_);
+    if (request.retry->lookup && answer_from_table(from, request)) [[unlikely]]
+      return;
+  }
+  if (!request.is_read) replica_.before_write(request.write);
+  const LocalRun run{
+      .before = count(), .read = request.read, .write = request.write, .is_read = request.is_read};
+  Answer answer{.id = request.id, .attempt = request.attempt, .reply = {}};
+  holds_changes_ = request.retry.has_value();
+  context_.execute(from, request, answer.reply);
+  if (answer.reply == member::kRedirectReply) [[unlikely]]
+    return redirect(from, request);
+  if (std::exchange(holds_changes_, false)) record(origin, request, answer.reply);
+  if (watcher != nullptr && request.retry) [[unlikely]] {
+    watcher->on_run(origin, request, count() == run.before ? 0 : count());
+  }
+  ReplyGate::Reply reply = reply_to(from, run, std::move(answer));
+  reply.is_retryable = request.retry.has_value();
+  reply.traced = context_.executor().take_traced();
+  if (request.is_read && request.read == Level::all) [[unlikely]] {
+    reply.verdict = read_repair_.check(request.content, reply.answer.reply.size());
+    // Even a read that expired a key waits for the epoch check, which brings the read repair votes.
+    if (reply.verdict) reply.condition.is_read = true;
+  }
+  if (!request.is_read && QUORIS_PLANTED("data: a write without effect is answered as a write")) {
+    reply.condition.is_read = false;
+  }
+  gate_.add(std::move(reply));
+}
+
+void RequestRunner::run_hint(NodeNumber from, const Request& hint) {
+  QUORIS_INVARIANT(hint.where.epoch == entry_.epoch);
+  // Tombstones no longer wait for a removed node, so its hint could revive a deleted key.
+  if (context_.map().find(from) == nullptr) return;
+  const bool had_key = context_.hint_delivery().take(index_, hint.content);
+  // The answer waits until a quorum has the hint's change, or the newer write that superseded it.
+  const uint64_t needed = QUORIS_PLANTED("data: an offer is answered at once") ? 0 : count();
+  gate_.add({.to = from,
+             .answer = {.id = hint.id, .attempt = hint.attempt, .reply = had_key ? "1" : "0"},
+             .condition = {.count = needed}});
+}
+
+bool RequestRunner::is_settled(const LocalRun& run, uint64_t now_us) {
+  // If the lane has an open request, the reply must go through the coordinator to stay in order.
+  return run.is_first && gate_.passes(condition_of(run), now_us);
+}
+
+void RequestRunner::await(const LocalRun& run, uint64_t id) {
+  ReplyGate::Reply reply = reply_to(context_.self(), run, {.id = id, .attempt = 1, .reply = {}});
+  reply.is_retryable = true;
+  gate_.add(std::move(reply));
+}
+
+ReplyGate::Reply RequestRunner::reply_to(NodeNumber to, const LocalRun& run, Answer answer) const {
+  return {.to = to,
+          .answer = std::move(answer),
+          .condition = condition_of(run),
+          .change_bytes = count() == run.before ? 0 : last_change_bytes_};
+}
+
+ReplyGate::Condition RequestRunner::condition_of(const LocalRun& run) const {
+  ReplyGate::Condition condition{.count = count(), .is_read = count() == run.before};
+  if (Watcher::installed != nullptr && condition.is_read) [[unlikely]] {
+    condition.watched = Watcher::installed->on_read(context_.self());
+  }
+  if (QUORIS_PLANTED("data: a write without effect is answered at the read level")) {
+    condition.level = condition.is_read ? run.read : run.write;
+  } else if (run.is_read) {
+    condition.level = run.read;
+  } else if (condition.is_read || context_.executor().has_only_read()) {
+    // A write that only read must meet both levels: it reports data, and counts as a write.
+    condition.level = stricter(run.read, run.write);
+  } else {
+    condition.level = run.write;
+  }
+  return condition;
+}
+
+// --- redirects ----------------------------------------------------------------------------------
+
+// The answer is confirmed, because a deposed primary can't know that no other attempt has run.
+void RequestRunner::redirect(NodeNumber from, const Request& request) {
+  QUORIS_REACHED("data: a script is redirected");
+  holds_changes_ = false;
+  send_held_changes(nullptr);
+  ++context_.transaction_stats().redirects;
+  if (request.retry && !QUORIS_PLANTED("transactions: requests overtake a redirected script")) {
+    redirected_[{from, request.retry->connection}] = request.id;
+  }
+  gate_.add({.to = from,
+             .answer = {.id = request.id,
+                        .attempt = request.attempt,
+                        .outcome = Outcome::redirected,
+                        .reply = {}},
+             .condition = confirmation_of(context_, count()),
+             .traced = context_.executor().take_traced()});
+}
+
+bool RequestRunner::follows_redirect(NodeNumber from, const Request& request) {
+  if (!request.retry) return false;
+  const RetryInfo& retry = *request.retry;
+  std::erase_if(redirected_, [&](const auto& one) {
+    return one.first.first == from && (one.second < retry.floor || one.second == request.id);
+  });
+  const auto found = redirected_.find({from, retry.connection});
+  return found != redirected_.end() && retry.first <= found->second && found->second < request.id;
+}
+
+void RequestRunner::on_restart(NodeNumber node) {
+  std::erase_if(redirected_, [node](const auto& one) { return one.first.first == node; });
+}
+
+// --- retries ------------------------------------------------------------------------------------
+
+bool RequestRunner::answer_from_table(NodeNumber from, const Request& request) {
+  if (!request.retry || !request.retry->lookup) return false;
+  const ResultTable::Found found =
+      look_up(context_.origin_of(from, request.where.partition), request, *request.retry->lookup);
+  if (found.verdict == Verdict::absent) {
+    QUORIS_REACHED("data: a retry runs");
+    return false;
+  }
+  answer_retry(from, request, found);
+  return true;
+}
+
+ResultTable::Found RequestRunner::look_up(const Origin& origin, const Request& request,
+                                          const Lookup& lookup) {
+  ResultTable::Found found;
+  if (lookup.in_place) found.verdict = verdict_of(replica_.state(), *lookup.in_place);
+  if (found.verdict == Verdict::absent && lookup.first_epoch != Epoch{0}) {
+    found = replica_.results().find(origin, request, lookup.first_epoch);
+  }
+  if (found.verdict == Verdict::absent && !lookup.may_run) found.verdict = Verdict::overtaken;
+  return found;
+}
+
+void RequestRunner::answer_retry(NodeNumber from, const Request& request,
+                                 const ResultTable::Found& found) {
+  ReplyGate::Reply reply{.to = from,
+                         .answer = {.id = request.id, .attempt = request.attempt, .reply = {}},
+                         .condition = {.count = count()},
+                         .is_retryable = true};
+  if (found.verdict == Verdict::answered) {
+    QUORIS_REACHED("data: a retry gets the result of an earlier attempt");
+    reply.answer.reply = found.reply;
+    // The stored result doesn't show whether the write changed anything, so apply both levels.
+    const Level if_only_read = std::min(request.read, Level::quorum);
+    reply.condition.level = request.is_read ? request.read : stricter(request.write, if_only_read);
+    if (QUORIS_PLANTED("data: an earlier result needs no quorum"))
+      reply.condition.level = Level::one;
+    return gate_.add(std::move(reply));
+  }
+  QUORIS_REACHED("data: a retry can neither run nor get a result");
+  // Confirm the epoch before sending the error: a deposed primary can't know what has survived.
+  reply.answer.outcome =
+      found.verdict == Verdict::overtaken ? Outcome::overtaken : Outcome::unknown;
+  reply.condition = confirmation_of(context_, count());
+  gate_.add(std::move(reply));
+}
+
+// --- changes ------------------------------------------------------------------------------------
+
+void RequestRunner::on_change(std::string_view batch) {
+  const uint64_t number = replica_.add_own(batch);
+  last_change_bytes_ = std::min(batch.size(), kChangeWeightMax);
+  if (!attached_.empty()) [[unlikely]]
+    return send_commit(number, batch);
+  if (!holds_changes_) return send_change(number, batch, nullptr);
+  HeldChanges& held = context_.held_changes();
+  held.batches += batch;
+  held.ends.push_back(held.batches.size());
+}
+
+void RequestRunner::record(const Origin& origin, const Request& request, std::string_view reply) {
+  ResultTable& table = replica_.results();
+  const ResultTable::Limits& limits = context_.result_limits();
+  HeldChanges& held = context_.held_changes();
+  // Don't keep the reply of a read at ALL for retries, because the replicas have not voted on it.
+  if (held.ends.empty() && request.is_read && request.read == Level::all) return;
+  if (held.ends.empty()) return table.keep_unreplicated(origin, request, reply, limits);
+  Results results = table.results_of(origin, request, reply, limits);
+  send_held_changes(&results);
+  table.add(std::move(results), limits);
+}
+
+void RequestRunner::send_held_changes(const Results* results) {
+  HeldChanges& held = context_.held_changes();
+  // A request makes several changes if it evicts keys first. Only the last one carries the reply: a
+  // replica that has just some of them must neither rerun the request nor answer it.
+  std::optional<Results> partial;
+  if (results != nullptr && held.ends.size() > 1) {
+    partial = *results;
+    partial->results.back().reply.reset();
+  }
+  const std::string_view batches = held.batches;
+  size_t begin = 0;
+  for (size_t i = 0; i < held.ends.size(); begin = held.ends[i++]) {
+    const bool is_last = i + 1 == held.ends.size();
+    send_change(count() + i + 1 - held.ends.size(), batches.substr(begin, held.ends[i] - begin),
+                is_last || !partial ? results : &*partial);
+  }
+  held.ends.clear();
+  held.batches.clear();
+  if (held.batches.capacity() > kHeldBytesKept) held.batches.shrink_to_fit();
+}
+
+void RequestRunner::attach_result(NodeNumber from, const Request& request, std::string_view reply) {
+  attached_.push_back(replica_.results().results_of(
+      context_.origin_of(from, request.where.partition), request, reply, context_.result_limits()));
+}
+
+void RequestRunner::keep_reply(NodeNumber from, const Request& request, std::string_view reply) {
+  replica_.results().keep_unreplicated(context_.origin_of(from, request.where.partition), request,
+                                       reply, context_.result_limits());
+}
+
+void RequestRunner::send_commit(uint64_t count, std::string_view batch) {
+  if (QUORIS_PLANTED("transactions: a commit record carries no replies")) attached_.clear();
+  progress_.note_sent(count);
+  const EncodedItem item(ordinal_of<CommitChange>(),
+                         PartitionEpoch{.partition = index_, .epoch = entry_.epoch}, count, batch,
+                         attached_);
+  progress_.for_each_other_replica([&](NodeNumber node) {
+    // A node that has not been heard from is not in sync, and will resync.
+    if (context_.peers().is_after_first_release(node)) context_.peers().send_change(node, item);
+  });
+  for (Results& results : attached_) {
+    replica_.results().add(std::move(results), context_.result_limits());
+  }
+  attached_.clear();
+}
+
+// Sends a change to the replicas, encoded as a Change or ChangeWithResults without a batch copy.
+void RequestRunner::send_change(uint64_t count, std::string_view batch, const Results* results) {
+  progress_.note_sent(count);
+  const PartitionEpoch where{.partition = index_, .epoch = entry_.epoch};
+  std::optional<EncodedItem> plain;
+  std::optional<EncodedItem> with_results;
+  progress_.for_each_other_replica([&](NodeNumber node) {
+    const bool gets_results = results != nullptr && context_.peers().is_after_first_release(node) &&
+                              !QUORIS_PLANTED("data: a change carries no result");
+    if (gets_results && !with_results) {
+      with_results.emplace(ordinal_of<ChangeWithResults>(), where, count, batch, true, *results);
+    } else if (!gets_results && !plain) {
+      plain.emplace(ordinal_of<Change>(), where, count, batch);
+    }
+    context_.peers().send_change(node, gets_results ? *with_results : *plain);
+  });
+}
+
+}  // namespace quoris::data

@@ -1,0 +1,48 @@
+// Transfer: ends a primary's epoch gracefully, by handing the partition to another replica or by
+// completing a move to new replicas.
+//
+// Before another node becomes the primary, new requests are paused until all open ones are
+// answered, so that the new epoch interrupts none.
+// docs/protocol.md, "Moves".
+#pragma once
+
+#include <cstdint>
+
+#include "cluster/data/primary/reply_gate.h"
+
+namespace quoris::data {
+
+class Transfer {
+ public:
+  Transfer(Context& context, PartitionIndex index, const topology::Partition& entry,
+           Progress& progress, const ReplyGate& gate)
+      : context_(context), index_(index), entry_(entry), progress_(progress), gate_(gate) {}
+
+  // Returns true while new requests are held back for the next epoch.
+  [[nodiscard]] bool pauses_requests() const { return is_pausing_; }
+
+  // Starts transferring the partition to `to`, if that node's replica is in sync.
+  // ReplicatorParts::report_drained is called once all pending requests are answered.
+  void hand_over(NodeNumber to);
+  // Continues the transfer. Called when replies were sent or replicas have acknowledged changes.
+  void advance();
+  // Resumes requests if no new epoch has begun in time. Returns true if it has resumed them.
+  [[nodiscard]] bool end_expired_pause();
+
+ private:
+  void pause();
+  void advance_move();
+  void advance_handover();
+
+  Context& context_;
+  PartitionIndex index_;
+  const topology::Partition& entry_;
+  Progress& progress_;
+  const ReplyGate& gate_;
+  uint64_t pause_until_us_ = 0;  // when the pause ends; 0 if there was none in this epoch
+  bool is_pausing_ = false;
+  bool hands_over_ = false;
+  bool is_move_reported_ = false;
+};
+
+}  // namespace quoris::data

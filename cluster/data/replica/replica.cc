@@ -1,0 +1,698 @@
+#include "cluster/data/replica/replica.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/assert.h"
+#include "base/fault_point.h"
+#include "base/invariant.h"
+#include "base/planted.h"
+#include "cluster/data/format_keys.h"
+#include "cluster/data/hints/hint_delivery.h"
+#include "cluster/member/contract/timing.h"
+#include "store/renames.h"
+
+namespace quoris::data {
+
+namespace {
+
+// The delay between position reports stops doubling after this many.
+constexpr unsigned kTriesMax = 7;
+
+// The most bytes of changes that are queued while a resync is installed. Beyond this limit they are
+// dropped and requested again.
+constexpr size_t kLaterBytesMax = size_t{16} << 20;
+
+// The number of queued changes that one call of work() applies.
+constexpr size_t kChangesAtOnce = 1'000;
+
+// A replica that fell out of sync because of a slow disk catches up once the log's write buffer has
+// this much room. With a lower threshold, a disk that stays slow would make the replica flap.
+constexpr uint64_t kRoomToReturn = uint64_t{64} << 20;
+
+// The cost of installing one batch, in key lookups.
+constexpr size_t kLookupsPerBatch = 8'000;
+
+bool is_flush(const store::Mutation& mutation) {
+  return mutation.kind == store::MutationKind::flush;
+}
+
+}  // namespace
+
+void Replica::restore(const ReplicaState& state, bool is_truncated) {
+  state_ = state;
+  if (QUORIS_PLANTED("data: a lost end is not noticed")) is_truncated = false;
+  installation_ = Installation::find(context_.replica_store(), index_);
+  if (installation_ != nullptr) return go_on_installing(is_truncated);
+  if (!is_truncated || !state_.is_complete()) return;
+  state_.lose(Completeness::truncated,
+              {.synced = state_.position.synced, .count = kMaxPosition.count});
+  if (QUORIS_PLANTED("data: a lost end is not written down")) return;
+  persist_state();
+}
+
+// Resumes an installation that a restart has interrupted.
+void Replica::go_on_installing(bool is_truncated) {
+  ReplicaState target = installation_->target();
+  // If the replica acknowledged changes beyond the resync's position, mark it as truncated.
+  if (state_.claim > target.position) {
+    target.lose(Completeness::truncated, state_.claim);
+    target.claim = std::max(target.claim, state_.claim);
+  }
+  if (is_truncated && target.is_complete()) {
+    target.lose(Completeness::truncated,
+                {.synced = target.position.synced, .count = kMaxPosition.count});
+  }
+  resume_installation(target);
+}
+
+void Replica::resume_installation(const ReplicaState& target) {
+  QUORIS_REACHED("data: a start continues the installation of a resync");
+  is_late_ = true;
+  installation_->promise(target, context_.now_ms());
+  context_.scheduler().note_work(index_);
+}
+
+void Replica::forget() {
+  state_ = ReplicaState();
+  state_.claim = kMaxPosition;
+  installation_ = Installation::find(context_.replica_store(), index_);
+  persist_state();
+  if (installation_ == nullptr) return;
+  // Finish it: a value may span batches, and its first part already has the version of the whole.
+  resume_installation(state_);
+}
+
+void Replica::persist_state(bool drops_parts) {
+  ReplicaStore& replica_store = context_.replica_store();
+  replica_store.begin();
+  if (drops_parts) replica_store.drop_parts(index_);
+  replica_store.keep(index_, state_, context_.now_ms());
+  replica_store.end();
+  is_state_durable_ = false;
+  context_.log_progress().note_written(index_, generation_, state_.position.count, true);
+}
+
+// --- epochs -------------------------------------------------------------------------------------
+
+void Replica::leave_stream(Epoch epoch) {
+  leave_resync();
+  mismatch_.reset();
+  epoch_ = epoch;
+  is_in_sync_ = false;
+  resync_sender_.begin_epoch(epoch);
+  ++request_;
+  tries_ = 0;
+}
+
+void Replica::give_up_installation() {
+  installation_->abandon();
+  installation_.reset();
+  is_late_ = false;
+}
+
+// Abandons the resync. An installation that is already committed still runs to its end.
+void Replica::leave_resync() {
+  if (resync_ != nullptr) QUORIS_REACHED("data: a resync is abandoned");
+  resync_.reset();
+  tombstones_.reset();
+  next_results_.reset();
+  deferred_changes_.clear();
+  deferred_bytes_ = 0;
+  if (installation_ == nullptr) return;
+  is_late_ = installation_->is_promised();
+  if (!is_late_) give_up_installation();
+}
+
+void Replica::report_position(NodeNumber primary) {
+  leave_resync();
+  is_in_sync_ = false;
+  ++request_;
+  if (is_installing()) return;             // tick() reports the position after the installation
+  if (primary == context_.self()) return;  // this node's takeover chooses another replica to copy
+  context_.debug_log(LogTopic::repair,
+                     "partition {}: reporting to node {} that this replica is at change {}",
+                     raw(index_), raw(primary), state_.position.count);
+  asked_us_ = context_.now_us();
+  tries_ = std::min(tries_ + 1, kTriesMax);
+  const uint64_t flags = results_.is_lost() ? 0 : PositionReport::kHasResults;
+  context_.peers().send(primary, PositionReport{.where = where(),
+                                                .request = request_ | flags,
+                                                .state = state_,
+                                                .keys = context_.replica_store().size(index_)});
+}
+
+void Replica::tick(NodeNumber primary) {
+  resolve_mismatch(primary);
+  // While the link is down, the last position report is still queued, so don't repeat it.
+  if (is_in_sync_ || installation_ != nullptr || !context_.peers().is_linked(primary)) return;
+  if (context_.peers().is_receiving(primary) || context_.log_progress().room() < kRoomToReturn)
+    return;
+  const uint64_t patience_us = resync_ != nullptr ? member::timing().resync_sender_timeout_us
+                                                  : member::timing().position_retry_us
+                                                        << (std::max(tries_, 1U) - 1);
+  if (context_.now_us() > asked_us_ + patience_us) report_position(primary);
+}
+
+void Replica::drop() {
+  if (installation_ != nullptr) give_up_installation();
+  ReplicaState none;
+  // Keep the record of what was acknowledged in a later epoch: a restart replays old map entries.
+  if (state_.claim.synced > epoch_) none.claim = state_.claim;
+  if (state_ == none && context_.replica_store().is_empty(index_)) return;
+  state_ = none;
+  results_.lose();
+  divergence_ = Divergence::none;
+  resync_sender_.forget_changes();
+  ++generation_;
+  ReplicaStore& replica_store = context_.replica_store();
+  replica_store.begin();
+  replica_store.clear(index_);
+  replica_store.keep(index_, state_, context_.now_ms());
+  replica_store.end();
+}
+
+void Replica::begin_epoch(Epoch epoch) {
+  // Cancel any unfinished resync, which would replace the data that this epoch begins with.
+  leave_resync();
+  QUORIS_ASSERT(installation_ == nullptr);
+  const bool was_partial = state_.completeness == Completeness::partial;
+  if (was_partial) results_.lose();
+  results_.begin_epoch(epoch);
+  state_.enter(epoch);
+  state_.repair();
+  ++generation_;
+  logged_ = 0;
+  is_in_sync_ = true;
+  persist_state(was_partial);
+}
+
+uint64_t Replica::begin_fetch() {
+  leave_resync();
+  asked_us_ = context_.now_us();
+  return ++request_;
+}
+
+// --- changes ------------------------------------------------------------------------------------
+
+uint64_t Replica::add_own(std::string_view batch) {
+  QUORIS_INVARIANT(is_in_sync_);
+  QUORIS_INVARIANT(state_.is_complete());
+  QUORIS_INVARIANT(state_.position.synced == epoch_);
+  ++state_.position.count;
+  resync_sender_.remember(epoch_, batch);
+  context_.log_progress().note_written(index_, generation_, state_.position.count, false);
+  return state_.position.count;
+}
+
+// Logs that this epoch has writes at ONE. No fsync is needed: the record precedes the first write.
+void Replica::claim_unreplicated() {
+  state_.claim = state_.position;
+  ReplicaStore& replica_store = context_.replica_store();
+  replica_store.begin();
+  replica_store.keep(index_, state_, context_.now_ms());
+  replica_store.end();
+}
+
+// Applies the next change, which was made in epoch `of`. Returns false if that fails.
+bool Replica::take(Epoch of, uint64_t count, const std::string& batch) {
+  QUORIS_INVARIANT(count == state_.position.count + 1);
+  ReplicaStore& replica_store = context_.replica_store();
+  replica_store.begin();
+  // Reject an empty batch: it would leave no log record, so recovery would miscount the changes.
+  const auto mutations = replica_store.read(index_, batch);
+  const bool is_good = !batch.empty() && mutations && replica_store.apply(*mutations);
+  const bool is_new_epoch = of != state_.position.synced;
+  if (is_good) {
+    state_.enter(of);
+    state_.position.count = count;
+  } else {
+    state_.lose(Completeness::partial, state_.position);
+  }
+  // Log the state if its epoch or completeness changed. Recovery counts the other changes itself.
+  if (is_new_epoch || !is_good) replica_store.keep(index_, state_, context_.now_ms());
+  replica_store.end();
+  if (context_.is_debug_logged(LogTopic::replication)) {
+    context_.debug_log(LogTopic::replication,
+                       "partition {}: change {} received, {} bytes of epoch {}: {}", raw(index_),
+                       count, batch.size(), raw(of),
+                       is_good ? format_keys(*mutations) : "it can't be applied");
+  }
+  if (!is_good) return false;
+  resync_sender_.remember(of, batch);
+  context_.log_progress().note_written(index_, generation_, count, is_new_epoch);
+  return true;
+}
+
+// Returns true if the log's write buffer is full because the disk has stalled. The replica then
+// stops applying changes until there is room (see tick()), and the primary continues without it.
+bool Replica::is_held_up() {
+  if (installation_ != nullptr || context_.log_progress().room() > 0) return false;
+  leave_resync();
+  is_in_sync_ = false;
+  ++request_;
+  return true;
+}
+
+void Replica::on_change(Change&& change, NodeNumber primary) {
+  if (is_late_ || is_held_up()) return;
+  if (resync_ != nullptr) return change_in_resync(change, primary);
+  if (installation_ != nullptr || !deferred_changes_.empty())
+    return defer_change(std::move(change));
+  if (QUORIS_FAULT_POINT("data: a replica drops out of sync")) return report_position(primary);
+  take_next(std::move(change), primary);
+}
+
+void Replica::take_next(Change&& change, NodeNumber primary) {
+  const bool takes = is_in_sync_ || (state_.completeness != Completeness::partial &&
+                                     QUORIS_PLANTED("data: a copy out of line takes changes"));
+  if (!takes || change.count <= state_.position.count) return;
+  const bool has_gap = change.count != state_.position.count + 1;
+  if ((has_gap && !QUORIS_PLANTED("data: a gap is passed over")) ||
+      !take(change.where.epoch, change.count, change.batch)) {
+    return report_position(primary);
+  }
+  if (change.results) results_.add(std::move(*change.results), context_.result_limits());
+  for (Results& results : change.batch_results) {
+    results_.add(std::move(results), context_.result_limits());
+  }
+}
+
+void Replica::on_changes_dropped(NodeNumber primary) {
+  if (installation_ == nullptr) return report_position(primary);
+  // Let the installation finish, then force a resync: this dummy change looks like a gap.
+  deferred_changes_.clear();
+  deferred_bytes_ = 0;
+  deferred_changes_.push_back({.where = where(), .count = kMaxPosition.count, .batch = {}});
+}
+
+size_t Replica::awaiting() const {
+  const size_t staged =
+      resync_ == nullptr || resync_->staged == nullptr ? 0 : resync_->staged->size();
+  return staged + deferred_bytes_ + (installation_ == nullptr ? 0 : installation_->size());
+}
+
+void Replica::defer_change(Change&& change) {
+  deferred_bytes_ += change.batch.size();
+  QUORIS_REACHED("data: a change waits for the installation of a resync");
+  if (deferred_bytes_ > QUORIS_LIMIT("data: resyncs go in tiny slices", kLaterBytesMax, 100)) {
+    // Drop the queued changes. The replica later sees the gap and asks the primary for them.
+    deferred_changes_.clear();
+    deferred_bytes_ = change.batch.size();
+  }
+  deferred_changes_.push_back(std::move(change));
+}
+
+void Replica::change_in_resync(const Change& change, NodeNumber primary) {
+  QUORIS_REACHED("data: a change arrives during a resync");
+  if (change.count <= resync_->count) return;
+  if (change.count != resync_->count + 1) return report_position(primary);
+  const auto covered = context_.replica_store().read(index_, change.batch, &resync_->covered);
+  if (!covered) return fail(primary);
+  // Little data is left after a flush, so restarting the resync is faster than continuing it.
+  if (std::ranges::any_of(*covered, is_flush)) return report_position(primary);
+  resync_->count = change.count;
+  // A rename's source may not have arrived. It is sent only if the primary has dropped this resync.
+  if (store::has_rename(*covered)) {
+    if (!QUORIS_PLANTED("data: a resync skips renames")) report_position(primary);
+    return;
+  }
+  if (!apply_resync_batch(*covered)) fail(primary);
+}
+
+// --- resync --------------------------------------------------------------------------------------
+
+bool Replica::awaits(Epoch epoch, uint64_t request) const {
+  return epoch == epoch_ && (request & ~PositionReport::kHasResults) == request_ && !is_in_sync_;
+}
+
+void Replica::on_tail(const TailChange& change) {
+  if (!awaits(change.where.epoch, change.request) || is_held_up()) return;
+  QUORIS_PEER_INVARIANT(state_.completeness != Completeness::partial);
+  asked_us_ = context_.now_us();
+  if (change.count != state_.position.count + 1) return;
+  // Changes from the backlog carry no results for retries. The whole table arrives at the end.
+  if (!QUORIS_PLANTED("data: a resync keeps the old result table")) results_.lose();
+  if (!take(change.of, change.count, change.batch)) ++request_;  // tick() requests a new resync
+}
+
+void Replica::begin_resync(uint64_t count, unsigned bits) {
+  resync_ = std::make_unique<Resync>(count, bits);
+  // Estimate the average leaf size: a leaf holds between keys_of_leaf keys and twice as many.
+  const size_t keys_of_leaf = size_t{context_.resync_sizes().keys_of_leaf} * 3 / 2;
+  // Reserve space only with one database. With several, the keys' distribution is unknown.
+  if (!context_.map().uses_databases()) {
+    context_.replica_store().expect(index_, keys_of_leaf << bits);
+  }
+  const bool is_kept = state_.completeness != Completeness::partial &&
+                       !QUORIS_PLANTED("data: a walk changes the old copy");
+  if (is_kept)
+    resync_->staged = std::make_unique<StagedBatches>(context_.resync_sizes().bytes_at_once);
+}
+
+void Replica::on_leaves(const LeafHashes& leaves, NodeNumber resync_sender, NodeNumber primary) {
+  const bool is_odd = leaves.bits > kLeafBitsMax || leaves.hashes.empty() ||
+                      leaves.hashes.size() > (size_t{1} << leaves.bits) - leaves.from;
+  if (!awaits(leaves.where.epoch, leaves.request) || is_odd || installation_ != nullptr) return;
+  asked_us_ = context_.now_us();
+  if (leaves.from == 0) begin_resync(leaves.count, leaves.bits);
+  if (resync_ == nullptr || resync_->descent != nullptr || leaves.from != resync_->compared ||
+      leaves.count != resync_->count || leaves.bits != resync_->covered.bits()) {
+    return report_position(primary);
+  }
+  ReplicaStore& replica_store = context_.replica_store();
+  resync_->compared += static_cast<uint32_t>(leaves.hashes.size());
+  DifferingLeaves answer{
+      .where = where(), .request = leaves.request, .until = resync_->compared, .leaves = {}};
+  const std::vector<uint64_t> own =
+      replica_store.leaf_hashes(index_, leaves.bits, leaves.from, resync_->compared);
+  for (uint32_t leaf = leaves.from; leaf < resync_->compared; ++leaf) {
+    const size_t at = leaf - leaves.from;
+    if (own[at] == leaves.hashes[at]) {
+      resync_->covered.add(leaf);
+    } else {
+      answer.leaves.push_back(replica_store.keys_of(index_, leaves.bits, leaf));
+    }
+  }
+  context_.peers().send(resync_sender, answer);
+}
+
+void Replica::on_descent_start(const DescentStart& start, NodeNumber resync_sender) {
+  const bool is_odd = start.bits > kLeafBitsMax || start.segment_height > start.bits ||
+                      start.segment_height > kSegmentHeightMax;
+  if (!awaits(start.where.epoch, start.request) || is_odd || installation_ != nullptr) return;
+  asked_us_ = context_.now_us();
+  begin_resync(start.count, start.bits);
+  resync_->descent =
+      std::make_unique<MerkleDescent>(context_, resync_sender, start, resync_->covered);
+  context_.scheduler().note_work(index_);
+}
+
+void Replica::on_tree_hashes(TreeHashes&& message, NodeNumber primary) {
+  if (!awaits(message.where.epoch, message.request) || resync_ == nullptr) return;
+  asked_us_ = context_.now_us();
+  // The hashes are usable only if the replica has seen every change that they may include.
+  if (resync_->descent == nullptr || message.count != resync_->count) {
+    return report_position(primary);
+  }
+  resync_->descent->on_hashes(std::move(message));
+  context_.scheduler().note_work(index_);
+}
+
+void Replica::on_values(const LeafValues& values, NodeNumber primary) {
+  if (!awaits(values.where.epoch, values.request) || resync_ == nullptr || is_held_up()) return;
+  asked_us_ = context_.now_us();
+  if (values.count != resync_->count || values.until > resync_->compared ||
+      values.until < resync_->until) {
+    return report_position(primary);
+  }
+  ReplicaStore& replica_store = context_.replica_store();
+  const uint32_t from = std::exchange(resync_->until, values.until);
+  // Include the leaf at `until`, because the message may carry the first parts of that leaf.
+  const auto behind =
+      static_cast<uint32_t>(std::min<size_t>(size_t{values.until} + 1, resync_->covered.leaves()));
+  const std::string removal =
+      replica_store.removal_of(index_, resync_->covered, from, behind, values.removed);
+  for (uint32_t leaf = from; leaf < values.until; ++leaf) resync_->covered.add(leaf);
+  const auto removed = replica_store.read(index_, removal);
+  if (!removed || !apply_resync_batch(*removed)) return fail(primary);
+  const auto put = replica_store.read(index_, values.batch);
+  if (!put || !apply_resync_batch(*put)) return fail(primary);
+  context_.stats().resync_keys_received += put->size();
+  if (divergence_ != Divergence::none)
+    context_.stats().keys_repaired += removed->size() + put->size();
+}
+
+void Replica::on_tombstones(const ResyncTombstones& message) {
+  if (awaits(message.where.epoch, message.request)) tombstones_ = message.tombstones;
+}
+
+void Replica::on_tombstones(NumberedTombstones&& message) {
+  if (!awaits(message.where.epoch, message.request) || !tombstones_) return;
+  tombstones_->numbered = std::move(message.databases);
+}
+
+void Replica::on_results(ResyncResults&& message) {
+  if (!awaits(message.where.epoch, message.request) || installation_ != nullptr) return;
+  next_results_ = std::move(message.snapshot);
+}
+
+void Replica::on_digest(const Digest& message, NodeNumber primary) {
+  // Digests are comparable only at the same position.
+  if (!is_at(message.count)) return;
+  ++context_.stats().replicas_compared;
+  if (context_.replica_store().digest(index_) == message.digest) return;
+  ++context_.stats().replicas_differed;
+  repair(primary, Divergence::versions);
+}
+
+void Replica::on_contents(const ScrubHashes& message, NodeNumber primary) {
+  const bool is_odd = message.bits > kLeafBitsMax ||
+                      message.from + message.hashes.size() > size_t{1} << message.bits;
+  if (is_odd || !is_at(message.count)) return;
+  ScrubHashes own = message;
+  std::vector<uint32_t> differing;
+  for (uint32_t i = 0; i < message.hashes.size(); ++i) {
+    const ReplicaStore::LeafContent leaf =
+        context_.replica_store().content_of(index_, message.bits, message.from + i, message.part);
+    context_.stats().values_compared += leaf.keys;
+    own.hashes[i] = leaf.hash;
+    if (leaf.hash != message.hashes[i]) differing.push_back(message.from + i);
+  }
+  // Only one mismatch is handled at a time. The scrub's next pass finds any others again.
+  if (differing.empty() || mismatch_) return;
+  mismatch_ = ScrubMismatch{
+      .bits = message.bits, .leaves = std::move(differing), .since_us = context_.now_us()};
+  context_.peers().send(primary, own);
+}
+
+void Replica::note_mismatch(const ScrubHashes& others) {
+  mismatch_ = ScrubMismatch{.bits = others.bits, .leaves = {}, .since_us = 0};
+  for (size_t i = 0; i < others.hashes.size(); ++i) {
+    mismatch_->leaves.push_back(others.from + static_cast<uint32_t>(i));
+  }
+}
+
+void Replica::note_damaged(const std::vector<std::string>& keys) {
+  if (keys.empty()) return;
+  // Replace a pending scrub mismatch with these keys. The scrub's next pass will find it again.
+  if (!mismatch_ || mismatch_->bits != kLeafBitsMax || mismatch_->since_us != 0) {
+    mismatch_ = ScrubMismatch{.bits = kLeafBitsMax, .leaves = {}, .since_us = 0};
+  }
+  std::vector<uint32_t>& leaves = mismatch_->leaves;
+  for (const std::string& key : keys) {
+    leaves.push_back(context_.replica_store().smallest_leaf_of(index_, key));
+  }
+  std::ranges::sort(leaves);
+  leaves.erase(std::unique(leaves.begin(), leaves.end()), leaves.end());
+}
+
+void Replica::resolve_mismatch(NodeNumber primary) {
+  if (!mismatch_ || !is_in_sync_ || !deferred_changes_.empty()) return;
+  const bool has_grace = mismatch_->since_us != 0;
+  if (has_grace && context_.now_us() < mismatch_->since_us + member::timing().mismatch_grace_us)
+    return;
+  const ScrubMismatch mismatch = *std::exchange(mismatch_, std::nullopt);
+  context_.stats().leaves_differed += mismatch.leaves.size();
+  drop_leaves(mismatch.leaves, mismatch.bits);
+  repair(primary, Divergence::values);
+}
+
+void Replica::drop_leaves(const std::vector<uint32_t>& leaves, unsigned bits) {
+  ReplicaStore& replica_store = context_.replica_store();
+  const Covered none(bits);
+  state_.lose(Completeness::partial, state_.position);
+  replica_store.begin();
+  for (const uint32_t leaf : leaves) {
+    const std::string removal = replica_store.removal_of(
+        index_, none, leaf, leaf + 1, replica_store.keys_of(index_, bits, leaf).keys);
+    const bool is_good = removal.empty() || replica_store.apply(index_, removal);
+    QUORIS_ASSERT(is_good);
+  }
+  replica_store.keep(index_, state_, context_.now_ms());
+  replica_store.end();
+}
+
+// Stages a batch of the resync, or applies it at once if the old data need not be kept.
+bool Replica::apply_resync_batch(std::span<const store::Mutation> batch) {
+  if (batch.empty()) return true;
+  if (resync_->staged != nullptr) {
+    resync_->staged->add(batch);
+    return true;
+  }
+  ReplicaStore& replica_store = context_.replica_store();
+  replica_store.begin();
+  const bool is_good = replica_store.apply(batch);
+  replica_store.keep(index_, state_, context_.now_ms());
+  replica_store.end();
+  return is_good;
+}
+
+// Marks the replica as partial, and asks for a resync.
+void Replica::fail(NodeNumber primary) {
+  state_.lose(Completeness::partial, state_.position);
+  persist_state();
+  report_position(primary);
+}
+
+void Replica::repair(NodeNumber primary, Divergence divergence) {
+  context_.log(
+      fmt::format("Partition {}: this node's replica differs from the primary's; starting a resync",
+                  raw(index_)));
+  divergence_ = divergence;
+  fail(primary);
+}
+
+void Replica::note_repaired() {
+  const Divergence divergence = std::exchange(divergence_, Divergence::none);
+  if (divergence == Divergence::none) return;
+  ++context_.stats().repairs;
+  if (divergence == Divergence::values) ++context_.stats().read_repairs;
+}
+
+bool Replica::on_in_sync(const InSync& message, NodeNumber primary) {
+  if (!awaits(message.where.epoch, message.request) || installation_ != nullptr) return false;
+  const uint64_t count = resync_ != nullptr ? resync_->count : state_.position.count;
+  const bool is_complete = resync_ == nullptr || resync_->covered.is_all();
+  if (!message.is_empty && (count != message.state.position.count || !is_complete)) {
+    ++request_;
+    asked_us_ = 0;
+    return false;
+  }
+  if (!install(message)) {
+    if (installation_ == nullptr) report_position(primary);
+    return false;
+  }
+  arrive();
+  is_in_sync_ = state_.position.synced == epoch_;
+  note_repaired();
+  return true;
+}
+
+// Returns true if the resync's data was applied now, and false if that failed or continues later.
+bool Replica::install(const InSync& message) {
+  ReplicaStore& replica_store = context_.replica_store();
+  if (!QUORIS_PLANTED("data: a resync keeps the old result table")) results_.lose();
+  ReplicaState target = message.state;
+  target.repair();
+  // Data fetched in a takeover may lack writes that this node has acknowledged, and the takeover
+  // may never finish. So the replica stays marked as truncated until begin_epoch().
+  const bool is_fetched = target.position.synced != epoch_;
+  const Position claim = state_.is_complete() ? state_.position : state_.claim;
+  if (is_fetched && claim > target.position) target.lose(Completeness::truncated, claim);
+  std::vector<std::string> batches;
+  if (resync_ != nullptr && resync_->staged != nullptr && !message.is_empty) {
+    batches = resync_->staged->take();
+  }
+  if (resync_ != nullptr || message.is_empty) resync_sender_.forget_changes();
+  resync_.reset();
+  const std::optional<TombstoneSet> tombstones = std::exchange(tombstones_, std::nullopt);
+  // A replica has diverged if it kept writing as the primary after it had been replaced.
+  const bool ran_alone =
+      state_.completeness != Completeness::partial && !target.passed(state_.position);
+  if (ran_alone) {
+    QUORIS_REACHED("data: a replica discards changes that no quorum had");
+    context_.hint_delivery().note_given_up(index_, message.is_empty ? nullptr : &batches,
+                                           tombstones.value_or(TombstoneSet()));
+  }
+  if (batches.size() > 1) {
+    // Keep the old tombstones too, because the old data stays valid until the installation commits.
+    replica_store.begin();
+    if (tombstones) context_.hint_delivery().add_tombstones(index_, *tombstones);
+    replica_store.end();
+    if (ran_alone) tombstones_ = tombstones;
+    installation_ =
+        std::make_unique<Installation>(replica_store, index_, target, std::move(batches));
+    context_.scheduler().note_work(index_);
+    return false;
+  }
+  replica_store.begin();
+  if (message.is_empty) replica_store.clear(index_);
+  const bool is_good = batches.empty() || replica_store.apply(index_, batches.front());
+  if (is_good) {
+    state_ = target;
+  } else {
+    state_.lose(Completeness::partial, state_.position);
+  }
+  replica_store.keep(index_, state_, context_.now_ms());
+  if (tombstones) context_.hint_delivery().replace_tombstones(index_, *tombstones);
+  replica_store.end();
+  return is_good;
+}
+
+// Finishes a resync: loads the sender's result table and starts counting from the new position.
+void Replica::arrive() {
+  std::optional<ResultSnapshot> results = std::exchange(next_results_, std::nullopt);
+  if (QUORIS_PLANTED("data: a resync keeps the old result table") && results_.snapshot()) {
+    results.reset();
+  }
+  if (results) results_.load(std::move(*results));
+  ++generation_;
+  logged_ = 0;
+  is_state_durable_ = false;
+  context_.log_progress().note_written(index_, generation_, state_.position.count, true);
+  tries_ = 0;
+}
+
+Replica::Worked Replica::work(NodeNumber primary) {
+  if (installation_ != nullptr) {
+    if (context_.log_progress().room() == 0) return {};
+    const Installation::State progress = installation_->step(state_, context_.now_ms());
+    if (tombstones_ && installation_->is_promised()) {
+      // Drop the old data's tombstones. One from an unreplicated delete could reject a hint.
+      context_.replica_store().begin();
+      context_.hint_delivery().replace_tombstones(index_, *tombstones_);
+      context_.replica_store().end();
+      tombstones_.reset();
+    }
+    if (progress == Installation::State::going_on) return {.lookups = kLookupsPerBatch};
+    installation_.reset();
+    if (progress == Installation::State::through) arrive();
+    // Old data doesn't bring the replica in sync; tick() or the takeover continues from here.
+    if (std::exchange(is_late_, false)) return {.lookups = kLookupsPerBatch};
+    if (progress == Installation::State::failed) {
+      report_position(primary);
+      return {.lookups = kLookupsPerBatch};
+    }
+    is_in_sync_ = state_.position.synced == epoch_;
+    note_repaired();
+    return {.lookups = kLookupsPerBatch, .has_become_in_sync = true};
+  }
+  if (has_descent_work()) {
+    const size_t lookups = resync_->descent->work();
+    resync_->compared = resync_->descent->compared();
+    asked_us_ = context_.now_us();
+    return {.lookups = lookups};
+  }
+  if (deferred_changes_.empty()) return {.lookups = resync_sender_.work()};
+  size_t taken = 0;
+  for (; taken < kChangesAtOnce && !is_held_up() && !deferred_changes_.empty(); ++taken) {
+    Change change = std::move(deferred_changes_.front());
+    deferred_changes_.pop_front();
+    deferred_bytes_ -= change.batch.size();
+    take_next(std::move(change), primary);
+  }
+  return {.lookups = taken};
+}
+
+// --- the log ------------------------------------------------------------------------------------
+
+void Replica::on_logged(uint64_t generation, uint64_t count, bool is_state_record) {
+  if (generation != generation_) return;
+  logged_ = std::max(logged_, count);
+  if (is_state_record) is_state_durable_ = true;
+}
+
+std::optional<uint64_t> Replica::acknowledged() const {
+  const bool is_safe =
+      is_state_durable_ || QUORIS_PLANTED("data: an epoch is acknowledged before it is kept");
+  if (!is_in_sync_ || state_.position.synced != epoch_ || !is_safe) return std::nullopt;
+  QUORIS_INVARIANT(state_.is_complete());
+  QUORIS_INVARIANT(logged_ <= state_.position.count);
+  return logged_;
+}
+
+}  // namespace quoris::data

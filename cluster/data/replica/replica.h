@@ -1,0 +1,244 @@
+// Replica: this node's replica of a partition: its position, and how it gets back in sync.
+//
+// A replica applies only the changes of its current epoch, in order and without gaps. When it is
+// out of sync, it reports its position to the primary. It gets the changes that it missed (the
+// *tail*) if its history is a prefix of the sender's and the backlog still has them. Otherwise a
+// resync compares Merkle tree leaves and transfers what differs (resync_sender.h). Unless the
+// replica is partial, that data is staged and installed at the end (installation.h), because the
+// old data may hold the last copy of an acknowledged write.
+//
+// Invariants: the persisted state matches the data, also after a crash. The on_* functions validate
+// all that a peer sends except the data itself, and ignore messages of other requests.
+// docs/protocol.md, "Changes" and "Resync".
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/data/context.h"
+#include "cluster/data/resync/installation.h"
+#include "cluster/data/resync/merkle_tree.h"
+#include "cluster/data/resync/resync_sender.h"
+
+namespace quoris::data {
+
+class Replica {
+ public:
+  Replica(Context& context, PartitionIndex index)
+      : context_(context),
+        index_(index),
+        results_(context.result_bytes()),
+        resync_sender_(context, index, state_, results_) {}
+
+  Replica(const Replica&) = delete;
+  Replica& operator=(const Replica&) = delete;
+
+  // Restores the state that recovery found. `is_truncated` means that the log's end may be lost.
+  void restore(const ReplicaState& state, bool is_truncated);
+  // Records that the replica's data and position are lost, so it may have acknowledged anything.
+  void forget();
+
+  [[nodiscard]] const ReplicaState& state() const { return state_; }
+
+  // Returns true while the data of a resync is being applied. No position is reported meanwhile.
+  [[nodiscard]] bool is_installing() const {
+    return installation_ != nullptr && installation_->is_promised();
+  }
+
+  // Returns the last epoch in which the replica was in sync, or will be after its installation.
+  [[nodiscard]] Epoch synced() const {
+    return is_installing() ? installation_->target().position.synced : state_.position.synced;
+  }
+
+  // Returns true if the replica follows the primary's change stream in the current epoch.
+  [[nodiscard]] bool is_in_sync() const { return is_in_sync_; }
+
+  // Returns true if the replica is in sync and has applied exactly `count` changes.
+  [[nodiscard]] bool is_at(uint64_t count) const {
+    return is_in_sync_ && deferred_changes_.empty() && count == state_.position.count;
+  }
+
+  // Returns true while the replica is receiving or installing a resync.
+  [[nodiscard]] bool is_resyncing() const { return resync_ != nullptr || installation_ != nullptr; }
+
+  // Returns true if the primary's changes are applied as they arrive: the replica is in sync, or a
+  // resync writes to it directly instead of staging the data.
+  [[nodiscard]] bool applies_changes() const {
+    if (resync_ != nullptr) return resync_->staged == nullptr;
+    return is_in_sync_ && installation_ == nullptr && deferred_changes_.empty();
+  }
+
+  // --- epochs -----------------------------------------------------------------------------------
+  void leave_stream(Epoch epoch);
+  void report_position(NodeNumber primary);
+  // Sends the position to the primary again if the last report has not led to a resync.
+  void tick(NodeNumber primary);
+  // Drops the data, because a newer map entry no longer lists this node as a replica.
+  void drop();
+  // Begins the epoch with this replica's data. Only the primary calls it.
+  void begin_epoch(Epoch epoch);
+  // Prepares a new primary to copy a more up-to-date replica. Returns the request number.
+  uint64_t begin_fetch();
+
+  // Returns the time of the last resync request or message.
+  [[nodiscard]] uint64_t heard_us() const {
+    return installation_ != nullptr ? context_.now_us() : asked_us_;
+  }
+
+  // --- changes ----------------------------------------------------------------------------------
+  // Records a change that this node made as the primary. Returns its number.
+  uint64_t add_own(std::string_view batch);
+
+  // Called before the primary runs a write at `level`. The log records that the epoch has writes at
+  // ONE, so that a takeover after a restart keeps them. REQUIRES: no batch is open.
+  void before_write(Level level) {
+    if (level <= Level::one && state_.claim == Position()) [[unlikely]]
+      claim_unreplicated();
+  }
+
+  void on_change(Change&& change, NodeNumber primary);
+  // Called when the primary has dropped queued changes for this replica, for lack of memory.
+  void on_changes_dropped(NodeNumber primary);
+
+  // --- resync ------------------------------------------------------------------------------------
+  void on_tail(const TailChange& change);
+  void on_leaves(const LeafHashes& leaves, NodeNumber resync_sender, NodeNumber primary);
+  void on_descent_start(const DescentStart& start, NodeNumber resync_sender);
+  void on_tree_hashes(TreeHashes&& message, NodeNumber primary);
+  void on_values(const LeafValues& values, NodeNumber primary);
+  void on_tombstones(const ResyncTombstones& message);
+  void on_tombstones(NumberedTombstones&& message);
+  void on_results(ResyncResults&& message);
+  // Compares the primary's digest with the local one, and starts a resync if they differ.
+  void on_digest(const Digest& message, NodeNumber primary);
+  // Compares the primary's value hashes, and sends the local ones back if they differ. If a
+  // majority sends the same, the primary hands the partition over. Otherwise the differing leaves
+  // are dropped after a grace period and resynced; a resync alone compares only versions.
+  void on_contents(const ScrubHashes& message, NodeNumber primary);
+  // Records leaves in which a majority has other values. They are dropped and resynced as soon as
+  // the replica is in sync.
+  void note_mismatch(const ScrubHashes& others);
+  // Like note_mismatch(), for keys that a read repair has found to be wrong in this replica.
+  void note_damaged(const std::vector<std::string>& keys);
+  // Handles the last message of a resync. Returns true if the resync is now complete.
+  [[nodiscard]] bool on_in_sync(const InSync& message, NodeNumber primary);
+
+  // --- work in slices ---------------------------------------------------------------------------
+  struct Worked {
+    size_t lookups = 0;  // the cost of the work, in key lookups
+    bool has_become_in_sync = false;
+  };
+
+  Worked work(NodeNumber primary);
+
+  // Returns true if leaves with differing values wait to be dropped. A new epoch cancels that.
+  [[nodiscard]] bool has_scrub_mismatch() const { return mismatch_.has_value(); }
+
+  [[nodiscard]] bool has_work() const {
+    return installation_ != nullptr || !deferred_changes_.empty() || resync_sender_.is_sending() ||
+           has_descent_work();
+  }
+
+  // Returns the bytes that were received and are not applied yet.
+  [[nodiscard]] size_t awaiting() const;
+
+  [[nodiscard]] ResultTable& results() { return results_; }
+
+  [[nodiscard]] const ResultTable& results() const { return results_; }
+
+  // --- other replicas ----------------------------------------------------------------------------
+  [[nodiscard]] ResyncSender& resync_sender() { return resync_sender_; }
+
+  [[nodiscard]] const ResyncSender& resync_sender() const { return resync_sender_; }
+
+  // --- the log ----------------------------------------------------------------------------------
+  void on_logged(uint64_t generation, uint64_t count, bool is_state_record);
+  // Returns how many changes are durable and may be acknowledged, or nothing if none may be yet.
+  [[nodiscard]] std::optional<uint64_t> acknowledged() const;
+
+ private:
+  struct Resync {
+    Resync(uint64_t at, unsigned bits) : count(at), covered(bits) {}
+
+    uint64_t count;  // the number of the last change that was applied or skipped
+    Covered covered;
+    uint32_t compared = 0;                  // all leaves before this one have been compared
+    uint32_t until = 0;                     // the values of all leaves before this one have arrived
+    std::unique_ptr<StagedBatches> staged;  // null if data is applied as it arrives
+    std::unique_ptr<MerkleDescent> descent;  // null if the sender lists all leaf hashes
+  };
+
+  // What was found to differ from the primary. The repair is counted once the replica is in sync.
+  enum class Divergence : uint8_t { none, versions, values };
+
+  // Merkle tree leaves whose values differ from the primary's.
+  struct ScrubMismatch {
+    unsigned bits = 0;
+    std::vector<uint32_t> leaves;
+    uint64_t since_us = 0;  // when the grace period began; 0 if a majority has already decided
+  };
+
+  [[nodiscard]] bool awaits(Epoch epoch, uint64_t request) const;
+
+  [[nodiscard]] bool has_descent_work() const {
+    return resync_ != nullptr && resync_->descent != nullptr && resync_->descent->has_work();
+  }
+
+  [[nodiscard]] bool is_held_up();
+
+  [[nodiscard]] PartitionEpoch where() const { return {.partition = index_, .epoch = epoch_}; }
+
+  [[nodiscard]] bool take(Epoch of, uint64_t count, const std::string& batch);
+  void take_next(Change&& change, NodeNumber primary);
+  void defer_change(Change&& change);
+  // Logs the replica state. With `drops_parts`, also deletes values that a resync left half sent.
+  void persist_state(bool drops_parts = false);
+  void claim_unreplicated();
+  void begin_resync(uint64_t count, unsigned bits);
+  void change_in_resync(const Change& change, NodeNumber primary);
+
+  void resolve_mismatch(NodeNumber primary);
+  void drop_leaves(const std::vector<uint32_t>& leaves, unsigned bits);
+  [[nodiscard]] bool apply_resync_batch(std::span<const store::Mutation> batch);
+  void fail(NodeNumber primary);
+  void repair(NodeNumber primary, Divergence divergence);
+  void note_repaired();
+  void leave_resync();
+  void give_up_installation();
+  void go_on_installing(bool is_truncated);
+  void resume_installation(const ReplicaState& target);
+  void arrive();
+  [[nodiscard]] bool install(const InSync& message);
+
+  Context& context_;
+  PartitionIndex index_;
+  Divergence divergence_ = Divergence::none;
+  bool is_in_sync_ = false;
+  bool is_late_ = false;  // the installation began in an earlier epoch or before a restart
+  bool is_state_durable_ = false;
+  unsigned tries_ = 0;
+  Epoch epoch_{0};
+  ReplicaState state_;
+  ResultTable results_;
+  ResyncSender resync_sender_;
+  uint64_t request_ = 0;  // the number of the latest PositionReport or Fetch
+  uint64_t asked_us_ = 0;
+  std::unique_ptr<Resync> resync_;
+  std::optional<TombstoneSet> tombstones_;      // the tombstones received with the resync
+  std::optional<ResultSnapshot> next_results_;  // replaces results_ when the resync ends
+  std::optional<ScrubMismatch> mismatch_;
+  std::unique_ptr<Installation> installation_;
+  // Changes that wait until a resync is installed, and later changes queued behind them.
+  std::deque<Change> deferred_changes_;
+  size_t deferred_bytes_ = 0;
+
+  // Incremented when the change count is reset, so that on_logged() ignores earlier writes.
+  uint64_t generation_ = 0;
+  uint64_t logged_ = 0;
+};
+
+}  // namespace quoris::data

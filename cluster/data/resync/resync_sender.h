@@ -1,0 +1,152 @@
+// ResyncSender: brings other nodes' replicas of a partition in sync with the local one.
+//
+// A replica whose state is a prefix of the local one gets the changes that it missed (the tail), if
+// the backlog has them. Otherwise a resync compares leaves and sends what differs. Both run in
+// slices while commands go on. New changes follow in the stream, and the receiver applies them to a
+// leaf once that leaf was found equal or its values have arrived.
+//
+// A resync handles one range of leaves after another, with several ranges in flight:
+//   LeafHashes ------>                   the hashes at one position
+//              <------ DifferingLeaves   the leaves that differ, with the receiver's keys
+//   LeafValues ------>                   what the receiver lacks, at a later position
+// InSync ends it. A large value takes several messages (leaf_in_parts.h).
+//
+// A Merkle descent (merkle_tree.h) replaces the LeafHashes, unless most leaves must differ anyway
+// or the receiver runs release 0.1.0.
+//
+// docs/protocol.md, "Resync".
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <set>
+
+#include "cluster/data/context.h"
+#include "cluster/data/resync/leaf_in_parts.h"
+#include "cluster/data/resync/merkle_tree.h"
+
+namespace quoris::data {
+
+class ResyncSender {
+ public:
+  // `state` and `results` belong to the local replica, and must outlive this object.
+  ResyncSender(Context& context, PartitionIndex index, const ReplicaState& state,
+               const ResultTable& results)
+      : context_(context), index_(index), state_(state), results_(results) {}
+
+  // Drops all resyncs. The replicas request them again in the new epoch.
+  void begin_epoch(Epoch epoch);
+
+  // --- the backlog -------------------------------------------------------------------------------
+  // Adds the newest change to the backlog.
+  void remember(Epoch epoch, std::string_view batch);
+
+  [[nodiscard]] Backlog::Offset newest_change() const { return newest_; }
+
+  // Clears the backlog. Used when a resync has replaced the local replica's history.
+  void forget_changes();
+
+  // --- other replicas ----------------------------------------------------------------------------
+  // Starts to bring the replica on `to` in sync. `state` and `keys` are what it has reported.
+  void bring_in_sync(NodeNumber to, uint64_t request, const ReplicaState& state, uint64_t keys);
+  void on_differing(NodeNumber from, const DifferingLeaves& message);
+  void on_tree_query(NodeNumber from, const TreeQuery& query);
+  // Starts a resync that ResyncScheduler had queued behind other resyncs.
+  void begin_requested_resync(NodeNumber to);
+
+  void forget(NodeNumber to) {
+    tails_.erase(to);
+    resyncs_.erase(to);
+    asked_.erase(to);
+    installing_.erase(to);
+  }
+
+  void note_in_sync(NodeNumber node) {
+    if (!installing_.empty()) installing_.erase(node);
+  }
+
+  // Abandons resyncs whose receiver is silent.
+  void tick();
+
+  // Returns true if a resync to the node is running, or the node is still installing one.
+  [[nodiscard]] bool resyncs_with(NodeNumber node) const {
+    return resyncs_.contains(node) || installing_.contains(node);
+  }
+
+  [[nodiscard]] size_t resync_count() const { return resyncs_.size(); }
+
+  [[nodiscard]] bool is_sending() const { return !tails_.empty() || !resyncs_.empty(); }
+
+  // Does a bounded amount of work. Returns its cost in key lookups, or 0 if there is no work.
+  size_t work();
+
+ private:
+  struct Tail {
+    uint64_t request = 0;
+    uint64_t count = 0;  // the number of the last change that was sent
+    uint64_t keys = 0;
+    std::vector<Backlog::Offset> next = {};  // the changes still to send, the newest first
+  };
+
+  struct Asked {
+    uint64_t request = 0;
+    uint64_t keys = 0;
+  };
+
+  struct Resync {
+    uint64_t request = 0;
+    unsigned bits = 0;
+    uint32_t hashed = 0;   // the hashes of all leaves before this one were sent
+    uint32_t told = 0;     // the receiver has compared all leaves before this one
+    uint32_t through = 0;  // the missing values of all leaves before this one were sent
+    std::deque<DifferingLeaves> differing;
+    size_t next = 0;  // the index of the next leaf to send in differing.front()
+    // The leaf being sent, if it takes several messages.
+    std::unique_ptr<LeafInParts> leaf = nullptr;
+    size_t bytes = 0;  // the total size of the values sent
+    uint64_t at_us = 0;
+    bool descends = false;
+    std::deque<MerkleSegment> segments = {};  // hashed subtrees that the receiver may still query
+  };
+
+  [[nodiscard]] PartitionEpoch where() const { return {.partition = index_, .epoch = epoch_}; }
+
+  // Fills `tail.next`, and returns the size of those changes. Returns nothing if one is missing.
+  [[nodiscard]] std::optional<size_t> find_changes(Tail& tail) const;
+  // Fills `tail.next`. Returns false unless the changes all exist and fit into the send queue.
+  [[nodiscard]] bool has_tail(NodeNumber to, Tail& tail) const;
+  void request_resync(NodeNumber to, const Asked& asked);
+  void begin_resync(NodeNumber to, const Asked& asked);
+  size_t continue_tail(NodeNumber to, Tail& tail);
+  size_t continue_resync(NodeNumber to, Resync& resync);
+  size_t send_leaves(NodeNumber to, Resync& resync);
+  [[nodiscard]] uint8_t segment_height(const Resync& resync) const;
+  size_t hash_segment(NodeNumber to, Resync& resync);
+  void send_tree_hashes(NodeNumber to, Resync& resync, const TreeNodes& nodes);
+  size_t send_values(NodeNumber to, Resync& resync);
+
+  struct Filled {
+    size_t keys = 0;      // the number of keys that were sent completely
+    size_t elements = 0;  // the number of collection elements sent as parts of large values
+  };
+
+  [[nodiscard]] Filled fill_values(Resync& resync, LeafValues& values);
+  void note_change(std::string_view batch);
+  void send_end(NodeNumber to, uint64_t request, bool is_empty = false);
+
+  Context& context_;
+  PartitionIndex index_;
+  const ReplicaState& state_;
+  const ResultTable& results_;
+  Epoch epoch_{0};
+  Backlog::Offset newest_{0};  // the backlog offset of the replica's newest change
+  std::map<NodeNumber, Tail> tails_;
+  std::map<NodeNumber, Resync> resyncs_;
+  std::map<NodeNumber, Asked> asked_;  // resyncs that are queued in ResyncScheduler
+  // Replicas that have received a large resync, and hold it in memory while they install it.
+  std::set<NodeNumber> installing_;
+};
+
+}  // namespace quoris::data

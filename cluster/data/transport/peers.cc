@@ -1,0 +1,206 @@
+#include "cluster/data/transport/peers.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/field_codec.h"
+
+namespace quoris::data {
+
+namespace {
+
+// Background traffic continues while the send queue is shorter than this. The receiver has to
+// handle that much in one turn.
+constexpr size_t kBackgroundQueueMax = size_t{1} << 20;
+
+// The most bytes that one event loop turn receives from a peer, and sends to it. A higher limit
+// lets a returning member catch up sooner, but delays clients for longer.
+constexpr size_t kPeerBytesOfTurn = size_t{1} << 20;
+
+// The most store work that received frames may cause per turn, in the work units of Breath. A byte
+// limit is not enough, because one megabyte may hold very many elements.
+constexpr uint64_t kStoreWorkOfTurn = 40'000;
+
+}  // namespace
+
+bool Peers::note_boot(NodeNumber node, BootNumber boot) {
+  Peer& peer = at(node);
+  if (boot <= peer.boot) return false;
+  peer.boot = boot;
+  peer.pipe.restart();
+  peer.sent_attachments = {};
+  peer.received_attachments = {};
+  peer.held.clear();
+  peer.told_newest = 0;
+  peer.is_heard = false;
+  peer.is_after_first_release = false;
+  return true;
+}
+
+void Peers::apply_buffer_limit() {
+  for (auto& [node, peer] : peers_) peer.pipe.set_waiting_max(parts_.waiting_bytes_max);
+}
+
+// --- sending ------------------------------------------------------------------------------------
+
+void Peers::send(NodeNumber to, const EncodedItem& item) {
+  QUORIS_ASSERT(to != parts_.self);
+  at(to).pipe.add(item);
+}
+
+void Peers::send_change(NodeNumber to, const EncodedItem& item) {
+  QUORIS_ASSERT(to != parts_.self);
+  at(to).pipe.add_change(item);
+}
+
+void Peers::acknowledge(NodeNumber to, const Acknowledged& acknowledgement) {
+  at(to).acknowledgements.all.push_back(acknowledgement);
+}
+
+void Peers::send_acknowledgements() {
+  for (auto& [node, peer] : peers_) {
+    std::vector<Acknowledged>& all = peer.acknowledgements.all;
+    if (all.size() > 1 && peer.is_after_first_release) {
+      send(node, peer.acknowledgements);
+    } else {
+      for (const Acknowledged& one : all) send(node, one);
+    }
+    all.clear();
+  }
+}
+
+void Peers::tell_newest(NodeNumber to) {
+  Peer& peer = at(to);
+  if (!peer.is_heard) return;
+  const uint64_t newest = raw(parts_.store.versions().last());
+  if (std::exchange(peer.told_newest, newest) != newest) send(to, NewestVersion{.version = newest});
+}
+
+void Peers::flush(LogIndex map) {
+  work_before_turn_ = parts_.store.breath().total();
+  const uint64_t now_us = parts_.now_us();
+  const bool has_ticked = std::exchange(has_ticked_, false);
+  for (auto& [node, peer] : peers_) {
+    peer.received_bytes = 0;
+    peer.pipe.note_time(now_us);
+    // Delay a frame that carries only an acknowledgement until a tick, to avoid waking the peer.
+    if (!has_ticked && peer.pipe.may_delay()) continue;
+    Frame frame{.from = parts_.boot, .to = peer.boot, .map = map, .parts = {}};
+    for (size_t bytes = 0; peer.is_up && peer.pipe.next(frame); bytes += frame.parts.size()) {
+      if (!parts_.network.send(node, frame)) {
+        peer.pipe.take_back(frame);
+        break;
+      }
+      if (bytes < kPeerBytesOfTurn || !peer.pipe.has_more()) continue;
+      has_work_ = true;
+      break;
+    }
+  }
+}
+
+// --- receiving ----------------------------------------------------------------------------------
+
+void Peers::hold(NodeNumber from, Frame frame) {
+  Peer& peer = at(from);
+  peer.is_heard = true;
+  // The flag stays set until the peer restarts: its result table needs every change's result.
+  if (frame.is_after_first_release) peer.is_after_first_release = true;
+  peer.alive_us = parts_.now_us();
+  // Drop held frames that this one repeats: after a reconnect the peer resends unacknowledged data.
+  while (!peer.held.empty() && peer.held.back().first >= frame.first) peer.held.pop_back();
+  peer.held.push_back(std::move(frame));
+}
+
+void Peers::receive(NodeNumber from, LogIndex map, const Receiver& receiver) {
+  Peer& peer = at(from);
+  while (!peer.held.empty() && peer.held.front().map <= map) {
+    const bool is_long = parts_.store.breath().total() > work_before_turn_ + kStoreWorkOfTurn;
+    if (peer.received_bytes > kPeerBytesOfTurn || (is_long && peer.received_bytes > 0)) {
+      has_work_ = true;
+      return;
+    }
+    const Frame frame = std::move(peer.held.front());
+    peer.held.pop_front();
+    peer.received_bytes += frame.parts.size();
+    const auto take = [&](std::string_view item) {
+      parts_.outbox.breath().copied(item.size());
+      return receiver.on_item(from, item);
+    };
+    if (!peer.pipe.receive(frame, take, receiver.preview)) peer.is_malformed = true;
+  }
+}
+
+void Peers::receive_all(LogIndex map, const Receiver& receiver) {
+  for (const auto& [node, peer] : peers_) {
+    if (!peer.held.empty()) receive(node, map, receiver);
+  }
+}
+
+void Peers::tick() {
+  has_ticked_ = true;
+  for (auto& [node, peer] : peers_) {
+    if (peer.is_up && peer.pipe.is_idle()) peer.alive_us = parts_.now_us();
+  }
+}
+
+// --- queries ------------------------------------------------------------------------------------
+
+bool Peers::is_linked(NodeNumber node) const {
+  const Peer* peer = find(node);
+  return peer != nullptr && peer->is_up;
+}
+
+bool Peers::has_heard(NodeNumber node) const {
+  const Peer* peer = find(node);
+  return peer != nullptr && peer->is_heard;
+}
+
+bool Peers::is_after_first_release(NodeNumber node) const {
+  const Peer* peer = find(node);
+  return peer != nullptr && peer->is_after_first_release;
+}
+
+bool Peers::has_room(NodeNumber node) const {
+  const Peer* peer = find(node);
+  return peer != nullptr && peer->pipe.waiting_bytes() < kBackgroundQueueMax;
+}
+
+bool Peers::fits(NodeNumber node, size_t bytes) const {
+  const Peer* peer = find(node);
+  return peer != nullptr && peer->pipe.waiting_bytes() + bytes <= parts_.waiting_bytes_max / 2;
+}
+
+bool Peers::is_receiving(NodeNumber node) const {
+  const Peer* peer = find(node);
+  return peer != nullptr && peer->is_up && peer->pipe.has_begun_item();
+}
+
+bool Peers::is_silent(NodeNumber node, uint64_t for_us) const {
+  const Peer* peer = find(node);
+  return peer == nullptr || parts_.now_us() > peer->alive_us + for_us;
+}
+
+size_t Peers::held_frames() const {
+  size_t frames = 0;
+  for (const auto& [node, peer] : peers_) frames += peer.held.size();
+  return frames;
+}
+
+size_t Peers::memory() const {
+  size_t bytes = 0;
+  for (const auto& [node, peer] : peers_) {
+    bytes += peer.pipe.memory() + peer.sent_attachments.bytes() + peer.received_attachments.bytes();
+    for (const Frame& frame : peer.held) bytes += sizeof(Frame) + frame.parts.size();
+  }
+  return bytes;
+}
+
+size_t Peers::longest_queue_bytes() const {
+  size_t longest = 0;
+  for (const auto& [node, peer] : peers_) longest = std::max(longest, peer.pipe.waiting_bytes());
+  return longest;
+}
+
+}  // namespace quoris::data

@@ -1,0 +1,127 @@
+// Peers: the pipes to the other members, and what is known about each member's process.
+//
+// A frame that was sent with a newer map is held until this node has that map, so every item that
+// is handed on belongs to an epoch that this node knows. A turn receives and sends a bounded number
+// of bytes per peer.
+// docs/protocol.md, "Fence".
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <string_view>
+
+#include "cluster/data/replicator_parts.h"
+#include "cluster/data/transport/attachment_dictionary.h"
+#include "cluster/data/transport/pipe.h"
+
+namespace quoris::data {
+
+class Peers {
+ public:
+  struct Peer {
+    explicit Peer(size_t waiting_max) : pipe(waiting_max) {}
+
+    Pipe pipe;
+    AttachmentDictionary sent_attachments;
+    AttachmentDictionary received_attachments;
+    BootNumber boot{0};
+    bool is_up = false;
+    bool is_heard = false;  // a frame from the peer's current process has arrived
+    bool is_after_first_release = false;
+    bool is_malformed = false;  // the peer has sent a malformed frame
+    uint64_t told_newest = 0;   // the newest write version sent to the peer
+    uint64_t alive_us = 0;      // when the peer was last heard, or was up with nothing outstanding
+    std::deque<Frame> held;
+    size_t received_bytes = 0;          // bytes received from the peer in this turn
+    Acknowledgements acknowledgements;  // collected in this turn and not yet queued
+  };
+
+  struct Receiver {
+    // Handles one received message. Returns false if the message is malformed.
+    std::function<bool(NodeNumber from, std::string_view item)> on_item;
+    Pipe::Preview preview;
+  };
+
+  explicit Peers(const ReplicatorParts& parts) : parts_(parts) {}
+
+  // Creates the peer on first use.
+  [[nodiscard]] Peer& at(NodeNumber node) {
+    return peers_.try_emplace(node, parts_.waiting_bytes_max).first->second;
+  }
+
+  [[nodiscard]] const Peer* find(NodeNumber node) const {
+    const auto found = peers_.find(node);
+    return found == peers_.end() ? nullptr : &found->second;
+  }
+
+  [[nodiscard]] const std::map<NodeNumber, Peer>& all() const { return peers_; }
+
+  // Records the node's boot number. Returns true, and drops its queues, if the node has restarted.
+  [[nodiscard]] bool note_boot(NodeNumber node, BootNumber boot);
+
+  void remove(NodeNumber node) { peers_.erase(node); }
+
+  // Called when ReplicatorParts::waiting_bytes_max has changed.
+  void apply_buffer_limit();
+
+  // --- sending ----------------------------------------------------------------------------------
+  template <class Message>
+  void send(NodeNumber to, const Message& message) {
+    send(to, EncodedItem(ordinal_of<Message>(), message));
+  }
+
+  void send(NodeNumber to, const EncodedItem& item);
+  // Queues a change. If the peer falls too far behind, the change is dropped and the peer is told.
+  void send_change(NodeNumber to, const EncodedItem& item);
+  // Buffers an acknowledgement for `to`. Call send_acknowledgements() in the same step of the turn.
+  void acknowledge(NodeNumber to, const Acknowledged& acknowledgement);
+  void send_acknowledgements();
+  // Sends the newest version of this node, unless the peer knows it already.
+  void tell_newest(NodeNumber to);
+  // Passes the queued items to the network. `map`: the version that this node has applied.
+  void flush(LogIndex map);
+
+  // --- receiving --------------------------------------------------------------------------------
+  // REQUIRES: the frame is from the peer's current process.
+  void hold(NodeNumber from, Frame frame);
+  // Delivers the items of the held frames that need no newer map than `map`.
+  void receive(NodeNumber from, LogIndex map, const Receiver& receiver);
+  void receive_all(LogIndex map, const Receiver& receiver);
+
+  // --- the turn ---------------------------------------------------------------------------------
+  void begin_turn() { has_work_ = false; }
+
+  void tick();
+
+  // Returns true if the byte limit of this turn has left something to receive or to send.
+  [[nodiscard]] bool has_work() const { return has_work_; }
+
+  // --- queries ----------------------------------------------------------------------------------
+  [[nodiscard]] bool is_linked(NodeNumber node) const;
+  // Returns true if a frame from the node's current process has arrived.
+  [[nodiscard]] bool has_heard(NodeNumber node) const;
+  // Returns true if the node is known to run a release newer than 0.1.0.
+  [[nodiscard]] bool is_after_first_release(NodeNumber node) const;
+  // Returns true if the send queue is short enough for background traffic, such as a resync.
+  [[nodiscard]] bool has_room(NodeNumber node) const;
+  // Returns true if this many bytes of changes fit into the send queue, with as much room to spare.
+  [[nodiscard]] bool fits(NodeNumber node, size_t bytes) const;
+  // Returns true if a large item is arriving from the node, which therefore is not silent.
+  [[nodiscard]] bool is_receiving(NodeNumber node) const;
+  [[nodiscard]] bool is_silent(NodeNumber node, uint64_t for_us) const;
+
+  [[nodiscard]] size_t held_frames() const;
+  [[nodiscard]] size_t memory() const;
+  [[nodiscard]] size_t longest_queue_bytes() const;
+
+ private:
+  const ReplicatorParts& parts_;
+  std::map<NodeNumber, Peer> peers_;
+  uint64_t work_before_turn_ = 0;  // the store's work counter when this turn began
+  bool has_work_ = false;
+  bool has_ticked_ = false;  // tick() has run since the last flush()
+};
+
+}  // namespace quoris::data

@@ -1,0 +1,214 @@
+#include "cluster/data/transport/pipe.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/fault_point.h"
+#include "base/field_codec.h"
+#include "base/invariant.h"
+
+namespace quoris::data {
+
+namespace {
+
+// Each part's header is its size shifted left by kFlagBits, combined with these flags.
+constexpr uint64_t kLast = 1;
+constexpr uint64_t kDropped = 2;
+constexpr unsigned kFlagBits = 2;
+
+constexpr size_t kPipeBlockBytes = size_t{16} << 10;
+
+void append_head(std::string& out, size_t size, uint64_t flags) {
+  append_fields(out, (uint64_t{size} << kFlagBits) | flags);
+}
+
+// Removes the first part from `parts`. Returns false if it is malformed.
+bool take_part(std::string_view& parts, uint64_t& head, std::string_view& bytes) {
+  const char* at = parts.data();
+  const char* const end = at + parts.size();
+  if (!get_varint(at, end, head) || head >> kFlagBits > static_cast<size_t>(end - at)) return false;
+  bytes = {at, head >> kFlagBits};
+  parts = {at + bytes.size(), end};
+  return true;
+}
+
+void preview_next(std::string_view parts, const Pipe::Preview& preview) {
+  std::array<std::string_view, Pipe::kPreviewedMax> items;
+  size_t count = 0;
+  for (uint64_t head = 0; count < items.size() && take_part(parts, head, items[count]);) ++count;
+  if (count > 1) preview(std::span(items).first(count));
+}
+
+}  // namespace
+
+void Pipe::add_change(const EncodedItem& item) {
+  // Drop new changes until the peer acknowledges ChangesDropped, because it will resync anyway.
+  if (lost_at_ > acknowledged_) {
+    lost_ += (item.large() != nullptr ? item.large()->size() : item.small().size()) + kPartOverhead;
+    return;
+  }
+  append(item, true);
+  // Only changes count toward the limit, or a large value in flight would trigger a resync.
+  if (changes_ > waiting_max_ || QUORIS_FAULT_POINT("data: a send queue overflows")) drop_changes();
+}
+
+void Pipe::append(const EncodedItem& item, bool is_change) {
+  if (const Bytes& large = item.large()) {
+    for (size_t begin = 0; begin < large->size(); begin += kFrameBytes) {
+      const size_t size = std::min(kFrameBytes, large->size() - begin);
+      append({.item = large,
+              .begin = begin,
+              .size = static_cast<uint32_t>(size),
+              .is_last = begin + size == large->size(),
+              .is_change = is_change});
+    }
+    return;
+  }
+  std::shared_ptr<std::string>& block = is_change ? change_block_ : other_block_;
+  if (block != nullptr && block.use_count() == 1) block->clear();
+  if (block == nullptr || block->size() + item.small().size() > kPipeBlockBytes) {
+    block = std::make_shared<std::string>();
+    block->reserve(kPipeBlockBytes);
+  }
+  append({.item = block,
+          .begin = block->size(),
+          .size = static_cast<uint32_t>(item.small().size()),
+          .is_change = is_change});
+  block->append(item.small());
+}
+
+void Pipe::append(Part&& part) {
+  waiting_ += part.size + kPartOverhead;
+  if (part.is_change) changes_ += part.size + kPartOverhead;
+  parts_.push_back(std::move(part));
+}
+
+// Frees a part's data. The part keeps its number, so the receiver sees no gap in the sequence.
+void Pipe::drop(Part& part) {
+  part.item.reset();
+  waiting_ -= std::exchange(part.size, 0U);
+}
+
+void Pipe::drop_changes() {
+  bool has_dropped = false;
+  for (Part& part : parts_) {
+    if (!part.is_change || part.item == nullptr) continue;
+    drop(part);
+    has_dropped = true;
+  }
+  lost_ += std::exchange(changes_, 0);
+  if (!has_dropped) return;
+  add(EncodedItem(ordinal_of<ChangesDropped>()));
+  lost_at_ = acknowledged_ + parts_.size();
+}
+
+bool Pipe::withdraw(uint64_t position) {
+  QUORIS_ASSERT(position <= last_added());
+  for (uint64_t number = position; number > acknowledged_; --number) {
+    Part& part = parts_[number - acknowledged_ - 1];
+    if (number < position && part.is_last) break;
+    QUORIS_ASSERT(!part.is_change);
+    drop(part);
+  }
+  return position > left_;
+}
+
+bool Pipe::next(Frame& frame) {
+  if (!has_more()) return false;
+  frame.acknowledged = received_;
+  frame.first = acknowledged_ + sent_ + 1;
+  frame.parts.clear();
+  while (sent_ < parts_.size()) {
+    const Part& part = parts_[sent_];
+    if (!frame.parts.empty() && frame.parts.size() + part.size > kFrameBytes) break;
+    const uint64_t flags = (part.is_last ? kLast : 0) | (part.item == nullptr ? kDropped : 0);
+    append_head(frame.parts, part.size, flags);
+    if (part.item != nullptr) frame.parts.append(*part.item, part.begin, part.size);
+    ++sent_;
+  }
+  left_before_ = std::exchange(left_, std::max(left_, acknowledged_ + sent_));
+  needs_ack_ = false;
+  unreported_ = 0;
+  return true;
+}
+
+void Pipe::take_back(const Frame& frame) {
+  QUORIS_ASSERT(frame.first > acknowledged_);
+  sent_ = std::min(sent_, static_cast<size_t>(frame.first - acknowledged_ - 1));
+  left_ = left_before_;
+  needs_ack_ = true;
+}
+
+void Pipe::note_time(uint64_t now_us) {
+  const uint64_t last = acknowledged_ + parts_.size();
+  const uint64_t noted = ages_.empty() ? acknowledged_ : ages_.back().last;
+  if (last > noted) ages_.push_back({.last = last, .since_us = now_us});
+}
+
+void Pipe::on_acknowledged(uint64_t number) {
+  while (acknowledged_ < number && !parts_.empty()) {
+    const Part& part = parts_.front();
+    waiting_ -= part.size + kPartOverhead;
+    if (part.is_change && part.item != nullptr) changes_ -= part.size + kPartOverhead;
+    parts_.pop_front();
+    ++acknowledged_;
+    if (sent_ > 0) --sent_;
+  }
+  if (acknowledged_ >= lost_at_) lost_ = 0;
+  while (!ages_.empty() && ages_.front().last <= acknowledged_) ages_.pop_front();
+}
+
+bool Pipe::receive(const Frame& frame, const Handle& handle, const Preview& preview) {
+  QUORIS_PEER_INVARIANT(frame.acknowledged <= acknowledged_ + parts_.size());
+  if (frame.acknowledged > acknowledged_ + parts_.size()) return false;
+  on_acknowledged(frame.acknowledged);
+  std::string_view parts = frame.parts;
+  for (uint64_t number = frame.first; !parts.empty(); ++number) {
+    if (preview && (number - frame.first) % kPreviewedMax == 0) preview_next(parts, preview);
+    uint64_t head = 0;
+    std::string_view bytes;
+    if (!take_part(parts, head, bytes)) return false;
+    if (number <= received_) {
+      needs_ack_ = true;  // the previous acknowledgement was lost
+      continue;
+    }
+    if (number != received_ + 1) return false;
+    received_ = number;
+    unreported_ += bytes.size() + kPartOverhead;
+    needs_ack_ = true;
+    if ((head & kDropped) != 0) {
+      item_.clear();
+    } else if (!receive_part(bytes, (head & kLast) != 0, handle)) {
+      return false;
+    }
+  }
+  return true;
+}
+
+bool Pipe::receive_part(std::string_view bytes, bool is_last, const Handle& handle) {
+  if (is_last && item_.empty()) return handle(bytes);
+  item_ += bytes;
+  if (!is_last) return true;
+  const std::string item = std::exchange(item_, {});
+  return handle(item);
+}
+
+void Pipe::restart() {
+  left_before_restart_ = std::exchange(left_, 0);
+  refused_until_ = 0;
+  parts_.clear();
+  ages_.clear();
+  acknowledged_ = 0;
+  sent_ = 0;
+  waiting_ = 0;
+  changes_ = 0;
+  lost_at_ = 0;
+  lost_ = 0;
+  received_ = 0;
+  needs_ack_ = false;
+  item_.clear();
+}
+
+}  // namespace quoris::data

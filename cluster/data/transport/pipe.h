@@ -1,0 +1,168 @@
+// Pipe: a two-way channel to another process. Each item arrives exactly once and in order while
+// both processes live, even if the links between them break.
+//
+// Items are split into numbered parts, and kept until the peer acknowledges them. After a
+// reconnect, sending resumes after the last acknowledged part. restart() drops everything queued
+// for a process that has exited.
+//
+// Changes for a slow or unreachable peer would fill the memory. At the limit all of them are
+// dropped, and ChangesDropped makes the receiver ask for a resync. Requests and answers stay
+// queued; is_full() tells their senders to stop.
+//
+// Pure. docs/protocol.md, "Fence".
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "cluster/data/transport/encoded_item.h"
+#include "cluster/data/transport/messages.h"
+
+namespace quoris::data {
+
+class Pipe {
+ public:
+  // The payload limit of a frame. A larger item is split, so that no single frame takes long.
+  static constexpr size_t kFrameBytes = size_t{256} << 10;
+  // The default for how many bytes of changes may be queued before they are dropped.
+  static constexpr size_t kWaitingMax = size_t{64} << 20;
+
+  explicit Pipe(size_t waiting_max = kWaitingMax) : waiting_max_(waiting_max) {}
+
+  void set_waiting_max(size_t bytes) { waiting_max_ = bytes; }
+
+  // --- sending -----------------------------------------------------------------------------------
+  // Queues a change. It is dropped if the peer falls behind, since a replica can ask for it again.
+  void add_change(const EncodedItem& item);
+
+  void add(const EncodedItem& item) { append(item, false); }
+
+  // Returns the position of the item that was added last: the number of its last part.
+  [[nodiscard]] uint64_t last_added() const { return acknowledged_ + parts_.size(); }
+
+  // Stops sending the item at this position. Returns true if it was never sent completely.
+  bool withdraw(uint64_t position);
+
+  // Returns the highest position that may have been sent to the process before the last restart().
+  [[nodiscard]] uint64_t last_sent_before_restart() const { return left_before_restart_; }
+
+  // Fills `frame` with unsent data and the acknowledgement. Returns false if nothing is to be sent.
+  [[nodiscard]] bool next(Frame& frame);
+
+  [[nodiscard]] bool has_more() const { return sent_ < parts_.size() || needs_ack_; }
+
+  // Returns true if a frame would carry only an acknowledgement that the peer doesn't need soon.
+  [[nodiscard]] bool may_delay() const {
+    return sent_ == parts_.size() && unreported_ < std::min(kUnreportedMax, waiting_max_ / 64);
+  }
+
+  // Undoes the last next(), whose frame surely was not sent.
+  void take_back(const Frame& frame);
+
+  // Sends all unacknowledged parts again.
+  void resend() { sent_ = 0; }
+
+  // Returns true if the peer has acknowledged everything.
+  [[nodiscard]] bool is_idle() const { return parts_.empty(); }
+
+  [[nodiscard]] bool is_full() const { return waiting_ > waiting_max_; }
+
+  [[nodiscard]] size_t waiting_bytes() const { return waiting_; }
+
+  // Returns the bytes of queued changes, including the overhead per part.
+  [[nodiscard]] size_t change_bytes() const { return changes_; }
+
+  // Returns change_bytes() plus the dropped changes that the peer doesn't know of yet.
+  [[nodiscard]] size_t untaken_bytes() const { return changes_ + lost_; }
+
+  // Timestamps the items added since the last call. Call it once per turn.
+  void note_time(uint64_t now_us);
+
+  // Returns the age of the oldest unacknowledged item.
+  [[nodiscard]] uint64_t age_us(uint64_t now_us) const {
+    return ages_.empty() ? 0 : now_us - ages_.front().since_us;
+  }
+
+  // Returns the queued bytes, including the overhead per part.
+  [[nodiscard]] size_t memory() const { return waiting_ + parts_.size() * kPartOverhead; }
+
+  // --- receiving ---------------------------------------------------------------------------------
+  using Handle = std::function<bool(std::string_view item)>;
+  // A callback that sees a few items shortly before they are handled, to prefetch their data.
+  using Preview = std::function<void(std::span<const std::string_view> items)>;
+  static constexpr size_t kPreviewedMax = 16;
+
+  // Calls `handle` for each item not seen before. Returns false if the frame is malformed.
+  [[nodiscard]] bool receive(const Frame& frame, const Handle& handle, const Preview& preview = {});
+
+  // Returns true while a large item has arrived only in part.
+  [[nodiscard]] bool has_begun_item() const { return !item_.empty(); }
+
+  // Marks the items up to this position as withdrawn by their sender. Returns the position of the
+  // last item already delivered, which can't be withdrawn. May be called from within receive().
+  uint64_t refuse_until(uint64_t position) {
+    refused_until_ = std::max(refused_until_, position);
+    return received_;
+  }
+
+  // Returns true if the item that receive() is handling has been withdrawn.
+  [[nodiscard]] bool is_refusing() const { return received_ <= refused_until_; }
+
+  // Resets the pipe because the peer has restarted.
+  void restart();
+
+ private:
+  static constexpr size_t kPartOverhead = 128;
+  static constexpr size_t kUnreportedMax = size_t{64} << 10;
+
+  struct Part {
+    Bytes item;  // a large item or a block of small ones; null if the part was dropped
+    size_t begin = 0;
+    uint32_t size = 0;
+    bool is_last = true;  // true if this part ends its item
+    bool is_change = false;
+  };
+
+  // When the parts after the previous Age, up to number `last`, were added.
+  struct Age {
+    uint64_t last = 0;
+    uint64_t since_us = 0;
+  };
+
+  void append(const EncodedItem& item, bool is_change);
+  void append(Part&& part);
+  void drop(Part& part);
+  void drop_changes();
+  void on_acknowledged(uint64_t number);
+  [[nodiscard]] bool receive_part(std::string_view bytes, bool is_last, const Handle& handle);
+
+  size_t waiting_max_;
+  std::deque<Part> parts_;  // the unacknowledged parts
+  // Small items are copied into these blocks. Changes stay apart, so dropping them frees memory.
+  std::shared_ptr<std::string> change_block_;
+  std::shared_ptr<std::string> other_block_;
+  std::deque<Age> ages_;
+  uint64_t left_ = 0;         // the highest part number that may have been sent
+  uint64_t left_before_ = 0;  // `left_` before the last next()
+  uint64_t left_before_restart_ = 0;
+  uint64_t refused_until_ = 0;
+  uint64_t acknowledged_ = 0;  // the number of the last acknowledged part
+  size_t sent_ = 0;            // how many of `parts_` are in flight
+  size_t waiting_ = 0;         // the bytes of `parts_`
+  size_t changes_ = 0;         // the bytes of `waiting_` that belong to changes
+  uint64_t lost_at_ = 0;       // the part number of the last ChangesDropped message
+  size_t lost_ = 0;            // the bytes of dropped changes that the peer doesn't know of
+  uint64_t received_ = 0;      // number of the last part that was handled
+  bool needs_ack_ = false;     // the peer has not been told `received_`
+  size_t unreported_ = 0;      // the bytes received since the last acknowledgement
+  std::string item_;           // the parts received so far of a split item
+};
+
+}  // namespace quoris::data
