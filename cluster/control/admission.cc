@@ -51,6 +51,9 @@ std::optional<Notice> refuse_older_release(const topology::ClusterMap& map,
   if (map.find_setting(topology::kRenamesSetting) != nullptr) {
     return refuse_older(peer, "doesn't know data format 6, which the nodes of this cluster hold");
   }
+  if (map.find_setting(topology::kOrderRulesSetting) != nullptr) {
+    return refuse_older(peer, "doesn't know the ACL rule strict-order, which this cluster uses");
+  }
   if (peer.version >= bus::kVersionAfterFirstRelease) return std::nullopt;
   if (topology::is_forming(map)) {
     return Notice{.reason = Refusal::not_ready,

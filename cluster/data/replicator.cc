@@ -80,7 +80,7 @@ std::optional<LocalRun> Replicator::begin_run(PartitionIndex partition, uint64_t
   if (!admission_.can_run_in_place(partition, is_read ? Level::one : write)) return std::nullopt;
   const Coordinator::Order order =
       coordinator_.order_of(partition, connection, at(partition).entry().epoch);
-  if (order == Coordinator::Order::blocked || order_.delays(connection)) return std::nullopt;
+  if (order == Coordinator::Order::blocked) return std::nullopt;
   if (context_.is_blocked(partition, is_read ? read : write)) return std::nullopt;
   context_.scheduler().note_command();
   access_sync_.note_used(partition);
@@ -98,6 +98,7 @@ void Replicator::settle_later(Command&& command, const LocalRun& run, Ended&& en
   const InPlaceRun in_place{.epoch = partition.entry().epoch,
                             .first = run.before + 1,
                             .last = std::max(after, run.before + 1)};
+  order_.add_started(command);
   partition.leadership().runner().await(
       run, coordinator_.adopt(std::move(command), in_place, after > run.before, std::move(ended)));
 }
@@ -450,7 +451,8 @@ void Replicator::run_next_anti_entropy() {
 
 bool Replicator::wants_turn() const {
   return context_.peers().has_work() || context_.scheduler().has_work() ||
-         !context_.mailbox().empty() || admission_.can_serve_deferred() || sequencer_.has_work();
+         !context_.mailbox().empty() || admission_.can_serve_deferred() || sequencer_.has_work() ||
+         order_.has_work();
 }
 
 void Replicator::run() {

@@ -41,8 +41,8 @@ inline constexpr uint64_t kLateRerunUs = 600'000;
   if (FaultPoints::installed == nullptr || request.command.is_read || !request.is_recorded) {
     return false;
   }
-  const bool has_overtaken = request.previous != nullptr && !request.previous->is_sent;
-  const bool is_second_run = request.was_lost && !request.is_in_doubt && request.next == nullptr;
+  const bool has_overtaken = request.previous != nullptr && !request.previous->is_sent();
+  const bool is_second_run = request.effect() == Effect::ran && request.next == nullptr;
   return (has_overtaken || is_second_run) && FaultPoints::installed->fires(kLostAnswerPoint);
 }
 

@@ -13,7 +13,7 @@
 namespace quoris::data {
 
 class Coordinator;
-struct OpenRequest;
+class OpenRequest;
 
 class Watcher {
  public:

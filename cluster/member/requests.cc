@@ -15,20 +15,41 @@ void Requests::abandon_reads(uint64_t connection) {
   replicator_.coordinator().abandon_reads(connection);
 }
 
-bool Requests::has_open_command(PartitionIndex partition, uint64_t connection) const {
-  return replicator_.coordinator().has_open_command(partition, connection) ||
-         replicator_.connection_order().has_transaction(connection);
+// --- the order of a connection -------------------------------------------------------------------
+
+bool Requests::may_start(uint64_t connection, const OrderedWork& work) {
+  return replicator_.connection_order().may_start(connection, work);
 }
 
-bool Requests::has_open_write(PartitionIndex partition, uint64_t connection) const {
-  return replicator_.coordinator().has_open_write(partition, connection) ||
-         replicator_.connection_order().has_transaction(connection);
+void Requests::await(uint64_t connection, const OrderedWork& work, std::function<void()> wake) {
+  replicator_.connection_order().await(connection, work, std::move(wake));
+}
+
+Ticket Requests::open(uint64_t connection, const OrderedWork& work, Ended&& resume) {
+  return replicator_.connection_order().open(connection, work, std::move(resume));
+}
+
+void Requests::note_answered(Ticket split_read) {
+  replicator_.connection_order().note_answered(split_read);
+}
+
+void Requests::close(Ticket ticket) { replicator_.connection_order().close(ticket); }
+
+void Requests::fail_held(uint64_t connection) {
+  replicator_.connection_order().fail_held(connection);
+}
+
+bool Requests::would_overtake(PartitionIndex partition, uint64_t connection, bool writes_only) {
+  return !may_start(connection, {.kind = Work::hint, .partition = partition}) ||
+         replicator_.coordinator().has_open_command(partition, connection, writes_only);
 }
 
 void Requests::note_hint(PartitionIndex partition, uint64_t connection) {
   replicator_.coordinator().give_up_reads(partition, connection);
-  replicator_.connection_order().note_unsettled(partition, connection);
+  replicator_.connection_order().note_unsettled(connection, partition, WriteRank::none);
 }
+
+// --- primaries -----------------------------------------------------------------------------------
 
 bool Requests::is_silent(PartitionIndex partition) const {
   return replicator_.is_silent(partition);
@@ -46,10 +67,11 @@ void Requests::prefetch(std::span<const PartitionIndex> partitions) const {
 
 // --- the local fast path -------------------------------------------------------------------------
 
-std::optional<LocalRun> Requests::begin_run(PartitionIndex partition, uint64_t connection,
+std::optional<LocalRun> Requests::begin_run(const OrderedWork& work, uint64_t connection,
                                             Level read, Level write, bool is_read) {
   if (QUORIS_FAULT_POINT("member: a local command is forwarded")) return std::nullopt;
-  return replicator_.begin_run(partition, connection, read, write, is_read);
+  if (!is_primary(work.partition) || !may_start(connection, work)) return std::nullopt;
+  return replicator_.begin_run(work.partition, connection, read, write, is_read);
 }
 
 bool Requests::is_settled(PartitionIndex partition, const LocalRun& run, uint64_t now_us) {

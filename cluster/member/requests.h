@@ -33,15 +33,32 @@ class Requests {
   // Drops the pending reads of a connection that has closed.
   void abandon_reads(uint64_t connection);
 
-  // Returns true if the connection has pending requests in the partition, other than WAIT's probes.
-  // Here and below, a transaction across partitions counts as a write in all of them.
-  [[nodiscard]] bool has_open_command(PartitionIndex partition, uint64_t connection) const;
-  // Returns true if the connection has a pending request in the partition that may write.
-  [[nodiscard]] bool has_open_write(PartitionIndex partition, uint64_t connection) const;
+  // --- the order of a connection -----------------------------------------------------------------
+  // Returns true if the work need not wait for its connection's earlier work. submit() asks itself.
+  [[nodiscard]] bool may_start(uint64_t connection, const OrderedWork& work);
+  // Calls `wake` at the end of a turn, once the connection's next command may start.
+  void await(uint64_t connection, const OrderedWork& work, std::function<void()> wake);
+
+  // Adds a command to its connection's open work, until close(). `resume` is called at the end of a
+  // turn. A message gets `done` when it may be published, or `refused` if it must fail. A split read
+  // gets `done` when it may use its responses, or `refused` if it must be sent again.
+  [[nodiscard]] Ticket open(uint64_t connection, const OrderedWork& work, Ended&& resume = {});
+  // Called when a split read has all its responses.
+  void note_answered(Ticket split_read);
+  void close(Ticket ticket);
+  // Refuses the connection's requests and messages that have not started.
+  void fail_held(uint64_t connection);
+
+  // Returns true if a hint or a read without the primary would overtake an earlier request. With
+  // `writes_only`, the reads that were already sent don't count.
+  [[nodiscard]] bool would_overtake(PartitionIndex partition, uint64_t connection,
+                                    bool writes_only);
   // Call it before storing a hint for the connection. The connection's pending reads are then not
   // resent, because they would see the later write.
-  // REQUIRES: !has_open_write().
+  // REQUIRES: !would_overtake(), at least for writes.
   void note_hint(PartitionIndex partition, uint64_t connection);
+
+  // --- primaries ---------------------------------------------------------------------------------
   // Returns true if the partition's primary is unreachable or has not answered for a while.
   [[nodiscard]] bool is_silent(PartitionIndex partition) const;
 
@@ -55,7 +72,7 @@ class Requests {
   // --- the local fast path -----------------------------------------------------------------------
   // Prepares a command to run at once on this node. Returns nothing if the caller must submit()
   // it instead, because this node is not the partition's primary or the command has to wait.
-  [[nodiscard]] std::optional<LocalRun> begin_run(PartitionIndex partition, uint64_t connection,
+  [[nodiscard]] std::optional<LocalRun> begin_run(const OrderedWork& work, uint64_t connection,
                                                   Level read, Level write, bool is_read);
 
   // Call it after running a command locally. Returns true if its reply may be sent now. Otherwise

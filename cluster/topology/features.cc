@@ -36,6 +36,8 @@ Release first_release_with(Feature feature) {
     case Feature::grant_metadata:
     case Feature::rerun_kill:
     case Feature::rename_mutation:
+    case Feature::sequenced_commands:
+    case Feature::order_rules:
       break;
   }
   return {.major_number = 0, .minor_number = 3};

@@ -16,17 +16,22 @@ struct Member;
 
 // Not persisted and not sent.
 enum class Feature : uint8_t {
-  node_health,      // reports about the data path, and degraded members in the map
-  host_domains,     // placement keeps the replicas of a partition on different hosts
-  partition_pins,   // partitions pinned to the replicas of the sequencer's partition
-  grant_metadata,   // lock grants that describe keys without their values
-  rerun_kill,       // SCRIPT KILL reaches a script that the sequencer keeps rerunning
-  rename_mutation,  // store::DataFormat::renames
+  node_health,         // reports about the data path, and degraded members in the map
+  host_domains,        // placement keeps the replicas of a partition on different hosts
+  partition_pins,      // partitions pinned to the replicas of the sequencer's partition
+  grant_metadata,      // lock grants that describe keys without their values
+  rerun_kill,          // SCRIPT KILL reaches a script that the sequencer keeps rerunning
+  rename_mutation,     // store::DataFormat::renames
+  sequenced_commands,  // ordinary commands may run at the sequencer, which is cheap for them
+  order_rules,         // the ACL rule strict-order
 };
 
 // Is set, for good, once a member has stored a rename mutation. Releases before 0.3.0 cannot
 // connect from then on.
 inline constexpr std::string_view kRenamesSetting = "rename-mutations";
+
+// The same, once a user of the map has had the rule strict-order.
+inline constexpr std::string_view kOrderRulesSetting = "acl-strict-order";
 
 [[nodiscard]] bool supports(const Member& member, Feature feature);
 

@@ -27,6 +27,8 @@ std::string_view to_string(RuleProblem problem) {
     case RuleProblem::not_a_level:
       return "Use any, one, quorum, all or strong, read:LEVEL,write:LEVEL, or default for what the "
              "setting 'consistency' says";
+    case RuleProblem::not_an_order:
+      return "Use yes, no, or default for what the setting 'strict-order' says";
     case RuleProblem::limits_databases:
       return "Limiting a user to some databases is not supported. Remove the rule to allow all "
              "databases, or limit the user by key patterns";

@@ -29,6 +29,7 @@ enum class RuleProblem : uint8_t {
   argument_of_subcommand,
   not_a_rate,
   not_a_level,
+  not_an_order,
   limits_databases,
 };
 

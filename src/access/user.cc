@@ -64,6 +64,7 @@ RuleOutcome User::apply(std::string_view rule, const RuleContext& context) {
   }
   if (const auto rate = value_of(rule, "rate")) return set_rate(*rate);
   if (const auto levels = value_of(rule, "consistency")) return set_levels(*levels);
+  if (const auto order = value_of(rule, "strict-order")) return set_strict_order(*order);
   return selectors_.front().apply(rule, context);
 }
 
@@ -121,6 +122,17 @@ RuleOutcome User::set_levels(std::string_view text) {
   const std::optional<UserLevels> levels = parse_levels(text);
   if (!levels) return RuleProblem::not_a_level;
   levels_ = *levels;
+  return std::nullopt;
+}
+
+RuleOutcome User::set_strict_order(std::string_view text) {
+  if (equals_ignoring_case(text, "default")) {
+    strict_order_.reset();
+  } else if (equals_ignoring_case(text, "yes") || equals_ignoring_case(text, "no")) {
+    strict_order_ = equals_ignoring_case(text, "yes");
+  } else {
+    return RuleProblem::not_an_order;
+  }
   return std::nullopt;
 }
 
@@ -242,6 +254,7 @@ std::string User::describe() const {
   for (const std::string& hash : passwords_) rules += " #" + hash;
   if (rate_ > 0) rules += fmt::format(" rate={}", rate_);
   if (levels_.names_any()) rules += " consistency=" + to_string(levels_);
+  if (strict_order_) rules += *strict_order_ ? " strict-order=yes" : " strict-order=no";
   rules += ' ' + selectors_.front().describe();
   for (const Selector& selector : selectors().subspan(1)) {
     rules += " (" + selector.describe() + ")";

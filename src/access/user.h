@@ -2,7 +2,7 @@
 //
 // The first selector is the user's own; others stand in brackets among the rules. Changed by rules
 // only, in Redis's words ("on", ">password", "+@read", "~cached:*", "(+set %W~new:*)"), and in two
-// of ours: "rate=100" and "consistency=one".
+// of ours: "rate=100", "consistency=one" and "strict-order=yes".
 // Source: the behaviour of redis-server 7.0.15.
 #pragma once
 
@@ -69,6 +69,11 @@ class User {
 
   [[nodiscard]] const UserLevels& levels() const { return levels_; }
 
+  // Empty if the setting `strict-order` decides.
+  [[nodiscard]] std::optional<bool> strict_order() const { return strict_order_; }
+
+  [[nodiscard]] bool has_order_rule() const { return strict_order_.has_value(); }
+
   // Releases that know neither can't read the user's line.
   [[nodiscard]] bool has_rate_or_levels() const { return rate_ > 0 || levels_.names_any(); }
 
@@ -96,6 +101,7 @@ class User {
   [[nodiscard]] RuleOutcome apply_password(std::string_view rule);
   [[nodiscard]] RuleOutcome set_rate(std::string_view text);
   [[nodiscard]] RuleOutcome set_levels(std::string_view text);
+  [[nodiscard]] RuleOutcome set_strict_order(std::string_view text);
   [[nodiscard]] RuleOutcome add_selector(std::string_view rules, const RuleContext& context);
   void reset(const RuleContext& context);
 
@@ -105,6 +111,7 @@ class User {
   Sanitize sanitize_ = Sanitize::unsaid;
   uint32_t rate_ = 0;
   UserLevels levels_;
+  std::optional<bool> strict_order_;
   std::vector<std::string> passwords_;  // hashes
   std::vector<Selector> selectors_;     // never empty
 };

@@ -14,6 +14,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/write_rank.h"
+
 namespace quoris::server {
 class NodeContext;  // what a node command sees; defined in src/server
 }
@@ -245,6 +247,7 @@ struct CommandSpec {
   std::span<const std::string_view> tips = {};
   CommandGroup group = CommandGroup::generic;
   Routing routing = Routing::node_local;
+  WriteRank rank = WriteRank::plain;  // counts only if the command may write
   Split split = Split::none;
   Merge merge = Merge::ok;
   BlindWrite blind_write = BlindWrite::none;

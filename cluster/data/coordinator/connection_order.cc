@@ -1,9 +1,9 @@
 #include "cluster/data/coordinator/connection_order.h"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/data/hints/hint_delivery.h"
@@ -14,62 +14,209 @@ namespace quoris::data {
 
 namespace {
 
-constexpr uint64_t kAfterAllRequests = std::numeric_limits<uint64_t>::max();
-
 // At this size the set of redirected scripts starts again. Each is then redirected once more.
 constexpr size_t kRedirectedScriptsMax = 10'000;
 
+// Up to this many requests between two transactions run at the sequencer too. Each change between
+// the sequencer and the primaries costs some round trips, in which the sequencer could run about
+// this many. With more, one node would do work that all could share.
+constexpr size_t kJoinedMax = 128;
+
 }  // namespace
 
-// --- submitting ---------------------------------------------------------------------------------
+// --- the lists ----------------------------------------------------------------------------------
 
-bool ConnectionOrder::has_transaction(uint64_t connection) const {
-  return (!connections_.empty() && connections_.contains(connection)) ||
-         coordinator_->has_lane(sequencer(), connection);
+ConnectionOrder::Connection* ConnectionOrder::find(uint64_t id) {
+  if (last_found_ != nullptr && last_found_->id == id) return last_found_;
+  const auto found = connections_.find(id);
+  return last_found_ = found == connections_.end() ? nullptr : &found->second;
 }
 
-bool ConnectionOrder::delays(uint64_t connection) const {
-  if (QUORIS_PLANTED("transactions: a command overtakes its connection's transaction"))
-    return false;
-  if (has_transaction(connection)) return true;
-  if (unsettled_.empty() || !coordinator_->is_unsettled(sequencer())) return false;
-  const auto unsettled = unsettled_.find(connection);
-  return unsettled != unsettled_.end() && unsettled->second.partitions.contains(sequencer());
+ConnectionOrder::Connection& ConnectionOrder::at(uint64_t id) {
+  if (Connection* const known = find(id)) return *known;
+  Connection& connection = connections_[id];
+  connection.id = id;
+  return connection;
 }
 
-void ConnectionOrder::choose_route(Command& command) const {
-  if (is_for_sequencer(command)) command.partition = sequencer();
+ConnectionOrder::Entry& ConnectionOrder::entry_of(Connection& connection, uint64_t number) {
+  QUORIS_ASSERT(number - connection.first_number < connection.entries.size());
+  return connection.entries[number - connection.first_number];
 }
+
+OrderedWork ConnectionOrder::work_of(const Command& command) const {
+  if (is_for_sequencer(command)) return {.kind = Work::transaction};
+  return {.kind = command.runs_script ? Work::script : Work::request,
+          .partition = command.partition,
+          .order = command.order};
+}
+
+// Returns the number of the entry's ticket.
+uint64_t ConnectionOrder::append(Connection& connection, Entry&& entry) {
+  const bool is_held = entry.state == State::held;
+  connection.open.add(entry.work, is_held);
+  connection.entries.push_back(std::move(entry));
+  if (is_held) schedule(connection);
+  return connection.first_number + connection.entries.size() - 1;
+}
+
+void ConnectionOrder::drop_ended(Connection& connection) {
+  while (!connection.entries.empty() && connection.entries.front().state == State::ended) {
+    connection.entries.pop_front();
+    ++connection.first_number;
+  }
+}
+
+void ConnectionOrder::schedule(Connection& connection) {
+  connection.has_waiting = true;
+  if (!std::exchange(connection.is_due, true)) due_.push_back(connection.id);
+}
+
+// --- adding work --------------------------------------------------------------------------------
 
 void ConnectionOrder::submit(Command&& command, Ended&& ended) {
-  const uint64_t connection = command.connection;
-  choose_route(command);
-  if (command.script != 0 || command.partition == sequencer()) QUORIS_REACHED(kSequencerUsed);
-  const bool waits = command.partition != sequencer()
-                         ? delays(connection)
-                         : connections_.contains(connection) || unsettled_.contains(connection) ||
-                               !predecessors(connection, true, kAfterAllRequests).empty();
-  if (!waits) [[likely]] {
+  Connection& connection = at(command.connection);
+  OrderedWork work = work_of(command);
+  if (command.script != 0 || work.kind == Work::transaction) QUORIS_REACHED(kSequencerUsed);
+  if (work.kind == Work::transaction) join_transactions(connection);
+  if (may_start(connection, work)) [[likely]] {
+    if (work.kind == Work::transaction) command.partition = sequencer();
+    // A probe of WAIT may outlive its command, so nothing waits for it.
+    if (!command.is_probe) {
+      command.ticket = append(connection, {.work = work, .state = State::started});
+    }
     return coordinator_->submit(std::move(command), std::move(ended));
   }
-  connections_[connection].held.push_back({std::move(command), std::move(ended)});
+  if (work.order.is_strict && may_be_sequenced(work)) {
+    QUORIS_REACHED("data: a strict request becomes a transaction");
+    work = {.kind = Work::transaction};
+  }
+  append(connection, {.work = work,
+                      .command = std::make_unique<Command>(std::move(command)),
+                      .ended = std::move(ended)});
 }
 
-void ConnectionOrder::note_unsettled(PartitionIndex partition, uint64_t connection) {
-  if (QUORIS_PLANTED("transactions: hints and uncertain writes are not awaited")) return;
-  Unsettled& unsettled = unsettled_[connection];
-  unsettled.partitions.insert(partition);
-  unsettled.noted_us = 0;
+void ConnectionOrder::add_started(Command& command) {
+  const OrderedWork work{.kind = command.runs_script ? Work::script : Work::request,
+                         .partition = command.partition,
+                         .order = command.order};
+  command.ticket = append(at(command.connection), {.work = work, .state = State::started});
+}
+
+Ticket ConnectionOrder::open(uint64_t connection, const OrderedWork& work, Ended&& resume) {
+  const State state = work.kind == Work::message ? State::held : State::started;
+  return {
+      .connection = connection,
+      .number = append(at(connection), {.work = work, .state = state, .ended = std::move(resume)})};
+}
+
+bool ConnectionOrder::may_be_sequenced(const OrderedWork& work) const {
+  const member::Sequencing sequencing = work.order.sequencing;
+  if (!work.is_for_partition() || sequencing == member::Sequencing::never) return false;
+  if (sequencing == member::Sequencing::always) return true;
+  const topology::Partition* const own = context_.entry(work.partition);
+  const topology::Partition* const first = context_.entry(sequencer());
+  return own != nullptr && first != nullptr &&
+         topology::contains(own->replicas, first->primary.node);
+}
+
+// Turns the requests between the last transaction and a new one into transactions, if all can be.
+void ConnectionOrder::join_transactions(Connection& connection) const {
+  Entry* const end = connection.entries.end();
+  Entry* first = end;
+  for (; first != connection.entries.begin() && first[-1].work.kind != Work::transaction; --first) {
+    const bool is_too_many = static_cast<size_t>(end - first) == kJoinedMax;
+    if (is_too_many || first[-1].state != State::held || !may_be_sequenced(first[-1].work)) return;
+  }
+  if (first == end || first == connection.entries.begin()) return;
+  QUORIS_REACHED("data: requests between transactions join them");
+  if (QUORIS_PLANTED("order: a transaction overtakes the requests that join it")) {
+    connection.open = {};
+  }
+  for (; first != end; ++first) first->work = {.kind = Work::transaction};
+}
+
+// A write behind a held write of the same key takes that one's rank, if it is higher. Otherwise each
+// pair in LPUSH a, LTRIM a, LPUSH b, LTRIM b would wait for the pair before it.
+void ConnectionOrder::inherit_rank(Connection& connection, size_t index) {
+  Order& own = connection.entries[index].work.order;
+  if (own.key == 0 || own.rank == WriteRank::none || own.rank >= WriteRank::push) return;
+  while (index-- > 0) {
+    const Entry& earlier = connection.entries[index];
+    if (earlier.work.order.key != own.key || earlier.work.order.rank == WriteRank::none) continue;
+    if (earlier.state == State::held) own.rank = std::max(own.rank, earlier.work.order.rank);
+    return;
+  }
+}
+
+// --- questions ----------------------------------------------------------------------------------
+
+bool ConnectionOrder::may_start(uint64_t connection, const OrderedWork& work) {
+  Connection* const known = find(connection);
+  return known == nullptr || may_start(*known, work);
+}
+
+bool ConnectionOrder::may_start(Connection& connection, const OrderedWork& work) {
+  for (const auto& [partition, unsettled] : connection.unsettled) {
+    if (must_follow(work, partition, unsettled)) return false;
+  }
+  if (connection.open.may_start(work)) return true;
+  if (!connection.is_stale || connection.has_waiting) return false;
+  scan(connection);  // nothing waits, so this only renews the summary
+  return connection.open.may_start(work);
+}
+
+void ConnectionOrder::await(uint64_t connection, const OrderedWork& work,
+                            std::function<void()> wake) {
+  Connection& waiting = at(connection);
+  waiting.awaited = work;
+  waiting.wake = std::move(wake);
+  waiting.has_waiting = true;
+  if (waiting.is_stale) schedule(waiting);
+}
+
+void ConnectionOrder::fail_held(uint64_t connection) {
+  Connection* const known = find(connection);
+  if (known == nullptr) return;
+  known->is_failing = true;
+  schedule(*known);
+}
+
+// --- ending work --------------------------------------------------------------------------------
+
+void ConnectionOrder::close(Ticket ticket) {
+  if (ticket.number == 0) return;
+  Connection& connection = at(ticket.connection);
+  Entry& entry = entry_of(connection, ticket.number);
+  entry.state = State::ended;
+  entry.ended = nullptr;
+  drop_ended(connection);
+  connection.is_stale = !connection.entries.empty();
+  if (!connection.is_stale) connection.open = {};
+  if (connection.has_waiting) schedule(connection);
+}
+
+void ConnectionOrder::on_ended(const Command& command, Outcome outcome) {
+  if (outcome == Outcome::uncertain) {
+    note_unsettled(command.connection, command.partition, command.order.rank);
+  }
+  close({.connection = command.connection, .number = command.ticket});
+}
+
+void ConnectionOrder::note_answered(Ticket split_read) {
+  Connection& connection = at(split_read.connection);
+  entry_of(connection, split_read.number).state = State::answered;
+  schedule(connection);
 }
 
 void ConnectionOrder::on_parked(const OpenRequest& request) {
   note_redirected(request.command.script);
-  Connection& connection = connections_[request.command.connection];
-  connection.parked.insert(request.id);
-  // Stop waiting for the rest of its lane, which can't end before the redirect.
-  std::erase_if(connection.awaited, [&](uint64_t id) {
-    return id >= request.id && coordinator_->partition_of(id) == request.command.partition;
-  });
+  Connection& connection = at(request.command.connection);
+  Entry& entry = entry_of(connection, request.command.ticket);
+  entry.state = State::parked;
+  entry.parked_id = request.id;
+  connection.open.add({.kind = Work::transaction}, true);
+  schedule(connection);
 }
 
 void ConnectionOrder::note_redirected(uint64_t script) {
@@ -77,15 +224,17 @@ void ConnectionOrder::note_redirected(uint64_t script) {
   scripts_.insert(script);
 }
 
-// --- waiting ------------------------------------------------------------------------------------
+// --- unsettled partitions -----------------------------------------------------------------------
 
-std::vector<uint64_t> ConnectionOrder::predecessors(uint64_t connection, bool is_transaction,
-                                                    uint64_t before) const {
-  if (!is_transaction) return coordinator_->open_transactions(connection);
-  if (QUORIS_PLANTED("transactions: a transaction overtakes its connection's commands")) return {};
-  std::vector<uint64_t> ids = coordinator_->open_commands(connection);
-  std::erase_if(ids, [before](uint64_t id) { return id >= before; });
-  return ids;
+void ConnectionOrder::note_unsettled(uint64_t connection, PartitionIndex partition,
+                                     WriteRank rank) {
+  if (QUORIS_PLANTED("transactions: hints and uncertain writes are not awaited")) return;
+  Unsettled& unsettled = at(connection).unsettled[partition];
+  if (rank != WriteRank::none && (unsettled.rank == WriteRank::none || rank < unsettled.rank)) {
+    unsettled.rank = rank;
+  }
+  unsettled.noted_us = 0;
+  unsettled.probe = 0;  // a probe in flight is ahead of this write
 }
 
 bool ConnectionOrder::is_unsettled(PartitionIndex partition) const {
@@ -93,108 +242,195 @@ bool ConnectionOrder::is_unsettled(PartitionIndex partition) const {
          (partition != sequencer() && context_.hint_delivery().hints().size() > 0);
 }
 
-bool ConnectionOrder::send_probes(uint64_t connection, bool is_transaction) {
-  const auto unsettled = unsettled_.find(connection);
-  if (unsettled == unsettled_.end()) return false;
-  std::vector<PartitionIndex> probed;
-  std::erase_if(unsettled->second.partitions, [&](PartitionIndex partition) {
-    if ((partition == sequencer()) == is_transaction) return false;
-    if (is_unsettled(partition)) probed.push_back(partition);
-    return true;
-  });
-  if (unsettled->second.partitions.empty()) unsettled_.erase(unsettled);
-  for (const PartitionIndex partition : probed) {
-    QUORIS_REACHED("data: a probe settles a hint or an uncertain write");
-    coordinator_->submit({.connection = connection,
-                          .partition = partition,
-                          .is_read = true,
-                          .content = context_.transactions().empty_request()},
-                         [this, connection, partition](Outcome outcome, std::string&& /*reply*/) {
-                           if (outcome == Outcome::done) return;
-                           note_unsettled(partition, connection);
-                           connections_[connection].has_probe_failed = true;
-                         });
-    connections_[connection].awaited.push_back(coordinator_->last_id());
-  }
-  return !probed.empty();
+bool ConnectionOrder::must_follow(const OrderedWork& work, PartitionIndex partition,
+                                  const Unsettled& unsettled) const {
+  if (work.kind > Work::message || !is_unsettled(partition)) return false;
+  // Within one lane, a cancellation or a hint is sent ahead of the next request.
+  if (work.kind == Work::transaction) return partition != sequencer();
+  if (work.is_for_partition() && work.partition == partition) return false;
+  if (partition == sequencer() || work.order.is_strict) return true;
+  return unsettled.rank != WriteRank::none && unsettled.rank < work.order.rank &&
+         !QUORIS_PLANTED("order: a write overtakes an uncertain write of a lower rank");
 }
 
-bool ConnectionOrder::step(uint64_t id, Connection& connection) {
-  std::vector<uint64_t>& awaited = connection.awaited;
-  while (!awaited.empty() && !coordinator_->partition_of(awaited.back())) awaited.pop_back();
-  if (!awaited.empty()) return false;
-  const bool is_parked = !connection.parked.empty();
-  if (!is_parked && connection.held.empty()) return false;
+bool ConnectionOrder::has_failed_probe(const Connection& connection,
+                                       const OrderedWork& work) const {
+  return std::ranges::any_of(connection.unsettled, [&](const auto& one) {
+    return one.second.has_probe_failed && must_follow(work, one.first, one.second);
+  });
+}
+
+bool ConnectionOrder::awaits_probes(Connection& connection, const OrderedWork& work) {
+  bool waits = false;
+  for (auto& [partition, unsettled] : connection.unsettled) {
+    if (!must_follow(work, partition, unsettled)) continue;
+    // A probe can't pass a parked script in its lane, whose redirect was a confirmed answer anyway.
+    const auto is_parked_there = [partition = partition](const Entry& one) {
+      return one.is_parked() && one.work.partition == partition;
+    };
+    if (std::ranges::any_of(connection.entries, is_parked_there)) continue;
+    if (unsettled.probe == 0) send_probe(connection, partition);
+    waits = true;
+  }
+  return waits;
+}
+
+void ConnectionOrder::send_probe(Connection& connection, PartitionIndex partition) {
+  QUORIS_REACHED("data: a probe settles a hint or an uncertain write");
+  const uint64_t probe = coordinator_->last_id() + 1;
+  connection.unsettled[partition].probe = probe;
+  const auto ended = [this, id = connection.id, partition, probe](Outcome outcome, std::string&&) {
+    Connection& owner = at(id);
+    schedule(owner);
+    const auto unsettled = owner.unsettled.find(partition);
+    if (unsettled == owner.unsettled.end() || unsettled->second.probe != probe) return;
+    unsettled->second.probe = 0;
+    unsettled->second.has_probe_failed = true;
+    if (outcome == Outcome::done) owner.unsettled.erase(unsettled);
+  };
+  coordinator_->submit({.connection = connection.id,
+                        .partition = partition,
+                        .is_read = true,
+                        .content = context_.transactions().empty_request()},
+                       ended);
+}
+
+// --- starting held work -------------------------------------------------------------------------
+
+void ConnectionOrder::try_start(Connection& connection, size_t index, Callbacks& callbacks) {
+  Entry& entry = connection.entries[index];
   // Another call of the same script may have been redirected while this one waited.
-  if (!is_parked) choose_route(connection.held.front().command);
-  const uint64_t parked = is_parked ? *connection.parked.begin() : kAfterAllRequests;
+  if (entry.work.kind == Work::script) entry.work = work_of(*entry.command);
+  const OpenWork& ahead = connection.open;
+  if (!ahead.has(Work::transaction) && !std::exchange(entry.has_final_rank, true) &&
+      ahead.is_slot_held(entry.work)) {
+    inherit_rank(connection, index);
+  }
+  const bool has_failed = connection.is_failing || has_failed_probe(connection, entry.work);
+  if (!has_failed && (!ahead.may_start(entry.work) || awaits_probes(connection, entry.work)))
+    return;
+  const std::unique_ptr<Command> command = std::move(entry.command);
+  if (command == nullptr || has_failed) {
+    entry.state = command == nullptr ? State::started : State::ended;
+    callbacks.emplace_back([ended = std::move(entry.ended), has_failed] {
+      ended(has_failed ? Outcome::refused : Outcome::done, {});
+    });
+    return;
+  }
+  QUORIS_REACHED("data: a held request starts");
+  entry.state = command->is_probe ? State::ended : State::started;
+  if (!command->is_probe) command->ticket = connection.first_number + index;
+  if (entry.work.kind == Work::transaction) {
+    command->partition = sequencer();
+    command->key.clear();  // replicas can't answer for the sequencer
+    command->has_keys = false;
+  }
+  coordinator_->submit(std::move(*command), std::move(entry.ended));
+}
+
+void ConnectionOrder::try_redirect(Connection& connection, Entry& entry, Callbacks& callbacks) {
+  const uint64_t id = entry.parked_id;
   // The primary refuses the lane's later requests only while it believes that the script is open.
   // One that is still in flight when the script ends could run, or be refused, out of order.
-  if (is_parked && coordinator_->has_sent_successor(parked) &&
+  if (coordinator_->has_sent_successor(id) &&
       !QUORIS_PLANTED("transactions: a redirect doesn't wait for requests in flight")) {
     QUORIS_REACHED("data: a redirect waits for a request in flight");
-    return false;
+    return next_turn_.push_back(connection.id);
   }
-  const bool is_transaction = is_parked || connection.held.front().command.partition == sequencer();
-  const bool has_failed = std::exchange(connection.has_probe_failed, false);
-  if (!has_failed) {
-    awaited = predecessors(id, is_transaction, parked);
-    if (!awaited.empty()) return false;
-    // A probe can't pass a parked request in its lane. Its own redirect was a confirmed answer.
-    if (is_parked) forget_parked_partitions(id, connection);
-    if (send_probes(id, is_transaction)) return false;
-  }
-  if (is_parked) {
-    connection.parked.erase(parked);
-    awaited.push_back(parked);
-    if (has_failed) {
-      coordinator_->end_parked(parked, Outcome::refused, {});
-    } else {
-      coordinator_->redirect(parked);
-    }
-    return true;
-  }
-  Held next = std::move(connection.held.front());
-  connection.held.pop_front();
-  if (has_failed) {
-    next.ended(Outcome::refused, {});
-  } else {
-    coordinator_->submit(std::move(next.command), std::move(next.ended));
-  }
-  return true;
+  const OrderedWork copy{.kind = Work::transaction};
+  if (!connection.open.may_start(copy)) return;
+  const bool has_failed = has_failed_probe(connection, copy);
+  if (!has_failed && awaits_probes(connection, copy)) return;
+  entry.state = State::redirected;
+  if (!has_failed) return coordinator_->redirect(id);
+  callbacks.emplace_back([this, id] { coordinator_->end_parked(id, Outcome::refused, {}); });
 }
 
-void ConnectionOrder::forget_parked_partitions(uint64_t id, const Connection& connection) {
-  const auto unsettled = unsettled_.find(id);
-  if (unsettled == unsettled_.end()) return;
-  for (const uint64_t parked : connection.parked) {
-    if (const auto partition = coordinator_->partition_of(parked)) {
-      unsettled->second.partitions.erase(*partition);
+// Split reads end in their order. If one is sent again, so are the later ones, or they could show
+// older data than it does.
+void ConnectionOrder::resume_split_reads(Connection& connection) {
+  bool must_repeat = false;
+  const uint64_t end = connection.first_number + connection.entries.size();
+  for (uint64_t number = connection.first_number; number < end;
+       number = std::max(number + 1, connection.first_number)) {
+    Entry& read = entry_of(connection, number);
+    const Work kind = read.work.kind;
+    if (read.state == State::ended || (kind != Work::split_read && kind != Work::batched_read)) {
+      continue;
     }
+    if (read.state != State::answered && !must_repeat) return;
+    read.state = State::started;
+    read.work.kind = Work::split_read;  // a repeated read is never batched
+    Ended resume = std::move(read.ended);
+    resume(must_repeat ? Outcome::refused : Outcome::done, {});
+    if (number < connection.first_number || entry_of(connection, number).state == State::ended) {
+      continue;
+    }
+    entry_of(connection, number).ended = std::move(resume);
+    connection.is_stale = true;
+    if (QUORIS_PLANTED("server: a batched read is repeated behind a later one")) continue;
+    must_repeat = true;
   }
+}
+
+// Renews the connection's summary, and starts what the summary of its predecessors allows.
+void ConnectionOrder::scan(Connection& connection) {
+  Callbacks callbacks;
+  connection.open = {};
+  connection.is_stale = connection.has_waiting = false;
+  for (size_t i = 0; i < connection.entries.size(); ++i) {
+    Entry& entry = connection.entries[i];
+    if (entry.state == State::held) try_start(connection, i, callbacks);
+    if (entry.state == State::parked) try_redirect(connection, entry, callbacks);
+    if (entry.state == State::ended) continue;
+    connection.open.add(entry.work, entry.state == State::held);
+    if (entry.is_parked()) connection.open.add({.kind = Work::transaction}, true);
+    if (entry.state != State::started) connection.has_waiting = true;
+  }
+  drop_ended(connection);
+  connection.is_failing = false;
+  // A failed probe fails the work that has waited for it. Later single-partition writes go ahead,
+  // or one partition's outage would fail the connection's writes to all others.
+  for (auto& [partition, unsettled] : connection.unsettled) {
+    if (std::exchange(unsettled.has_probe_failed, false)) unsettled.rank = WriteRank::none;
+  }
+  if (connection.wake != nullptr && connection.open.may_start(connection.awaited)) {
+    callbacks.push_back(std::exchange(connection.wake, nullptr));
+  }
+  if (connection.wake != nullptr) connection.has_waiting = true;
+  for (const auto& callback : callbacks) callback();
 }
 
 void ConnectionOrder::advance() {
-  for (auto next = connections_.begin(); next != connections_.end();) {
-    Connection& connection = next->second;
-    while (step(next->first, connection)) {
+  for (const uint64_t id : std::exchange(next_turn_, {})) schedule(at(id));
+  // Callbacks may make more connections due.
+  for (size_t i = 0; i < due_.size(); ++i) {  // NOLINT(modernize-loop-convert): `due_` grows
+    Connection& connection = at(due_[i]);
+    if (connection.open.has(Work::split_read) || connection.open.has(Work::batched_read)) {
+      resume_split_reads(connection);
     }
-    const bool is_idle =
-        connection.held.empty() && connection.parked.empty() && connection.awaited.empty();
-    next = is_idle ? connections_.erase(next) : std::next(next);
+    connection.is_due = false;
+    scan(connection);
   }
+  due_.clear();
 }
 
 void ConnectionOrder::prune() {
   const uint64_t now_us = context_.now_us();
   const bool has_hints = context_.hint_delivery().hints().size() > 0;
-  for (auto next = unsettled_.begin(); next != unsettled_.end();) {
-    Unsettled& unsettled = next->second;
-    if (unsettled.noted_us == 0) unsettled.noted_us = now_us;
-    std::erase_if(unsettled.partitions, [this](PartitionIndex one) { return !is_unsettled(one); });
-    const bool is_old = now_us > unsettled.noted_us + member::timing().uncertain_write_ttl_us;
-    const bool is_over = unsettled.partitions.empty() || (is_old && !has_hints);
-    next = is_over ? unsettled_.erase(next) : std::next(next);
+  last_found_ = nullptr;
+  for (auto next = connections_.begin(); next != connections_.end();) {
+    Connection& connection = next->second;
+    for (auto& [partition, unsettled] : connection.unsettled) {
+      if (unsettled.noted_us == 0) unsettled.noted_us = now_us;
+    }
+    std::erase_if(connection.unsettled, [&](const auto& one) {
+      const bool is_old = now_us > one.second.noted_us + member::timing().uncertain_write_ttl_us;
+      return !is_unsettled(one.first) || (is_old && !has_hints);
+    });
+    const bool is_idle =
+        connection.entries.empty() && connection.unsettled.empty() && !connection.has_waiting;
+    next = is_idle ? connections_.erase(next) : std::next(next);
   }
 }
 

@@ -1,47 +1,60 @@
-// ConnectionOrder: keeps a connection's order between its transactions and its other requests.
+// ConnectionOrder: the one owner of a connection's order across partitions.
 //
-// Requests to different partitions may overtake one another, but a transaction is a barrier. It is
-// submitted when the connection's earlier requests have ended, and later ones wait for it.
-// Transactions follow each other without waiting.
+// Each connection has one list of its open work, in the order in which the client sent it. A request
+// is *held* there until the order table (order_table.h) lets it start. From then on its lane
+// (lanes.h) keeps the order within the partition. The server asks the same table before it runs a
+// command, stores a hint or publishes a message.
 //
 // A write that ended as uncertain, or was stored as a hint, may still be on its way. Its partition
-// is *unsettled* for that connection, and must answer a probe before the next barrier is crossed.
+// is *unsettled* for that connection, and must answer a probe before work that follows it starts.
 //
 // A script that needs another partition is redirected by its primary. It stays parked in its lane
 // while a copy runs at the sequencer. This node then sends that script to the sequencer at once.
-// docs/protocol.md, "Transactions".
+// docs/protocol.md, "Order of a connection".
 #pragma once
 
 #include <cstdint>
-#include <deque>
+#include <functional>
 #include <map>
-#include <set>
+#include <memory>
 #include <unordered_map>
 #include <unordered_set>
 #include <vector>
 
+#include "base/vector_queue.h"
 #include "cluster/data/context.h"
 #include "cluster/data/coordinator/coordinator.h"
+#include "cluster/data/coordinator/order_table.h"
 
 namespace quoris::data {
 
+using member::Ticket;
+
+// member::Requests describes the methods that the server calls.
 class ConnectionOrder {
  public:
   // The constructor only stores `coordinator`, so it may be built later.
   ConnectionOrder(Context& context, Coordinator* coordinator)
       : context_(context), coordinator_(coordinator) {}
 
+  // --- the server
   void submit(Command&& command, Ended&& ended);
+  // Adds a command that has run in place to its connection's list, and sets its ticket.
+  void add_started(Command& command);
+  [[nodiscard]] Ticket open(uint64_t connection, const OrderedWork& work, Ended&& resume);
+  void note_answered(Ticket split_read);
+  void close(Ticket ticket);
 
-  // Returns true if the connection has a transaction that has not ended.
-  [[nodiscard]] bool has_transaction(uint64_t connection) const;
-  // Returns true if a request for a partition would have to wait.
-  [[nodiscard]] bool delays(uint64_t connection) const;
+  [[nodiscard]] bool may_start(uint64_t connection, const OrderedWork& work);
+  void await(uint64_t connection, const OrderedWork& work, std::function<void()> wake);
+  void fail_held(uint64_t connection);
 
-  void note_unsettled(PartitionIndex partition, uint64_t connection);
-  // Called when the coordinator has parked a request.
+  // --- the coordinator
+  void on_ended(const Command& command, Outcome outcome);
   void on_parked(const OpenRequest& request);
+  void note_unsettled(uint64_t connection, PartitionIndex partition, WriteRank rank);
 
+  // --- redirected scripts
   [[nodiscard]] bool is_redirected(uint64_t script) const { return scripts_.contains(script); }
 
   void note_redirected(uint64_t script);
@@ -51,50 +64,98 @@ class ConnectionOrder {
            (command.script != 0 && is_redirected(command.script));
   }
 
-  // Submits the requests that need not wait any longer. Call it after requests have ended.
+  // --- the turn
+  [[nodiscard]] bool has_work() const { return !due_.empty(); }
+
+  // Starts the work that need not wait any longer. Call it after requests have ended.
   void advance();
-  // Forgets the partitions that have settled without a probe.
+  // Forgets idle connections, and the partitions that have settled without a probe.
   void prune();
 
  private:
-  struct Held {
-    Command command;
-    Ended ended;
+  enum class State : uint8_t {
+    held,
+    started,
+    answered,    // a split read has all its responses
+    parked,      // a script waits to be sent to the sequencer
+    redirected,  // its copy is at the sequencer
+    ended,
   };
 
-  // A connection with requests that wait here or are parked.
-  struct Connection {
-    std::deque<Held> held;
-    std::set<uint64_t> parked;
-    std::vector<uint64_t> awaited;  // requests that must end before anything else happens
-    bool has_probe_failed = false;
+  struct Entry {
+    OrderedWork work;
+    State state = State::held;
+    bool has_final_rank = false;
+    uint64_t parked_id = 0;
+    std::unique_ptr<Command> command = {};  // of a held request
+    Ended ended = {};  // of a held request; resumes a held message or a split read
+
+    [[nodiscard]] bool is_parked() const {
+      return state == State::parked || state == State::redirected;
+    }
   };
 
   struct Unsettled {
-    std::set<PartitionIndex> partitions;
-    uint64_t noted_us = 0;
+    WriteRank rank = WriteRank::none;  // the lowest among the uncertain writes
+    uint64_t noted_us = 0;             // set by prune()
+    uint64_t probe = 0;                // the id of the probe in flight
+    bool has_probe_failed = false;
   };
+
+  struct Connection {
+    uint64_t id = 0;
+    VectorQueue<Entry> entries;  // the first one has not ended
+    uint64_t first_number = 1;   // its ticket
+    OpenWork open;               // a summary of `entries`
+    bool is_stale = false;       // `open` may include work that has ended
+    bool has_waiting = false;    // something here needs advance() once work has ended
+    bool is_due = false;         // the connection is in `due_`
+    bool is_failing = false;     // the next scan fails all held work
+    std::map<PartitionIndex, Unsettled> unsettled;
+    OrderedWork awaited;  // the connection's next command, if `wake` is set
+    std::function<void()> wake;
+  };
+
+  // Callbacks may add work, so they run after a connection's list has been scanned.
+  using Callbacks = std::vector<std::function<void()>>;
 
   [[nodiscard]] PartitionIndex sequencer() const {
     return member::sequencer_of(context_.partitions());
   }
 
-  // Addresses the command to the sequencer if its script has been redirected before.
-  void choose_route(Command& command) const;
-  // Returns the open requests, with ids below `before`, that a request of this kind must follow.
-  [[nodiscard]] std::vector<uint64_t> predecessors(uint64_t connection, bool is_transaction,
-                                                   uint64_t before) const;
+  [[nodiscard]] Connection* find(uint64_t id);
+  [[nodiscard]] Connection& at(uint64_t id);
+  [[nodiscard]] static Entry& entry_of(Connection& connection, uint64_t number);
+  [[nodiscard]] OrderedWork work_of(const Command& command) const;
+  uint64_t append(Connection& connection, Entry&& entry);
+  static void drop_ended(Connection& connection);
+  void schedule(Connection& connection);
+
+  [[nodiscard]] bool may_start(Connection& connection, const OrderedWork& work);
+  [[nodiscard]] bool may_be_sequenced(const OrderedWork& work) const;
+  void join_transactions(Connection& connection) const;
+  static void inherit_rank(Connection& connection, size_t index);
+
   [[nodiscard]] bool is_unsettled(PartitionIndex partition) const;
-  // Probes the unsettled partitions that a request of this kind must follow. Returns false if none.
-  bool send_probes(uint64_t connection, bool is_transaction);
-  void forget_parked_partitions(uint64_t id, const Connection& connection);
-  // Takes one step for a connection. Returns false if it has to wait.
-  bool step(uint64_t id, Connection& connection);
+  [[nodiscard]] bool must_follow(const OrderedWork& work, PartitionIndex partition,
+                                 const Unsettled& unsettled) const;
+  [[nodiscard]] bool has_failed_probe(const Connection& connection, const OrderedWork& work) const;
+  // Probes the unsettled partitions that the work must follow. Returns false if there are none.
+  [[nodiscard]] bool awaits_probes(Connection& connection, const OrderedWork& work);
+  void send_probe(Connection& connection, PartitionIndex partition);
+
+  void scan(Connection& connection);
+  void try_start(Connection& connection, size_t index, Callbacks& callbacks);
+  void try_redirect(Connection& connection, Entry& entry, Callbacks& callbacks);
+  static void resume_split_reads(Connection& connection);
 
   Context& context_;
   Coordinator* coordinator_;
-  std::map<uint64_t, Connection> connections_;
-  std::unordered_map<uint64_t, Unsettled> unsettled_;
+  std::unordered_map<uint64_t, Connection> connections_;
+  Connection* last_found_ = nullptr;
+  std::vector<uint64_t> due_;  // the connections that advance() scans
+  // The connections whose parked script waits for a refusal, which ends nothing in their list.
+  std::vector<uint64_t> next_turn_;
   std::unordered_set<uint64_t> scripts_;
 };
 

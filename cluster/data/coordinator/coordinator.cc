@@ -23,11 +23,6 @@ constexpr uint8_t kFailoversMax = 2;
 // this size it is sent at once, so that idle partitions' result tables can drop the reply.
 constexpr size_t kLargeReplyBytes = 2048;
 
-void set_sent(OpenRequest& request, bool is_sent) {
-  if (std::exchange(request.is_sent, is_sent) == is_sent) return;
-  request.lane->unsent = is_sent ? request.lane->unsent - 1 : request.lane->unsent + 1;
-}
-
 // Returns true if a later request of the same lane has ended, and may have run.
 bool is_passed(const OpenRequest& request) {
   return request.attempt > 0 && request.id < request.lane->executed;
@@ -39,7 +34,7 @@ bool is_batched(const OpenRequest& request) { return !request.command.batched.em
 // it before that one has ended would only add work to an overloaded node.
 bool awaits_room(const OpenRequest& request) {
   const OpenRequest* const previous = request.previous;
-  return request.not_before_us != 0 && previous != nullptr && previous->is_sent &&
+  return request.not_before_us != 0 && previous != nullptr && previous->is_sent() &&
          previous->sent_us <= request.sent_us;
 }
 
@@ -61,7 +56,8 @@ void note_executed(const OpenRequest& request) {
   if (lane.unsent == 0) return;
   // This request has overtaken the earlier ones that were refused, so forbid them to run.
   for (OpenRequest* earlier = request.previous; earlier != nullptr; earlier = earlier->previous) {
-    if (!earlier->is_sent && !earlier->is_lost && earlier->attempt > 0) earlier->may_run = false;
+    const bool is_refused = earlier->state() == Attempt::queued || earlier->is_parked();
+    if (is_refused && earlier->attempt > 0) earlier->may_run = false;
   }
 }
 
@@ -88,7 +84,7 @@ void Coordinator::submit(Command&& command, Ended&& ended) {
   if (is_early && may_agree(lane)) request.not_before_us = now_us + member::timing().retry_delay_us;
   pump(lane, now_us);
   // A batched read is never sent later, because its connection's next one could overtake it.
-  if (is_batched(request) && !request.is_sent) request.is_given_up = true;
+  if (is_batched(request) && !request.is_sent()) request.lower(Demand::given_up);
   if (is_early) ask_replicas(lane);
 }
 
@@ -108,10 +104,10 @@ uint64_t Coordinator::adopt(Command&& command, const InPlaceRun& run, bool has_c
   set_timeout(command);
   OpenRequest& request = lanes_.add(std::move(command), std::move(ended));
   request.in_place = run;
-  request.has_changed = has_changed;
+  if (has_changed && !request.command.is_read) request.effect_if_lost = Effect::in_doubt;
   request.attempt = 1;
   request.epoch = run.epoch;
-  set_sent(request, true);
+  request.set_state(Attempt::in_place);
   return request.id;
 }
 
@@ -126,12 +122,12 @@ void Coordinator::pump(Lane& lane, uint64_t now_us) {
   // later ones wait until the last sent one has an outcome.
   OpenRequest* last_sent = lane.last;
   size_t behind = 0;
-  for (; last_sent != nullptr && !last_sent->is_sent; last_sent = last_sent->previous) ++behind;
+  for (; last_sent != nullptr && !last_sent->is_sent(); last_sent = last_sent->previous) ++behind;
   if (last_sent != nullptr) {
     const bool is_settled = last_sent->epoch == entry->epoch;
     if (!is_settled && !QUORIS_PLANTED("data: a request overtakes those of the last epoch")) return;
     const auto waits = [&](const OpenRequest& one) {
-      return one.id < last_sent->id && !one.is_sent && !one.is_given_up;
+      return one.id < last_sent->id && !one.is_sent() && !one.is_given_up();
     };
     if (behind < lane.unsent && has_any(&lane, waits)) return;
   }
@@ -149,8 +145,8 @@ bool Coordinator::needs_lookup(const OpenRequest& request) const {
 
 bool Coordinator::try_send(OpenRequest& request, const topology::Partition& entry,
                            uint64_t now_us) {
-  if (request.is_parked) return false;
-  if (request.is_given_up || (is_batched(request) && request.attempt > 0)) return true;
+  if (request.is_parked()) return false;
+  if (request.is_given_up() || (is_batched(request) && request.attempt > 0)) return true;
   if (now_us < request.not_before_us || awaits_room(request)) return false;
   // tick() will fail a blocked or unsendable request. Later requests must wait for that outcome.
   if (is_blocked(request) || is_stranded(request, &entry)) return false;
@@ -165,8 +161,8 @@ bool Coordinator::try_send(OpenRequest& request, const topology::Partition& entr
 }
 
 bool Coordinator::is_stranded(const OpenRequest& request, const topology::Partition* entry) const {
-  if (request.is_sent || request.attempt == 0) return false;
-  if (is_passed(request) && !request.was_lost) {
+  if (request.is_sent() || request.attempt == 0) return false;
+  if (is_passed(request) && request.effect() == Effect::none) {
     return !QUORIS_PLANTED("data: a request is asked again behind a later one");
   }
   if (!needs_lookup(request)) return false;
@@ -203,14 +199,16 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
       // A lost write may rerun unless a later request has completed at QUORUM or above.
       const bool may_redo = !command.is_read && request.id > request.lane->confirmed;
       if (is_passed(request) && !may_redo) request.may_run = false;
-      request.may_be_seen = request.is_in_doubt && request.may_run && is_passed(request);
+      if (request.is_in_doubt()) {
+        request.set_effect(request.may_run && is_passed(request) ? Effect::seen : Effect::in_doubt);
+      }
       info.lookup = Lookup{.in_place = request.in_place,
                            .first_epoch = request.first_epoch,
                            .may_run = request.may_run};
     }
   }
   if (request.attempt > 0) QUORIS_REACHED("data: a request is sent again");
-  if (std::exchange(request.is_lost, false)) ++retries_;
+  if (request.state() == Attempt::lost) ++retries_;
   if (request.first_epoch == Epoch{0}) request.first_epoch = entry.epoch;
   request.is_recorded = request.is_recorded && is_retryable;
   request.attempt = message.attempt;
@@ -218,9 +216,9 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
   request.executor = entry.primary;
   request.sent_us = now_us;
   request.outdated_us = request.not_before_us = 0;
-  request.executor_busy_us = request.suspected_us = 0;
-  request.met_blocked_executor = request.awaits_link = false;
-  set_sent(request, true);
+  request.executor_busy_us = request.suspected_us = request.blocked_us = 0;
+  request.effect_if_lost = command.is_read ? Effect::ran : Effect::in_doubt;
+  request.set_state(Attempt::sent);
   request.position = delegate_.send(entry.primary.node, message);
   command.content = std::move(message.content);
   command.attachments = std::move(message.attachments);
@@ -233,9 +231,10 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
   // found no such attempt, and no later request (such as a read at ONE) can have seen its change.
   const bool is_excluded = outcome == Outcome::overtaken && !is_passed(request);
   if (outcome == Outcome::overtaken) outcome = Outcome::refused;
-  if (outcome != Outcome::done && request.is_in_doubt && !is_excluded) outcome = Outcome::uncertain;
+  if (outcome != Outcome::done && request.is_in_doubt() && !is_excluded)
+    outcome = Outcome::uncertain;
   // An error such as -OOM would deny a write that the client may have read already.
-  if (request.may_be_seen && (outcome != Outcome::done || reply.starts_with('-'))) {
+  if (request.effect() == Effect::seen && (outcome != Outcome::done || reply.starts_with('-'))) {
     outcome = Outcome::uncertain;
     reply.clear();
   }
@@ -245,7 +244,6 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
   if (outcome == Outcome::uncertain) {
     Unsettled& unsettled = unsettled_[command.partition];
     unsettled = {.epoch = std::max(unsettled.epoch, request.epoch), .last_id = lanes_.last_id()};
-    delegate_.on_unsettled(command.partition, command.connection);
     if (Watcher::installed != nullptr) {
       Watcher::installed->on_uncertain(*this, request, lanes_.last_id());
     }
@@ -260,6 +258,7 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
   if (request.agreement != nullptr && request.agreement->has_seen_difference()) [[unlikely]] {
     delegate_.report_difference(command.partition, command.content);
   }
+  delegate_.on_ended(command, outcome);
   const Ended ended = std::move(request.ended);
   if (Lane* const lane = lanes_.remove(request)) pump(*lane);
   if (large_id != 0 && lanes_.floor(partition) > large_id) {
@@ -273,13 +272,13 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
 void Coordinator::on_answer(Answer&& answer) {
   QUORIS_PEER_INVARIANT(answer.id <= lanes_.last_id());
   OpenRequest* const request = lanes_.find(answer.id);
-  if (request == nullptr || !request->is_sent || request->attempt != answer.attempt) return;
+  if (request == nullptr || !request->is_sent() || request->attempt != answer.attempt) return;
   // A connection's requests are never open in two epochs, because two primaries can't keep order.
   QUORIS_INVARIANT(request->lane->last->epoch <= request->epoch);
   if (answer.outcome == Outcome::pending) return restart_timeouts(*request->lane);
   if (answer.outcome == Outcome::refused) return on_refused(*request);
   // A read that was given up may have seen a later hint of its connection.
-  if (request->is_given_up && request->command.is_read && !request->waits_in_place()) {
+  if (request->is_given_up() && request->command.is_read && !request->waits_in_place()) {
     return end(*request, Outcome::refused);
   }
   if (answer.outcome == Outcome::uncertain) return on_uncertain(*request);
@@ -301,7 +300,7 @@ void Coordinator::on_answer(Answer&& answer) {
 void Coordinator::on_refused(OpenRequest& request) {
   // Don't resend a batched read, or a command that ran locally: its refusal means a timeout.
   if (request.waits_in_place() || is_batched(request)) return end(request, Outcome::refused);
-  set_sent(request, false);
+  request.set_state(Attempt::queued);
   const topology::Partition* entry = delegate_.entry(request.command.partition);
   if (entry != nullptr && entry->epoch == request.epoch) {
     request.not_before_us = delegate_.now_us() + member::timing().retry_delay_us;
@@ -325,23 +324,23 @@ void Coordinator::on_uncertain(OpenRequest& request) {
 
 void Coordinator::park(OpenRequest& request) {
   // No attempt has changed anything, or the primary would have found its result.
-  request.is_in_doubt = false;
-  if (request.command.script == 0 || request.is_given_up) return end(request, Outcome::refused);
-  set_sent(request, false);
-  request.is_parked = true;
+  if (request.effect() == Effect::in_doubt) request.set_effect(Effect::ran);
+  if (request.command.script == 0 || request.is_given_up()) return end(request, Outcome::refused);
+  request.set_state(Attempt::parked);
   delegate_.on_parked(request);
 }
 
 bool Coordinator::has_sent_successor(uint64_t id) {
   // Search from the end, because refusals arrive in order.
   const OpenRequest* later = lanes_.find(id)->lane->last;
-  while (later->id > id && !later->is_sent) later = later->previous;
+  while (later->id > id && !later->is_sent()) later = later->previous;
   return later->id > id;
 }
 
 void Coordinator::redirect(uint64_t id) {
   Command copy = lanes_.find(id)->command;
   copy.partition = sequencer_;
+  copy.ticket = 0;
   copy.timeout_us = delegate_.timeouts().transaction_us();
   submit(std::move(copy), [this, id](Outcome outcome, std::string&& reply) {
     end_parked(id, outcome, std::move(reply));
@@ -354,12 +353,12 @@ void Coordinator::end_parked(uint64_t id, Outcome outcome, std::string&& reply) 
   for (OpenRequest* later = request.next; later != nullptr; later = later->next) {
     later->not_before_us = 0;
     // The script may still run, and these requests must not overtake it.
-    if (outcome == Outcome::uncertain) later->is_given_up = true;
+    if (outcome == Outcome::uncertain) later->lower(Demand::given_up);
   }
   // The next call of the same script needs no attempt at the primary.
   OpenRequest* const next = request.next;
-  if (next != nullptr && next->command.script == request.command.script && !next->is_sent &&
-      !next->is_parked && !next->was_lost && !next->is_given_up) {
+  if (next != nullptr && next->command.script == request.command.script &&
+      next->state() == Attempt::queued && next->effect() == Effect::none && !next->is_given_up()) {
     park(*next);
   }
   end(request, outcome, std::move(reply));
@@ -369,38 +368,35 @@ void Coordinator::end_parked(uint64_t id, Outcome outcome, std::string&& reply) 
 
 void Coordinator::lose(OpenRequest& request) {
   if (!take_back(request)) return retry(request);
-  set_sent(request, false);
+  if (request.is_sent()) request.set_state(Attempt::queued);
   ++request.attempt;  // a late answer to the old attempt is ignored
   pump(*request.lane);
 }
 
 void Coordinator::retry(OpenRequest& request) {
   const Command& command = request.command;
-  const bool may_have_changed = !request.waits_in_place() || request.has_changed;
-  if (may_have_changed && !command.is_read) {
-    request.is_in_doubt = true;
+  request.raise(request.effect_if_lost);
+  if (request.effect_if_lost == Effect::in_doubt) {
     request.lane->written = std::max(request.lane->written, request.id);
   }
   // The request may be the long command that has blocked its primary and caused the failover. A
   // retry would block the next primary too.
-  const bool is_endless =
-      (request.met_blocked_executor && command.runs_script && !command.is_read) ||
-      request.suspected_us > request.sent_us + command.timeout_us;
+  const bool is_endless = (request.blocked_us != 0 && command.runs_script && !command.is_read) ||
+                          request.suspected_us > request.sent_us + command.timeout_us;
   const bool is_unsafe =
       !command.is_read && !request.is_recorded && !QUORIS_PLANTED("data: a write is sent twice");
   // A request of a closed connection is not retried: it might pop an element that nobody receives.
-  if (is_endless || is_unsafe || request.is_abandoned || command.content.empty() ||
+  if (is_endless || is_unsafe || request.demand() != Demand::wanted || command.content.empty() ||
       is_batched(request)) {
     return end(request, Outcome::refused);
   }
-  set_sent(request, false);
-  request.is_lost = request.was_lost = true;
+  request.set_state(Attempt::lost);
   ++request.attempt;  // a late answer to the old attempt is ignored
   pump(*request.lane);
 }
 
 bool Coordinator::take_back(OpenRequest& request) {
-  if (!request.is_sent) return true;
+  if (!request.is_sent()) return true;
   if (!delegate_.take_back(request.command.partition, request.executor, request.position))
     return false;
   QUORIS_REACHED("data: a request is taken back before it has left");
@@ -411,7 +407,7 @@ bool Coordinator::take_back(OpenRequest& request) {
 // refuses waiting requests once it learns of the new epoch, which may be later than this node.
 bool Coordinator::is_lost(OpenRequest& request, const topology::Partition& entry,
                           uint64_t working_us) {
-  if (!request.is_sent) return false;
+  if (!request.is_sent()) return false;
   if (delegate_.is_busy(request.executor.node)) {
     request.executor_busy_us = delegate_.now_us();
     if (request.command.runs_script || !delegate_.runs_script(request.executor.node)) {
@@ -420,7 +416,7 @@ bool Coordinator::is_lost(OpenRequest& request, const topology::Partition& entry
   }
   if (entry.epoch == request.epoch || entry.primary == request.executor) {
     if (delegate_.is_blocked(request.command.partition, Level::one))
-      request.met_blocked_executor = true;
+      request.blocked_us = delegate_.now_us();
     return false;
   }
   const uint64_t now_us = delegate_.now_us();
@@ -430,8 +426,12 @@ bool Coordinator::is_lost(OpenRequest& request, const topology::Partition& entry
       delegate_.is_current(request.executor) || delegate_.is_busy(request.executor.node);
   const bool was_busy_here =
       now_us > working_us + request.held_us + member::timing().unlinked_silence_us;
-  if (!is_there && (was_busy_here || request.executor_busy_us != 0)) request.awaits_link = true;
-  if (request.awaits_link) return now_us > request.outdated_us + member::timing().reconnect_wait_us;
+  if (!is_there && (was_busy_here || request.executor_busy_us != 0)) {
+    request.set_state(Attempt::reconnecting);
+  }
+  if (request.state() == Attempt::reconnecting) {
+    return now_us > request.outdated_us + member::timing().reconnect_wait_us;
+  }
   if (is_there) return now_us > request.outdated_us + member::timing().linked_silence_us;
   return now_us > request.sent_us + member::timing().unlinked_silence_us;
 }
@@ -453,14 +453,14 @@ void Coordinator::look_again() {
 
 void Coordinator::give_up_batched_reads() {
   lanes_.for_each([](OpenRequest& request) {
-    if (is_batched(request)) request.is_given_up = true;
+    if (is_batched(request)) request.lower(Demand::given_up);
   });
 }
 
 void Coordinator::on_restart(NodeNumber node, BootNumber boot) {
   std::vector<uint64_t> lost;
   lanes_.for_each([&](const OpenRequest& request) {
-    if (request.is_sent && request.executor.node == node && request.executor.boot < boot) {
+    if (request.is_sent() && request.executor.node == node && request.executor.boot < boot) {
       lost.push_back(request.id);
     }
   });
@@ -472,7 +472,9 @@ void Coordinator::on_withdrawn(const topology::Primary& executor,
   lanes_.for_each([&](OpenRequest& request) {
     const bool is_within =
         request.position > withdrawal.after && request.position <= withdrawal.last;
-    if (is_within && request.executor == executor) set_sent(request, false);
+    if (is_within && request.executor == executor && request.is_sent()) {
+      request.set_state(Attempt::queued);
+    }
   });
 }
 
@@ -484,7 +486,7 @@ bool Coordinator::is_blocked(const OpenRequest& request) const {
 
 bool Coordinator::is_delayed_batch(const OpenRequest& request) const {
   return is_batched(request) &&
-         (!request.is_sent || delegate_.is_silent(request.command.partition));
+         (!request.is_sent() || delegate_.is_silent(request.command.partition));
 }
 
 void Coordinator::set_timeout(Command& command) const {
@@ -512,7 +514,7 @@ void Coordinator::extend(OpenRequest& request, const topology::Partition& entry,
           ? latest_us
           : std::min(latest_us, request.due_us + delegate_.paused_us(request.command.partition));
   // Keep extending the deadline during the bounded wait for the link, so that a retry has time.
-  if (request.is_sent && request.awaits_link) request.due_us = latest_us;
+  if (request.state() == Attempt::reconnecting) request.due_us = latest_us;
   const topology::Primary before = std::exchange(request.awaited, entry.primary);
   const bool has_new_primary = before != entry.primary && before.node != NodeNumber{0};
   if (!has_new_primary && !has_new_lock_taker_) return;
@@ -532,21 +534,21 @@ void Coordinator::tick() {
   const topology::Primary last_taker = std::exchange(lock_taker_, delegate_.lock_taker());
   has_new_lock_taker_ = last_taker != lock_taker_ && last_taker.node != NodeNumber{0};
   lanes_.for_each([&](OpenRequest& request) {
-    if (request.is_parked) parked.insert(request.lane);
-    if (request.waits_in_place() || request.is_parked) return;
+    if (request.is_parked()) parked.insert(request.lane);
+    if (request.waits_in_place() || request.is_parked()) return;
     // A sent request keeps its deadline, because the parked one waits for its outcome.
-    if (parked.contains(request.lane) && !request.is_sent) {
+    if (parked.contains(request.lane) && !request.is_sent()) {
       request.due_us = working_us + request.command.timeout_us;
     }
     if (request.previous == nullptr) ask_replicas(*request.lane);
     const topology::Partition* entry = delegate_.entry(request.command.partition);
     if (entry != nullptr) extend(request, *entry, working_us);
-    if (request.is_given_up || working_us > request.due_us || is_stranded(request, entry) ||
-        is_delayed_batch(request) || (!request.is_sent && is_blocked(request))) {
+    if (request.is_given_up() || working_us > request.due_us || is_stranded(request, entry) ||
+        is_delayed_batch(request) || (!request.is_sent() && is_blocked(request))) {
       over.push_back(request.id);
     } else if (entry != nullptr && is_lost(request, *entry, working_us)) {
       lost.push_back(request.id);
-    } else if (entry != nullptr && request.is_sent && request.epoch != entry->epoch) {
+    } else if (entry != nullptr && request.is_sent() && request.epoch != entry->epoch) {
       unsettled.insert(request.lane);
     }
   });
@@ -562,9 +564,9 @@ void Coordinator::give_up(const std::vector<uint64_t>& ids) {
   std::map<std::pair<PartitionIndex, NodeNumber>, std::vector<uint64_t>> cancelled;
   for (const uint64_t id : ids) {
     OpenRequest& request = *lanes_.find(id);
-    request.is_given_up = true;
+    request.lower(Demand::given_up);
     if (take_back(request)) continue;
-    request.is_in_doubt = true;
+    request.raise(Effect::in_doubt);
     cancelled[{request.command.partition, request.executor.node}].push_back(id);
   }
   for (auto& [where, some] : cancelled) {
@@ -573,51 +575,24 @@ void Coordinator::give_up(const std::vector<uint64_t>& ids) {
   }
   for (const uint64_t id : ids) {
     OpenRequest& request = *lanes_.find(id);
-    const bool is_busy = !request.is_in_doubt && is_blocked(request);
+    const bool is_busy = !request.is_in_doubt() && is_blocked(request);
     end(request, is_busy ? Outcome::busy : Outcome::refused);
   }
 }
 
 // --- connections --------------------------------------------------------------------------------
 
-bool Coordinator::has_open_command(PartitionIndex partition, uint64_t connection) const {
-  return has_any(lanes_.find(partition, connection),
-                 [](const OpenRequest& one) { return !one.command.is_probe; });
-}
-
-bool Coordinator::has_open_write(PartitionIndex partition, uint64_t connection) const {
-  return has_any(lanes_.find(partition, connection),
-                 [](const OpenRequest& one) { return !one.command.is_read; });
-}
-
-std::vector<uint64_t> Coordinator::open_transactions(uint64_t connection) const {
-  std::vector<uint64_t> ids;
-  const Lane* const lane = lanes_.find(sequencer_, connection);
-  for (const OpenRequest* one = first_of(lane); one != nullptr; one = one->next)
-    ids.push_back(one->id);
-  return ids;
-}
-
-std::vector<uint64_t> Coordinator::open_commands(uint64_t connection) const {
-  std::vector<uint64_t> ids;
-  size_t lanes_left = lanes_.count_max(connection) - (has_lane(sequencer_, connection) ? 1 : 0);
-  for (size_t i = 0; lanes_left > 0 && i < std::min<size_t>(lanes_.partitions(), raw(sequencer_));
-       ++i) {
-    const auto partition = static_cast<PartitionIndex>(i);
-    const Lane* const lane =
-        lanes_.has_any(partition) ? lanes_.find(partition, connection) : nullptr;
-    if (lane != nullptr) --lanes_left;
-    for (const OpenRequest* one = first_of(lane); one != nullptr; one = one->next) {
-      if (!one->command.is_probe) ids.push_back(one->id);
-    }
-  }
-  return ids;
+bool Coordinator::has_open_command(PartitionIndex partition, uint64_t connection,
+                                   bool writes_only) const {
+  return has_any(lanes_.find(partition, connection), [writes_only](const OpenRequest& one) {
+    return writes_only ? !one.command.is_read : !one.command.is_probe;
+  });
 }
 
 void Coordinator::give_up_reads(PartitionIndex partition, uint64_t connection) {
   const Lane* const lane = lanes_.find(partition, connection);
   for (OpenRequest* one = first_of(lane); one != nullptr; one = one->next) {
-    if (one->command.is_read) one->is_given_up = true;
+    if (one->command.is_read) one->lower(Demand::given_up);
   }
 }
 
@@ -625,15 +600,14 @@ void Coordinator::abandon_reads(uint64_t connection) {
   for (size_t i = 0; i < lanes_.partitions(); ++i) {
     const Lane* const lane = lanes_.find(static_cast<PartitionIndex>(i), connection);
     for (OpenRequest* one = first_of(lane); one != nullptr; one = one->next) {
-      one->is_abandoned = true;
-      if (one->command.is_read) one->is_given_up = true;
+      one->lower(one->command.is_read ? Demand::given_up : Demand::abandoned);
     }
   }
   // A lone transaction that is delayed may be a pop, whose element nobody would receive.
   OpenRequest* const lone = first_of(lanes_.find(sequencer_, connection));
   if (lone != nullptr && lone->next == nullptr &&
       delegate_.now_us() >= lone->sent_us + member::timing().pending_notice_interval_us) {
-    lone->is_given_up = true;
+    lone->lower(Demand::given_up);
   }
 }
 
@@ -676,7 +650,7 @@ void Coordinator::ask_replicas(Lane& lane) {
 void Coordinator::on_replica_read_reply(NodeNumber from, ReplicaReadReply answer) {
   QUORIS_PEER_INVARIANT(answer.position.synced == answer.where.epoch);
   OpenRequest* const request = lanes_.find(answer.id);
-  if (request == nullptr || request->agreement == nullptr || request->is_given_up) return;
+  if (request == nullptr || request->agreement == nullptr || request->is_given_up()) return;
   if (request->previous != nullptr || !may_agree(*request->lane)) return;
   const PartitionIndex partition = request->command.partition;
   const topology::Partition* entry = delegate_.entry(partition);

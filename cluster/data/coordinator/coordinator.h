@@ -75,8 +75,8 @@ class Coordinator {
     // Returns the sequencer's process if its locks may delay requests, and otherwise node 0.
     [[nodiscard]] virtual topology::Primary lock_taker() const { return {}; }
 
-    // Called when a write has ended as uncertain.
-    virtual void on_unsettled(PartitionIndex /*partition*/, uint64_t /*connection*/) {}
+    // Called when a request ends, before its callback.
+    virtual void on_ended(const Command& /*command*/, Outcome /*outcome*/) {}
 
     // Called when a script was redirected. It waits for redirect() or end_parked().
     virtual void on_parked(const OpenRequest& /*request*/) {}
@@ -120,9 +120,9 @@ class Coordinator {
   void tick();
 
   // --- connections ------------------------------------------------------------------------------
-  // Returns true if the lane has a request that is not a probe.
-  [[nodiscard]] bool has_open_command(PartitionIndex partition, uint64_t connection) const;
-  [[nodiscard]] bool has_open_write(PartitionIndex partition, uint64_t connection) const;
+  // Returns true if the lane has a write or, unless `writes_only`, a read that is not a probe.
+  [[nodiscard]] bool has_open_command(PartitionIndex partition, uint64_t connection,
+                                      bool writes_only) const;
   // Makes the lane's reads fail at the next tick instead of being retried. They must not see a hint
   // that the connection is about to write.
   void give_up_reads(PartitionIndex partition, uint64_t connection);
@@ -130,15 +130,7 @@ class Coordinator {
   // A delayed transaction is cancelled if it is the connection's only one.
   void abandon_reads(uint64_t connection);
 
-  // --- transactions (transactions/connection_order.h) --------------------------------------------
-  [[nodiscard]] bool has_lane(PartitionIndex partition, uint64_t connection) const {
-    return lanes_.has_any(partition) && lanes_.find(partition, connection) != nullptr;
-  }
-
-  // These return the ids of the connection's open requests to the sequencer, or to partitions.
-  [[nodiscard]] std::vector<uint64_t> open_transactions(uint64_t connection) const;
-  [[nodiscard]] std::vector<uint64_t> open_commands(uint64_t connection) const;
-
+  // --- for ConnectionOrder -----------------------------------------------------------------------
   // Returns nothing if the request has ended.
   [[nodiscard]] std::optional<PartitionIndex> partition_of(uint64_t id) {
     const OpenRequest* const request = lanes_.find(id);

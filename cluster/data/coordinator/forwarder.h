@@ -56,8 +56,8 @@ class Forwarder final : public Coordinator::Delegate {
   void report_difference(PartitionIndex partition, std::string_view content) override;
   [[nodiscard]] topology::Primary lock_taker() const override;
 
-  void on_unsettled(PartitionIndex partition, uint64_t connection) override {
-    order_.note_unsettled(partition, connection);
+  void on_ended(const Command& command, Outcome outcome) override {
+    order_.on_ended(command, outcome);
   }
 
   void on_parked(const OpenRequest& request) override { order_.on_parked(request); }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/assert.h"
 #include "base/free_list.h"
 
 namespace quoris::data {
@@ -20,7 +21,38 @@ Node& allocate_node() {
   return *std::construct_at(spare);
 }
 
+bool is_legal(Attempt from, Attempt to) {
+  switch (to) {
+    case Attempt::queued:
+    case Attempt::lost:
+      return from >= Attempt::sent;
+    case Attempt::parked:
+      return from == Attempt::queued || from == Attempt::sent || from == Attempt::reconnecting;
+    case Attempt::sent:
+      return from == Attempt::queued || from == Attempt::lost;
+    case Attempt::reconnecting:
+      return from == Attempt::sent || from == Attempt::reconnecting;
+    case Attempt::in_place:
+      return from == Attempt::queued;
+  }
+  return false;
+}
+
 }  // namespace
+
+void OpenRequest::set_state(Attempt state) {
+  QUORIS_ASSERT(is_legal(state_, state));
+  if (!is_sent()) --lane->unsent;
+  state_ = state;
+  if (!is_sent()) ++lane->unsent;
+}
+
+void OpenRequest::set_effect(Effect effect) {
+  // Only a primary's lookup removes doubt, and one step at a time.
+  QUORIS_ASSERT(effect >= effect_ || (is_in_doubt() && raw(effect) + 1 == raw(effect_)));
+  if (effect == Effect::seen) QUORIS_ASSERT(is_in_doubt());
+  effect_ = effect;
+}
 
 Lanes::~Lanes() {
   for (const OpenRequests& requests : by_partition_) {
@@ -37,7 +69,6 @@ OpenRequest& Lanes::add(member::Command&& command, member::Ended&& ended) {
     lane->partition = command.partition;
     lane->connection = command.connection;
     lanes_.insert(*lane);
-    ++lane_counts_[lane->connection % kLaneCounters];
   }
   OpenRequests& requests = by_partition_[raw(command.partition)];
   OpenRequest& request = allocate_node<OpenRequest>();
@@ -61,7 +92,7 @@ Lane* Lanes::remove(OpenRequest& request) {
   (request.next != nullptr ? request.next->previous : lane->last) = request.previous;
   (request.older != nullptr ? request.older->newer : requests.oldest) = request.newer;
   (request.newer != nullptr ? request.newer->older : requests.newest) = request.older;
-  if (!request.is_sent) --lane->unsent;
+  if (!request.is_sent()) --lane->unsent;
   by_id_.erase(request);
   // Free the command's memory, because the request object is kept for reuse.
   [[maybe_unused]] const member::Command command = std::move(request.command);
@@ -70,7 +101,6 @@ Lane* Lanes::remove(OpenRequest& request) {
   FreeList<OpenRequest, kSpareRequests>::put(&request);
   if (lane->first != nullptr) return lane;
   lanes_.erase(*lane);
-  --lane_counts_[lane->connection % kLaneCounters];
   FreeList<Lane, kSpareRequests>::put(lane);
   return nullptr;
 }

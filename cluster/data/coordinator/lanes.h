@@ -4,6 +4,7 @@
 // Ids grow with every request. A partition's *floor* is its lowest open id. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -19,7 +20,33 @@ namespace quoris::data {
 
 struct Lane;
 
-struct OpenRequest {
+// Where a request's latest attempt is. Attempts in the first three states are not at a primary.
+enum class Attempt : uint8_t {
+  queued,        // not sent yet, refused, or withdrawn
+  lost,          // it got no answer, and a retry is queued
+  parked,        // a redirected script, which holds back the rest of its lane
+  sent,          // the primary's answer is awaited
+  reconnecting,  // the same, but the link to the primary timed out behind a long command
+  in_place,      // it has run directly on this node, and waits at the ReplyGate
+};
+
+// What the attempts that got no answer may have done.
+enum class Effect : uint8_t {
+  none,      // there is no such attempt
+  ran,       // one may have run, but has changed nothing
+  in_doubt,  // one may have changed something
+  seen,      // and a later read at ONE may have seen that change
+};
+
+// Whether the client still needs an outcome. It only goes down this list.
+enum class Demand : uint8_t {
+  wanted,
+  abandoned,  // its connection has closed, so a lost attempt is not retried
+  given_up,   // it is not sent again, and the next tick ends it
+};
+
+class OpenRequest {
+ public:
   uint64_t id = 0;
   member::Command command;
   member::Ended ended;
@@ -28,29 +55,20 @@ struct OpenRequest {
   uint32_t attempt = 0;
   std::optional<InPlaceRun> in_place;  // the first attempt, if it ran directly on this node
   Epoch first_epoch{0};                // the epoch of the first attempt that was sent
-  bool has_changed = false;            // the first, local attempt changed data
   bool is_recorded = true;             // all attempts went to nodes that have result tables
-  bool is_in_doubt = false;            // an attempt may have changed something
-  bool is_given_up = false;
-  bool is_parked = false;     // a redirected script, which holds back the rest of its lane
-  bool was_lost = false;      // some attempt got no answer and may have run
-  bool may_run = true;        // false if a retry may only fetch an earlier attempt's result
-  bool may_be_seen = false;   // a later read at ONE may have seen the change of a lost attempt
-  bool is_abandoned = false;  // its connection has closed
-  topology::Primary awaited;  // the primary at the last tick
-  uint8_t failovers = 0;      // how many failovers have extended the deadline
+  bool may_run = true;                 // false if a retry may only fetch an earlier result
+  topology::Primary awaited;           // the primary at the last tick
+  uint8_t failovers = 0;               // how many failovers have extended the deadline
 
   // --- the last attempt
-  bool is_sent = false;
-  bool is_lost = false;  // the attempt may have run; false if it was refused
-  bool met_blocked_executor = false;
-  bool awaits_link = false;  // the link to the primary timed out behind a long command
+  Effect effect_if_lost = Effect::ran;
   Epoch epoch{0};
   topology::Primary executor;
   uint64_t position = 0;  // the attempt's position in the send queue, for take_back()
   uint64_t sent_us = 0;
   uint64_t executor_busy_us = 0;  // when the primary was last seen busy; 0 if never
   uint64_t suspected_us = 0;      // the same, unless it was running another request's script
+  uint64_t blocked_us = 0;        // when a script was last seen to block the primary; 0 if never
   uint64_t outdated_us = 0;       // when a tick first saw a newer epoch; 0 if none has
 
   // --- time
@@ -75,8 +93,34 @@ struct OpenRequest {
     std::default_delete<OpenRequest>()(request);
   }
 
-  // Returns true if the request has run in place, and waits at this node's ReplyGate.
-  [[nodiscard]] bool waits_in_place() const { return in_place && attempt == 1 && is_sent; }
+  // --- states. Each setter asserts that the transition is legal.
+  [[nodiscard]] Attempt state() const { return state_; }
+
+  [[nodiscard]] Effect effect() const { return effect_; }
+
+  [[nodiscard]] Demand demand() const { return demand_; }
+
+  void set_state(Attempt state);
+  void set_effect(Effect effect);
+
+  void raise(Effect effect) { set_effect(std::max(effect_, effect)); }
+
+  void lower(Demand demand) { demand_ = std::max(demand_, demand); }
+
+  [[nodiscard]] bool is_sent() const { return state_ >= Attempt::sent; }
+
+  [[nodiscard]] bool waits_in_place() const { return state_ == Attempt::in_place; }
+
+  [[nodiscard]] bool is_parked() const { return state_ == Attempt::parked; }
+
+  [[nodiscard]] bool is_in_doubt() const { return effect_ >= Effect::in_doubt; }
+
+  [[nodiscard]] bool is_given_up() const { return demand_ == Demand::given_up; }
+
+ private:
+  Attempt state_ = Attempt::queued;
+  Effect effect_ = Effect::none;
+  Demand demand_ = Demand::wanted;
 };
 
 struct Lane {
@@ -133,15 +177,6 @@ class Lanes {
     });
   }
 
-  // Returns how many lanes the connection may have at most.
-  [[nodiscard]] size_t count_max(uint64_t connection) const {
-    return lane_counts_[connection % kLaneCounters];
-  }
-
-  [[nodiscard]] bool has_any(PartitionIndex partition) const {
-    return raw(partition) < by_partition_.size() && by_partition_[raw(partition)].oldest != nullptr;
-  }
-
   // Returns the lowest id of the partition that has not ended. REQUIRES: it has had a request.
   [[nodiscard]] uint64_t floor(PartitionIndex partition) const {
     const OpenRequest* const oldest = by_partition_[raw(partition)].oldest;
@@ -165,8 +200,6 @@ class Lanes {
   [[nodiscard]] size_t partitions() const { return by_partition_.size(); }
 
  private:
-  static constexpr size_t kLaneCounters = 4096;
-
   struct OpenRequests {
     OpenRequest* oldest = nullptr;
     OpenRequest* newest = nullptr;
@@ -175,8 +208,6 @@ class Lanes {
   std::vector<OpenRequests> by_partition_;  // owns the requests, and through them the lanes
   ChainedTable<OpenRequest> by_id_;
   ChainedTable<Lane> lanes_;
-  // The number of lanes by connection, where many connections share each counter.
-  std::vector<uint32_t> lane_counts_ = std::vector<uint32_t>(kLaneCounters);
   uint64_t last_id_ = 0;
 };
 

@@ -10,6 +10,7 @@
 #include "base/attachment.h"
 #include "base/consistency.h"
 #include "base/ids.h"
+#include "cluster/member/contract/order.h"
 
 namespace quoris::member {
 
@@ -89,6 +90,8 @@ struct Command {
   // Identifies the scripts of a command that its primary may redirect to the sequencer; else 0.
   uint64_t script = 0;
   bool runs_script = false;  // the command is a script or a MULTI with one, so it may never end
+  Order order = {};
+  uint64_t ticket = 0;  // set by the coordinator: the entry in its connection's list
 };
 
 // Receives a command's outcome. The event loop calls this callback later, never during submit().

@@ -522,6 +522,7 @@ constexpr auto kStreamCommandRows = std::to_array<CommandSpec>({
      .tips = kNondeterministicTips,
      .group = CommandGroup::stream,
      .routing = Routing::one_slot,
+     .rank = WriteRank::push,
      .since = "5.0.0",
      .complexity = "O(1); O(N) more when it trims, N being the entries that go",
      .summary = "Adds an entry to the end of a stream, which is made if it is not there.",

@@ -41,7 +41,7 @@ void Backpressure::enforce_window(Session& session) {
   if (used < kWindowShareMin || window_used_ + used < window) [[likely]]
     return;
   // The REPLICAOF link can't slow its source down, and would only fall behind.
-  if (session.output().is_full || session.is_source) return;
+  if (session.is_waiting() || session.is_source) return;
   if (QUORIS_PLANTED("overload: a full window pauses no client")) return;
   QUORIS_REACHED("server: the window pauses a client");
   ++pauses_;

@@ -31,9 +31,13 @@ class Backpressure {
     for (const std::string_view argument : arguments) bytes += argument.size();
     if (bytes >= ReplyQueue::kChargedMin) [[unlikely]]
       replies_.charge(session, bytes);
+    after_publishing(session);
+    if (command_cost_ > 0) enforce_window(session);
+  }
+
+  void after_publishing(Session& session) {
     if (replication_.take_congested_notification()) [[unlikely]]
       stop_publisher(session);
-    if (command_cost_ > 0) enforce_window(session);
   }
 
   // Counts a request as open. Returns its cost, which must be passed to close_request() at its end.

@@ -104,13 +104,6 @@ void Clients::wake(Session& session) {
   mark_ready(session);                   // commands that came meanwhile
 }
 
-void Clients::note_request_ended(SessionId id, uint32_t Session::*open) {
-  Session* const session = find(id);
-  if (session == nullptr || --(session->*open) > 0) return;
-  if (std::exchange(session->awaits_requests, false)) wake(*session);
-  if (session->drops_output()) note_closed(*session);
-}
-
 void Clients::reap() {
   std::vector<SessionId> closed;
   closed.swap(closed_);

@@ -68,9 +68,6 @@ class Clients final : public StreamAcceptor {
   // end, or when all that a client sent before it hung up has run.
   void note_closed(Session& session) { closed_.push_back(session.id()); }
 
-  // Decrements the session's counter `open`. At 0 it wakes a command that waits for the requests.
-  void note_request_ended(SessionId id, uint32_t Session::*open);
-
   [[nodiscard]] bool has_closed() const { return !closed_.empty(); }
 
   // Destroys the sessions whose connections are closed. REQUIRES: no command runs.

@@ -35,11 +35,11 @@ Runtime& Session::runtime() const { return connections_.runtime_; }
 
 bool Session::has_backlog() const {
   // Only reading shows that a client has hung up while its blocking command is under way.
-  const bool awaits_pop = output_.is_on_hold && last_command != nullptr &&
+  const bool awaits_pop = (awaits_requests || output_.is_on_hold) && last_command != nullptr &&
                           last_command->has(command::blocking) &&
                           reader_.buffered() < kReadPerTurnMax;
-  return progress.is_behind || ((progress.is_paused || output_.is_full) && !awaits_pop) ||
-         awaits_requests;
+  return progress.is_behind ||
+         ((progress.is_paused || output_.is_full || awaits_requests) && !awaits_pop);
 }
 
 // The more clients there are, the less each may read ahead of the commands that have run.
@@ -129,7 +129,8 @@ void Session::on_closed() {
 
 bool Session::has_unfinished_commands() const {
   // The commands of a deleted user must not run: its sessions have become the default user's.
-  if (awaits_exec && !is_inner && (authenticated || !close_dropping_)) return true;
+  const bool has_local_work = awaits_exec || held_messages > 0;
+  if (has_local_work && !is_inner && (authenticated || !close_dropping_)) return true;
   if (close_dropping_) return false;
   if (open_writes > 0) return true;  // a failover retries only the writes of existing sessions
   const bool may_wait_for_ever = postponed_ || is_blocked() || awaits_replicas;

@@ -219,12 +219,12 @@ class Session final : public StreamHandler, public Caller {
   // Limits of rates have counted its next command already, which had to wait since.
   bool has_counted_next = false;
 
-  // In a cluster: its writes that are not yet answered at their level. Counted by the Driver.
+  // In a cluster: its writes that are not yet answered at their level, and its messages that wait
+  // for them. The Driver counts both, and the session outlives its connection until they end.
   uint32_t open_writes = 0;
-  uint32_t open_split_reads = 0;    // reads that may have to be repeated (split_read_order.h)
-  uint32_t open_batched_reads = 0;  // those of them that have one request per primary
-  // Its next command waits for those writes, because it publishes a message, or for those reads.
-  bool awaits_requests = false;
+  uint32_t held_messages = 0;
+  bool awaits_requests = false;  // its next command waits for the order of its connection
+  bool strict_order = false;     // CONSISTENCY ORDER STRICT
 
   Progress progress;
 

@@ -31,9 +31,9 @@ class CommandRouter {
                                      std::span<const std::string_view> arguments, PlannedKey key,
                                      resp::ReplyWriter& reply) = 0;
 
-  // Returns true if the command is a split read that may follow the session's open ones.
-  [[nodiscard]] virtual bool may_follow_split_reads(const Session& session,
-                                                    const command::Command& command) const = 0;
+  // Returns true if the command must wait for its connection's earlier ones. The session is then
+  // paused until they have ended. `command` is null if it is unknown.
+  [[nodiscard]] virtual bool holds_back(Session& session, const command::Command* command) = 0;
 
   // Returns true if this node is the primary for a planned key. The next finish_prefetching() then
   // prefetches the partition's state.

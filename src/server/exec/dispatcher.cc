@@ -109,16 +109,6 @@ bool has_write(Session& session, const command::Command& command) {
   return (flags & command::write) != 0;
 }
 
-// Returns true for PUBLISH, SPUBLISH, and an EXEC that contains one of them.
-bool publishes_now(Session& session, const command::Command& command) {
-  const auto publishes = [](const command::Command* one) {
-    return one->spec->channels == command::ChannelUse::publish;
-  };
-  if (!session.in_multi()) return publishes(&command);
-  return (is_exec(command) || command.has(command::traces)) &&
-         std::ranges::any_of(session.transaction()->queue, publishes, &QueuedCommand::command);
-}
-
 // A session's own command runs: messages to the session come before its reply, never within it.
 class ReplyBehindMessages {
  public:
@@ -233,6 +223,10 @@ bool Dispatcher::execute(const Planned& planned) {
 
 bool Dispatcher::run(const Planned& planned) {
   Session& session = *planned.session;
+  if (session.open_slots() > 0 && exec_.routing() != nullptr &&
+      exec_.routing()->holds_back(session, planned.command)) {
+    return false;
+  }
   const bool muted = session.muted();
   resp::ReplyWriter reply(muted ? discarded_ : session.out(), session.protocol);
 
@@ -242,18 +236,9 @@ bool Dispatcher::run(const Planned& planned) {
   session.last_command = is_known ? planned.command : nullptr;
   if (!refused(planned, reply)) {
     const command::Command& command = *planned.command;
-
-    // A subscriber who is told of a change must be able to read it. The REPLICAOF link does not
-    // wait: it would fall behind its source.
-    session.awaits_requests =
-        (session.open_writes > 0 && !session.is_source && publishes_now(session, command)) ||
-        (session.open_split_reads > 0 &&
-         !exec_.routing()->may_follow_split_reads(session, command) &&
-         !QUORIS_PLANTED("server: a write overtakes a batched read"));
     const FormationGate& gate = runtime_.formation_gate();
     const ClientPause& pause = connections_.client_pause();
-    if (session.awaits_requests ||
-        (pause.is_active() &&
+    if ((pause.is_active() &&
          pause.holds_back(session, command, planned.arguments,
                           flags_to_run(session, command, planned.arguments))) ||
         (gate.is_closed() && gate.holds_back(command, planned.arguments))) {

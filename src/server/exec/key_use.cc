@@ -52,14 +52,18 @@ class CommandKeyUse final : public store::KeyUse {
 
 }  // namespace
 
+bool reads_only_metadata(const command::Command& command) {
+  return command.parent == nullptr &&
+         std::ranges::find(kMetadataCommands, command.spec->name) != kMetadataCommands.end();
+}
+
 bool reads_value(const command::Command& command, const command::FoundKey& key) {
   if (QUORIS_PLANTED("values: every command fetches its values")) return true;
   // A pattern of SORT may match the key that it stores to.
   if ((key.flags & command::key_ow) != 0) return reads_unnamed_keys(command);
   // As in Redis, this command's destination lacks the flag.
   if (command.spec->name == "SINTERSTORE") return key.position != 1;
-  return command.parent != nullptr ||
-         std::ranges::find(kMetadataCommands, command.spec->name) == kMetadataCommands.end();
+  return !reads_only_metadata(command);
 }
 
 void run_observed(const command::Command& command, command::DataContext& context) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/units.h"
 #include "cluster/member/busy_nodes.h"
 #include "cluster/member/member.h"
@@ -19,6 +20,7 @@ namespace quoris::server {
 
 namespace errors = command::errors;
 using member::Outcome;
+using member::Work;
 
 namespace {
 
@@ -35,13 +37,32 @@ std::string_view busy_reply(const member::BusyNodes& busy) {
   return is_function ? function_reply : script_reply;
 }
 
-// Drops the remaining commands of a client that can't learn that a request has failed. They would
-// run behind a gap, and with one timeout after another they could run hours late.
-void stop_if_hung_up(Session* session) {
-  if (session != nullptr && session->drops_output()) session->close_after_reply();
+member::OrderedWork ordered_work(const Session& session, Work kind) {
+  const bool is_message = kind == Work::message || kind == Work::publish;
+  return {.kind = kind,
+          .order = {.rank = is_message ? WriteRank::message : WriteRank::none,
+                    .is_strict = session.strict_order}};
 }
 
 }  // namespace
+
+member::Requests& Driver::requests() const { return shared_.replication().requests(); }
+
+bool Driver::may_start(const Session& session, Work kind) {
+  return requests().may_start(raw(session.id()), ordered_work(session, kind));
+}
+
+bool Driver::pause_until(Session& session, Work kind) {
+  if (may_start(session, kind)) return false;
+  session.awaits_requests = true;
+  requests().await(raw(session.id()), ordered_work(session, kind), [this, id = session.id()] {
+    Session* const paused = connections_.clients().find(id);
+    if (paused == nullptr) return;
+    paused->awaits_requests = false;
+    connections_.clients().wake(*paused);
+  });
+  return true;
+}
 
 // --- requests -----------------------------------------------------------------------------------
 
@@ -59,14 +80,25 @@ member::Ended Driver::track(Session& session, const Request& request, uint64_t b
              Outcome outcome, std::string&& reply) {
     shared_.backpressure().close_request(cost);
     if (counted) count(*counted, outcome, runtime_.env().clock.monotonic_ns() - began_ns);
-    if (counted && counted->is_write) {
-      --open_writes_;
-      connections_.clients().note_request_ended(id, &Session::open_writes);
-    }
+    if (counted) end_request(id, counted->is_write, outcome);
     if (outcome != Outcome::done) reply = error_reply(outcome);
-    if (outcome != Outcome::done && counted) stop_if_hung_up(connections_.clients().find(id));
     callback(outcome, std::move(reply));
   };
+}
+
+void Driver::end_request(SessionId id, bool is_write, Outcome outcome) {
+  if (is_write) --open_writes_;
+  if (!is_write && outcome == Outcome::done) return;
+  Session* const session = connections_.clients().find(id);
+  if (session == nullptr) return;
+  if (is_write) --session->open_writes;
+  if (!session->drops_output()) return;
+  connections_.clients().note_closed(*session);
+  if (outcome == Outcome::done) return;
+  // The client can't learn that the request has failed. Its remaining commands would run behind a
+  // gap, and with one timeout after another they could run hours late.
+  session->close_after_reply();
+  requests().fail_held(raw(id));
 }
 
 template <class Callback>
@@ -74,19 +106,21 @@ void Driver::submit(Session& session, Request&& request, Callback callback) {
   member::Command& command = request.command;
   // Requests are ordered per connection id, so give unordered ones an id that no session has.
   command.connection = request.is_ordered ? raw(session.id()) : ~raw(session.id());
+  command.order.is_strict = session.strict_order && request.is_ordered;
   const uint64_t began_ns = runtime_.env().clock.monotonic_ns();
   LinkStamper* const link = runtime_.upstream().link;
   member::Ended ended;
   if (link == nullptr && !shared_.tracer().is_between()) [[likely]] {
     ended = track(session, request, began_ns, std::move(callback));
   } else {
+    command.order.sequencing = member::Sequencing::never;  // both depend on the route
     ended = std::move(callback);
     if (link != nullptr) ended = link->stamp(command, std::move(ended));
     if (shared_.tracer().is_between()) ended = shared_.tracer().sent(command, std::move(ended));
     ended = track(session, request, began_ns, std::move(ended));
   }
   if (command.runs_script) prepare_script(session, command, ended);
-  shared_.replication().requests().submit(std::move(command), std::move(ended));
+  requests().submit(std::move(command), std::move(ended));
 }
 
 void Driver::prepare_script(const Session& session, member::Command& command,
@@ -110,7 +144,7 @@ void Driver::send(Session& session, Request request, member::Ended ended) {
   submit(session, std::move(request), std::move(ended));
 }
 
-void Driver::send_all(Session& session, std::vector<Request> requests,
+void Driver::send_all(Session& session, std::vector<Request> parts,
                       std::function<void(std::vector<Response>&&)> ended) {
   struct Round {
     std::vector<Response> responses;
@@ -120,9 +154,9 @@ void Driver::send_all(Session& session, std::vector<Request> requests,
 
   // Shared by the callbacks of all requests.
   const auto round = std::make_shared<Round>(
-      Round{std::vector<Response>(requests.size()), requests.size(), std::move(ended)});
-  for (size_t i = 0; i < requests.size(); ++i) {
-    submit(session, std::move(requests[i]), [round, i](Outcome outcome, std::string&& reply) {
+      Round{std::vector<Response>(parts.size()), parts.size(), std::move(ended)});
+  for (size_t i = 0; i < parts.size(); ++i) {
+    submit(session, std::move(parts[i]), [round, i](Outcome outcome, std::string&& reply) {
       round->responses[i] = {.outcome = outcome, .reply = std::move(reply)};
       if (--round->missing == 0) round->ended(std::move(round->responses));
     });
@@ -138,8 +172,22 @@ void Driver::forward(Session& session, Request&& request) {
 }
 
 void Driver::forward_and_wait(Session& session, Request&& request) {
-  forward(session, std::move(request));
-  connections_.replies().hold(session);
+  class OneRequest final : public Plan {
+   public:
+    explicit OneRequest(Request&& request) : request_(std::move(request)) {}
+
+    Step start(const PlanContext& /*context*/) override { return send_one(std::move(request_)); }
+
+    Step next(const PlanContext& /*context*/, Responses responses) override {
+      return step::Reply{responses.front().reply};
+    }
+
+   private:
+    Request request_;
+  };
+
+  const WriteRank rank = request.command.order.rank;
+  run(session, std::make_unique<OneRequest>(std::move(request)), {}, rank);
 }
 
 void Driver::settle(Session& session, Request&& request, const member::LocalRun& run,
@@ -154,7 +202,7 @@ void Driver::settle(Session& session, Request&& request, const member::LocalRun&
   request.command.connection = raw(session.id());
   member::Ended ended = track(session, request, began_ns, release);
   if (request.command.runs_script) prepare_script(session, request.command, ended);
-  shared_.replication().requests().settle_later(std::move(request.command), run, std::move(ended));
+  requests().settle_later(std::move(request.command), run, std::move(ended));
 }
 
 std::function<void(std::string_view)> Driver::defer_reply(Session& session) {
@@ -199,19 +247,27 @@ struct Driver::Run {
   std::unique_ptr<Plan> plan;  // null once it has replied or is cancelled
   SlotId slot;
   Consistency levels;
+  WriteRank rank = WriteRank::plain;
+  member::Ticket ticket = {};  // if later work of the connection waits for the plan
   TimerId timeout{0};
   uint64_t trace = 0;       // from Tracer::hold()
   bool has_failed = false;  // an error in its reply is this node's own, not a primary's
   bool awaits_replicas = false;
+  bool is_message = false;
+
+  // --- a split read
+  uint32_t round = 0;  // how often it was sent; only the last round's responses count
+  std::vector<Response> responses = {};
 };
 
-void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms) {
+void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms,
+                 WriteRank rank) {
   const auto run = std::make_shared<Run>(Run{.plan = std::move(plan),
                                              .slot = connections_.replies().open_slot(session),
-                                             .levels = session.consistency});
+                                             .levels = session.consistency,
+                                             .rank = rank});
   if (shared_.tracer().is_between()) [[unlikely]]
     run->trace = shared_.tracer().hold();
-  if (run->plan->holds_connection()) connections_.replies().hold(session);
   run->awaits_replicas = session.awaits_replicas = timeout_ms.has_value();
   if (timeout_ms > 0) {
     run->timeout =
@@ -223,7 +279,11 @@ void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int
       finish(*run, error);
     });
   }
-  take_step(run, session, run->plan->start(context_of(*run, session)));
+  Step first = run->plan->start(context_of(*run, session));
+  const bool holds = run->plan->holds_connection();
+  if (holds) run->ticket = requests().open(raw(session.id()), {.kind = Work::plan});
+  take_step(run, session, std::move(first));
+  if (holds) pause_until(session, Work::plan);
 }
 
 PlanContext Driver::context_of(const Run& run, const Session& session) const {
@@ -233,16 +293,21 @@ PlanContext Driver::context_of(const Run& run, const Session& session) const {
           .map = cluster.map(),
           .rng = runtime_.env().rng,
           .only_primary = routes_itself(session) ? std::optional(cluster.number()) : std::nullopt,
-          .newest_committed = shared_.replication().requests().newest_committed()};
+          .newest_committed = requests().newest_committed()};
 }
 
 void Driver::take_step(const RunPtr& run, Session& session, Step next) {
   const uint64_t outer_trace = shared_.tracer().switch_to(run->trace);
   if (auto* const sent = std::get_if<step::Send>(&next)) {
+    for (Request& request : sent->requests) {
+      if (!request.command.is_read) request.command.order.rank = run->rank;
+    }
     send_all(session, std::move(sent->requests),
              [this, run](Responses responses) { resume(run, responses); });
   } else if (auto* const read = std::get_if<step::SendSplitRead>(&next)) {
     send_split_read(run, session, std::move(*read));
+  } else if (std::holds_alternative<step::AwaitWrites>(next)) {
+    await_writes(run, session);
   } else if (const auto* const fsync = std::get_if<step::AskFsync>(&next)) {
     ask_fsync(run, fsync->timeout_us);
   } else if (const auto* const pause = std::get_if<step::Pause>(&next)) {
@@ -258,30 +323,44 @@ void Driver::take_step(const RunPtr& run, Session& session, Step next) {
 }
 
 void Driver::send_split_read(const RunPtr& run, Session& session, step::SendSplitRead read) {
-  const bool is_batched = read.is_batched;
-  ++session.open_split_reads;
-  if (is_batched) ++session.open_batched_reads;
-  const SessionId id = session.id();
-  const auto ended = [this, run, id, is_batched,
-                      began_ns = runtime_.env().clock.monotonic_ns()](Responses responses) {
-    for (const Response& response : responses) {
-      if (const std::optional<member::BatchId> batch = newer_batch_in(response.reply)) {
-        shared_.replication().requests().note_committed(*batch);
-      }
-    }
-    resume(run, responses);
-    Clients& clients = connections_.clients();
-    if (is_batched) {
-      // Only a success enters the statistics, because a failed read is sent again.
-      if (run->plan == nullptr && !responses.empty()) {
+  if (run->round == 0) {
+    const auto on_turn = [this, run, is_batched = read.is_batched,
+                          began_ns = runtime_.env().clock.monotonic_ns()](Outcome outcome,
+                                                                          std::string&&) {
+      std::vector<Response> responses = std::exchange(run->responses, {});
+      if (outcome != Outcome::done) responses.clear();
+      resume(run, responses);
+      // The parts of a batched read are not counted, because it is sent again if one fails.
+      if (is_batched && run->round == 1 && !responses.empty()) {
         count(asked_at(run->levels, false), Outcome::done,
               runtime_.env().clock.monotonic_ns() - began_ns);
       }
-      if (Session* const owner = clients.find(id)) --owner->open_batched_reads;
-    }
-    clients.note_request_ended(id, &Session::open_split_reads);
-  };
-  send_all(session, std::move(read.requests), split_reads_.add(id, ended));
+    };
+    QUORIS_ASSERT(run->ticket.number == 0);
+    const Work kind = read.is_batched ? Work::batched_read : Work::split_read;
+    run->ticket = requests().open(raw(session.id()), {.kind = kind}, on_turn);
+  }
+  send_all(session, std::move(read.requests),
+           [this, run, round = ++run->round](std::vector<Response>&& responses) {
+             if (run->plan == nullptr || run->round != round) return;
+             for (const Response& response : responses) {
+               if (const auto batch = newer_batch_in(response.reply))
+                 requests().note_committed(*batch);
+             }
+             run->responses = std::move(responses);
+             requests().note_answered(run->ticket);
+           });
+}
+
+void Driver::await_writes(const RunPtr& run, Session& session) {
+  run->is_message = true;
+  ++session.held_messages;
+  run->ticket = requests().open(raw(session.id()), ordered_work(session, Work::message),
+                                [this, run](Outcome outcome, std::string&&) {
+                                  if (outcome == Outcome::done) return next_turn_.push_back(run);
+                                  run->has_failed = true;
+                                  finish(*run, error_reply(outcome));
+                                });
 }
 
 void Driver::ask_fsync(const RunPtr& run, uint64_t timeout_us) {
@@ -313,10 +392,12 @@ void Driver::finish(Run& run, std::string_view reply) {
   if (std::exchange(run.plan, nullptr) == nullptr) return;
   if (run.timeout != TimerId{0}) runtime_.env().timers.cancel(run.timeout);
   if (run.has_failed && reply.starts_with('-')) count_error(reply);
-  if (run.awaits_replicas) {
-    Session* const session = connections_.clients().find(run.slot.session);
-    if (session != nullptr) session->awaits_replicas = false;
+  if (Session* const session = connections_.clients().find(run.slot.session)) {
+    if (run.awaits_replicas) session->awaits_replicas = false;
+    if (run.is_message) --session->held_messages;
+    if (session->drops_output()) connections_.clients().note_closed(*session);
   }
+  requests().close(run.ticket);
   connections_.replies().fill(run.slot, reply);
   if (run.trace != 0) [[unlikely]]
     shared_.tracer().release(run.trace);

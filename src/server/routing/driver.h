@@ -1,8 +1,8 @@
 // Driver: carries out plans (plan.h), and is the only sender of clients' requests.
 //
-// It owns what all commands have in common: the reply slot, holding the connection, timeouts,
+// It owns what all commands have in common: the reply slot, pausing the connection, timeouts,
 // cancellation when the client has gone, the errors of the cluster, statistics and tracing. Order
-// and retries within a partition belong to the lanes of cluster/data.
+// and retries belong to the coordinator of cluster/data.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,10 @@
 
 #include "base/byte_chain.h"
 #include "server/routing/plan.h"
-#include "server/routing/split_read_order.h"
+
+namespace quoris::member {
+class Requests;
+}
 
 namespace quoris::server {
 
@@ -31,8 +34,9 @@ class Driver {
 
   // --- commands: each takes its place in the connection's output, and is answered there
   // Starts a plan. `timeout_ms` is for commands that wait for replicas; with 0 they wait until they
-  // succeed or the node is isolated.
-  void run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms = {});
+  // succeed or the node is isolated. The plan's writes get `rank`.
+  void run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms = {},
+           WriteRank rank = WriteRank::plain);
 
   // Sends one request and uses its response as the reply. Most commands need no more than this.
   void forward(Session& session, Request&& request);
@@ -49,9 +53,15 @@ class Driver {
   // it. The reply also waits until this turn's writes are in the log.
   [[nodiscard]] std::function<void(std::string_view)> defer_reply(Session& session);
 
+  // --- the order of a connection
+  // Returns true if work of this kind need not wait for the session's earlier work.
+  [[nodiscard]] bool may_start(const Session& session, member::Work kind);
+  // Pauses the session until work of this kind may start. Returns false if it may start now.
+  bool pause_until(Session& session, member::Work kind);
+
   // --- requests without a reply slot. The callback is never called from within the call.
   void send(Session& session, Request request, member::Ended ended);
-  void send_all(Session& session, std::vector<Request> requests,
+  void send_all(Session& session, std::vector<Request> parts,
                 std::function<void(std::vector<Response>&&)> ended);
 
   // Resumes the plans that wait for the next event loop turn. REQUIRES: no command is running.
@@ -76,9 +86,11 @@ class Driver {
   // A running plan, shared by the callbacks for its responses, its timeout and node isolation.
   using RunPtr = std::shared_ptr<Run>;
 
+  [[nodiscard]] member::Requests& requests() const;
   [[nodiscard]] PlanContext context_of(const Run& run, const Session& session) const;
   void take_step(const RunPtr& run, Session& session, Step next);
   void send_split_read(const RunPtr& run, Session& session, step::SendSplitRead read);
+  void await_writes(const RunPtr& run, Session& session);
   void ask_fsync(const RunPtr& run, uint64_t timeout_us);
   void resume(const RunPtr& run, Responses responses);
   void finish(Run& run, std::string_view reply);
@@ -89,6 +101,7 @@ class Driver {
   template <class Callback>
   [[nodiscard]] member::Ended track(Session& session, const Request& request, uint64_t began_ns,
                                     Callback callback);
+  void end_request(SessionId id, bool is_write, member::Outcome outcome);
   // Sets the ScriptOptions of a request that runs a script, and wraps `ended` as they require.
   void prepare_script(const Session& session, member::Command& command, member::Ended& ended);
   [[nodiscard]] std::string_view error_reply(member::Outcome outcome) const;
@@ -98,7 +111,6 @@ class Driver {
   Exec& exec_;
   SharedData& shared_;
   std::vector<RunPtr> next_turn_;
-  SplitReadOrder split_reads_;
   size_t open_writes_ = 0;
 };
 

@@ -73,7 +73,7 @@ bool HintedHandoff::run(Session& session, const command::Command& command, Argum
                         resp::ReplyWriter& reply) {
   const bool is_write = command.may_change_data();
   const Level level = is_write ? session.consistency.write : session.consistency.read;
-  if (level > Level::one) [[likely]]
+  if (level > Level::one || session.strict_order) [[likely]]
     return false;
   return is_write ? write(session, command, arguments, reply)
                   : read(session, command, arguments, reply);
@@ -90,20 +90,13 @@ bool HintedHandoff::is_any_away(const std::vector<std::string_view>& keys) const
          });
 }
 
-bool HintedHandoff::is_any_open(const Session& session,
-                                const std::vector<std::string_view>& keys) const {
+// An isolated node abandons its pending reads, so only writes count there: they may still run when
+// it reconnects.
+bool HintedHandoff::would_overtake(const Session& session,
+                                   const std::vector<std::string_view>& keys) const {
   return std::ranges::any_of(keys, [&](std::string_view key) {
-    return replication_.requests().has_open_command(partition_of(key), raw(session.id()));
-  });
-}
-
-// Returns true if a hint would overtake a pending request of the connection. An isolated node
-// abandons its pending reads, so only writes count there: they may still run when it reconnects.
-bool HintedHandoff::would_pass(const Session& session,
-                               const std::vector<std::string_view>& keys) const {
-  if (!replication_.is_cut_off()) return is_any_open(session, keys);
-  return std::ranges::any_of(keys, [&](std::string_view key) {
-    return replication_.requests().has_open_write(partition_of(key), raw(session.id()));
+    return replication_.requests().would_overtake(partition_of(key), raw(session.id()),
+                                                  replication_.is_cut_off());
   });
 }
 
@@ -139,7 +132,7 @@ bool HintedHandoff::write(Session& session, const command::Command& command, Arg
     if (sets_expiry(kind, arguments) || !replication_.is_cut_off()) return false;
   }
   const std::vector<std::string_view> keys = keys_in(command, arguments);
-  if (would_pass(session, keys)) return false;
+  if (would_overtake(session, keys)) return false;
   const bool waits_for_primary = session.consistency.write == Level::one;
   if (waits_for_primary && !is_any_away(keys)) return false;
   // A primary never refuses a hint, so memory is checked here.
@@ -240,7 +233,7 @@ bool HintedHandoff::read(Session& session, const command::Command& command, Argu
   // Don't answer locally if the command may read keys of other partitions (SORT_RO patterns).
   if (reads_unnamed_keys(command)) return false;
   // Don't overtake the connection's pending requests, unless this node is isolated anyway.
-  if (!replication_.is_cut_off() && is_any_open(session, keys)) return false;
+  if (!replication_.is_cut_off() && would_overtake(session, keys)) return false;
   std::vector<DbIndex> databases;
   for (const std::string_view key : keys) {
     const std::optional<DbIndex> db = seen_in(session, key);

@@ -58,12 +58,9 @@ class HintedHandoff {
 
   [[nodiscard]] PartitionIndex partition_of(std::string_view key) const;
   [[nodiscard]] bool is_any_away(const std::vector<std::string_view>& keys) const;
-  // Returns true if the connection has a pending request in the partition of one of the keys.
-  [[nodiscard]] bool is_any_open(const Session& session,
-                                 const std::vector<std::string_view>& keys) const;
-  // Returns true if a hint for one of the keys would overtake a pending request of the connection.
-  [[nodiscard]] bool would_pass(const Session& session,
-                                const std::vector<std::string_view>& keys) const;
+  // Returns true if using one of the keys here would overtake a request of the connection.
+  [[nodiscard]] bool would_overtake(const Session& session,
+                                    const std::vector<std::string_view>& keys) const;
   // True if one of the keys has a replica on a node whose memory is full.
   [[nodiscard]] bool is_any_full(const std::vector<std::string_view>& keys) const;
   // Returns the database to read the key from locally: that of its hint, or of a complete replica.

@@ -13,7 +13,8 @@ Request Request::of(const Consistency& levels, PartitionIndex partition, bool is
                       .read = levels.read,
                       .write = write_level(levels),
                       .is_read = is_read,
-                      .content = std::move(content)},
+                      .content = std::move(content),
+                      .order = {.rank = is_read ? WriteRank::none : WriteRank::plain}},
           .counted = asked_at(levels, !is_read)};
 }
 

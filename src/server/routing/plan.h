@@ -74,7 +74,7 @@ struct Send {
   std::vector<Request> requests;  // if empty, the plan waits for its timeout
 };
 
-// Like Send, for a read that may have to be sent again (split_read_order.h). The plan gets no
+// Like Send, for a read that may have to be sent again (docs/transactions.md). The plan gets no
 // responses if it must send the read again because an earlier read of its connection has done so.
 struct SendSplitRead {
   std::vector<Request> requests;
@@ -93,6 +93,9 @@ struct Pause {
 // Calls the plan again at the start of the next event loop turn, where it may run local commands.
 struct NextTurn {};
 
+// The same, once the connection's earlier writes and messages have ended.
+struct AwaitWrites {};
+
 // Stores a function in `*resume` that calls the plan again.
 struct Suspend {
   std::function<void()>* resume = nullptr;
@@ -105,7 +108,7 @@ struct Reply {
 }  // namespace step
 
 using Step = std::variant<step::Send, step::SendSplitRead, step::AskFsync, step::Pause,
-                          step::NextTurn, step::Suspend, step::Reply>;
+                          step::NextTurn, step::AwaitWrites, step::Suspend, step::Reply>;
 
 // Returns the step that sends one request.
 [[nodiscard]] Step send_one(Request request);
@@ -141,7 +144,8 @@ class Plan {
   [[nodiscard]] virtual Step next(const PlanContext& context, Responses responses) = 0;
 
   // Returns true if the connection's next command must wait for this plan's reply. A plan that
-  // sends several rounds of requests needs this, or later commands would overtake it.
+  // sends several rounds of requests needs this, or later commands would overtake it. The Driver
+  // asks after start().
   [[nodiscard]] virtual bool holds_connection() const { return true; }
 
   // Returns the reply to send when the timeout given to Driver::run() expires.

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
@@ -11,6 +12,8 @@
 #include "command/errors.h"
 #include "server/exec/exec.h"
 #include "server/routing/client_address.h"
+#include "server/routing/command_order.h"
+#include "server/routing/message_plan.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/scatter_plans.h"
 #include "server/routing/shared_data.h"
@@ -23,14 +26,12 @@
 namespace quoris::server {
 
 namespace errors = command::errors;
+using member::Work;
 
 namespace {
 
-// Returns true if the command always has one key, at a fixed position.
-bool has_one_key(const command::Command& command) {
-  return command.first_key != 0 && command.first_key == command.last_key &&
-         !command.has(command::movablekeys);
-}
+// More than the locks and mutations of a transaction need for a key, besides its name and value.
+constexpr size_t kKeyOverheadMax = 256;
 
 // Returns true if the command can neither write, nor publish, nor block its connection.
 bool only_replies(const command::Command& command) {
@@ -48,6 +49,34 @@ bool are_in_one_slot(std::span<const command::FoundKey> keys, Router::Arguments 
 
 }  // namespace
 
+bool Router::holds_back(Session& session, const command::Command* command) {
+  Work work = work_of(session, command);
+  if (work == Work::publish && may_hold_message(session)) work = Work::command;
+  if (driver_.may_start(session, work)) [[likely]]
+    return false;
+  // Split reads may follow each other.
+  if (work == Work::command && !session.in_multi() && !is_kept_whole(session, *command)) {
+    if (may_batch(session, *command)) return false;
+    if (is_isolated_read(session, *command)) work = Work::split_read;
+  }
+  return driver_.pause_until(session, work);
+}
+
+// A subscriber gets its own message before the reply. One partition keeps all order anyway.
+bool Router::may_hold_message(const Session& session) const {
+  return !session.in_multi() && !session.is_subscribed() && !session.is_source && partitions() > 1;
+}
+
+Routed Router::route_message(Session& session, const command::Command& command,
+                             Arguments arguments) {
+  if (!may_hold_message(session) ||
+      (driver_.may_start(session, Work::publish) && driver_.may_start(session, Work::message))) {
+    return Routed::here;
+  }
+  driver_.run(session, plan_message(exec_, shared_.backpressure(), session, command, arguments));
+  return Routed::away;
+}
+
 Routed Router::route(Session& session, const command::Command& command, Arguments arguments,
                      PlannedKey key, resp::ReplyWriter& reply) {
   using command::Routing;
@@ -64,6 +93,7 @@ Routed Router::route(Session& session, const command::Command& command, Argument
     driver_.run(session, plan_watch(storage_, session, arguments.subspan(1)));
     return Routed::away;
   }
+  if (is_publish(command)) return route_message(session, command, arguments);
   if (spec.handler == nullptr) return Routed::here;
   if (spec.routing == Routing::node_local) return Routed::here;
   if (session.drops_output() && only_replies(command)) [[unlikely]]
@@ -104,8 +134,11 @@ Routed Router::route_exec(Session& session, resp::ReplyWriter& reply) {
     if (session.is_source && partition && is_exec_sequenced_for_link(session)) partition.reset();
     const bool may_redirect = may_span && partition && !session.is_source;
     if (partition || may_span) {
-      driver_.run(session, plan_exec(runtime_, storage_, exec_, session,
-                                     partition.value_or(sequencer()), may_redirect));
+      const WriteRank rank = rank_of_queue(session);
+      driver_.run(session,
+                  plan_exec(runtime_, storage_, exec_, session, partition.value_or(sequencer()),
+                            may_redirect),
+                  {}, rank);
       return Routed::away;
     }
     reply.error(errors::kCrossSlot);
@@ -119,12 +152,13 @@ bool Router::route_data(Session& session, const command::Command& command, Argum
                         PlannedKey key, resp::ReplyWriter& reply) {
   if (refuse_if_cut_off(session, command.may_change_data(), reply)) return false;
   if (session.is_source && is_sequenced_for_link(session, command, arguments)) [[unlikely]] {
-    forward(session, sequencer(), command, arguments);
+    forward(session, {.partition = sequencer()}, command, arguments);
     return true;
   }
   const command::Split split = command.spec->split;
   const bool routes_itself = driver_.routes_itself(session);
-  if (split != command::Split::none && partitions() > 1 && !is_kept_whole(session, command) &&
+  if (split != command::Split::none && partitions() > 1 &&
+      !is_atomic(session, command, arguments) &&
       !(routes_itself && split == command::Split::by_key)) {
     scatter(session, command, arguments, reply);
     return true;
@@ -136,11 +170,12 @@ bool Router::route_data(Session& session, const command::Command& command, Argum
       is_planned ? PartitionIndex{raw(key.db)} : partition_of(session, command, arguments, reply);
   if (!partition) return false;
   if (command.spec->has(command::blocking)) {
-    driver_.run(session, waits_.plan(session, *partition, command, arguments));
+    driver_.run(session, waits_.plan(session, *partition, command, arguments), {},
+                rank_of(session, command));
     return true;
   }
-  if (*partition != sequencer() &&
-      run_in_place(session, *partition, command, arguments, key, reply))
+  const member::OrderedWork work = request_work(session, *partition, command, arguments, key);
+  if (*partition != sequencer() && run_in_place(session, work, command, arguments, key, reply))
     return false;
   if (Scripts::is_debugged(session, command)) {
     const auto address = remote_primary(session, *partition);
@@ -149,17 +184,18 @@ bool Router::route_data(Session& session, const command::Command& command, Argum
         address ? errors::debug_elsewhere(*address) : std::string(errors::kNoDebugNow));
     return false;
   }
-  forward(session, *partition, command, arguments);
+  forward(session, work, command, arguments);
   return true;
 }
 
-bool Router::may_batch(const Session& session, const command::Command& command) const {
+bool Router::may_batch(const Session& session, const command::Command& command) {
   // Batch only at QUORUM or STRONG. ALL must compare replicas, and ONE may read from any replica.
   const Level level = session.consistency.read;
   if (level != Level::quorum && level != Level::strong) return false;
   if (!is_batchable(command) || driver_.routes_itself(session)) return false;
-  return session.open_slots() == session.open_batched_reads && !session.is_source &&
-         !shared_.tracer().is_between() && replication_.requests().may_batch_reads();
+  return !session.is_source && !session.strict_order &&
+         driver_.may_start(session, Work::batched_read) && !shared_.tracer().is_between() &&
+         replication_.requests().may_batch_reads();
 }
 
 bool Router::is_isolated_read(const Session& session, const command::Command& command) const {
@@ -167,34 +203,82 @@ bool Router::is_isolated_read(const Session& session, const command::Command& co
          session.consistency.read >= Level::quorum && has_transactions(session);
 }
 
-bool Router::may_follow_split_reads(const Session& session, const command::Command& command) const {
-  if (is_kept_whole(session, command)) return false;
-  return may_batch(session, command) ||
-         (session.open_batched_reads == 0 && is_isolated_read(session, command));
+bool Router::is_kept_whole(const Session& session, const command::Command& command) const {
+  const command::Split split = command.spec->split;
+  if (split == command::Split::none || split == command::Split::scan) return false;
+  const bool is_strict =
+      session.strict_order && !QUORIS_PLANTED("order: a strict connection's commands are split");
+  const bool is_configured = runtime_.values().atomic_multi_key_commands == AtomicCommands::yes &&
+                             split != command::Split::random_key &&
+                             !command.has(command::swaps_databases);
+  if (!(is_strict || is_configured) || session.is_source || !has_transactions(session))
+    return false;
+  // While a member's release is unknown, a command without keys would reach only partition 0.
+  return split == command::Split::by_key || runtime_.cluster_databases().is_available();
 }
 
-bool Router::is_kept_whole(const Session& session, const command::Command& command) const {
-  if (!runtime_.values().atomic_multi_key_commands) [[likely]]
+bool Router::is_atomic(const Session& session, const command::Command& command,
+                       Arguments arguments) const {
+  if (is_kept_whole(session, command)) return true;
+  if (command.spec->split != command::Split::by_key || session.is_source) return false;
+  const auto step = static_cast<size_t>(command.key_step);
+  // A split read of one key may have to follow the connection's other split reads.
+  if (!command.may_change_data() || (arguments.size() - 1) % step != 0) return false;
+  if (arguments.size() == 1 + step) return true;
+  const SettingValues& values = runtime_.values();
+  if (values.atomic_multi_key_commands == AtomicCommands::no ||
+      session.consistency.write < Level::quorum || !supports_sequenced_commands() ||
+      !has_transactions(session) || !runtime_.cluster_databases().is_available() ||
+      QUORIS_PLANTED("order: MSET and DEL are split")) {
     return false;
-  const command::Split split = command.spec->split;
-  return (split == command::Split::by_key || split == command::Split::all_partitions) &&
-         !command.has(command::swaps_databases) && !session.is_source && has_transactions(session);
+  }
+  size_t bytes = (arguments.size() / step) * kKeyOverheadMax;
+  for (const std::string_view argument : arguments) bytes += argument.size();
+  return bytes <= values.transaction_size_limit;
+}
+
+bool Router::supports_sequenced_commands() const {
+  const member::Member& cluster = *runtime_.cluster();
+  if (sequencing_support_.first != cluster.map().version) {
+    sequencing_support_ = {
+        cluster.map().version,
+        topology::supports(cluster.map(), topology::Feature::sequenced_commands)};
+  }
+  return sequencing_support_.second;
+}
+
+member::OrderedWork Router::request_work(const Session& session, PartitionIndex partition,
+                                         const command::Command& command, Arguments arguments,
+                                         PlannedKey key) const {
+  const bool is_script = command.spec->group == command::CommandGroup::scripting;
+  member::OrderedWork work{.kind = is_script ? Work::script : Work::request,
+                           .partition = partition,
+                           .order = order_of(session, command, arguments, key)};
+  // Other requests reach the sequencer only between two transactions, which shows that it is usable.
+  if (!supports_sequenced_commands() || (session.strict_order && !has_transactions(session))) {
+    work.order.sequencing = member::Sequencing::never;
+  }
+  return work;
 }
 
 void Router::scatter(Session& session, const command::Command& command, Arguments arguments,
                      resp::ReplyWriter& reply) {
-  ScatterOptions options{.is_isolated = is_isolated_read(session, command),
-                         .follows_reads = session.open_split_reads > 0};
+  const bool is_strict = session.strict_order;
+  ScatterOptions options{
+      .is_isolated = !is_strict && is_isolated_read(session, command),
+      .follows_reads = command.has(command::readonly) && !driver_.may_start(session, Work::command),
+      .is_strict = is_strict};
   if (allows_replicas(session, command)) {
     options.filter = [this, db = session.db](std::string_view name) {
       return !replication_.requests().has_hint(db, name);
     };
   }
   if (may_batch(session, command)) {
-    options.batching = session.open_batched_reads > 0 ? Batching::always : Batching::if_cheaper;
+    options.batching =
+        driver_.may_start(session, Work::split_read) ? Batching::if_cheaper : Batching::always;
   }
   auto plan = plan_scatter(command, arguments, std::move(options), reply);
-  if (plan != nullptr) driver_.run(session, std::move(plan));
+  if (plan != nullptr) driver_.run(session, std::move(plan), {}, rank_of(session, command));
 }
 
 bool Router::prefetch_if_local(DbIndex db) {
@@ -231,9 +315,9 @@ bool Router::is_sequenced_for_link(const Session& session, const command::Comman
   if (command.spec->split != command::Split::by_key) {
     return has_one_key(command) && link.joins_transactions();
   }
-  const bool is_atomic = runtime_.values().atomic_multi_key_commands &&
-                         arguments.size() > 1 + static_cast<size_t>(command.key_step);
-  return is_atomic ? link.may_run_whole() : link.joins_transactions();
+  const bool is_whole = runtime_.values().atomic_multi_key_commands == AtomicCommands::yes &&
+                        arguments.size() > 1 + static_cast<size_t>(command.key_step);
+  return is_whole ? link.may_run_whole() : link.joins_transactions();
 }
 
 bool Router::is_exec_sequenced_for_link(Session& session) const {
@@ -329,19 +413,20 @@ bool Router::lacks_memory_for(const Session& session, const command::Command& co
 
 // --- one request --------------------------------------------------------------------------------
 
-bool Router::run_in_place(Session& session, PartitionIndex partition,
+bool Router::run_in_place(Session& session, const member::OrderedWork& work,
                           const command::Command& command, Arguments arguments, PlannedKey key,
                           resp::ReplyWriter& reply) {
   // Don't run in place inside another command's batch (CONSISTENCY ALL SET k v), whose changes
   // would mix with these. Nor for the REPLICAOF link, whose requests must carry a LinkStamp.
   if (storage_.outbox().is_open() || session.is_source) return false;
+  const PartitionIndex partition = work.partition;
   const Consistency levels = session.consistency;
   const bool is_write = command.may_change_data();
   member::Requests& requests = replication_.requests();
   const uint64_t script = redirectable_script(session, command, arguments);
   if (script != 0 && requests.is_redirected(script)) return false;
   const auto run =
-      requests.begin_run(partition, raw(session.id()), levels.read, write_level(levels), !is_write);
+      requests.begin_run(work, raw(session.id()), levels.read, write_level(levels), !is_write);
   if (!run) return false;
   LocalCaller caller(session, replication_.keyspace(partition, session.db));
   caller.may_redirect = script != 0;
@@ -368,15 +453,17 @@ bool Router::run_in_place(Session& session, PartitionIndex partition,
   const auto threshold_ms = static_cast<uint64_t>(runtime_.values().busy_reply_threshold_ms);
   const bool has_blocked = threshold_ms > 0 && (ended_ns - began_ns) / kNsPerMs >= threshold_ms;
   const bool may_retry = !has_blocked && !Scripts::is_debugged(caller, command);
-  Request retry = may_retry ? request_of(session, partition, command, arguments)
+  Request retry = may_retry ? request_of(session, work, command, arguments)
                             : Request::of(levels, partition, !is_write, "");
+  retry.command.order = work.order;
   driver_.settle(session, std::move(retry), *run, std::move(apart), began_ns);
   return true;
 }
 
-void Router::forward(Session& session, PartitionIndex partition, const command::Command& command,
-                     Arguments arguments) {
-  Request request = request_of(session, partition, command, arguments);
+void Router::forward(Session& session, const member::OrderedWork& work,
+                     const command::Command& command, Arguments arguments) {
+  const PartitionIndex partition = work.partition;
+  Request request = request_of(session, work, command, arguments);
   const auto offer = [&](std::span<const command::FoundKey> keys) {
     const auto has_hint = [&](const command::FoundKey& key) {
       return replication_.requests().has_hint(session.db, arguments[key.position]);
@@ -415,14 +502,15 @@ bool Router::allows_replicas(const Session& session, const command::Command& com
          !driver_.routes_itself(session);
 }
 
-Request Router::request_of(const Session& session, PartitionIndex partition,
+Request Router::request_of(const Session& session, const member::OrderedWork& work,
                            const command::Command& command, Arguments arguments) const {
   Request request = Request::of(
-      session.consistency, partition, !command.may_change_data(),
+      session.consistency, work.partition, !command.may_change_data(),
       encode_command(session, arguments, needs_rules(command) ? session.bound_by : nullptr));
   exec_.scripts().attach(command, arguments, request.command.attachments);
   request.command.runs_script = command.spec->group == command::CommandGroup::scripting;
-  if (partition != sequencer())
+  request.command.order = work.order;
+  if (work.partition != sequencer())
     request.allow_redirect(redirectable_script(session, command, arguments));
   return request;
 }

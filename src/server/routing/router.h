@@ -1,8 +1,8 @@
 // Router: decides from a command's entry in the command table how the command reaches its data.
 //
 // A command becomes a hint, runs in place if this node is its primary, is forwarded as one request,
-// or gets a Plan. Later commands of the connection go on meanwhile; those for one partition run in
-// the order in which they were sent. A command with keys in several slots is split if it can be,
+// or gets a Plan. Later commands of the connection go on meanwhile, as far as the coordinator's
+// order table allows. A command with keys in several slots is split if it can be,
 // and otherwise goes to the sequencer, which runs transactions across partitions.
 #pragma once
 
@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "command/table.h"
@@ -45,8 +46,7 @@ class Router final : public CommandRouter {
   [[nodiscard]] bool lacks_memory_for(const Session& session, const command::Command& command,
                                       Arguments arguments) override;
 
-  [[nodiscard]] bool may_follow_split_reads(const Session& session,
-                                            const command::Command& command) const override;
+  [[nodiscard]] bool holds_back(Session& session, const command::Command* command) override;
   [[nodiscard]] bool prefetch_if_local(DbIndex db) override;
   void finish_prefetching() override;
 
@@ -66,17 +66,28 @@ class Router final : public CommandRouter {
 
  private:
   [[nodiscard]] Routed route_exec(Session& session, resp::ReplyWriter& reply);
+  [[nodiscard]] Routed route_message(Session& session, const command::Command& command,
+                                     Arguments arguments);
+  // Returns true if a PUBLISH may wait in its reply slot, instead of pausing its connection.
+  [[nodiscard]] bool may_hold_message(const Session& session) const;
   // Routes a data command. Returns true if it was sent, false if it ran here or was refused.
   [[nodiscard]] bool route_data(Session& session, const command::Command& command,
                                 Arguments arguments, PlannedKey key, resp::ReplyWriter& reply);
   void scatter(Session& session, const command::Command& command, Arguments arguments,
                resp::ReplyWriter& reply);
-  [[nodiscard]] bool may_batch(const Session& session, const command::Command& command) const;
+  [[nodiscard]] bool may_batch(const Session& session, const command::Command& command);
   // Returns true for a split read that must not show half of a transaction.
   [[nodiscard]] bool is_isolated_read(const Session& session,
                                       const command::Command& command) const;
-  // Returns true if `atomic-multi-key-commands` keeps the command from being split.
+  // Returns true if `strict-order` or `atomic-multi-key-commands yes` keeps the command whole.
   [[nodiscard]] bool is_kept_whole(const Session& session, const command::Command& command) const;
+  // Returns true if the command is one request, although its entry says how to split it.
+  [[nodiscard]] bool is_atomic(const Session& session, const command::Command& command,
+                               Arguments arguments) const;
+  [[nodiscard]] member::OrderedWork request_work(const Session& session, PartitionIndex partition,
+                                                 const command::Command& command,
+                                                 Arguments arguments, PlannedKey key) const;
+  [[nodiscard]] bool supports_sequenced_commands() const;
   // Returns true if the session's commands may use the sequencer. Otherwise they get -CROSSSLOT.
   [[nodiscard]] bool has_transactions(const Session& session) const;
 
@@ -111,14 +122,14 @@ class Router final : public CommandRouter {
   [[nodiscard]] std::optional<std::string> remote_primary(const Session& session,
                                                           PartitionIndex partition) const;
   // Runs the command on this node if it can run at once. Otherwise does nothing and returns false.
-  [[nodiscard]] bool run_in_place(Session& session, PartitionIndex partition,
+  [[nodiscard]] bool run_in_place(Session& session, const member::OrderedWork& work,
                                   const command::Command& command, Arguments arguments,
                                   PlannedKey key, resp::ReplyWriter& reply);
-  void forward(Session& session, PartitionIndex partition, const command::Command& command,
+  void forward(Session& session, const member::OrderedWork& work, const command::Command& command,
                Arguments arguments);
   // Returns true if replicas may answer the read when the primary doesn't. Ignores pending hints.
   [[nodiscard]] bool allows_replicas(const Session& session, const command::Command& command) const;
-  [[nodiscard]] Request request_of(const Session& session, PartitionIndex partition,
+  [[nodiscard]] Request request_of(const Session& session, const member::OrderedWork& work,
                                    const command::Command& command, Arguments arguments) const;
 
   Runtime& runtime_;
@@ -127,6 +138,8 @@ class Router final : public CommandRouter {
   member::Replication& replication_;
   SharedData& shared_;
   std::vector<PartitionIndex> prefetched_;
+  // The result of supports_sequenced_commands() for one version of the map.
+  mutable std::pair<LogIndex, bool> sequencing_support_{LogIndex{0}, false};
   Driver driver_;
   RemoteWaits waits_;
   HintedHandoff hinted_handoff_;

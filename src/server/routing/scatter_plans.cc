@@ -109,7 +109,7 @@ class SplitPlan final : public Plan {
     return send_read(context, Stage::partitions, ask_partitions(context));
   }
 
-  [[nodiscard]] bool holds_connection() const override { return false; }
+  [[nodiscard]] bool holds_connection() const override { return options_.is_strict; }
 
  private:
   enum class Stage : uint8_t { batched, partitions, sequencer };

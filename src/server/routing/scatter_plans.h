@@ -46,6 +46,7 @@ struct ScatterOptions {
   Batching batching = Batching::never;
   bool is_isolated = false;    // the read must not show half of a transaction
   bool follows_reads = false;  // the connection has open split reads
+  bool is_strict = false;      // the connection's next command waits for the reply
 };
 
 // Plans a command that spans partitions; returns null and writes an error for invalid arguments.

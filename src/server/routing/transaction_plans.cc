@@ -36,14 +36,6 @@ std::optional<DbIndex> selected_by(const Runtime& runtime, const Session& sessio
   return db ? std::optional(*db) : std::nullopt;
 }
 
-// Returns true if the session's next commands need not wait for its EXEC. The REPLICAOF link would
-// fall behind its source with one transaction per round trip, and its stamps keep the order.
-// Messages have no stamps: they are published here after the EXEC, so later ones must wait for it.
-bool is_exec_pipelined(Runtime& runtime, Session& session) {
-  if (!session.is_source || runtime.upstream().link == nullptr) return false;
-  return !has_local_command(*session.transaction());
-}
-
 class WatchPlan final : public Plan {
  public:
   WatchPlan(Storage& storage, Session& session, std::span<const std::string_view> keys)
@@ -100,10 +92,15 @@ class ExecPlan final : public Plan {
         exec_(exec),
         session_(session),
         partition_(partition),
-        may_redirect_(may_redirect),
-        is_pipelined_(is_exec_pipelined(runtime, session)) {}
+        may_redirect_(may_redirect) {}
 
-  [[nodiscard]] bool holds_connection() const override { return !is_pipelined_; }
+  // Later commands follow a transaction at the sequencer by themselves, and those of the REPLICAOF
+  // link by their stamps. But none may start before the local commands have run.
+  [[nodiscard]] bool holds_connection() const override {
+    const bool is_ordered = partition_ == member::sequencer_of(runtime_.partitions()) ||
+                            (session_.is_source && runtime_.upstream().link != nullptr);
+    return !is_ordered || has_local_command(transaction_) || !refused_.empty();
+  }
 
   Step start(const PlanContext& context) override {
     transaction_ = std::move(*session_.transaction());
@@ -131,7 +128,7 @@ class ExecPlan final : public Plan {
   Step next(const PlanContext& /*context*/, Responses responses) override {
     Step result = finish(responses);
     if (std::holds_alternative<step::Reply>(result)) {
-      session_.awaits_exec = false;
+      if (has_local_command(transaction_)) session_.awaits_exec = false;
       constexpr std::string_view kExec = "EXEC";
       exec_.dispatcher().reporter().report_to_monitors(session_, {&kExec, 1});
     }
@@ -257,7 +254,6 @@ class ExecPlan final : public Plan {
   Session& session_;
   PartitionIndex partition_;
   bool may_redirect_;
-  bool is_pipelined_;
   uint64_t script_ = 0;  // identifies one of the transaction's scripts, if it has any
   Transaction transaction_;
   DbIndex encoded_db_{0};                  // the database selected after the commands so far

@@ -6,14 +6,25 @@ namespace {
 
 using V = SettingValues;
 
+constexpr std::string_view kAtomicCommands[] = {"no", "writes", "yes"};
+
 constexpr SettingRow kTransactionSettingRows[] = {
     {.name = "atomic-multi-key-commands",
      .group = SettingGroup::cluster,
      .flags = not_in_redis,
-     .kind = YesNo{&V::atomic_multi_key_commands},
-     .help = "`yes`: MGET, MSET, DEL, EXISTS, KEYS, DBSIZE, FLUSHDB and similar commands run as "
-             "transactions across partitions. They are then atomic, but no longer scale with the "
-             "number of nodes. Set it on all nodes, with `CLUSTER CONFIG SET`."},
+     .kind = choice<&V::atomic_multi_key_commands>(kAtomicCommands),
+     .help =
+         "Which commands on several partitions run as transactions, which are atomic but don't "
+         "scale with the number of nodes. `writes`: MSET, DEL and UNLINK at QUORUM and above. "
+         "`yes`: also MGET, EXISTS, KEYS, DBSIZE, FLUSHDB and similar commands, at every level. "
+         "`no`: none. Set it on all nodes, with `CLUSTER CONFIG SET`."},
+    {.name = "strict-order",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis | in_map,
+     .kind = YesNo{&V::strict_order},
+     .help = "`yes`: new connections get exactly the order and atomicity of one Redis. Their "
+             "pipelines and multi-key commands then run on one node (the sequencer). A user's rule "
+             "`strict-order=` and `CONSISTENCY ORDER` override it."},
     {.name = "request-timeout",
      .group = SettingGroup::cluster,
      .flags = not_in_redis,

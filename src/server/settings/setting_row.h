@@ -84,6 +84,17 @@ struct Choice {
   void (*set)(SettingValues& values, uint8_t value);
 };
 
+template <auto Field>
+constexpr Choice choice(std::span<const std::string_view> names) {
+  return {.names = names,
+          .get = [](const SettingValues& values) { return static_cast<uint8_t>(values.*Field); },
+          .set =
+              [](SettingValues& values, uint8_t value) {
+                values.*Field =
+                    static_cast<std::remove_reference_t<decltype(values.*Field)>>(value);
+              }};
+}
+
 // One word of any bytes; a path has no zero byte, and can't be empty where it is `required`; a line
 // has no control characters; a name or a host is empty, or one that the cluster map takes.
 struct Text {

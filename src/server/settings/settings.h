@@ -39,6 +39,9 @@ enum class ClientCertificate : uint8_t { no, yes, optional };
 
 enum class ClusterClientMode : uint8_t { any, slots, single };
 
+// Which commands on several partitions run as transactions instead of being split.
+enum class AtomicCommands : uint8_t { no, writes, yes };
+
 // The service manager that started the process and waits to hear of it.
 enum class Supervised : uint8_t { upstart, systemd, automatic, no };
 
@@ -167,7 +170,8 @@ struct SettingValues {
   uint64_t script_memory_limit = 1024 * kMiB;
   int64_t request_timeout_ms = 2'500;
   uint64_t transaction_size_limit = 256 * kMiB;
-  bool atomic_multi_key_commands = false;
+  AtomicCommands atomic_multi_key_commands = AtomicCommands::writes;
+  bool strict_order = false;
   uint64_t script_undo_limit = 64 * kMiB;  // 0: scripts are never undone
   bool lazyfree_lazy_user_del = false;
   bool lazyfree_lazy_user_flush = false;

@@ -36,17 +36,6 @@ constexpr std::string_view kAppendFsync[] = {"everysec", "always", "no"};
 static_assert(static_cast<size_t>(EvictionPolicy::noeviction) == std::size(kEvictionPolicies) - 1);
 static_assert(static_cast<size_t>(LogLevel::warning) == std::size(kLogLevels) - 1);
 
-template <auto Field>
-constexpr Choice choice(std::span<const std::string_view> names) {
-  return {.names = names,
-          .get = [](const V& values) { return static_cast<uint8_t>(values.*Field); },
-          .set =
-              [](V& values, uint8_t value) {
-                values.*Field =
-                    static_cast<std::remove_reference_t<decltype(values.*Field)>>(value);
-              }};
-}
-
 constexpr SettingRow kRows[] = {
     // --- network ---
     {.name = "bind",

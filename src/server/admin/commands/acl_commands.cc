@@ -97,7 +97,8 @@ void handle_acl_getuser(NodeContext& context) {
   if (user == nullptr) return reply.null();
   const bool has_rate = user->rate() > 0;
   const bool has_levels = user->levels().names_any();
-  reply.map(6 + (has_rate ? 1U : 0U) + (has_levels ? 1U : 0U));
+  const std::optional<bool> strict_order = user->strict_order();
+  reply.map(6 + (has_rate ? 1U : 0U) + (has_levels ? 1U : 0U) + (strict_order ? 1U : 0U));
   reply.bulk("flags");
   const std::vector<std::string_view> flags = user->flags();
   reply.set(flags.size());
@@ -113,7 +114,7 @@ void handle_acl_getuser(NodeContext& context) {
     reply.map(3);
     reply_selector(reply, selector);
   }
-  // Redis has neither, so clients see them only where they were set.
+  // Redis has none of these, so clients see them only where they were set.
   if (has_rate) {
     reply.bulk("rate");
     reply.integer(user->rate());
@@ -121,6 +122,10 @@ void handle_acl_getuser(NodeContext& context) {
   if (has_levels) {
     reply.bulk("consistency");
     reply.bulk(access::to_string(user->levels()));
+  }
+  if (strict_order) {
+    reply.bulk("strict-order");
+    reply.bulk(*strict_order ? "yes" : "no");
   }
 }
 

@@ -45,6 +45,18 @@ void set_levels_apart(NodeContext& context) {
   context.reply().ok();
 }
 
+// CONSISTENCY ORDER [STRICT | DEFAULT]
+void show_or_set_order(NodeContext& context) {
+  bool& is_strict = context.session().strict_order;
+  if (context.count() == 2) return context.reply().bulk(is_strict ? "STRICT" : "DEFAULT");
+  const std::string_view word = context.argument(2);
+  if (context.count() > 3 || (!command::is(word, "STRICT") && !command::is(word, "DEFAULT"))) {
+    return context.reply().error(errors::kSyntax);
+  }
+  is_strict = command::is(word, "STRICT");
+  context.reply().ok();
+}
+
 // The request that begins at this argument. Nothing, and it is an error, if it is none on keys.
 std::optional<Planned> plan_inner(NodeContext& context, size_t at, const InnerError& error) {
   Planned planned{.session = &context.session(),
@@ -82,6 +94,7 @@ void handle_consistency(NodeContext& context) {
   if (context.count() == 1) return reply_levels(context.reply(), context.session().consistency);
   const std::string_view word = context.argument(1);
   if (command::is(word, "READ") || command::is(word, "WRITE")) return set_levels_apart(context);
+  if (command::is(word, "ORDER")) return show_or_set_order(context);
   const std::optional<Level> level = parse_level(word);
   if (!level) return context.reply().error(errors::unknown_level(word));
   if (context.count() > 2) return run_at_level(context, *level);

@@ -1,6 +1,7 @@
 #include "server/admin/map/map_users.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <memory>
 #include <optional>
@@ -9,6 +10,7 @@
 #include "access/password.h"
 #include "access/user_lines.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/features.h"
 #include "cluster/topology/operator_settings.h"
 #include "command/errors.h"
 #include "server/admin/map/map_changes.h"
@@ -43,8 +45,24 @@ bool has_users(const ClusterMap& map) {
   return map.find_setting(topology::kUsersSetting) != nullptr;
 }
 
-// Returns a step that bars nodes too old to parse per-user rate limits or consistency levels.
-ChangeStep begin_rates() { return set_to(std::string(topology::kUserRatesSetting), "yes"); }
+// A setting of the map that bars nodes too old to parse some user's line.
+struct Marker {
+  std::string_view setting;
+  bool (User::*is_needed_by)() const;
+};
+
+constexpr auto kMarkers = std::to_array<Marker>({
+    {topology::kUserRatesSetting, &User::has_rate_or_levels},
+    {topology::kOrderRulesSetting, &User::has_order_rule},
+});
+
+// Returns true if a member could not read the user's line, and so would keep its outdated users.
+bool is_too_new(const User& user, const ClusterMap& map) {
+  return user.has_order_rule() && !topology::supports(map, topology::Feature::order_rules);
+}
+
+constexpr std::string_view kOrderRuleTooNew =
+    "ERR the rule strict-order needs release 0.3.0 or later on all members";
 
 // Returns the total size of all users' ACL lines.
 size_t bytes_of_users(const ClusterMap& map) {
@@ -132,9 +150,9 @@ User MapUsers::find_in(const ClusterMap& map, std::string_view name) const {
 struct MapUsers::Draft {
   std::string name;
   std::vector<std::string> rules;
-  std::string line{};      // the ACL line from the last time that the rules were applied
-  bool has_rates = false;  // the result of User::has_rate_or_levels()
-  std::string problem{};   // the error, if the user cannot be changed
+  std::string line{};          // the ACL line from the last time that the rules were applied
+  std::optional<User> user{};  // the user of that line
+  std::string problem{};       // the error, if the user cannot be changed
 };
 
 void MapUsers::draw_up(Draft& draft, const ClusterMap& map) const {
@@ -143,7 +161,8 @@ void MapUsers::draw_up(Draft& draft, const ClusterMap& map) const {
   const std::vector<std::string_view> words(draft.rules.begin(), draft.rules.end());
   const auto applied = user.apply_all(words, node_.exec.rights().rule_context());
   draft.line = access::line_of(user);
-  draft.has_rates = user.has_rate_or_levels();
+  draft.user = user;
+  if (is_too_new(user, map)) draft.problem = kOrderRuleTooNew;
   if (!applied) draft.problem = "ERR " + applied.error();
   if (draft.line.size() > topology::kSettingValueMax) draft.problem = errors::kUsersTooLarge;
   const size_t others = bytes_of_users(map) - (present != nullptr ? present->size() : 0);
@@ -162,13 +181,15 @@ void MapUsers::apply(NodeContext& context, std::string_view name,
   const auto draft =
       std::make_shared<Draft>(Draft{.name = named[0], .rules = {rules.begin(), rules.end()}});
   std::vector<ChangeStep> steps;
-  const bool own_have_rates = std::ranges::any_of(own, &User::has_rate_or_levels);
-  steps.emplace_back(
-      [this, draft, own_have_rates](const ClusterMap& map) -> std::optional<topology::MapChange> {
-        draw_up(*draft, map);
-        if (!own_have_rates && !draft->has_rates) return std::nullopt;
-        return draft->problem.empty() ? begin_rates()(map) : std::nullopt;
-      });
+  for (const Marker& marker : kMarkers) {
+    const bool is_needed = std::ranges::any_of(own, marker.is_needed_by);
+    steps.emplace_back([this, draft, marker, is_needed](const ClusterMap& map) {
+      draw_up(*draft, map);
+      const bool is_set = draft->problem.empty() &&
+                          (is_needed || (draft->user && (*draft->user.*marker.is_needed_by)()));
+      return is_set ? set_to(std::string(marker.setting), "yes")(map) : std::nullopt;
+    });
+  }
   const auto unless_refused = [&draft](ChangeStep step) -> ChangeStep {
     return [draft, step = std::move(step)](const ClusterMap& map) {
       return draft->problem.empty() ? step(map) : std::nullopt;
@@ -204,13 +225,17 @@ void MapUsers::change(NodeContext& context, std::vector<User> changed,
   for (const User& user : changed) named.push_back(user.name());
   for (User& user : own_users(named)) changed.push_back(std::move(user));
   std::vector<ChangeStep> steps;
-  if (std::ranges::any_of(changed, &User::has_rate_or_levels)) steps.push_back(begin_rates());
+  for (const Marker& marker : kMarkers) {
+    if (std::ranges::none_of(changed, marker.is_needed_by)) continue;
+    steps.push_back(set_to(std::string(marker.setting), "yes"));
+  }
   std::vector<std::string> lines;
   std::map<std::string_view, size_t> all;  // the size of each user's line after the change
   for (const auto& [name, user] : node_.exec.rights().users())
     all[name] = access::line_of(*user).size();
   for (const std::string& name : removed) all.erase(name);
   for (const User& user : changed) {
+    if (is_too_new(user, cluster_.map())) return context.reply().error(kOrderRuleTooNew);
     lines.push_back(access::line_of(user));
     all[user.name()] = lines.back().size();
     steps.push_back(set_to(setting_of_user(user.name()), lines.back()));
@@ -250,16 +275,18 @@ std::vector<Setting> users_to_found_with(const SettingValues& values) {
   if (values.users.empty()) return found;
   found.push_back({.name = std::string(topology::kUsersSetting), .value = "yes"});
   const access::RuleContext context{.commands = command_table(), .skips_unknown = true};
-  bool has_rates = false;
+  std::vector<User> users;
   for (const std::string& line : values.users) {
     const auto user = access::user_of_line(line, context);
-    has_rates = has_rates || (user && user->has_rate_or_levels());
+    if (user) users.push_back(*user);
     constexpr std::string_view kWord = "user ";
     const std::string_view name = std::string_view(line).substr(kWord.size());
     found.push_back({.name = setting_of_user(name.substr(0, name.find(' '))), .value = line});
   }
-  if (has_rates)
-    found.push_back({.name = std::string(topology::kUserRatesSetting), .value = "yes"});
+  for (const Marker& marker : kMarkers) {
+    if (std::ranges::none_of(users, marker.is_needed_by)) continue;
+    found.push_back({.name = std::string(marker.setting), .value = "yes"});
+  }
   return found;
 }
 

@@ -141,6 +141,7 @@ constexpr auto kFunctionRows = std::to_array<CommandSpec>({
      .keys = kKeysOfAnyUse,
      .group = CommandGroup::scripting,
      .routing = Routing::one_slot,
+     .rank = WriteRank::remove,
      .since = "7.0.0",
      .complexity = kFunctionComplexity,
      .summary = "Calls a function.",

@@ -93,9 +93,20 @@ constexpr auto kEachLevel = std::to_array<Argument>({
      .arguments = kLevels},
 });
 
+constexpr auto kOrders = std::array{word("strict", "STRICT"), word("default", "DEFAULT")};
+
+constexpr auto kOrder = std::to_array<Argument>({
+    word("order", "ORDER"),
+    {.name = "kind",
+     .type = ArgumentType::oneof,
+     .flags = Argument::optional,
+     .arguments = kOrders},
+});
+
 constexpr auto kConsistencyForms = std::to_array<Argument>({
     {.name = "both", .type = ArgumentType::block, .arguments = kBothLevels},
     {.name = "each", .type = ArgumentType::block, .arguments = kEachLevel},
+    {.name = "order", .type = ArgumentType::block, .arguments = kOrder},
 });
 
 constexpr auto kConsistencyArguments = std::to_array<Argument>({
@@ -366,8 +377,8 @@ constexpr auto kQuorisRows = std::to_array<CommandSpec>({
      .group = CommandGroup::connection,
      .since = "0.1.0",
      .complexity = "O(1), or that of the command it runs",
-     .summary =
-         "Shows or sets this connection's consistency levels, or runs one command at a level.",
+     .summary = "Shows or sets this connection's consistency levels or order, or runs a command at "
+                "a level.",
      .arguments = kConsistencyArguments,
      .key_finder = &find_consistency_keys,
      .node_handler = &handle_consistency},

@@ -132,11 +132,15 @@ void Rights::bind(Session& session) const {
   session.is_limited = !session.authenticated || is_bound || rates_.holds_for(session);
 }
 
-void Rights::change_levels(Session& session, const access::UserLevels& before) const {
+void Rights::change_levels(Session& session, const access::User* previous) const {
   const access::UserLevels& own = session.user->levels();
+  const access::UserLevels before = previous != nullptr ? previous->levels() : access::UserLevels();
   const Consistency& usual = runtime_.values().consistency;
   if (own.read || before.read) session.consistency.read = own.read.value_or(usual.read);
   if (own.write || before.write) session.consistency.write = own.write.value_or(usual.write);
+  if (session.user->has_order_rule() || (previous != nullptr && previous->has_order_rule())) {
+    session.strict_order = session.user->strict_order().value_or(runtime_.values().strict_order);
+  }
 }
 
 void Rights::admit(Session& session) {
@@ -144,7 +148,8 @@ void Rights::admit(Session& session) {
   session.authenticated = default_->needs_no_login();
   log_in_by_certificate(session);
   session.consistency = runtime_.values().consistency;
-  change_levels(session, {});
+  session.strict_order = runtime_.values().strict_order;
+  change_levels(session, nullptr);
   bind(session);
 }
 
@@ -187,9 +192,7 @@ bool Rights::log_in(Session& session, std::string_view name, std::string_view pa
          name);
     return false;
   }
-  const access::UserLevels before =
-      session.user != nullptr ? session.user->levels() : access::UserLevels();
-  session.user = user;
+  const access::User* const before = std::exchange(session.user, user);
   session.authenticated = true;
   change_levels(session, before);
   bind(session);

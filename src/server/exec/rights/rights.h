@@ -122,7 +122,7 @@ class Rights {
   void bind(Session& session) const;
   // The session's user has changed: levels that this one or the one `before` names change with him,
   // others stay as the client has set them.
-  void change_levels(Session& session, const access::UserLevels& before) const;
+  void change_levels(Session& session, const access::User* previous) const;
   void follow(const access::User& user, bool loses_channels, const Session* requester);
   [[nodiscard]] bool holds_too_much(Session& session, bool loses_channels) const;
   void close(Session& session, const Session* requester);

@@ -82,6 +82,7 @@ InnerClient::InnerClient(Runtime& runtime, Connections& connections, std::string
   session_->consistency = runtime_.values().consistency;  // whatever the default user's is
   // At a lower level a write of the source could be lost, or become a hint that outlives the link.
   if (is_source) session_->consistency = {.read = Level::quorum, .write = Level::quorum};
+  session_->strict_order = false;
   session_->no_evict = true;
   session_->is_source = is_source;
   session_->is_inner = true;

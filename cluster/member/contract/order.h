@@ -1,0 +1,62 @@
+// What the coordinator needs to know to keep a connection's order. Pure.
+// docs/protocol.md, "Order of a connection".
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "base/ids.h"
+#include "base/write_rank.h"
+
+namespace quoris::member {
+
+// The things that a connection starts. They are the rows and columns of the order table
+// (cluster/data/coordinator/order_table.h).
+enum class Work : uint8_t {
+  // --- held at the coordinator until they may start
+  request,      // a request to the primary of one partition
+  script,       // such a request that runs a script, and so may publish or be redirected
+  transaction,  // a request to the sequencer
+  message,      // a PUBLISH behind open writes
+  // --- commands that are open while they send requests
+  plan,          // needs several rounds, or changes the connection when it ends
+  split_read,    // has one request per partition, and may have to be sent again
+  batched_read,  // the same, with one request per primary
+  // --- only asked about, because they end at once
+  command,        // the routing of a data command
+  local_command,  // a command that runs on the client's node
+  publish,        // a local command that publishes a message
+  hint,
+};
+
+// Says whether a request for one partition may run at the sequencer instead.
+enum class Sequencing : uint8_t {
+  never,
+  if_replicated,  // its values may be large, so the sequencer's node must have a replica
+  always,
+};
+
+struct Order {
+  WriteRank rank = WriteRank::none;
+  bool is_strict = false;  // strict-order: it follows all earlier work of its connection
+  Sequencing sequencing = Sequencing::never;
+  std::optional<Slot> slot = {};  // empty if the request may use any key of its partition
+  uint64_t key = 0;               // a hash of its only key and its database; else 0
+};
+
+// One piece of a connection's work. Only requests, scripts and hints have a partition.
+struct OrderedWork {
+  Work kind = Work::request;
+  PartitionIndex partition{0};
+  Order order = {};
+
+  [[nodiscard]] bool is_for_partition() const { return kind <= Work::script; }
+};
+
+// Names an entry in a connection's list of open work.
+struct Ticket {
+  uint64_t connection = 0;
+  uint64_t number = 0;  // 0: no entry
+};
+
+}  // namespace quoris::member

@@ -1,0 +1,39 @@
+// What a client's command means for the order of its connection (cluster/member/contract/order.h).
+#pragma once
+
+#include <span>
+#include <string_view>
+
+#include "cluster/member/contract/order.h"
+#include "command/table.h"
+#include "server/exec/planned_key.h"
+
+namespace quoris::server {
+
+class Session;
+
+// Returns true for PUBLISH and SPUBLISH.
+[[nodiscard]] inline bool is_publish(const command::Command& command) {
+  return command.spec->channels == command::ChannelUse::publish;
+}
+
+// Returns true if the command always has one key, at a fixed position.
+[[nodiscard]] inline bool has_one_key(const command::Command& command) {
+  return command.first_key != 0 && command.first_key == command.last_key &&
+         !command.has(command::movablekeys);
+}
+
+// Returns the row of the order table that decides when the session may take up this command.
+// `command` is null if it is unknown.
+[[nodiscard]] member::Work work_of(Session& session, const command::Command* command);
+
+// The REPLICAOF link's writes all have one rank. Waiting would make it fall behind its source.
+[[nodiscard]] WriteRank rank_of(const Session& session, const command::Command& command);
+// Returns the highest rank in the session's MULTI queue.
+[[nodiscard]] WriteRank rank_of_queue(Session& session);
+
+// Describes a command that is one request to one partition.
+[[nodiscard]] member::Order order_of(const Session& session, const command::Command& command,
+                                     std::span<const std::string_view> arguments, PlannedKey key);
+
+}  // namespace quoris::server
