@@ -118,15 +118,14 @@ class ThreeNodes(SharedCluster):
         self.check_reads_are_whole(
             lambda client, keys, value: run_multi(client, *[("SET", key, value) for key in keys]))
 
-    def test_with_atomic_multi_key_commands_mget_never_shows_half_of_an_mset(self):
-        self.configure("atomic-multi-key-commands", "yes")
+    def test_mget_never_shows_half_of_an_mset(self):
         self.check_reads_are_whole(lambda client, keys, value: client.call(
             "MSET", *[word for key in keys for word in (key, value)]))
 
-    def test_split_commands_use_the_sequencer_only_with_atomic_multi_key_commands(self):
+    def test_atomic_multi_key_commands_says_which_commands_use_the_sequencer(self):
         a, b = self.a, self.b
         commands = [("MSET", a, 1, b, 2), ("EXISTS", a, b), ("KEYS", a), ("DEL", a, b)]
-        for setting, requests in (("no", 0), ("yes", len(commands))):
+        for setting, requests in (("no", 0), ("writes", 2), ("yes", len(commands))):
             self.configure("atomic-multi-key-commands", setting)
             before = self.counter("requests")
             self.assertEqual([text(self.client.call(*words)) for words in commands],
