@@ -11,8 +11,9 @@ void Requests::submit(Command&& command, Ended&& ended) {
   replicator_.submit(std::move(command), std::move(ended));
 }
 
-void Requests::abandon_reads(uint64_t connection) {
-  replicator_.coordinator().abandon_reads(connection);
+void Requests::forget(uint64_t connection, bool drops_reads) {
+  replicator_.connection_order().forget(connection);
+  if (drops_reads) replicator_.coordinator().abandon_reads(connection);
 }
 
 // --- the order of a connection -------------------------------------------------------------------
@@ -35,8 +36,8 @@ void Requests::note_answered(Ticket split_read) {
 
 void Requests::close(Ticket ticket) { replicator_.connection_order().close(ticket); }
 
-void Requests::fail_held(uint64_t connection) {
-  replicator_.connection_order().fail_held(connection);
+void Requests::fail_held(uint64_t connection, Held which) {
+  replicator_.connection_order().fail_held(connection, which);
 }
 
 bool Requests::would_overtake(PartitionIndex partition, uint64_t connection, bool writes_only) {

@@ -30,8 +30,8 @@ class Requests {
   explicit Requests(data::Replicator& replicator) : replicator_(replicator) {}
 
   void submit(Command&& command, Ended&& ended);
-  // Drops the pending reads of a connection that has closed.
-  void abandon_reads(uint64_t connection);
+  // Called when a session is destroyed. With `drops_reads`, its pending reads are given up.
+  void forget(uint64_t connection, bool drops_reads);
 
   // --- the order of a connection -----------------------------------------------------------------
   // Returns true if the work need not wait for its connection's earlier work. submit() asks itself.
@@ -39,15 +39,15 @@ class Requests {
   // Calls `wake` at the end of a turn, once the connection's next command may start.
   void await(uint64_t connection, const OrderedWork& work, std::function<void()> wake);
 
-  // Adds a command to its connection's open work, until close(). `resume` is called at the end of a
+  // Adds a command to its connection's open work, until close(), or for a plan until forget(). `resume` is called at the end of a
   // turn. A message gets `done` when it may be published, or `refused` if it must fail. A split read
   // gets `done` when it may use its responses, or `refused` if it must be sent again.
   [[nodiscard]] Ticket open(uint64_t connection, const OrderedWork& work, Ended&& resume = {});
   // Called when a split read has all its responses.
   void note_answered(Ticket split_read);
   void close(Ticket ticket);
-  // Refuses the connection's requests and messages that have not started.
-  void fail_held(uint64_t connection);
+  // Refuses requests and messages of the connection that have not started.
+  void fail_held(uint64_t connection, Held which);
 
   // Returns true if a hint or a read without the primary would overtake an earlier request. With
   // `writes_only`, the reads that were already sent don't count.

@@ -175,11 +175,25 @@ void ConnectionOrder::await(uint64_t connection, const OrderedWork& work,
   if (waiting.is_stale) schedule(waiting);
 }
 
-void ConnectionOrder::fail_held(uint64_t connection) {
+void ConnectionOrder::fail_held(uint64_t connection, member::Held which) {
+  Connection* const known = find(connection);
+  if (known == nullptr || !known->has_waiting) return;
+  known->failing = std::max(known->failing, which);
+  schedule(*known);
+}
+
+// A plan that waits for nothing, such as WAIT for too many replicas, is dropped with its session.
+void ConnectionOrder::forget(uint64_t connection) {
   Connection* const known = find(connection);
   if (known == nullptr) return;
-  known->is_failing = true;
-  schedule(*known);
+  known->wake = nullptr;
+  const auto is_plan = [](const Entry& one) {
+    return one.work.kind == Work::plan && one.state != State::ended;
+  };
+  const Entry* const plan = std::ranges::find_if(known->entries, is_plan);
+  if (plan == known->entries.end()) return;
+  const auto index = static_cast<uint64_t>(plan - known->entries.begin());
+  close({.connection = connection, .number = known->first_number + index});
 }
 
 // --- ending work --------------------------------------------------------------------------------
@@ -306,7 +320,14 @@ void ConnectionOrder::try_start(Connection& connection, size_t index, Callbacks&
       ahead.is_slot_held(entry.work)) {
     inherit_rank(connection, index);
   }
-  const bool has_failed = connection.is_failing || has_failed_probe(connection, entry.work);
+  // Nothing overtakes a held transaction or a strict request.
+  const bool is_suffix = entry.work.kind == Work::transaction || ahead.has(Work::transaction) ||
+                         entry.work.order.is_strict;
+  if (is_suffix && connection.failing == member::Held::suffix) {
+    connection.failing = member::Held::all;
+  }
+  const bool has_failed =
+      connection.failing == member::Held::all || has_failed_probe(connection, entry.work);
   if (!has_failed && (!ahead.may_start(entry.work) || awaits_probes(connection, entry.work)))
     return;
   const std::unique_ptr<Command> command = std::move(entry.command);
@@ -388,7 +409,7 @@ void ConnectionOrder::scan(Connection& connection) {
     if (entry.state != State::started) connection.has_waiting = true;
   }
   drop_ended(connection);
-  connection.is_failing = false;
+  connection.failing = member::Held::none;
   // A failed probe fails the work that has waited for it. Later single-partition writes go ahead,
   // or one partition's outage would fail the connection's writes to all others.
   for (auto& [partition, unsettled] : connection.unsettled) {

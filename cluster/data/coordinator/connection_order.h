@@ -47,7 +47,8 @@ class ConnectionOrder {
 
   [[nodiscard]] bool may_start(uint64_t connection, const OrderedWork& work);
   void await(uint64_t connection, const OrderedWork& work, std::function<void()> wake);
-  void fail_held(uint64_t connection);
+  void fail_held(uint64_t connection, member::Held which);
+  void forget(uint64_t connection);
 
   // --- the coordinator
   void on_ended(const Command& command, Outcome outcome);
@@ -110,7 +111,7 @@ class ConnectionOrder {
     bool is_stale = false;       // `open` may include work that has ended
     bool has_waiting = false;    // something here needs advance() once work has ended
     bool is_due = false;         // the connection is in `due_`
-    bool is_failing = false;     // the next scan fails all held work
+    member::Held failing = member::Held::none;  // the work that the next scan fails
     std::map<PartitionIndex, Unsettled> unsettled;
     OrderedWork awaited;  // the connection's next command, if `wake` is set
     std::function<void()> wake;

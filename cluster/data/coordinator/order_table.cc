@@ -37,7 +37,8 @@ constexpr auto kTable = std::to_array<Row>({
     {Work::split_read, set_of(Work::plan, Work::batched_read), kAll},
     {Work::batched_read, kAll & ~set_of(Work::batched_read), kAll},
     {Work::command, kCommands, kCommands},
-    {Work::local_command, kCommands | set_of(Work::message), kAll},
+    {Work::local_command, kCommands | set_of(Work::transaction, Work::message), kAll},
+    {Work::local_data, kAll, kAll},
     {Work::publish, kCommands | set_of(Work::transaction, Work::message), kAll},
     {Work::hint, set_of(Work::transaction), kAll},
 });

@@ -25,6 +25,7 @@ enum class Work : uint8_t {
   // --- only asked about, because they end at once
   command,        // the routing of a data command
   local_command,  // a command that runs on the client's node
+  local_data,     // a local command that uses keys or functions, such as MIGRATE and SAVE
   publish,        // a local command that publishes a message
   hint,
 };
@@ -51,6 +52,13 @@ struct OrderedWork {
   Order order = {};
 
   [[nodiscard]] bool is_for_partition() const { return kind <= Work::script; }
+};
+
+// A part of a connection's held work.
+enum class Held : uint8_t {
+  none,
+  suffix,  // all from the first work that nothing has overtaken, so that a prefix runs
+  all,
 };
 
 // Names an entry in a connection's list of open work.

@@ -25,7 +25,11 @@ constexpr size_t kWindowShareMin = 16 * kCommandCostMin;
 
 size_t Backpressure::open_request(const member::Command& command) {
   size_t cost = command.runs_script ? kScriptCostMin : kCommandCostMin;
-  if (replication_.requests().is_transaction(command)) cost = kTransactionCostMin;
+  const bool may_be_sequenced =
+      command.order.is_strict && command.order.sequencing != member::Sequencing::never;
+  if (may_be_sequenced || replication_.requests().is_transaction(command)) {
+    cost = kTransactionCostMin;
+  }
   cost = std::max(cost, command.content.size());
   ++open_requests_;
   window_used_ += cost;
@@ -54,10 +58,15 @@ void Backpressure::stop_publisher(Session& session) {
   replies_.hold(session);
 }
 
+void Backpressure::stop_killed(Session& session) {
+  if (!replication_.has_begun()) return;
+  replication_.requests().fail_held(raw(session.id()), member::Held::suffix);
+}
+
 void Backpressure::forget(Session& session) {
+  if (!replication_.has_begun()) return;
   const ReplyQueue* const queue = session.output().queue.get();
-  if (queue == nullptr || queue->open_slots() < 2 || !replication_.has_begun()) return;
-  replication_.requests().abandon_reads(raw(session.id()));
+  replication_.requests().forget(raw(session.id()), queue != nullptr && queue->open_slots() > 1);
 }
 
 void Backpressure::begin_commands() {

@@ -56,6 +56,9 @@ class Backpressure {
   // Resumes publishers once no link is congested. Called each turn, just before client commands.
   void begin_commands();
 
+  // Drops the rest of a killed session's pipeline, which could otherwise run for seconds.
+  void stop_killed(Session& session);
+
   // Drops the reads of a closing session, whose large replies would only delay other clients.
   void forget(Session& session);
 

@@ -110,6 +110,9 @@ void Clients::reap() {
   for (const SessionId id : closed) {
     Session* session = find(id);
     if (session == nullptr) continue;
+    if (session->closes_now() && connections_.backpressure() != nullptr) {
+      connections_.backpressure()->stop_killed(*session);
+    }
     // Replies::flush() reports a session that stays again whenever it has made progress.
     if (runtime_.is_sealed() || !session->has_unfinished_commands()) destroy(*session);
   }

@@ -5,6 +5,7 @@
 #include "cluster/topology/slot.h"
 #include "server/connection/session.h"
 #include "server/exec/key_use.h"
+#include "server/runtime/formation_gate.h"
 
 namespace quoris::server {
 
@@ -16,11 +17,22 @@ namespace {
 // A larger command stays with its primary, where transaction-size-limit doesn't apply.
 constexpr size_t kSequencedBytesMax = size_t{64} << 10;
 
+// Returns the row of a command that runs on the client's node.
+Work local_work(const command::Command& command) {
+  if (is_publish(command)) return Work::publish;
+  const bool uses_data = command::takes_keys(command) || saves_data(*command.spec) ||
+                         command.spec->group == command::CommandGroup::scripting;
+  // SCRIPT KILL may be meant for one of the connection's own requests.
+  return uses_data && !command.has(command::allow_busy) ? Work::local_data : Work::local_command;
+}
+
 Work work_of_exec(const Transaction& transaction) {
   Work work = Work::command;
   for (const QueuedCommand& queued : transaction.queue) {
-    if (is_publish(*queued.command)) return Work::publish;
-    if (queued.command->spec->handler == nullptr) work = Work::local_command;
+    if (queued.command->spec->handler != nullptr) continue;
+    const Work own = local_work(*queued.command);
+    if (own == Work::local_data) return own;
+    work = std::max(work, own);
   }
   return work;
 }
@@ -43,6 +55,7 @@ Sequencing sequencing_of(const Session& session, const command::Command& command
   // A command with several keys may write far more than its arguments, as SUNIONSTORE does.
   if (!has_one_key(command) && command.spec->split == command::Split::none)
     return Sequencing::never;
+  if (command.spec->name == "MOVE") return Sequencing::never;  // it writes the whole value
   return group == command::CommandGroup::string || reads_only_metadata(command)
              ? Sequencing::always
              : Sequencing::if_replicated;
@@ -51,19 +64,19 @@ Sequencing sequencing_of(const Session& session, const command::Command& command
 }  // namespace
 
 Work work_of(Session& session, const command::Command* command) {
+  // The REPLICAOF link's stamps keep its order. Waiting would make it fall behind its source.
+  if (session.is_source) return Work::command;
   if (command == nullptr) return Work::local_command;
   const command::CommandSpec& spec = *command->spec;
-  Work work = Work::local_command;
   if (session.in_multi() && spec.has(command::runs_queue | command::traces)) {
-    work = work_of_exec(*session.transaction());
-  } else if (spec.group == command::CommandGroup::transactions ||
-             (session.in_multi() && !spec.has(command::immediate_in_multi)) ||
-             (spec.handler != nullptr && spec.routing != command::Routing::node_local)) {
-    work = Work::command;
-  } else if (is_publish(*command)) {
-    work = Work::publish;
+    return work_of_exec(*session.transaction());
   }
-  return work == Work::publish && session.is_source ? Work::local_command : work;
+  const bool is_routed = spec.handler != nullptr && spec.routing != command::Routing::node_local;
+  const bool is_queued = session.in_multi() && !spec.has(command::immediate_in_multi);
+  // These only decide how later commands are routed.
+  const bool is_prefix =
+      spec.group == command::CommandGroup::transactions || spec.has(command::sets_levels);
+  return is_routed || is_queued || is_prefix ? Work::command : local_work(*command);
 }
 
 WriteRank rank_of(const Session& session, const command::Command& command) {

@@ -27,7 +27,7 @@ class Session;
 // `command` is null if it is unknown.
 [[nodiscard]] member::Work work_of(Session& session, const command::Command* command);
 
-// The REPLICAOF link's writes all have one rank. Waiting would make it fall behind its source.
+// Returns the command's rank. The REPLICAOF link's writes all have the same.
 [[nodiscard]] WriteRank rank_of(const Session& session, const command::Command& command);
 // Returns the highest rank in the session's MULTI queue.
 [[nodiscard]] WriteRank rank_of_queue(Session& session);

@@ -90,7 +90,10 @@ void Driver::end_request(SessionId id, bool is_write, Outcome outcome) {
   if (is_write) --open_writes_;
   if (!is_write && outcome == Outcome::done) return;
   Session* const session = connections_.clients().find(id);
-  if (session == nullptr) return;
+  if (session == nullptr) {
+    if (is_write && outcome != Outcome::done) requests().fail_held(raw(id), member::Held::all);
+    return;
+  }
   if (is_write) --session->open_writes;
   if (!session->drops_output()) return;
   connections_.clients().note_closed(*session);
@@ -98,7 +101,7 @@ void Driver::end_request(SessionId id, bool is_write, Outcome outcome) {
   // The client can't learn that the request has failed. Its remaining commands would run behind a
   // gap, and with one timeout after another they could run hours late.
   session->close_after_reply();
-  requests().fail_held(raw(id));
+  requests().fail_held(raw(id), member::Held::all);
 }
 
 template <class Callback>
@@ -254,6 +257,7 @@ struct Driver::Run {
   bool has_failed = false;  // an error in its reply is this node's own, not a primary's
   bool awaits_replicas = false;
   bool is_message = false;
+  bool holds_connection = false;
 
   // --- a split read
   uint32_t round = 0;  // how often it was sent; only the last round's responses count
@@ -280,7 +284,7 @@ void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int
     });
   }
   Step first = run->plan->start(context_of(*run, session));
-  const bool holds = run->plan->holds_connection();
+  const bool holds = run->holds_connection = run->plan->holds_connection();
   if (holds) run->ticket = requests().open(raw(session.id()), {.kind = Work::plan});
   take_step(run, session, std::move(first));
   if (holds) pause_until(session, Work::plan);
@@ -396,6 +400,8 @@ void Driver::finish(Run& run, std::string_view reply) {
     if (run.awaits_replicas) session->awaits_replicas = false;
     if (run.is_message) --session->held_messages;
     if (session->drops_output()) connections_.clients().note_closed(*session);
+  } else if (run.holds_connection) {
+    run.ticket = {};  // it was closed with its session
   }
   requests().close(run.ticket);
   connections_.replies().fill(run.slot, reply);
