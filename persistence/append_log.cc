@@ -380,21 +380,18 @@ void AppendLog::prepare_segment() {
          });
 }
 
-void AppendLog::drop_before(LogPosition position) {
-  auto task = std::make_shared<RemoveTask>();
-  task->directory = options_.directory;
+std::vector<LogRange> AppendLog::release_before(LogPosition position) {
+  std::vector<LogRange> released;
   const LogPosition needed = std::min(position, synced_);
   // The first file that is kept has to be durable, head and name.
   const auto goes = [needed](const Segment& next) {
     return next.name_is_durable && next.head.begin <= needed;
   };
   while (segments_.size() > 1 && goes(*segments_[1])) {
-    task->paths.push_back(std::move(segments_.front()->path));
+    released.push_back({.begin = first(), .end = segments_[1]->head.begin});
     segments_.pop_front();
   }
-  if (task->paths.empty()) return;
-  // One that could not be removed is found again at the next start.
-  submit([task, &disk = disk_] { return task->run(disk); }, [](AppendLog&, const Status&) {});
+  return released;
 }
 
 // --- when the disk fails ------------------------------------------------------------------------

@@ -147,8 +147,8 @@ class AppendLog {
   // acknowledged() may have grown afterwards.
   void set_policy(SyncPolicy policy);
 
-  // Lets segments go that end before `position`.
-  void drop_before(LogPosition position);
+  // Hands over the segments that end before `position`. The caller removes their files.
+  [[nodiscard]] std::vector<LogRange> release_before(LogPosition position);
 
   // What open() goes on with later. REQUIRES: is_idle().
   [[nodiscard]] Start stop() const;

@@ -10,6 +10,7 @@
 #include "persistence/paths.h"
 #include "persistence/repair.h"
 #include "persistence/survey.h"
+#include "persistence/time_marks.h"
 
 namespace quoris::persistence {
 
@@ -160,7 +161,8 @@ Result<bool> dump_directory(Disk& disk, const std::string& directory, const Line
     size_t next = 0;
     for (size_t batch = 0; batch < chunk.batches.size(); ++batch) {
       for (size_t i = 0; i < chunk.batches[batch]; ++i) {
-        out(mutation_json(chunk.begin, batch, chunk.mutations[next++]));
+        const store::Mutation& mutation = chunk.mutations[next++];
+        if (!is_time_mark(mutation)) out(mutation_json(chunk.begin, batch, mutation));
       }
     }
     return ok();

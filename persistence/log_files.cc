@@ -77,6 +77,17 @@ size_t LogFiles::index_of(LogPosition position) const {
   return static_cast<size_t>(after - chain.begin()) - 1;
 }
 
+std::vector<LogRange> LogFiles::ranges() const {
+  std::vector<LogRange> all;
+  all.reserve(chain.size());
+  for (const LogFile& file : chain) all.push_back({.begin = file.head.begin, .end = file.end});
+  return all;
+}
+
+size_t LogFiles::count_before(LogPosition position) const {
+  return chain.empty() || position < chain.front().head.begin ? 0 : index_of(position);
+}
+
 Result<LogFiles> find_log_files(Disk& disk, const std::string& directory) {
   const Result<std::vector<std::string>> names = disk.list(directory);
   if (!names) return names.error();
@@ -117,6 +128,16 @@ Status remove_log(Disk& disk, const std::string& directory) {
   if (!names) return names.error();
   for (const std::string& name : *names) {
     if (!parse_segment_name(name)) continue;
+    if (Status removed = disk.remove(join(directory, name)); !removed) return removed;
+  }
+  return disk.sync_directory(directory);
+}
+
+Status remove_files(Disk& disk, const std::string& directory,
+                    std::span<const std::string> snapshots, std::span<const LogRange> segments) {
+  std::vector<std::string> names(snapshots.begin(), snapshots.end());
+  for (const LogRange& segment : segments) names.push_back(segment_name(segment.begin));
+  for (const std::string& name : names) {
     if (Status removed = disk.remove(join(directory, name)); !removed) return removed;
   }
   return disk.sync_directory(directory);

@@ -1,6 +1,7 @@
 // Which files make up a log, and which of their bytes count.
 #pragma once
 
+#include <span>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,13 @@ struct LogFiles {
   // Index of the file that holds `position`, or would if no byte were missing. REQUIRES: a chain
   // that doesn't begin after it.
   [[nodiscard]] size_t index_of(LogPosition position) const;
+
+  // Returns the positions that each file of the chain holds.
+  [[nodiscard]] std::vector<LogRange> ranges() const;
+
+  // Returns how many files at the front of the chain hold nothing from `position` on. The last file
+  // never counts.
+  [[nodiscard]] size_t count_before(LogPosition position) const;
 };
 
 // Reads their heads. Errors: unsupported if a later version wrote one of them.
@@ -44,6 +52,11 @@ struct LogFiles {
 
 // All its files, whatever they hold. Durable when it returns.
 [[nodiscard]] Status remove_log(Disk& disk, const std::string& directory);
+
+// Removes snapshots, and then segments. Durable when it returns.
+[[nodiscard]] Status remove_files(Disk& disk, const std::string& directory,
+                                  std::span<const std::string> snapshots,
+                                  std::span<const LogRange> segments);
 
 // Bytes that stand at or past `position`, in whatever file.
 [[nodiscard]] uint64_t bytes_past(const LogFiles& files, LogPosition position);

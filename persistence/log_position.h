@@ -22,4 +22,9 @@ enum class LogPosition : uint64_t {};
   return raw(to) - raw(from);
 }
 
+struct LogRange {
+  LogPosition begin{0};
+  LogPosition end{0};
+};
+
 }  // namespace quoris::persistence

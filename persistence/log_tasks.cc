@@ -61,11 +61,4 @@ Status RewriteTask::run(Disk& disk) const {
   return disk.sync_directory(directory);
 }
 
-Status RemoveTask::run(Disk& disk) const {
-  for (const std::string& path : paths) {
-    if (Status removed = disk.remove(path); !removed) return removed;
-  }
-  return disk.sync_directory(directory);
-}
-
 }  // namespace quoris::persistence

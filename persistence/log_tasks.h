@@ -64,12 +64,4 @@ struct RewriteTask {
   [[nodiscard]] Status run(Disk& disk) const;
 };
 
-// Segments that nobody needs any more, oldest first.
-struct RemoveTask {
-  std::vector<std::string> paths;
-  std::string directory;
-
-  [[nodiscard]] Status run(Disk& disk) const;
-};
-
 }  // namespace quoris::persistence

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <optional>
 
 #include "base/text.h"
@@ -21,6 +22,8 @@ constexpr std::string_view kLogEnd = "log-end";
 constexpr std::string_view kNeedsSnapshot = "needs-snapshot";
 constexpr std::string_view kBeginsEmpty = "begins-empty";
 constexpr std::string_view kSnapshot = "snapshot";
+constexpr std::string_view kRestorePoint = "restore-point";
+constexpr std::string_view kNoSnapshot = "-";
 
 // "begin end name"; a name is never a path to elsewhere.
 std::optional<ManifestSnapshot> parse_snapshot(std::string_view text) {
@@ -36,6 +39,26 @@ std::optional<ManifestSnapshot> parse_snapshot(std::string_view text) {
   }
   return ManifestSnapshot{
       .name = std::string(name), .begin = LogPosition{*begin}, .end = LogPosition{*end}};
+}
+
+// "time flush-time flush-end bytes", and then as for a snapshot.
+std::optional<RestorePoint> parse_restore_point(std::string_view text) {
+  std::array<int64_t, 4> numbers{};
+  for (int64_t& number : numbers) {
+    const size_t space = text.find(' ');
+    const std::optional<int64_t> parsed = parse_int64(text.substr(0, space));
+    if (!parsed || space == std::string_view::npos) return std::nullopt;
+    number = *parsed;
+    text.remove_prefix(space + 1);
+  }
+  std::optional<ManifestSnapshot> snapshot = parse_snapshot(text);
+  if (!snapshot) return std::nullopt;
+  if (snapshot->name == kNoSnapshot) snapshot->name.clear();
+  return RestorePoint{.snapshot = *std::move(snapshot),
+                      .bytes = static_cast<uint64_t>(numbers[3]),
+                      .time_ms = numbers[0],
+                      .flush_end = static_cast<LogPosition>(numbers[2]),
+                      .flush_ms = numbers[1]};
 }
 
 // False if there is one that can't be.
@@ -90,6 +113,11 @@ Result<Manifest> read_manifest(Disk& disk, const std::string& directory) {
   bool is_sound = record->get(kLogBegin, begin);
   manifest.log_begin = LogPosition{begin};
   for (const auto& [name, value] : record->fields) {
+    if (name == kRestorePoint) {
+      std::optional<RestorePoint> point = parse_restore_point(value);
+      is_sound = is_sound && point.has_value();
+      if (point) manifest.restore_points.push_back(*std::move(point));
+    }
     if (name != kSnapshot) continue;
     std::optional<ManifestSnapshot> snapshot = parse_snapshot(value);
     is_sound = is_sound && snapshot.has_value();
@@ -111,6 +139,13 @@ Status write_manifest(Disk& disk, const std::string& directory, const Manifest& 
   for (const ManifestSnapshot& snapshot : manifest.snapshots) {
     record.add(kSnapshot,
                fmt::format("{} {} {}", raw(snapshot.begin), raw(snapshot.end), snapshot.name));
+  }
+  for (const RestorePoint& point : manifest.restore_points) {
+    const std::string_view name = point.snapshot.name;
+    record.add(kRestorePoint,
+               fmt::format("{} {} {} {} {} {} {}", point.time_ms, point.flush_ms,
+                           raw(point.flush_end), point.bytes, raw(point.snapshot.begin),
+                           raw(point.snapshot.end), name.empty() ? kNoSnapshot : name));
   }
   return replace_record(disk, directory, kManifestName, kKind, record);
 }

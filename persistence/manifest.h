@@ -26,6 +26,18 @@ struct ManifestSnapshot {
   bool operator==(const ManifestSnapshot&) const = default;
 };
 
+// A state from which the log can be replayed up to a later moment (persistence/retained_files.h).
+struct RestorePoint {
+  ManifestSnapshot snapshot;  // without a name: there was no data at its `begin`
+  uint64_t bytes = 0;         // of the snapshot
+  int64_t time_ms = 0;        // the earliest moment that it can restore
+  // The last flush before the next point, if there was one.
+  LogPosition flush_end{0};
+  int64_t flush_ms = 0;
+
+  bool operator==(const RestorePoint&) const = default;
+};
+
 struct Manifest {
   LogPosition log_begin{0};                      // no position before it is needed
   std::vector<ManifestSnapshot> snapshots = {};  // newest first
@@ -37,6 +49,9 @@ struct Manifest {
   bool needs_snapshot = false;
   // There was no data at log_begin: from there on the log is complete, as one that begins at 0 is.
   bool begins_empty = false;
+  // Oldest first. The files of a point may have been removed since. Releases before 0.3.0 ignore
+  // these lines, and remove the files at their next snapshot.
+  std::vector<RestorePoint> restore_points = {};
 
   bool operator==(const Manifest&) const = default;
 };

@@ -9,6 +9,8 @@
 #include "base/planted.h"
 #include "persistence/cut_tail.h"
 #include "persistence/paths.h"
+#include "persistence/retained_files.h"
+#include "persistence/time_marks.h"
 
 namespace quoris::persistence {
 
@@ -21,6 +23,9 @@ constexpr size_t kGroup = 32;
 
 // No entry takes fewer bytes in a snapshot: what a head says is believed up to that.
 constexpr uint64_t kEntryBytesMin = 4;
+
+// The free space that a start needs for its small files.
+constexpr uint64_t kSmallFilesBytes = uint64_t{1} << 20;
 
 // Bytes of a key that a message shows.
 constexpr size_t kKeyShown = 100;
@@ -189,6 +194,10 @@ Status Recovery::replay_chunk(const LogChunk& chunk) {
   for (const size_t size : chunk.batches) {
     const std::span<const store::Mutation> batch = chunk.mutations.subspan(i, size);
     if (options_.on_batch) options_.on_batch(batch);
+    if (size == 1 && is_time_mark(batch.front())) {
+      ++i;
+      continue;
+    }
     const bool imposed = is_imposed(batch);
     for (const store::Mutation& mutation : batch) {
       if (i % kGroup == 0) {
@@ -196,6 +205,7 @@ Status Recovery::replay_chunk(const LogChunk& chunk) {
       }
       ++i;
       if (is_left_out(mutation) || (options_.is_ignored && options_.is_ignored(mutation))) continue;
+      if (mutation.kind == store::MutationKind::flush && !imposed) report_.has_flush = true;
       const Outcome outcome = imposed || is_flush_of_replica(mutation) ? replay_->impose(mutation)
                                                                        : replay_->replay(mutation);
       if (Status noted = note_outcome(outcome, chunk, mutation); !noted) return noted;
@@ -266,8 +276,26 @@ Status Recovery::end_log() {
   return options_.is_read_only ? ok() : tidy_log();
 }
 
+// Files that are kept only for a restore must not prevent a start.
+void Recovery::make_room() {
+  LogFiles& files = report_.files;
+  const Result<uint64_t> available = disk_.free_bytes(options_.directory);
+  if (!available || *available >= bytes_past(files, report_.log.synced) + kSmallFilesBytes) return;
+  std::vector<std::string> snapshots;
+  for (const RestorePoint& point : options_.manifest.restore_points) {
+    if (point.snapshot.name.empty() || is_current(point, options_.manifest)) continue;
+    snapshots.push_back(point.snapshot.name);
+  }
+  std::vector<LogRange> segments = files.ranges();
+  segments.resize(files.count_before(options_.manifest.log_begin));
+  if (snapshots.empty() && segments.empty()) return;
+  static_cast<void>(remove_files(disk_, options_.directory, snapshots, segments));
+  files.chain.erase(files.chain.begin(), files.chain.begin() + std::ssize(segments));
+}
+
 // A torn tail is cut, and what is left is durable.
 Status Recovery::tidy_log() {
+  make_room();
   if (report_.log.torn_bytes > 0) {
     Result<std::string> kept = keep_cut(disk_, report_.files, report_.log.end);
     if (!kept) return kept.error();

@@ -87,14 +87,15 @@ class Recovery {
     uint64_t snapshot_bytes = 0;
     uint64_t snapshot_entries = 0;
     uint64_t log_bytes = 0;
-    uint64_t applied = 0;   // mutations of the log
-    uint64_t skipped = 0;   // that the snapshot included
-    uint64_t left_out = 0;  // that a repair of the log took the ground from
-    uint64_t keys = 0;      // in the end
-    uint64_t expired = 0;   // about so many of them
-    LogEnd log;             // with the torn tail and what was not used: cut
-    std::string kept_tail;  // the file with the torn tail (persistence/cut_tail.h); empty: none
-    LogFiles files;         // as they are now: what the log goes on with
+    uint64_t applied = 0;    // mutations of the log
+    uint64_t skipped = 0;    // that the snapshot included
+    uint64_t left_out = 0;   // that a repair of the log took the ground from
+    uint64_t keys = 0;       // in the end
+    uint64_t expired = 0;    // about so many of them
+    bool has_flush = false;  // the replayed log has one that is no part of a resync
+    LogEnd log;              // with the torn tail and what was not used: cut
+    std::string kept_tail;   // the file with the torn tail (persistence/cut_tail.h); empty: none
+    LogFiles files;          // as they are now: what the log goes on with
   };
 
   // REQUIRES: step() said true.
@@ -115,6 +116,7 @@ class Recovery {
   void end_snapshot();
   [[nodiscard]] bool is_left_out(const store::Mutation& mutation);
   [[nodiscard]] Status tidy_log();
+  void make_room();
   [[nodiscard]] bool is_flush_of_replica(const store::Mutation& mutation) const;
   [[nodiscard]] bool is_imposed(std::span<const store::Mutation> batch) const;
   [[nodiscard]] Status note_outcome(store::Replay::Outcome outcome, const LogChunk& chunk,

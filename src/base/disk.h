@@ -92,6 +92,9 @@ class Disk {
 
   [[nodiscard]] virtual Status sync_directory(const std::string& path) = 0;
 
+  // Returns the bytes that this process may still write to the file system of `directory`.
+  [[nodiscard]] virtual Result<uint64_t> free_bytes(const std::string& directory) = 0;
+
   // already_exists while another process (or another owner in this one) holds it.
   [[nodiscard]] virtual Result<std::unique_ptr<DirectoryLock>> lock(
       const std::string& directory) = 0;

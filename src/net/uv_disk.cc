@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
 #include <uv.h>
@@ -241,6 +242,16 @@ Status UvDisk::make_directory(const std::string& path) {
 }
 
 Status UvDisk::sync_directory(const std::string& path) { return net::sync_directory(path); }
+
+Result<uint64_t> UvDisk::free_bytes(const std::string& directory) {
+  struct statvfs space = {};
+  if (retried([&] { return statvfs(directory.c_str(), &space); }) != 0) {
+    const int error = errno;
+    return os_error("cannot read the free space of " + directory, error);
+  }
+  // Some network file systems report no size at all.
+  return space.f_blocks == 0 ? UINT64_MAX : uint64_t{space.f_bavail} * space.f_frsize;
+}
 
 Result<std::unique_ptr<DirectoryLock>> UvDisk::lock(const std::string& directory) {
   const std::string path = directory + "/LOCK";

@@ -32,6 +32,7 @@ class UvDisk final : public Disk {
   [[nodiscard]] Status remove(const std::string& path) override;
   [[nodiscard]] Status make_directory(const std::string& path) override;
   [[nodiscard]] Status sync_directory(const std::string& path) override;
+  [[nodiscard]] Result<uint64_t> free_bytes(const std::string& directory) override;
 
   // By a lock on the file LOCK in it, which holds the owner's process id and stays there.
   [[nodiscard]] Result<std::unique_ptr<DirectoryLock>> lock(const std::string& directory) override;

@@ -347,8 +347,7 @@ TEST_CASE("append log: segments follow one another, and old ones go", "[persiste
     }
 
     const LogPosition middle = files->chain[2].head.begin;
-    bench.log->drop_before(middle + 10);
-    bench.advance_ms(10);
+    REQUIRE(remove_files(bench.disk(), kDirectory, {}, bench.log->release_before(middle + 10)));
     REQUIRE(segment_count(bench) == segments - 2);
     REQUIRE(bench.log->first() == middle);
     bench.crash();
@@ -561,11 +560,11 @@ TEST_CASE("append log: a segment is kept until the one behind it is durable", "[
   REQUIRE(bench.log->synced() == border);
   bench.turn(2);
   REQUIRE(bench.log->figures().segments == 2);
-  bench.log->drop_before(border);
+  REQUIRE(bench.log->release_before(border).empty());
   REQUIRE(bench.log->figures().segments == 2);
   bench.log->request_sync();
   bench.advance_ms(10);
-  bench.log->drop_before(border);
+  REQUIRE(bench.log->release_before(border).size() == 1);
   REQUIRE(bench.log->figures().segments == 1);
 }
 

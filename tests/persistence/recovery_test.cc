@@ -125,7 +125,7 @@ class Node : store::MutationSink, LogOwner {
   void drop_log() {
     manifest.log_begin = manifest.snapshots.back().begin;
     REQUIRE(write_manifest(disk(), testing::kDirectory, manifest));
-    log->drop_before(manifest.log_begin);
+    REQUIRE(remove_files(disk(), testing::kDirectory, {}, log->release_before(manifest.log_begin)));
     bench.env.timers().advance(100'000);
   }
 

@@ -143,6 +143,7 @@ TEST_CASE("gap: a disk that is full of flushed data is emptied, whenever the pow
 
 TEST_CASE("gap: a snapshot after a flush of everything lets go of all before it", "[server]") {
   Machine machine;
+  machine.set("restore-retention", "0");
   REQUIRE(machine.start("yes"));
   for (int i = 0; i < 100; ++i) machine.append(std::string(10'000, 'x'));
   machine.save();

@@ -191,7 +191,9 @@ struct SettingValues {
   AppendFsync appendfsync = AppendFsync::everysec;
   int64_t auto_aof_rewrite_percentage = 100;  // 0: never
   uint64_t auto_aof_rewrite_min_size = 64 * kMiB;
-  HostPort replicaof;  // without a host: nobody
+  int64_t restore_retention_s = 3600;
+  uint64_t restore_retention_size = 0;  // 0: what the disk sizing leaves
+  HostPort replicaof;                   // without a host: nobody
   std::string masterauth;
   std::string masteruser;
   bool replica_read_only = true;

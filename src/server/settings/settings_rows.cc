@@ -784,12 +784,14 @@ std::span<const SettingRow> setting_rows() {
     for (const auto more : {listener_rows(), encryption_rows(), http_rows()}) {
       place = all.insert(place, more.begin(), more.end()) + std::ssize(more);
     }
-    place = std::ranges::find(all, "zset-max-listpack-entries", &SettingRow::name);
-    all.insert(place, set_encoding_rows().begin(), set_encoding_rows().end());
+    const auto insert_before = [&all](std::string_view name, std::span<const SettingRow> more) {
+      all.insert(std::ranges::find(all, name, &SettingRow::name), more.begin(), more.end());
+    };
+    insert_before("lfu-log-factor", retention_rows());
+    insert_before("zset-max-listpack-entries", set_encoding_rows());
     place = std::ranges::find(all, SettingGroup::monitoring, &SettingRow::group);
     all.insert(place, command_log_rows().begin(), command_log_rows().end());
-    place = std::ranges::find(all, "repl-backlog-size", &SettingRow::name);
-    all.insert(place, sequencer_rows().begin(), sequencer_rows().end());
+    insert_before("repl-backlog-size", sequencer_rows());
     return all;
   }();
   return rows;

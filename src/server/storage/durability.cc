@@ -7,6 +7,7 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "base/units.h"
+#include "cluster/member/member.h"
 #include "command/errors.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
@@ -27,6 +28,9 @@ constexpr uint64_t kLoadSliceNs = 5'000'000;
 // The second lies above what a healthy disk takes for an fsync under load.
 constexpr unsigned kTicksFailing = 1;
 constexpr unsigned kTicksSilent = 10;
+
+// Covers the log's first retries after space was freed.
+constexpr unsigned kTicksMakingRoom = 3;
 
 // After so much of the log a snapshot may be due. Larger: a fast writer takes more of the disk.
 constexpr uint64_t kLookAfterBytes = uint64_t{8} << 20;
@@ -54,6 +58,7 @@ Durability::Durability(Runtime& runtime, Storage& storage, persistence::DataDire
     : runtime_(runtime),
       storage_(storage),
       directory_(directory),
+      retention_(runtime, *this),
       saving_(runtime, storage, *this) {}
 
 Durability::~Durability() = default;
@@ -134,10 +139,16 @@ void Durability::end_loading() {
                        static_cast<double>(took_ns) / static_cast<double>(kNsPerSecond),
                        report.keys);
   log_start_.end = report.log.end;
-  for (const persistence::LogFile& file : report.files.chain)
+  const size_t retained = report.files.count_before(directory_->manifest().log_begin);
+  for (const persistence::LogFile& file : std::span(report.files.chain).subspan(retained)) {
     log_start_.segments.push_back(file.head);
-
+  }
   saving_.begin_with(directory_->manifest(), report);
+  retention_.begin_with(saving_.manifest(), report, retained);
+  if (runtime_.cluster() != nullptr) {
+    // The keyspace of the replica states follows those of the partitions.
+    time_marker_.use_in_cluster(static_cast<DbIndex>(runtime_.cluster()->map().partitions.size()));
+  }
   ceiling_ = std::make_unique<persistence::CeilingKeeper>(runtime_.env().disk, directory_->path(),
                                                           directory_->ceiling());
   // One that is never used brings the clock to the present, and so the ceiling past it.
@@ -154,6 +165,7 @@ void Durability::end_loading() {
   }
   if (status && is_logged) status = open_log();
   if (!status) return fail_start(status.error());
+  if (is_logged) saving_.ensure_restore_point();
   storage_.store().need_format(directory_->format());
   storage_.owner().data_is_ready();
   if (runtime_.replication() == nullptr || !log_) return;
@@ -298,7 +310,17 @@ std::string Durability::disk_problem() const {
   return figures.failed ? figures.last_error : "the disk is too slow";
 }
 
+// The cached time may be stale, so it only rules a mark out.
+void Durability::mark_time() {
+  const store::Version last = storage_.store().versions().last();
+  if (!time_marker_.may_mark(runtime_.now_ms(), last)) [[likely]]
+    return;
+  const auto mark = time_marker_.next(runtime_.read_time_us() / kUsPerMs, last);
+  if (mark) log_->append({&*mark, 1});
+}
+
 void Durability::on_batch(std::span<const store::Mutation> batch) {
+  mark_time();
   if (store::has_rename(batch) && saving_.is_walking() &&
       !QUORIS_PLANTED("server: a rename is logged during a snapshot")) [[unlikely]] {
     QUORIS_REACHED("server: a rename during a snapshot logs the value");
@@ -310,6 +332,11 @@ void Durability::on_batch(std::span<const store::Mutation> batch) {
   for (const store::Mutation& mutation : batch) {
     if (removes(mutation)) last_removal_ = std::max(last_removal_, mutation.version);
     if (mutation.kind == store::MutationKind::swap) last_swap_ = mutation.version;
+    // A resync or a move also flushes a replica, but its batch ends with the replica's state.
+    if (mutation.kind == store::MutationKind::flush &&
+        (runtime_.replication() == nullptr || runtime_.layout().is_replicated(batch.back().db))) {
+      turn_has_flush_ = true;
+    }
   }
 }
 
@@ -318,6 +345,8 @@ void Durability::on_turn_end() {
   turn_has_batches_ = false;
   note_format();
   log_->finish_turn();
+  time_marker_.end_turn();
+  if (std::exchange(turn_has_flush_, false)) saving_.note_flush(log_->appended());
   unacknowledged_.push_back(
       {.end = log_->appended(), .newest = storage_.store().versions().last()});
   release_acknowledged();
@@ -384,12 +413,20 @@ void Durability::on_log_advanced() {
 }
 
 void Durability::on_log_failed(const Error& error) {
+  if (error.code == Errc::no_space && retention_.give_way()) {
+    ticks_making_room_ = kTicksMakingRoom;
+    runtime_.log().write(LogLevel::warning,
+                         "the log cannot be written: {}; removing the files kept for restores",
+                         error.message);
+    return;
+  }
   runtime_.log().write(LogLevel::warning,
                        "the log cannot be written: {}; writes are refused until it can",
                        error.message);
 }
 
 void Durability::on_log_recovered() {
+  ticks_making_room_ = 0;
   saving_.log_recovered();
   const bool refuses = !saving_.refusal().empty();
   runtime_.log().write(LogLevel::notice, "the log can be written again; {}",
@@ -481,6 +518,7 @@ void Durability::mark_clean(Position end) {
 
 void Durability::tick() {
   if (ceiling_) ceiling_->tick(storage_.store().versions().last());
+  if (ticks_making_room_ > 0) --ticks_making_room_;
   look_after_waiting();
   serve_sync_waiters();
   // A snapshot may wait for it.

@@ -22,6 +22,8 @@
 #include "persistence/append_log.h"
 #include "persistence/data_directory.h"
 #include "persistence/recovery.h"
+#include "persistence/time_marks.h"
+#include "server/storage/retention.h"
 #include "server/storage/saving.h"
 #include "store/outbox.h"
 #include "store/writer.h"
@@ -62,7 +64,8 @@ class Durability final : public store::BatchListener, private persistence::LogOw
 
   // Changes can't be kept as `appendonly` asks for.
   [[nodiscard]] bool log_fails() const {
-    return log_ && is_wanted_ && (!log_->accepts() || gives_up_);
+    if (!log_ || !is_wanted_) return false;
+    return gives_up_ || (ticks_making_room_ > 0 ? log_->room() == 0 : !log_->accepts());
   }
 
   // refusal() may not be empty.
@@ -76,6 +79,10 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   [[nodiscard]] Saving& saving() { return saving_; }
 
   [[nodiscard]] const Saving& saving() const { return saving_; }
+
+  [[nodiscard]] Retention& retention() { return retention_; }
+
+  [[nodiscard]] const Retention& retention() const { return retention_; }
 
   // Null without a directory.
   [[nodiscard]] persistence::DataDirectory* directory() const { return directory_; }
@@ -166,6 +173,7 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   void note_awaited();
   // Lets the directory say what may stand in it, once there was such a value.
   void note_format();
+  void mark_time();
   void load_slice();
   void end_loading();
   void report_torn_tail(const persistence::Recovery::Report& report);
@@ -207,13 +215,18 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   persistence::Awaited awaited_marked_ = persistence::Awaited::nothing;  // in the directory
   // What the start made of the life before stands in the log, up to here.
   persistence::LogPosition start_end_{0};
+  Retention retention_;
   Saving saving_;
+  persistence::TimeMarker time_marker_;
   Position size_seen_{0};  // by look_after_size()
   std::deque<TurnEnd> unacknowledged_;
   std::deque<SyncWaiter> sync_waiters_;  // ordered by `end`
   Position oldest_seen_{0};              // of them, at the last tick
   unsigned ticks_waited_ = 0;            // since when it is the oldest
+  // While retained files are removed from a full disk, writes wait instead of being refused.
+  unsigned ticks_making_room_ = 0;
   bool gives_up_ = false;
+  bool turn_has_flush_ = false;
   bool turn_has_batches_ = false;
   bool is_closing_log_ = false;
   bool is_wanted_ = false;  // the log: `appendonly`

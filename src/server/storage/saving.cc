@@ -18,6 +18,7 @@ namespace {
 
 using persistence::Manifest;
 using persistence::ManifestSnapshot;
+using persistence::RestorePoint;
 using persistence::SnapshotInfo;
 using persistence::SnapshotWriter;
 
@@ -28,6 +29,12 @@ constexpr size_t kStepUnits = 64;
 constexpr uint64_t kRetryAfterNs = 5 * kNsPerSecond;
 
 constexpr size_t kSnapshotsKept = 2;
+
+// Between two checks whether retained files have been removed.
+constexpr uint64_t kRoomPollUs = 20'000;
+
+// Snapshots are this many times more frequent while the files that undo a flush need the space.
+constexpr uint64_t kTightFactor = 4;
 
 // A snapshot of no data is smaller. Else it would be due again at once, where
 // auto-aof-rewrite-min-size is 0.
@@ -43,6 +50,7 @@ void remove_unnamed_snapshots(Disk& disk, const std::string& directory, const Ma
     const auto is_it = [&](const ManifestSnapshot& each) { return each.name == name; };
     if (!persistence::parse_snapshot_name(name)) continue;
     if (std::ranges::any_of(manifest.snapshots, is_it)) continue;
+    if (std::ranges::any_of(manifest.restore_points, is_it, &RestorePoint::snapshot)) continue;
     static_cast<void>(disk.remove(persistence::join(directory, name)));
   }
 }
@@ -60,14 +68,45 @@ void Saving::begin_with(const Manifest& manifest, const persistence::Recovery::R
   follows_repair_ = report.log.follows_repair;
 }
 
+void Saving::ensure_restore_point() {
+  if (!durability_.retention().files().points().empty()) return;
+  ManifestSnapshot start{.name = {}, .begin = manifest_.log_begin, .end = manifest_.log_begin};
+  if (!manifest_.snapshots.empty()) start = manifest_.snapshots.front();
+  Manifest changed = manifest_;
+  changed.restore_points = {
+      {.snapshot = std::move(start), .bytes = figures_.last_bytes, .time_ms = runtime_.now_ms()}};
+  // If this fails, the next snapshot adds the first point.
+  if (!write_manifest(runtime_.env().disk, durability_.directory()->path(), changed)) return;
+  manifest_ = std::move(changed);
+  durability_.retention().adopt(manifest_);
+  const persistence::Recovery::Report& report = *durability_.recovered();
+  if (report.has_flush) note_flush(report.log.end);
+}
+
+// A flush that follows a finished walk needs that walk's snapshot, which is not a point yet.
+void Saving::note_flush(persistence::LogPosition end) {
+  if (publishing_) {
+    flush_end_ = end;
+  } else {
+    durability_.retention().note_flush(end);
+  }
+}
+
 Status Saving::set_log_end(std::optional<persistence::LogPosition> end) {
   QUORIS_ASSERT(writer_ == nullptr && !publishing_);
   if (manifest_.log_end == end) return ok();
   Manifest changed = manifest_;
   changed.log_end = end;
-  Status written = write_manifest(runtime_.env().disk, durability_.directory()->path(), changed);
-  if (written) manifest_ = std::move(changed);
-  return written;
+  changed.restore_points.clear();  // the log has a gap on one side of this moment
+  Disk& disk = runtime_.env().disk;
+  const std::string& directory = durability_.directory()->path();
+  if (Status written = write_manifest(disk, directory, changed); !written) return written;
+  manifest_ = std::move(changed);
+  if (durability_.retention().files().bytes() > 0) {
+    remove_unnamed_snapshots(disk, directory, manifest_);
+  }
+  durability_.retention().adopt(manifest_);
+  return ok();
 }
 
 Status Saving::end_log(persistence::LogPosition end) {
@@ -85,6 +124,7 @@ Status Saving::begin_anew(persistence::LogPosition end) {
     return written;
   }
   manifest_ = after;
+  durability_.retention().clear();
   figures_.last_bytes = 0;
   remove_unnamed_snapshots(disk, directory.path(), after);
   Status removed = persistence::remove_log(disk, directory.path());
@@ -115,7 +155,9 @@ void Saving::begin_walk() {
   const persistence::LogPosition from = durability_.log()->appended();
   std::string name = persistence::snapshot_name(from);
   const auto is_taken = [&](const ManifestSnapshot& each) { return each.name == name; };
-  for (uint64_t sequence = 1; std::ranges::any_of(manifest_.snapshots, is_taken); ++sequence) {
+  for (uint64_t sequence = 1; std::ranges::any_of(manifest_.snapshots, is_taken) ||
+                              durability_.retention().uses_name(name);
+       ++sequence) {
     name = persistence::snapshot_name(from, sequence);
   }
   changes_before_ = runtime_.stats().keyspace.changes;
@@ -192,11 +234,23 @@ void Saving::finished(const Result<SnapshotInfo>& info) {
   // The writer calls this as the last thing it does.
   const std::shared_ptr<SnapshotWriter> writer = std::move(writer_);
   static_cast<void>(runtime_.env().timers.schedule(0, [writer] {}));
-  if (!info) {
-    const Error& error = info.error();
-    return conclude(&error);
-  }
+  if (!info) return fail(info.error());
   publish(*info);
+}
+
+// A failed snapshot makes the node refuse writes, which retained files must not cause.
+void Saving::fail(const Error& error) {
+  if (error.code != Errc::no_space || !durability_.retention().give_way()) return conclude(&error);
+  waits_for_room_ = true;
+  retry_when_there_is_room();
+}
+
+void Saving::retry_when_there_is_room() {
+  static_cast<void>(runtime_.env().timers.schedule(kRoomPollUs, [this] {
+    runtime_.refresh_time();
+    if (waits_for_room_ && durability_.retention().is_removing()) return retry_when_there_is_room();
+    if (std::exchange(waits_for_room_, false)) begin_walk();
+  }));
 }
 
 Manifest Saving::manifest_with(const SnapshotInfo& info) const {
@@ -221,11 +275,17 @@ Manifest Saving::manifest_with(const SnapshotInfo& info) const {
     after.begins_empty = after.begins_empty && after.log_begin == after.snapshots.back().begin;
     after.log_begin = after.snapshots.back().begin;
   }
+  const RestorePoint point{
+      .snapshot = after.snapshots.front(), .bytes = info.bytes, .time_ms = runtime_.now_ms()};
+  if (is_logged_on && !manifest_.log_end) return durability_.retention().with_points(after, point);
+  after.restore_points.clear();
+  if (is_logged_on) after.restore_points.push_back(point);
   return after;
 }
 
 void Saving::publish(const SnapshotInfo& info) {
   publishing_ = true;
+  runtime_.refresh_time();
   const Manifest after = manifest_with(info);
   figures_.last_bytes = info.bytes;
   Disk& disk = runtime_.env().disk;
@@ -239,12 +299,12 @@ void Saving::publish(const SnapshotInfo& info) {
       },
       [this, after](const Status& written) {
         publishing_ = false;
-        if (!written) {
-          const Error& error = written.error();
-          return conclude(&error);
+        if (written) {
+          manifest_ = after;
+          durability_.retention().adopt(manifest_);
         }
-        manifest_ = after;
-        durability_.log()->drop_before(manifest_.log_begin);
+        if (const auto end = std::exchange(flush_end_, std::nullopt)) note_flush(*end);
+        if (!written) return fail(written.error());
         conclude(nullptr);
       });
 }
@@ -286,7 +346,7 @@ void Saving::conclude(const Error* error) {
 void Saving::give_up_if_stuck() {
   if (!is_running() || publishing_ || runtime_.values().appendonly) return;
   if (durability_.log() == nullptr || durability_.log()->accepts()) return;
-  waits_for_log_ = false;
+  waits_for_log_ = waits_for_room_ = false;
   end_.reset();
   writer_.reset();
   const Error error{
@@ -297,6 +357,8 @@ void Saving::give_up_if_stuck() {
 
 void Saving::tick() {
   if (!durability_.is_ready() || !runtime_.knows_copies()) return;
+  const uint64_t next_bytes = figures_.last_bytes + log_since_snapshot();
+  durability_.retention().tick(std::min<uint64_t>(next_bytes, storage_.store().memory()));
   // A member has noted its start by its wall clock, which may be ahead of the cluster time.
   if (runtime_.cluster() != nullptr) {
     figures_.last_save_s = std::min(figures_.last_save_s, runtime_.now_us() / 1'000'000);
@@ -329,12 +391,17 @@ bool Saving::is_due_by_save_points() const {
   });
 }
 
+uint64_t Saving::log_since_snapshot() const {
+  const persistence::AppendLog* const log = durability_.log();
+  const persistence::LogPosition newest =
+      manifest_.snapshots.empty() ? manifest_.log_begin : manifest_.snapshots.front().begin;
+  return log == nullptr ? 0 : persistence::distance(newest, log->appended());
+}
+
 bool Saving::is_due_by_log() const {
   const persistence::AppendLog* log = durability_.log();
   const SettingValues& values = runtime_.values();
   if (log == nullptr || values.auto_aof_rewrite_percentage == 0) return false;
-  const persistence::LogPosition newest =
-      manifest_.snapshots.empty() ? manifest_.log_begin : manifest_.snapshots.front().begin;
   // After a flush of everything the next one is small, and lets go of all that is there.
   const bool is_empty = durability_.is_empty();
   const uint64_t share = is_empty ? kEmptyBytesMax
@@ -344,9 +411,12 @@ bool Saving::is_due_by_log() const {
   // takes as much as Redis's.
   const uint64_t limit = std::max(share, values.auto_aof_rewrite_min_size / 2);
   if (is_empty && figures_.last_bytes >= limit) return true;
-  if (persistence::distance(newest, log->appended()) >= limit) return true;
+  const uint64_t since = log_since_snapshot();
+  if (since >= limit) return true;
+  if (since >= std::max(limit / kTightFactor, kEmptyBytesMax) && durability_.retention().is_tight())
+    return true;
   // More came while the last one was written than usually between two: another one lets it go.
-  return persistence::distance(manifest_.log_begin, newest) >= 2 * limit;
+  return persistence::distance(manifest_.log_begin, log->appended()) - since >= 2 * limit;
 }
 
 std::string Saving::refusal() const {

@@ -6,10 +6,10 @@
 // or one more behind it (request). A slice of the walk runs from a timer, at most kSliceNs of every
 // kPauseUs + kSliceNs, so no client waits longer for it than that. Where `appendonly` is off the
 // log is written just for that while. When a snapshot is durable the manifest names it and the one
-// before; older files go. What changed while nothing was logged is in no log, so no recovery may go
-// across such a gap: before a log is opened behind one the manifest has a log_end, and a snapshot
-// made then is the only one it names. A snapshot of no data at all needs nothing that stands before
-// it.
+// before; older files go to Retention. What changed while nothing was logged is in no log, so no
+// recovery may go across such a gap: before a log is opened behind one the manifest has a log_end,
+// and a snapshot made then is the only one it names. A snapshot of no data at all needs nothing
+// that stands before it.
 //
 // Source: docs/durability.md.
 #pragma once
@@ -44,6 +44,15 @@ class Saving {
   void begin_with(const persistence::Manifest& manifest,
                   const persistence::Recovery::Report& report);
 
+  [[nodiscard]] const persistence::Manifest& manifest() const { return manifest_; }
+
+  // Makes the present restorable if the manifest has no restore point. Blocks. REQUIRES: all
+  // changes from now on are logged, and no snapshot has begun since the start.
+  void ensure_restore_point();
+
+  // The log holds a flush before `end`.
+  void note_flush(persistence::LogPosition end);
+
   // The manifest on disk says that the log counts up to `end`, which is durable, or (nothing) that
   // what is appended from now on continues it. Blocks if that is not what it says already.
   // REQUIRES: !is_running(), the log is not open or `end` is where it ends.
@@ -77,7 +86,7 @@ class Saving {
   [[nodiscard]] bool is_walking() const;
 
   [[nodiscard]] bool is_running() const {
-    return writer_ != nullptr || publishing_ || waits_for_log_;
+    return writer_ != nullptr || publishing_ || waits_for_log_ || waits_for_room_;
   }
 
   [[nodiscard]] bool is_running(Kind kind) const { return is_running() && kind_ == kind; }
@@ -127,7 +136,10 @@ class Saving {
   void finished(const Result<persistence::SnapshotInfo>& info);
   void publish(const persistence::SnapshotInfo& info);
   [[nodiscard]] persistence::Manifest manifest_with(const persistence::SnapshotInfo& info) const;
+  void fail(const Error& error);
+  void retry_when_there_is_room();
   void conclude(const Error* error);
+  [[nodiscard]] uint64_t log_since_snapshot() const;
   void give_up_if_stuck();
   [[nodiscard]] bool is_due_by_save_points() const;
   [[nodiscard]] bool is_due_by_log() const;
@@ -149,8 +161,10 @@ class Saving {
   bool publishing_ = false;
   bool follows_repair_ = false;  // the log that was loaded has been repaired
   bool waits_for_log_ = false;   // the one before it is being closed
-  uint64_t changes_before_ = 0;  // of the walk that runs
-  uint64_t retry_at_ns_ = 0;     // none is begun by itself before
+  bool waits_for_room_ = false;  // retained files are being removed from a full disk
+  std::optional<persistence::LogPosition> flush_end_;  // of a flush while publishing
+  uint64_t changes_before_ = 0;                        // of the walk that runs
+  uint64_t retry_at_ns_ = 0;                           // none is begun by itself before
   Figures figures_;
 };
 

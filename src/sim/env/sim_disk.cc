@@ -468,6 +468,10 @@ uint64_t SimDisk::steps() const {
   return sum;
 }
 
+Result<uint64_t> SimDisk::free_bytes(const std::string& /*directory*/) {
+  return capacity_ - std::min(capacity_, bytes_used());
+}
+
 uint64_t SimDisk::bytes_used() const {
   uint64_t sum = 0;
   for (const auto& [path, inode] : names_) sum += inode->content.size();

@@ -72,6 +72,7 @@ class SimDisk final : public Disk {
   [[nodiscard]] Status remove(const std::string& path) override;
   [[nodiscard]] Status make_directory(const std::string& path) override;
   [[nodiscard]] Status sync_directory(const std::string& path) override;
+  [[nodiscard]] Result<uint64_t> free_bytes(const std::string& directory) override;
   [[nodiscard]] Result<std::unique_ptr<DirectoryLock>> lock(const std::string& directory) override;
 
   [[nodiscard]] std::string boot_id() override { return "boot-" + std::to_string(boot_); }

@@ -189,6 +189,13 @@ void add_log_figures(const persistence::LogFigures& log, const Saving::Figures& 
   out.add("log_failures", log.failures);
 }
 
+void add_retention(const persistence::RetainedFiles& files, InfoWriter& out) {
+  const int64_t earliest_ms = files.earliest_ms().value_or(0);
+  out.line("restore_earliest_time:{}.{:03}", earliest_ms / kMsPerSecond,
+           earliest_ms % kMsPerSecond);
+  out.add("restore_retained_bytes", files.bytes());
+}
+
 void write_persistence(Modules& node, InfoWriter& out) {
   const Durability& durability = node.storage.durability();
   const Saving::Figures saving = durability.saving().figures();
@@ -230,6 +237,7 @@ void write_persistence(Modules& node, InfoWriter& out) {
   out.add("aof_last_write_status", log_figures.failed ? "err" : "ok");
   out.add_zeros({"aof_last_cow_size", "module_fork_in_progress", "module_fork_last_cow_size"});
   if (logs) add_log_figures(log_figures, saving, out);
+  if (logs) add_retention(durability.retention().files(), out);
   add_loading(node, out);
 }
 
