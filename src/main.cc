@@ -31,6 +31,7 @@
 #include "program/entry.h"
 #include "program/server.h"
 #include "restore/arguments.h"
+#include "restore/log_starts.h"
 #include "restore/restore.h"
 #include "restore/survivor.h"
 #include "server/admin/rows/rows.h"
@@ -204,6 +205,7 @@ int run_check(const CommandLine& line) {
     return fail({Errc::not_found, line.data_dir + " holds neither data nor a backup"}, kNotChecked);
   }
   const auto check_cluster = [&](const persistence::LineSink& out) {
+    for (const std::string& text : restore::describe_log_starts(disk, line.data_dir)) out(text);
     return control::check_cluster_files(disk, line.data_dir, out);
   };
   const auto check = [&] {

@@ -22,7 +22,7 @@ class LineReader {
     }
     if (arguments_.shows_help || form_.no_paths.empty()) return std::move(arguments_);
     if (arguments_.paths.empty()) return wrong(form_.no_paths);
-    if (arguments_.filler.target.addresses.empty()) {
+    if (arguments_.filler.target.addresses.empty() && !arguments_.flags.contains("--dry-run")) {
       return wrong(fmt::format("say where {}, as in {} 127.0.0.1:7001", address_flag().substr(2),
                                address_flag()));
     }
@@ -34,9 +34,7 @@ class LineReader {
     return form_.is_reader ? "--from" : "--to";
   }
 
-  [[nodiscard]] Error wrong(std::string_view what) const {
-    return {Errc::invalid_argument, fmt::format("{}: {}\n{}", form_.command, what, form_.usage)};
-  }
+  [[nodiscard]] Error wrong(std::string_view what) const { return usage_error(form_, what); }
 
   Status take(const std::string& word) {
     if (word == "--help" || word == "-h") {
@@ -45,6 +43,9 @@ class LineReader {
       arguments_.filler.replaces = true;
     } else if (!word.empty() && std::ranges::count(form_.flags, word) > 0) {
       arguments_.flags.insert(word);
+    } else if (!word.empty() && std::ranges::count(form_.valued_flags, word) > 0) {
+      if (at_ == words_.size()) return wrong(word + " wants a value");
+      arguments_.values.emplace_back(word, words_[at_++]);
     } else if (word == address_flag() || word == "--user" || word == "--password") {
       if (at_ == words_.size()) return wrong(word + " wants a value");
       return take_value(word, words_[at_++]);
@@ -76,6 +77,10 @@ class LineReader {
 };
 
 }  // namespace
+
+Error usage_error(const LineForm& form, std::string_view what) {
+  return {Errc::invalid_argument, fmt::format("{}: {}\n{}", form.command, what, form.usage)};
+}
 
 Result<Arguments> parse_arguments(std::span<const std::string> words, const LineForm& form) {
   return LineReader(words, form).read();

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/text.h"
 #include "cluster/control/kept_map.h"
 #include "cluster/control/node_file.h"
 #include "cluster/data/replica/replica_store.h"
@@ -28,6 +29,21 @@ using persistence::Recovery;
 // What the setting `databases` allows; empty ones cost next to nothing.
 constexpr size_t kDatabasesMax = std::numeric_limits<uint16_t>::max();
 
+// Written by scripts/backup: milliseconds since 1970, and a newline.
+constexpr std::string_view kCopiedName = "quoris.copied";
+
+// Returns nothing if there is no such file.
+Result<std::optional<std::string>> read_file(Disk& disk, const std::string& path) {
+  const auto file = disk.open(path, Disk::Open::read);
+  if (!file && file.error().code == Errc::not_found) return std::optional<std::string>();
+  if (!file) return file.error();
+  const Result<uint64_t> size = (*file)->size();
+  if (!size) return size.error();
+  std::string bytes(*size, '\0');
+  if (const Result<size_t> read = (*file)->read_at(0, bytes); !read) return read.error();
+  return std::optional(std::move(bytes));
+}
+
 Result<Recovery::Report> read_all(Disk& disk, store::Store& store, Recovery::Options options) {
   Recovery recovery(disk, store, std::move(options));
   Result<bool> through = false;
@@ -40,8 +56,9 @@ Result<Recovery::Report> read_all(Disk& disk, store::Store& store, Recovery::Opt
 
 Result<std::unique_ptr<Backup>> Backup::open(Disk& disk, std::string directory, int64_t now_ms) {
   std::unique_ptr<Backup> self(new Backup(disk, std::move(directory), now_ms));
-  for (Status (Backup::*step)() : {&Backup::lock, &Backup::read_small_files, &Backup::find_cluster,
-                                   &Backup::read_own_libraries, &Backup::find_copies}) {
+  for (Status (Backup::*step)() :
+       {&Backup::lock, &Backup::read_small_files, &Backup::find_cluster,
+        &Backup::read_own_libraries, &Backup::read_copy_time, &Backup::find_copies}) {
     if (const Status done = (self.get()->*step)(); !done) return done.error();
   }
   return self;
@@ -74,6 +91,15 @@ Status Backup::read_small_files() {
   Result<persistence::Manifest> manifest = persistence::read_manifest(disk_, directory_);
   if (!manifest) return manifest.error();
   manifest_ = std::move(manifest).value();
+  is_unlogged_ = manifest_.log_end.has_value();
+  return ok();
+}
+
+Status Backup::read_copy_time() {
+  const auto read = read_file(disk_, persistence::join(directory_, kCopiedName));
+  if (!read) return read.error();
+  const std::string text = read->value_or("");
+  copied_ms_ = parse_int64(std::string_view(text).substr(0, text.find('\n'))).value_or(0);
   return ok();
 }
 
@@ -107,13 +133,11 @@ Status Backup::find_cluster() {
 Status Backup::read_own_libraries() {
   if (raw(map_version_) > 0) return ok();
   const std::string path = persistence::join(directory_, persistence::kFunctionsName);
-  const auto file = disk_.open(path, Disk::Open::read);
-  if (!file) return file.error().code == Errc::not_found ? ok() : Status(file.error());
-  const Result<uint64_t> size = (*file)->size();
-  if (!size) return size.error();
-  std::string payload(*size, '\0');
-  if (const Result<size_t> read = (*file)->read_at(0, payload); !read) return read.error();
-  auto texts = rdb::libraries_in(payload);
+  const Result<std::optional<std::string>> read = read_file(disk_, path);
+  if (!read) return read.error();
+  const std::optional<std::string>& payload = *read;
+  if (!payload) return ok();
+  auto texts = rdb::libraries_in(*payload);
   if (!texts) {
     return Error{Errc::corrupt,
                  path + " is damaged. Remove it to restore the keys without the functions"};
@@ -138,10 +162,31 @@ Recovery::Options Backup::recovery_options() const {
   return options;
 }
 
+void Backup::apply_stops(Recovery::Options& options) const {
+  if (stops_.others == Stops::kNever) return;
+  // Shared by both callbacks.
+  const auto batches = std::make_shared<uint64_t>(0);
+  const auto is_late = [this, batches](const store::Mutation& mutation) {
+    return stops_.excludes(mutation, *batches - 1);
+  };
+  options.on_batch =
+      [batches, is_late, on_batch = std::move(options.on_batch),
+       kept = std::vector<store::Mutation>()](std::span<const store::Mutation> batch) mutable {
+        ++*batches;
+        kept.clear();
+        std::ranges::remove_copy_if(batch, std::back_inserter(kept), is_late);
+        if (on_batch && !kept.empty()) on_batch(kept);
+      };
+  options.is_ignored =
+      [is_late, is_ignored = std::move(options.is_ignored)](const store::Mutation& mutation) {
+        return is_late(mutation) || (is_ignored && is_ignored(mutation));
+      };
+}
+
 // All but the keys of clients.
 Status Backup::find_copies() {
   std::unique_ptr<store::Store> beside = make_store();
-  HistoryScanner scanner(*beside, partitions_, !manifest_.snapshots.empty());
+  HistoryScanner scanner(*beside, partitions_);
   Recovery::Options options = recovery_options();
   options.on_batch = [&](std::span<const store::Mutation> batch) { scanner.on_batch(batch); };
   options.on_snapshot_end = [&] { scanner.on_snapshot_end(); };
@@ -149,6 +194,7 @@ Status Backup::find_copies() {
     if (mutation.kind == store::MutationKind::rename) renamed_.emplace(mutation.value);
     return partitions_ > 0 && !store::PartitionLayout(partitions_).holds_keys(mutation.db);
   };
+  apply_stops(options);
   const Result<Recovery::Report> report = read_all(disk_, *beside, std::move(options));
   if (!report) return report.error();
   bytes_ = report->snapshot_bytes + report->log_bytes;
@@ -156,21 +202,78 @@ Status Backup::find_copies() {
   history_ = scanner.finish();
   history_.member = member_;
   history_.map = map_partitions_;
-  hints_.reset();
-  beside_ = std::move(beside);
-  if (partitions_ > 0) {
-    hints_ = std::make_unique<data::HintStore>(
-        *beside_, store::PartitionLayout(partitions_), [this](std::string_view key) {
-          return topology::partition_of(topology::slot_of(key), partitions_);
-        });
-    hints_->restore();
-  }
+  take_hints(std::move(beside));
   // What a repair left out may lie anywhere.
   if (report->log.follows_repair) {
     for (data::ReplicaState& replica : replicas_)
       replica.completeness = data::Completeness::partial;
   }
   return ok();
+}
+
+void Backup::take_hints(std::unique_ptr<store::Store> beside) {
+  hints_.reset();
+  beside_ = std::move(beside);
+  if (partitions_ == 0) return;
+  hints_ = std::make_unique<data::HintStore>(
+      *beside_, store::PartitionLayout(partitions_), [this](std::string_view key) {
+        return topology::partition_of(topology::slot_of(key), partitions_);
+      });
+  hints_->restore();
+}
+
+Result<std::vector<LogStart>> Backup::log_starts() const {
+  Result<std::vector<LogStart>> starts = find_log_starts(disk_, directory_);
+  if (!starts || !starts->empty()) return starts;
+  return Error{Errc::not_found, directory_ + " has no log of earlier moments" +
+                                    (is_unlogged_ ? ", because the node has `appendonly no`" : "")};
+}
+
+Result<Timeline> Backup::scan(const LogStart& start, const Bounds& bounds) const {
+  const Result<persistence::LogFiles> files = persistence::find_log_files(disk_, directory_);
+  if (!files) return files.error();
+  const persistence::ManifestSnapshot& snapshot = start.point.snapshot;
+  TimelineScanner scanner(bounds);
+  const auto consume = [&](const persistence::LogChunk& chunk) {
+    size_t at = 0;
+    for (const size_t size : chunk.batches) {
+      scanner.on_batch(chunk.mutations.subspan(at, size), chunk.begin < snapshot.end);
+      at += size;
+    }
+    return ok();
+  };
+  const Result<persistence::LogEnd> end =
+      persistence::read_log(disk_, *files,
+                            {.from = snapshot.begin,
+                             .synced = std::max(identity_.synced(), snapshot.end),
+                             .end = start.log_end,
+                             .border = snapshot.end,
+                             .has_begun = !snapshot.name.empty(),
+                             .begins_empty = snapshot.name.empty(),
+                             .same_boot = persistence::is_same_boot(identity_, disk_)},
+                            consume);
+  if (!end) return end.error();
+  if (!end->follows_repair) return scanner.finish();
+  return Error{Errc::corrupt, directory_ + ": a repair has removed writes from the log"};
+}
+
+Status Backup::rewind(const LogStart& start, const Stops& stops) {
+  const persistence::ManifestSnapshot& snapshot = start.point.snapshot;
+  manifest_ = {.log_begin = snapshot.begin,
+               .log_end = start.log_end,
+               .needs_snapshot = !snapshot.name.empty(),
+               .begins_empty = snapshot.name.empty()};
+  if (!snapshot.name.empty()) manifest_.snapshots.push_back(snapshot);
+  stops_ = stops;
+  return find_copies();
+}
+
+void Backup::leave_out() {
+  replicas_.assign(partitions_, {});
+  history_ = TransactionHistory(partitions_);
+  history_.member = member_;
+  history_.map = map_partitions_;
+  take_hints(make_store());
 }
 
 bool Backup::use_older_snapshot() {
@@ -214,6 +317,7 @@ Result<Backup::Loaded> Backup::load(const Share& share, const Cut& cut) const {
       loaded.tombstones->on_batch(kept);
     };
   }
+  apply_stops(options);
   const Result<Recovery::Report> report = read_all(disk_, *loaded.store, std::move(options));
   if (!report) return report.error();
   drop_foreign_sources(share, *loaded.store);

@@ -24,6 +24,8 @@
 #include "persistence/manifest.h"
 #include "persistence/recovery.h"
 #include "restore/cut.h"
+#include "restore/log_starts.h"
+#include "restore/timeline.h"
 #include "store/store.h"
 
 namespace quoris::restore {
@@ -64,8 +66,25 @@ class Backup {
   // false, and changes nothing, if the directory has no readable older start.
   [[nodiscard]] bool use_older_snapshot();
 
+  // --- an earlier moment (rewind.h) -------------------------------------------------------------
+  // Returns at least one start, or an error.
+  [[nodiscard]] Result<std::vector<LogStart>> log_starts() const;
+
+  // Reads the log from `start` on. A repaired log is an error.
+  [[nodiscard]] Result<Timeline> scan(const LogStart& start, const Bounds& bounds) const;
+
+  // From now on the directory is read from `start` up to `stops`.
+  [[nodiscard]] Status rewind(const LogStart& start, const Stops& stops);
+
+  // From now on the directory holds no replica and no hint. REQUIRES: partitions() > 0.
+  void leave_out();
+
+  // When scripts/backup began this copy; 0 if that is unknown.
+  [[nodiscard]] int64_t copied_ms() const { return copied_ms_; }
+
+  // --- the contents -----------------------------------------------------------------------------
   // The node ran with `appendonly no`, so writes after its last snapshot are missing.
-  [[nodiscard]] bool is_unlogged() const { return manifest_.log_end.has_value(); }
+  [[nodiscard]] bool is_unlogged() const { return is_unlogged_; }
 
   // Of snapshot and log, as far as they are read.
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
@@ -94,7 +113,11 @@ class Backup {
   [[nodiscard]] Status read_small_files();
   [[nodiscard]] Status find_cluster();
   [[nodiscard]] Status read_own_libraries();
+  [[nodiscard]] Status read_copy_time();
   [[nodiscard]] Status find_copies();
+  void take_hints(std::unique_ptr<store::Store> beside);
+  // Hides what lies beyond `stops_` from the recovery and its callbacks.
+  void apply_stops(persistence::Recovery::Options& options) const;
   // Removes the keys in `renamed_` that belong to other shares.
   void drop_foreign_sources(const Share& share, store::Store& store) const;
   [[nodiscard]] Status apply_prepared(PartitionIndex partition, const Share& share,
@@ -108,6 +131,9 @@ class Backup {
   std::unique_ptr<DirectoryLock> lock_;
   persistence::Identity identity_;
   persistence::Manifest manifest_;
+  bool is_unlogged_ = false;
+  int64_t copied_ms_ = 0;
+  Stops stops_;
   std::string cluster_id_;
   std::string cluster_name_;
   LogIndex map_version_{0};

@@ -49,19 +49,28 @@ bool is_surely_committed(const Directories& directories, const TransactionHistor
 }
 
 // Returns true if the partition went on without the batch, so that no later copy would have it.
+//
+// Versions are compared only where the protocol orders them, so wrong clocks don't matter. A
+// primary sends its newest version ahead of its vote. So whatever it has logged before a prepare
+// record has a lower version than the commit record. That holds for the partition's changes and for
+// the primary's own state records, but not for another replica's, and not for a deposed primary's.
 // REQUIRES: the newest replica of the partition lacks the batch.
 bool has_lost(const Directories& directories, const TransactionHistory& sequencer, size_t partition,
               BatchId batch) {
+  if (!directories.late_prepares.empty()) {
+    return std::ranges::count(directories.late_prepares[partition], batch) == 0 &&
+           is_surely_committed(directories, sequencer, batch);
+  }
   const std::optional<store::Version> committed = sequencer.committed_by(batch);
   const auto is_later = [&](size_t index, const TransactionHistory& history) {
     const ReplicaHistory& replica = history.replicas[partition];
     const Epoch epoch = directories.states[index][partition].position.synced;
     const Epoch sequencer_knew = sequencer.map[partition].epoch;
     if (replica.newest() > batch || epoch > sequencer_knew) return true;
+    if (!committed || epoch != sequencer_knew) return false;
     const topology::Partition& entry = history.map[partition];
-    const bool is_primary =
-        entry.primary.node == history.member && epoch == entry.epoch && epoch == sequencer_knew;
-    return committed && (is_primary ? replica.logged_at : replica.synced_at) > *committed;
+    const bool is_primary = entry.primary.node == history.member && epoch == entry.epoch;
+    return replica.changed_at > *committed || (is_primary && replica.logged_at > *committed);
   };
   return any_replica(directories, partition, is_later) &&
          is_surely_committed(directories, sequencer, batch);

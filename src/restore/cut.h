@@ -43,6 +43,8 @@ struct Cut {
 struct Directories {
   std::span<const std::vector<data::ReplicaState>> states;
   std::span<const TransactionHistory* const> histories;
+  // Only for rewound directories: the batches that each partition prepared after the moment.
+  std::span<const std::vector<BatchId>> late_prepares = {};
 };
 
 // Returns nothing if the histories don't reach back to a consistent state.

@@ -6,7 +6,10 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <set>
+#include <string>
+#include <vector>
 
 #include "restore/target.h"
 #include "store/keyspace.h"
@@ -15,9 +18,23 @@ namespace quoris::restore {
 
 class Filler {
  public:
+  // Which keys are written. An empty list selects all.
+  struct Selection {
+    std::vector<std::string> patterns;
+    std::set<DbIndex> databases;
+
+    [[nodiscard]] bool is_all() const { return patterns.empty() && databases.empty(); }
+
+    [[nodiscard]] bool has(DbIndex db) const { return databases.empty() || databases.contains(db); }
+
+    [[nodiscard]] bool matches(std::string_view key) const;
+  };
+
   struct Options {
-    Target::Options target;
+    Target::Options target;  // may have no address in a dry run
     bool replaces = false;
+    Selection selection = {};
+    bool is_dry_run = false;  // keys are only counted
   };
 
   // `on_wait`: as Target has it.
@@ -25,6 +42,9 @@ class Filler {
 
   // As Target::skip_refused_keys().
   void skip_refused_keys(LeftOut& left_out) { target_.skip_refused_keys(left_out); }
+
+  // Checks the target before anything is read: the selected databases, or else database 0.
+  [[nodiscard]] Status check_target();
 
   // Makes it the database that write() fills. Errors: the target takes no keys there;
   // Errc::unsupported if it has no such database, or does not let this user select it.
@@ -43,16 +63,22 @@ class Filler {
   // "restored 5 keys; the time of 2 more is over".
   [[nodiscard]] std::string summary(std::string_view verb) const;
 
+  [[nodiscard]] const Options& options() const { return options_; }
+
   [[nodiscard]] const Target& target() const { return target_; }
 
   // Keys that write() has looked at.
   [[nodiscard]] uint64_t seen() const { return seen_; }
 
  private:
+  [[nodiscard]] Status check_no_key_matches();
+
   Clock& clock_;
-  bool replaces_;
+  Options options_;
   Target target_;
   std::set<uint16_t> begun_;
+  DbIndex db_{0};
+  std::map<DbIndex, uint64_t> counted_;  // keys of a dry run
   uint64_t seen_ = 0;
   uint64_t expired_ = 0;
 };

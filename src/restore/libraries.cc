@@ -12,6 +12,11 @@ namespace quoris::restore {
 // A refused library is tried again while others load: one of those may have replaced a library that
 // had a function of the same name.
 Status load_libraries(Filler& filler, std::vector<std::string> libraries, const LineSink& print) {
+  if (libraries.empty() || !filler.options().selection.is_all()) return ok();
+  if (filler.options().is_dry_run) {
+    print("dry run: would have " + libraries_summary(libraries.size()));
+    return ok();
+  }
   uint64_t loaded = 0;
   std::string refusals;
   for (size_t tried = 0; tried != libraries.size();) {

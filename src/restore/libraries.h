@@ -8,6 +8,7 @@
 
 namespace quoris::restore {
 
+// Loads none if only some keys are selected.
 // The error lists the libraries that were refused. REQUIRES: all keys are written and settled.
 [[nodiscard]] Status load_libraries(Filler& filler, std::vector<std::string> libraries,
                                     const LineSink& print);

@@ -17,6 +17,7 @@
 #include "restore/backup.h"
 #include "restore/choice.h"
 #include "restore/libraries.h"
+#include "restore/rewind.h"
 
 namespace quoris::restore {
 
@@ -25,6 +26,8 @@ namespace {
 constexpr uint64_t kReportUs = 2'000'000;
 // Above the replication lag of a healthy node, and the lead of a clock that restarts after a crash.
 constexpr int64_t kDiscardedMsMax = 10'000;
+// At an earlier moment, only transactions that were in flight are rolled back.
+constexpr int64_t kInFlightMsMax = 1'000;
 
 class Restorer {
  public:
@@ -37,14 +40,23 @@ class Restorer {
 
   Status run() {
     if (Status opened = open_all(); !opened) return opened;
+    if (options_.has_moment()) {
+      Result<Rewound> rewound = rewind(backups_, options_, print_);
+      if (!rewound) return rewound.error();
+      rewound_ = std::move(rewound).value();
+    }
     if (Status chosen = choose(); !chosen) return chosen;
-    if (Status ready = filler_.begin(DbIndex{0}); !ready) return ready;
+    if (Status ready = filler_.check_target(); !ready) return ready;
     for (const Job& job : jobs_) {
       if (const Status done = restore(job); !done) return filler_.after_some(done.error());
       ++jobs_done_;
     }
     print_(filler_.summary("restored"));
-    return load_libraries(filler_, with_newest_map().libraries(), print_);
+    const std::vector<std::string>& libraries = with_newest_map().libraries();
+    if (options_.has_moment() && options_.filler.selection.is_all() && !libraries.empty()) {
+      print_("functions have no history, so these are the newest ones in the directories");
+    }
+    return load_libraries(filler_, libraries, print_);
   }
 
  private:
@@ -97,8 +109,9 @@ class Restorer {
       return ok();
     }
     if (Status whole = check_whole(choose_replicas(replica_states())); !whole) return whole;
-    if (Status found = choose_cut(); !found) return found;
-    warn_of_missing_members();
+    const bool has_moment = options_.has_moment();
+    if (Status found = has_moment ? choose_cut_of_moment() : choose_cut(); !found) return found;
+    if (!has_moment) warn_of_missing_members();
     for (size_t i = 0; i < backups_.size(); ++i) {
       std::vector<bool> partitions;
       for (const auto& source : cut_.sources) partitions.push_back(source == i);
@@ -120,8 +133,15 @@ class Restorer {
     const std::vector<std::vector<data::ReplicaState>> states = replica_states();
     std::vector<const TransactionHistory*> histories;
     for (const auto& backup : backups_) histories.push_back(&backup->history());
-    const Directories directories{.states = states, .histories = histories};
+    const Directories directories{
+        .states = states, .histories = histories, .late_prepares = rewound_.late_prepares};
     const Choice choice = choose_replicas(states);
+    if (rewound_.flush_batch != BatchId{0}) {
+      // The flush has locked every partition, so all earlier batches are applied.
+      return Cut{.last = BatchId{raw(rewound_.flush_batch) - 1},
+                 .sources = choice.sources,
+                 .applies_prepared = std::vector<bool>(choice.sources.size())};
+    }
     const bool is_complete = choice.missing == 0 && choice.unfinished == 0;
     if (options_.takes_newest || !is_complete) return newest_cut(directories, choice);
     return consistent_cut(directories, choice);
@@ -131,6 +151,22 @@ class Restorer {
     bool has_older = false;
     for (const auto& backup : backups_) has_older = backup->use_older_snapshot() || has_older;
     return has_older;
+  }
+
+  Status choose_cut_of_moment() {
+    std::optional<Cut> cut = find_cut();
+    const auto drops_earlier_batch = [&](const auto& backup) {
+      if (!cut || cut->rolled_back == 0) return false;
+      const auto committed = backup->history().committed_by(BatchId{raw(cut->last) + 1});
+      return committed && store::version_ms(*committed) < rewound_.time_ms - kInFlightMsMax;
+    };
+    if (!cut || (!options_.is_partial && std::ranges::any_of(backups_, drops_earlier_batch))) {
+      return Error{Errc::not_found,
+                   "these directories hold only a part of some transactions at that moment. Add "
+                   "the directories of more nodes, or choose another time"};
+    }
+    take_cut(std::move(*cut));
+    return ok();
   }
 
   Status choose_cut() {
@@ -149,7 +185,19 @@ class Restorer {
                                "--newest, or discard them with --partial",
                                cut->discarded_ms / 1000, counted(cut->rolled_back, "partition"))};
     }
-    cut_ = std::move(*cut);
+    take_cut(std::move(*cut));
+    if (cut_.unverified > 0) {
+      print_(fmt::format(
+          "WARNING: the logs are too short to verify that transactions are whole in {}. They are "
+          "whole unless a node wrote two snapshots, or was resynced, between the first copy and "
+          "its own",
+          counted(cut_.unverified, "partition")));
+    }
+    return ok();
+  }
+
+  void take_cut(Cut cut) {
+    cut_ = std::move(cut);
     if (cut_.with_losses > 0) {
       print_(fmt::format(
           "the cluster had lost writes in {} before this backup; restoring what it kept",
@@ -159,14 +207,6 @@ class Restorer {
       print_(fmt::format("rolling back {} to the last transaction that the backup holds whole",
                          counted(cut_.rolled_back, "partition")));
     }
-    if (cut_.unverified > 0) {
-      print_(fmt::format(
-          "WARNING: the logs are too short to verify that transactions are whole in {}. They are "
-          "whole unless a node wrote two snapshots, or was resynced, between the first copy and "
-          "its own",
-          counted(cut_.unverified, "partition")));
-    }
-    return ok();
   }
 
   // A write is on a majority of its replicas, so any half of them has it.
@@ -283,6 +323,7 @@ class Restorer {
   const LineSink& print_;
   Filler filler_;
   std::vector<std::unique_ptr<Backup>> backups_;
+  Rewound rewound_;
   Cut cut_;
   std::vector<Job> jobs_;
   size_t jobs_done_ = 0;

@@ -1,6 +1,7 @@
 // `quoris restore`: writes what data directories hold into a running server or cluster.
 //
 //   quoris restore DIR... --to HOST:PORT [--to ...] [--replace] [--partial] [--newest]
+//                  [--until TIME] [--before-flush] [--match PATTERN] [--db NUMBER] [--dry-run]
 //                  [--user NAME] [--password WORD]
 //
 // The directories are those of a node that ran alone, or of one or more members of one cluster. Of
@@ -12,6 +13,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -32,7 +34,12 @@ struct Options {
   bool takes_newest = false;  // no partition is rolled back, even if that tears a transaction
   bool restores_users = false;
   bool restores_settings = false;
+  bool is_before_flush = false;
+  std::optional<int64_t> until_ms = std::nullopt;
   bool shows_help = false;
+
+  // An earlier state is asked for (rewind.h).
+  [[nodiscard]] bool has_moment() const { return is_before_flush || until_ms.has_value(); }
 };
 
 // `arguments`: behind the word `restore`.

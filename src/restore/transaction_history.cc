@@ -45,29 +45,30 @@ void HistoryScanner::on_batch(std::span<const store::Mutation> batch) {
     on_record(*change.mutation, !change.was_partial && after.passed(change.before) &&
                                     after.position.count == change.before.count + 1);
   }
-  // A replica that catches up logs its state together with an old change, whose time counts.
-  std::optional<store::Version> oldest;
-  for (const store::Mutation& mutation : batch) {
-    oldest = std::min(oldest.value_or(mutation.version), mutation.version);
-    history_.logged_until = std::max(history_.logged_until, mutation.version);
-    if (mutation.db != data::state_db_of(layout_.partitions())) continue;
-    const std::optional<uint64_t> index = parse_uint64(mutation.key);
-    if (index && *index < layout_.partitions())
-      on_state(static_cast<PartitionIndex>(*index), *oldest);
-  }
+  note_versions(batch);
 }
 
-void HistoryScanner::on_state(PartitionIndex partition, store::Version at) {
-  const data::ReplicaState& state = replica_states()[raw(partition)];
-  const Epoch epoch =
-      state.completeness == data::Completeness::partial ? Epoch{0} : state.position.synced;
-  // The first record behind a snapshot only repeats the state.
-  const Epoch before = std::exchange(synced_epochs_[raw(partition)], epoch)
-                           .value_or(follows_snapshot_ ? epoch : Epoch{0});
-  if (!state.is_complete()) return;
-  TransactionHistory::Replica& replica = history_.replicas[raw(partition)];
-  replica.logged_at = at;
-  if (epoch > before) replica.synced_at = at;
+// A batch with a state record may be a resync, whose versions come from the replica's own clock.
+void HistoryScanner::note_versions(std::span<const store::Mutation> batch) {
+  const DbIndex state_db = data::state_db_of(layout_.partitions());
+  const bool has_state = std::ranges::count(batch, state_db, &store::Mutation::db) > 0;
+  for (const store::Mutation& mutation : batch) {
+    history_.logged_until = std::max(history_.logged_until, mutation.version);
+    if (layout_.is_replicated(mutation.db) && !has_state) {
+      store::Version& at = history_.replicas[raw(layout_.partition_of(mutation.db))].changed_at;
+      at = std::max(at, mutation.version);
+    }
+    if (mutation.db != state_db) continue;
+    const std::optional<uint64_t> index = parse_uint64(mutation.key);
+    if (!index || *index >= layout_.partitions()) continue;
+    TransactionHistory::Replica& replica = history_.replicas[*index];
+    const data::ReplicaState& state = replica_states()[*index];
+    if (state.is_complete()) replica.logged_at = mutation.version;
+    // The resync may have discarded the last change.
+    if (state.completeness == data::Completeness::partial || batch.front().db != state_db) {
+      replica.changed_at = store::kNoVersion;
+    }
+  }
 }
 
 void HistoryScanner::sight(BatchId batch, store::Version at) {

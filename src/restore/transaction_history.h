@@ -24,9 +24,9 @@ struct TransactionHistory {
     BatchId floor{0};                   // batches up to this one can't be rolled back
     std::vector<BatchId> applied = {};  // the later ones, ascending
     BatchId prepared{0};                // the batch of the pending prepare record, or 0
-    // When the replica was last known to be up to date: it entered an epoch, or was resynced.
-    store::Version synced_at = store::kNoVersion;
-    // When its state was last logged. A primary's replica is up to date at all times.
+    // The newest version among its changes since the last resync.
+    store::Version changed_at = store::kNoVersion;
+    // The version of its last state record.
     store::Version logged_at = store::kNoVersion;
 
     [[nodiscard]] BatchId newest() const { return applied.empty() ? floor : applied.back(); }
@@ -65,13 +65,11 @@ struct TransactionHistory {
 // Follows a persistence::Recovery into `store`, which must load the keyspaces of the records.
 class HistoryScanner {
  public:
-  HistoryScanner(store::Store& store, uint16_t partitions, bool follows_snapshot)
+  HistoryScanner(store::Store& store, uint16_t partitions)
       : layout_(partitions),
         records_(store, unused_outbox_, partitions),
         states_(partitions),
-        history_(partitions),
-        synced_epochs_(partitions),
-        follows_snapshot_(follows_snapshot) {}
+        history_(partitions) {}
 
   void on_batch(std::span<const store::Mutation> batch);
   void on_snapshot_end();
@@ -84,7 +82,7 @@ class HistoryScanner {
  private:
   // `is_next`: the mutation is part of the replica's next change, not of a resync.
   void on_record(const store::Mutation& mutation, bool is_next);
-  void on_state(PartitionIndex partition, store::Version at);
+  void note_versions(std::span<const store::Mutation> batch);
   void sight(BatchId batch, store::Version at);
   void raise_floor(PartitionIndex partition, BatchId batch);
   void add_commits(const std::vector<data::CommitRecord>& records);
@@ -95,9 +93,6 @@ class HistoryScanner {
   data::Records records_;
   data::ReplicaStateScanner states_;
   TransactionHistory history_;
-  // By partition, as of its last state record; 0 for a partial replica.
-  std::vector<std::optional<Epoch>> synced_epochs_;
-  bool follows_snapshot_;
   BatchId first_commit_{0};
   bool lacks_early_commits_ = false;
 };

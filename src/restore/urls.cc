@@ -63,7 +63,7 @@ Result<std::vector<std::string>> expand_urls(std::span<const std::string> words)
   std::optional<bool> uses_tls;
   for (size_t i = 0; i < words.size(); ++i) {
     const std::string_view word = words[i];
-    if (word == "--user" || word == "--password") ++i;
+    if (word == "--user" || word == "--password" || word == "--match") ++i;
     const bool is_tls = word.starts_with("rediss://");
     if (!is_tls && !word.starts_with("redis://")) continue;
     if (uses_tls.value_or(is_tls) != is_tls)

@@ -34,7 +34,7 @@ class ArchiveLoader {
         reported_ns_(edge.clock.monotonic_ns()) {}
 
   Status run() {
-    if (Status ready = filler_.begin(DbIndex{0}); !ready) return ready;
+    if (Status ready = filler_.check_target(); !ready) return ready;
     for (const DbIndex db : archive_.manifest().databases) {
       if (Status ready = filler_.begin(db); !ready) return ready;
     }
@@ -102,6 +102,13 @@ Result<Archive> open_and_describe(std::string_view bytes, const restore::LineSin
 // These follow the keys, because both can make the target refuse writes.
 Status restore_metadata(const Manifest& manifest, const restore::Target::Edge& edge,
                         const restore::Options& options, const restore::LineSink& print) {
+  if (options.filler.is_dry_run) {
+    if (!options.restores_settings && !options.restores_users) return ok();
+    print(fmt::format("dry run: would have restored {} and {}",
+                      counted(options.restores_settings ? manifest.settings.size() : 0, "setting"),
+                      counted(options.restores_users ? manifest.users.size() : 0, "user")));
+    return ok();
+  }
   restore::Target server(edge, options.filler.target, [] {});
   if (options.restores_settings) {
     if (Status written = write_settings(server, manifest); !written) return written;
@@ -143,6 +150,11 @@ Status check_archive(std::string_view bytes, const restore::LineSink& print) {
 
 Status restore_archive(std::string_view bytes, Rng& rng, const restore::Target::Edge& edge,
                        const restore::Options& options, const restore::LineSink& print) {
+  if (options.has_moment()) {
+    return Error{Errc::invalid_argument,
+                 "--until and --before-flush need data directories or their copies: a backup from "
+                 "`quoris backup` has no log"};
+  }
   const Result<Archive> archive = open_and_describe(bytes, print);
   if (!archive) return archive.error();
   if ((options.restores_users || options.restores_settings) && archive->manifest().users.empty()) {

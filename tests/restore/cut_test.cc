@@ -117,18 +117,33 @@ TEST_CASE("cut: a batch may have committed after an epoch without a quorum", "[r
 
 TEST_CASE("cut: batches that a partition has lost roll nothing back", "[restore]") {
   ThreeDirectories backup;
-  backup.replica(2) = {.synced_at = at_second(0), .logged_at = at_second(4)};
+  backup.replica(2) = {.changed_at = at_second(0), .logged_at = at_second(4)};
   REQUIRE(backup.cut().rolled_back == 2);  // it looks like a replica that lags
-  SECTION("it entered an epoch after their commits") { backup.replica(2).synced_at = at_second(4); }
+  SECTION("it has a change from after their commits") {
+    backup.replica(2).changed_at = at_second(4);
+  }
   SECTION("it is the primary") { backup.histories[2].map[2].primary.node = NodeNumber{3}; }
   SECTION("its epoch is new to the sequencer") { backup.states[2][2].position.synced = Epoch{1}; }
   CHECK(backup.cut().rolled_back == 0);
   CHECK(backup.cut().with_losses == 1);
 }
 
+TEST_CASE("cut: a clock that is ahead makes no batch look lost", "[restore]") {
+  ThreeDirectories backup;
+  backup.replica(2) = {.logged_at = at_second(60)};
+  SECTION("on a replica that lags") {}
+  SECTION("on a deposed primary that goes on writing") {
+    backup.replica(2).changed_at = at_second(60);
+    backup.histories[2].map[2].primary.node = NodeNumber{3};
+    backup.histories[0].map[2].epoch = Epoch{1};
+  }
+  CHECK(backup.cut().with_losses == 0);
+  CHECK(backup.cut().rolled_back == 2);
+}
+
 TEST_CASE("cut: a batch after the loss is still whole or absent", "[restore]") {
   ThreeDirectories backup;
-  backup.replica(2) = {.synced_at = at_second(2)};
+  backup.replica(2) = {.changed_at = at_second(2)};
   CHECK(backup.cut().last == BatchId{2});
   CHECK(backup.cut().with_losses == 1);
 }
