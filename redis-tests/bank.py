@@ -11,15 +11,31 @@ ACCOUNTS = [f"account:{number}" for number in range(24)]
 DEADLINE_S = 30
 
 
-class Bank:
+class Workers:
+    """Runs work(number, argument) in a thread for each argument, until `stop` is set."""
+
+    def __init__(self, work, arguments):
+        self.stop = threading.Event()
+        self.threads = [threading.Thread(target=work, args=each) for each in enumerate(arguments)]
+
+    def __enter__(self):
+        for thread in self.threads:
+            thread.start()
+        return self
+
+    def __exit__(self, *_):
+        self.stop.set()
+        for thread in self.threads:
+            thread.join()
+
+
+class Bank(Workers):
     """One teller per node moves money between accounts, and logs each transfer in its ledger."""
 
     def __init__(self, nodes):
         self.acknowledged = [0] * len(nodes)
         self.errors = []
-        self.stop = threading.Event()
-        self.threads = [threading.Thread(target=self.work, args=teller)
-                        for teller in enumerate(nodes)]
+        super().__init__(self.work, nodes)
 
     def work(self, teller, node):
         draw = random.Random(teller)
@@ -43,15 +59,8 @@ class Bank:
         wait_until(lambda: self.errors or sum(self.acknowledged) >= wanted, "transfers go on",
                    DEADLINE_S)
 
-    def __enter__(self):
-        for thread in self.threads:
-            thread.start()
-        return self
-
     def __exit__(self, *_):
-        self.stop.set()
-        for thread in self.threads:
-            thread.join()
+        super().__exit__()
         assert not self.errors, self.errors
 
 

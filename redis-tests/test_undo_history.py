@@ -8,13 +8,12 @@ import math
 import os
 import random
 import subprocess
-import threading
 import time
 import unittest
 from dataclasses import dataclass
 from pathlib import Path
 
-from bank import DEADLINE_S
+from bank import DEADLINE_S, Workers
 from harness import QUORIS, quoris_is_oracle, wait_until
 from resp import Closed
 from test_restore import Restoring
@@ -44,14 +43,12 @@ class Write:
     acknowledged: float = math.inf
 
 
-class Workload:
+class Workload(Workers):
     """Each writer has keys of its own, and one write in flight."""
 
     def __init__(self, cluster, seed):
         self.cluster, self.writes, self.count = cluster, [], 0
-        self.stop = threading.Event()
-        self.threads = [threading.Thread(target=self.work, args=(writer, seed))
-                        for writer in range(WRITERS)]
+        super().__init__(self.work, [seed] * WRITERS)
 
     def work(self, writer, seed):
         draw = random.Random(f"{seed} {writer}")
@@ -83,16 +80,6 @@ class Workload:
     def wait_for(self, count):
         wanted = self.count + count
         wait_until(lambda: self.count >= wanted, "writes go on", DEADLINE_S)
-
-    def __enter__(self):
-        for thread in self.threads:
-            thread.start()
-        return self
-
-    def __exit__(self, *_):
-        self.stop.set()
-        for thread in self.threads:
-            thread.join()
 
 
 def explains(writes, found, since):
