@@ -56,6 +56,7 @@ MARKS = {
         "test_package.*",
         "test_peers.Replicaof.*",
         "test_random_cluster.Soak.*",
+        "test_random_connections.Soak.*",
         "test_web.*",
     ),
 }

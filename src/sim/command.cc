@@ -173,6 +173,7 @@ int Command::run() {
   for (uint64_t seed = options_.first_seed; seed <= options_.last_seed; ++seed) {
     const SimReport report = run_seed(seed);
     sum_.add(report);
+    for (const std::string& text : report.measurements) line("measured    {}", text);
     sum_.hash = hash_bytes({reinterpret_cast<const char*>(&report.hash), sizeof report.hash},
                            {.seed = sum_.hash});
     if (count == 1) sum_.hash = report.hash;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <optional>
 
@@ -347,6 +348,9 @@ void Run::make_report() {
       report_.complaints.push_back(fmt::format("{}: {}", checker->name(), text));
     }
     report_.undecided += checker->undecided();
+  }
+  for (const auto& scenario : scenarios_) {
+    std::ranges::move(scenario->measurements(), std::back_inserter(report_.measurements));
   }
   report_.hash = world_.hash();
   report_.events = world_.queue().happened();

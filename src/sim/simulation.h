@@ -126,6 +126,7 @@ struct SimReport {
   uint64_t losses = 0;                           // that the docs allow (check/losses.h)
   uint64_t excuses = 0;                          // that checkers made for them
   std::map<std::string_view, uint64_t> reached;  // rare branches and fault points, by name
+  std::vector<std::string> measurements;         // of scenarios
 
   [[nodiscard]] bool passed() const { return complaints.empty(); }
 

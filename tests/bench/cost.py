@@ -267,8 +267,8 @@ def add_beside_option(parser):
             raise argparse.ArgumentTypeError(f"{path} is not an executable file")
         return {"this": QUORIS, "beside": os.path.abspath(path)}
 
-    parser.add_argument("--beside", metavar="PROGRAM", dest="binaries", type=with_this_one,
-                        default={"this": QUORIS},
+    parser.add_argument("--beside", "--baseline", metavar="PROGRAM", dest="binaries",
+                        type=with_this_one, default={"this": QUORIS},
                         help="another Quoris binary that takes turns with this one")
 
 

@@ -303,6 +303,10 @@ void RemoteWaits::wake_queue(std::string_view key, const QueueId& queue, uint64_
     after = next->ticket;
     Wait& wait = waits_.at(next->session);
     if (wait.queue != queue) continue;
+    if (QUORIS_PLANTED("order: the newest waiter is served first") &&
+        waits_.index().next({.db = queue.database, .name = key, .type = queue.type}, after)) {
+      continue;
+    }
     if (!wait.is_in_flight && connections_.clients().find(next->session)->is_leaving()) continue;
     wait.note_filled(key);
     const bool is_stalled = wait.is_stalled;

@@ -95,7 +95,8 @@ class SerializabilityCheck {
     size_t after = 0;
   };
 
-  // The newest transactions of a connection that have run at one partition, or as barriers.
+  // The newest transactions of a connection that have run on one list, on a whole partition, or as
+  // barriers.
   struct Lane {
     size_t acknowledged = kNone;
     size_t uncertain = kNone;
@@ -103,7 +104,7 @@ class SerializabilityCheck {
 
   struct Connection {
     Lane barriers;
-    std::map<size_t, Lane> partitions;
+    std::map<std::pair<size_t, size_t>, Lane> lanes;  // by partition and list; kNone: all lists
   };
 
   [[nodiscard]] size_t count() const { return history_.transactions.size(); }
@@ -114,6 +115,7 @@ class SerializabilityCheck {
   [[nodiscard]] std::string add_dependencies(size_t id);
   [[nodiscard]] std::string add_dependencies(size_t id, size_t list, Lengths lengths);
   void follow(const Lane& lane, size_t id, bool is_barrier);
+  [[nodiscard]] std::set<size_t> lanes_of(const Transaction& transaction) const;
   void add_connection_order();
   void add_real_time_order();
   void add_finality();
@@ -229,23 +231,42 @@ void SerializabilityCheck::follow(const Lane& lane, size_t id, bool is_barrier) 
   }
 }
 
+// Returns the lists on which a transaction is ordered, or kNone for its whole partition.
+std::set<size_t> SerializabilityCheck::lanes_of(const Transaction& transaction) const {
+  if (transaction.route != Route::partition || history_.orders_partitions) return {kNone};
+  std::set<size_t> lists;
+  for (const Step& step : transaction.steps) lists.insert(step.list);
+  return lists;
+}
+
 void SerializabilityCheck::add_connection_order() {
   std::map<uint64_t, Connection> connections;
   for (size_t id = 0; id < count(); ++id) {
     const Transaction& transaction = history_.transactions[id];
     if (!has_run_[id] || transaction.connection == 0) continue;
     Connection& connection = connections[transaction.connection];
-    const bool is_barrier = transaction.route == Route::sequencer;
+    const bool is_barrier = transaction.route == Route::sequencer || transaction.is_strict;
     const bool is_acknowledged = transaction.outcome == Outcome::ok;
+    const auto enter = [&](Lane& lane) {
+      (is_acknowledged ? lane.acknowledged : lane.uncertain) = id;
+    };
+    const std::set<size_t> lists = lanes_of(transaction);
     follow(connection.barriers, id, true);
-    if (is_barrier || transaction.route == Route::redirected) {
-      for (const auto& [partition, lane] : connection.partitions) follow(lane, id, true);
-    } else {
-      follow(connection.partitions[transaction.partition], id, false);
+    for (const auto& [place, lane] : connection.lanes) {
+      const auto [partition, list] = place;
+      if (is_barrier || transaction.route == Route::redirected) {
+        follow(lane, id, true);
+      } else if (partition == transaction.partition &&
+                 (list == kNone || lists.contains(list) || lists.contains(kNone))) {
+        follow(lane, id, false);
+      }
     }
-    if (is_barrier && is_acknowledged) connection.partitions.clear();
-    Lane& lane = is_barrier ? connection.barriers : connection.partitions[transaction.partition];
-    (is_acknowledged ? lane.acknowledged : lane.uncertain) = id;
+    if (!is_barrier) {
+      for (const size_t list : lists) enter(connection.lanes[{transaction.partition, list}]);
+      continue;
+    }
+    if (is_acknowledged) connection.lanes.clear();
+    enter(connection.barriers);
   }
 }
 
@@ -365,6 +386,7 @@ std::string TransactionHistory::describe(size_t id) const {
   if (transaction.route == Route::script) route = "script at " + route;
   if (transaction.route == Route::redirected) route = "script redirected by " + route;
   if (transaction.route == Route::sequencer) route = "sequencer";
+  if (transaction.is_strict) route += ", strict";
   return fmt::format("T{} [{}] ({}, node {}, connection {}, {} to {} us, {})", id,
                      fmt::join(steps, ", "), route, transaction.node + 1, transaction.connection,
                      transaction.sent_us, transaction.ended_us,

@@ -6,8 +6,9 @@
 // history is valid if every read fits that order and these edges form no cycle:
 //  - ww, wr, rw: an append follows an append, a read follows an append, an append follows a read.
 //  - real time: a transaction was acknowledged before another was sent.
-//  - connection: the requests of a connection to one partition run in the order sent, and a
-//    transaction across partitions is a barrier for all of them. `Route` has the exception.
+//  - connection: the requests of a connection on one list run in the order sent. A script is also
+//    ordered with all requests to its partition, and a transaction across partitions is a barrier
+//    for all of them. `Route` has the exception. With `strict-order` every request is a barrier.
 //  - finality: after -UNCERTAIN a transaction precedes all that its process later sends to the same
 //    partition, or never runs. The sequencer counts as a partition of its own.
 //
@@ -59,7 +60,8 @@ struct TransactionHistory {
   struct Transaction {
     uint64_t connection = 0;  // unique among all clients; 0: none
     Route route = Route::partition;
-    size_t partition = 0;  // to which it is sent, unless it goes to the sequencer
+    size_t partition = 0;    // to which it is sent, unless it goes to the sequencer
+    bool is_strict = false;  // its connection has `strict-order`
     Outcome outcome = Outcome::unknown;
     bool is_final = false;  // the unknown outcome is an -UNCERTAIN at QUORUM or above
     size_t node = 0;
@@ -71,6 +73,8 @@ struct TransactionHistory {
 
   std::vector<List> lists;
   std::vector<Transaction> transactions;  // those of a connection in the order sent
+  bool orders_partitions =
+      false;  // plain commands on different lists of a partition keep their order
 
   // No list shows an element twice, one of a refused transaction, or one that nobody appended to
   // it. This holds even if data was lost. Returns the violation, or an empty string.

@@ -129,6 +129,9 @@ void ScriptedClient::on_read(size_t count) {
 }
 
 void ScriptedClient::take(resp::Value value) {
+  if (on_message_ && value.items.size() == 3 && value.items[0].text == "message") {
+    return on_message_(value.items[2].text);
+  }
   if (open_.empty()) return hang_up("CLOSED after a reply that nobody asked for");
   Open& open = open_.front();
   Reply reply{.outcome = Outcome::ok,

@@ -49,6 +49,7 @@ using Replies = std::vector<Reply>;
 class ScriptedClient final : private ConnectHandler {
  public:
   using Done = std::function<void(const Replies&)>;
+  using MessageHandler = std::function<void(const std::string& payload)>;
 
   static constexpr uint64_t kTimeoutUs = 5'000'000;
 
@@ -79,6 +80,9 @@ class ScriptedClient final : private ConnectHandler {
   // Commands that begin every later connection, such as CONSISTENCY. If one of them fails, the
   // client closes the connection.
   void set_setup(std::vector<Words> commands) { setup_ = std::move(commands); }
+
+  // Published messages go to `handler` instead of being taken for replies.
+  void set_message_handler(MessageHandler handler) { on_message_ = std::move(handler); }
 
   void after(uint64_t delay_us, std::function<void()> callback);
 
@@ -129,6 +133,7 @@ class ScriptedClient final : private ConnectHandler {
   HostId host_;
   std::optional<size_t> pinned_;
   std::vector<Words> setup_;
+  MessageHandler on_message_;
   size_t node_ = 0;
   uint64_t life_ = 0;
   std::unique_ptr<Stream> stream_;

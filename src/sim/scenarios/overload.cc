@@ -12,50 +12,11 @@
 #include "base/units.h"
 #include "server/routing/shared_data.h"
 #include "sim/cluster_looks.h"
-#include "sim/scenarios/client_scenario.h"
+#include "sim/scenarios/fault_free_scenario.h"
 
 namespace quoris::sim {
 
 namespace {
-
-// Begins its workload when all nodes have joined and no partition moves.
-class FaultFreeScenario : public ClientScenario {
- public:
-  using ClientScenario::ClientScenario;
-
-  void start() final {
-    world().queue().schedule(kUsPerSecond, [this] {
-      if (is_finished()) return;
-      settled_seconds_ = is_settled() ? settled_seconds_ + 1 : 0;
-      return settled_seconds_ < 2 ? start() : begin();
-    });
-  }
-
- protected:
-  virtual void begin() = 0;
-
-  // Complains only once, and not about a run to which `--faults` has added faults.
-  void fail(std::string_view text) {
-    if (!complaints().empty() || !context().options.fault_kinds.empty()) return;
-    complain(fmt::format("{} us: {}", world().now_us(), text));
-  }
-
-  void expect_ok(const Reply& reply) {
-    if (reply.is_ok()) return;
-    fail(fmt::format("'{}' without a fault ({})", reply.value.text, describe(reply)));
-  }
-
- private:
-  [[nodiscard]] bool is_settled() {
-    for (size_t i = 0; i < context().options.nodes; ++i) {
-      server::Node* const node = world().machine(i).node();
-      if (node == nullptr || node->runtime().formation_gate().is_closed()) return false;
-    }
-    return is_healthy(world());
-  }
-
-  unsigned settled_seconds_ = 0;
-};
 
 // All requests increment one counter, so commands wait for the locks of transactions.
 class OverloadScenario final : public FaultFreeScenario {

@@ -3,7 +3,9 @@
 
 #include <memory>
 #include <span>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "sim/check/losses.h"
 #include "sim/check/time_checker.h"
@@ -37,6 +39,9 @@ class Scenario : public Checker {
 
   // True if no request is open. The run waits for this before and after audit().
   [[nodiscard]] virtual bool is_idle() const = 0;
+
+  // Lines for the run's report, from a scenario that measures something.
+  [[nodiscard]] virtual std::vector<std::string> measurements() const { return {}; }
 
   // Tells the clients to send nothing new until audit().
   void finish() { is_finished_ = true; }

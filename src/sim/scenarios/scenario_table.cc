@@ -16,6 +16,7 @@ extern const ScenarioRow kEvictionScenario;
 extern const ScenarioRow kFailoverScenario;
 extern const ScenarioRow kFlushesScenario;
 extern const ScenarioRow kFullNodeScenario;
+extern const ScenarioRow kHangUpsScenario;
 extern const ScenarioRow kIdempotentProducersScenario;
 extern const ScenarioRow kLargeRenamesScenario;
 extern const ScenarioRow kLivenessScenario;
@@ -37,12 +38,15 @@ extern const ScenarioRow kReadyNodesScenario;
 extern const ScenarioRow kRenamesScenario;
 extern const ScenarioRow kRenewedTtlsScenario;
 extern const ScenarioRow kReplicaofScenario;
+extern const ScenarioRow kRoundTripsScenario;
 extern const ScenarioRow kSecondFounderScenario;
 extern const ScenarioRow kShortLivedKeysScenario;
+extern const ScenarioRow kSlotOrderScenario;
 extern const ScenarioRow kSlowReadersScenario;
 extern const ScenarioRow kSplitCommandsScenario;
 extern const ScenarioRow kStrangerScenario;
 extern const ScenarioRow kStreamsScenario;
+extern const ScenarioRow kStrictOrderScenario;
 extern const ScenarioRow kStuckClientsScenario;
 extern const ScenarioRow kTransactionGroupsScenario;
 extern const ScenarioRow kTransactionListsScenario;
@@ -53,6 +57,8 @@ extern const ScenarioRow kTransactionTransfersScenario;
 extern const ScenarioRow kTransactionTtlsScenario;
 extern const ScenarioRow kTransactionValuesScenario;
 extern const ScenarioRow kUniqueKeysScenario;
+extern const ScenarioRow kWaiterOrderScenario;
+extern const ScenarioRow kWriteRanksScenario;
 
 // NOLINTEND(readability-identifier-naming)
 
@@ -67,6 +73,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kFailoverScenario,              //
       &kFlushesScenario,               //
       &kFullNodeScenario,              //
+      &kHangUpsScenario,               //
       &kIdempotentProducersScenario,   //
       &kLargeRenamesScenario,          //
       &kLivenessScenario,              //
@@ -88,12 +95,15 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kRenamesScenario,               //
       &kRenewedTtlsScenario,           //
       &kReplicaofScenario,             //
+      &kRoundTripsScenario,            //
       &kSecondFounderScenario,         //
       &kShortLivedKeysScenario,        //
+      &kSlotOrderScenario,             //
       &kSlowReadersScenario,           //
       &kSplitCommandsScenario,         //
       &kStrangerScenario,              //
       &kStreamsScenario,               //
+      &kStrictOrderScenario,           //
       &kStuckClientsScenario,          //
       &kTransactionGroupsScenario,     //
       &kTransactionListsScenario,      //
@@ -104,6 +114,8 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kTransactionTtlsScenario,       //
       &kTransactionValuesScenario,     //
       &kUniqueKeysScenario,            //
+      &kWaiterOrderScenario,           //
+      &kWriteRanksScenario,            //
   };
   return kScenarios;
 }

@@ -2,7 +2,8 @@
 //
 // Each set of keys gets a few commands, one after the other. An OK means that every part is kept,
 // and an error other than -UNCERTAIN means that no part ever shows. Each part of an uncertain write
-// may take effect at any later time.
+// may take effect at any later time. Most runs make the nodes split the writes; transaction-groups
+// checks that they are atomic otherwise.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -168,6 +169,10 @@ class SplitCommandsScenario final : public ClientScenario {
 extern constexpr ScenarioRow kSplitCommandsScenario = {
     .name = "split-commands",
     .help = "MSET and DEL across partitions: OK keeps all parts, a refusal shows none",
+    .configure =
+        [](SimRng& rng, SimOptions& options) {
+          if (rng.chance(700)) options.settings.emplace_back("atomic-multi-key-commands", "no");
+        },
     .make = &make_scenario<SplitCommandsScenario>};
 
 }  // namespace quoris::sim

@@ -136,7 +136,9 @@ TEST_CASE_METHOD(TwoPartitions, "transaction history: what may overtake in a pip
   using enum TransactionHistory::Route;
   const auto [first, second, second_partition, may_overtake] =
       GENERATE(table<Route, Route, size_t, bool>({
-          {partition, partition, 0, false},
+          {partition, partition, 0, true},
+          {partition, script, 0, false},
+          {script, partition, 0, false},
           {partition, partition, 1, true},
           {script, script, 1, true},
           {partition, sequencer, 1, false},
@@ -151,6 +153,19 @@ TEST_CASE_METHOD(TwoPartitions, "transaction history: what may overtake in a pip
   add({append(kY, 2)}, pipelined(second, second_partition));
   add({read(kX, {}), read(kY, {2})});
   CHECK(violation({1}, {2}).empty() == may_overtake);
+  for (Transaction& transaction : history.transactions) transaction.is_strict = true;
+  CHECK_THAT(violation({1}, {2}), Contains("(connection)"));
+}
+
+TEST_CASE_METHOD(TwoPartitions, "transaction history: order within a partition", "[sim]") {
+  add({append(kX, 1)}, pipelined(Route::partition, 0));
+  add({append(kY, 2)}, pipelined(Route::partition, 0));
+  add({append(kX, 3)}, pipelined(Route::partition, 0));
+  add({read(kX, {}), read(kY, {2})});
+  CHECK(violation({1, 3}, {2}).empty());
+  CHECK_THAT(violation({3, 1}, {2}), Contains("(connection)"));
+  history.orders_partitions = true;
+  CHECK_THAT(violation({1, 3}, {2}), Contains("(connection)"));
 }
 
 TEST_CASE_METHOD(TwoPartitions, "transaction history: -UNCERTAIN is final", "[sim]") {

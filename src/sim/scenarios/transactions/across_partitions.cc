@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <deque>
 #include <string>
@@ -78,6 +79,12 @@ class LeftoverCheck final : public Scenario {
 void configure_transactions(SimRng& rng, SimOptions& options) {
   if (options.is_given("partitions")) return;
   if (options.partitions == 1 && rng.chance(800)) options.partitions = 4;
+}
+
+bool has_atomic_writes(const SimOptions& options) {
+  return std::ranges::none_of(options.settings, [](const auto& setting) {
+    return setting.first == "atomic-multi-key-commands" && setting.second == "no";
+  });
 }
 
 std::unique_ptr<Scenario> make_leftover_check(const Scenario::Context& context) {

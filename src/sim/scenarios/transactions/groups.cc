@@ -1,5 +1,6 @@
 // Scenario: strings that transactions set and delete in groups. No read shows half a transaction.
 //
+// The writers include plain MSET, DEL and UNLINK, unless a setting makes the nodes split them.
 // The readers are MGET and EXISTS, which are split, and transactions. One group has a database to
 // itself and is seldom used: it is deleted by FLUSHDB, and read by DBSIZE and KEYS.
 //
@@ -129,11 +130,16 @@ class TransactionGroups final : public TransactionScenario {
 
   void add_write(SimRng& rng, Group& group, Pipeline& pipeline) {
     const std::string value = std::to_string(++values_);
-    const uint64_t choice = rng.below(10);
+    const uint64_t choice = rng.below(has_atomic_writes(context().options) ? 16 : 10);
     Words pairs;
     for (const std::string& key : group.keys) pairs.insert(pairs.end(), {key, value});
     if (choice == 0)
       return pipeline.add(join_words({"MSETNX"}, pairs), write_handler(group, value));
+    if (choice >= 14) {
+      return pipeline.add(join_words({choice == 14 ? "DEL" : "UNLINK"}, group.keys),
+                          write_handler(group, value));
+    }
+    if (choice >= 10) return pipeline.add(join_words({"MSET"}, pairs), write_handler(group, value));
     std::vector<Words> commands = for_each_key(group, "SET", {value});
     if (choice == 1) commands = {join_words({"MSET"}, pairs)};
     if (choice == 2) commands = {join_words({"DEL"}, group.keys)};
@@ -216,7 +222,7 @@ class TransactionGroups final : public TransactionScenario {
 extern constexpr ScenarioRow kTransactionGroupsScenario = {
     .name = "transaction-groups",
     .help = "MGET, EXISTS, KEYS and DBSIZE never show half a transaction; hints wait for it",
-    .permille = 35,
+    .permille = 60,
     .configure = &configure_transactions,
     .make = &make_scenario<TransactionGroups>};
 

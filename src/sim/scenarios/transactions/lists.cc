@@ -6,7 +6,8 @@
 // TransactionHistory checks each round. An allowed loss takes only the affected lists out of it.
 //
 // `transaction-memory` also fills `maxmemory` with keys that expire, so that transactions meet -OOM
-// or eviction.
+// or eviction. In `strict-order` most connections ask for the order of a single Redis, and send
+// more plain commands.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -28,8 +29,10 @@ namespace {
 
 class TransactionLists final : public TransactionScenario {
  public:
-  TransactionLists(const Context& context, std::string_view name, bool fills_memory)
-      : TransactionScenario(context, name), fills_memory_(fills_memory) {}
+  enum class Variant : uint8_t { plain, fills_memory, strict };
+
+  TransactionLists(const Context& context, std::string_view name, Variant variant)
+      : TransactionScenario(context, name), variant_(variant) {}
 
   // Plain reads, because they show what the primaries have and not what the sequencer has.
   void audit() override {
@@ -147,15 +150,34 @@ class TransactionLists final : public TransactionScenario {
 
   // --- requests
 
+  [[nodiscard]] bool is_strict(const Worker& worker) const {
+    return variant_ == Variant::strict && worker.index + 1 < kWorkers;
+  }
+
+  [[nodiscard]] std::vector<Words> setup_of(const Worker& worker) const override {
+    std::vector<Words> commands = TransactionScenario::setup_of(worker);
+    if (is_strict(worker)) commands.push_back({"CONSISTENCY", "ORDER", "STRICT"});
+    return commands;
+  }
+
+  // A client whose setup fails sends nothing that could be checked.
+  void on_client_reply(const ReplyEvent& reply) override {
+    if (variant_ != Variant::strict || reply.command != "CONSISTENCY") return;
+    if (reply.error.starts_with("ERR")) complain(fmt::format("CONSISTENCY gets {}", reply.error));
+  }
+
   void add_request(Worker& worker, Pipeline& pipeline) override {
     Round& round = open_round(worker, pipeline);
     SimRng& rng = worker.rng();
     const bool may_write = !worker.is_reader();
-    if (may_write && fills_memory_ && rng.chance(200)) add_filler(rng, pipeline);
+    if (may_write && variant_ == Variant::fills_memory && rng.chance(200))
+      add_filler(rng, pipeline);
     const uint64_t choice = rng.below(100);
-    if (choice < 30) {
-      const size_t list = rng.below(round.keys.size());
-      add_command(worker, round, draw_step(rng, round, list, may_write), pipeline);
+    if (choice < 30 || (is_strict(worker) && rng.chance(500))) {
+      for (uint64_t left = rng.between(1, is_strict(worker) ? 4 : 2); left > 0; --left) {
+        const size_t list = rng.below(round.keys.size());
+        add_command(worker, round, draw_step(rng, round, list, may_write), pipeline);
+      }
     } else if (choice < 58) {
       add_multi(worker, round, pipeline);
     } else if (choice < 66) {
@@ -173,6 +195,7 @@ class TransactionLists final : public TransactionScenario {
     if (!is_new) return round;
     SimRng& rng = worker.rng();
     round.number = entry->first;
+    round.history.orders_partitions = context().options.partitions == 1;
     round.keys = make_keys(std::to_string(round.number), rng.between(2, rng.chance(500) ? 3 : 8));
     for (const std::string& key : round.keys) round.history.lists.push_back({.name = key});
     if (rng.chance(200)) {
@@ -331,6 +354,7 @@ class TransactionLists final : public TransactionScenario {
     round.history.transactions.push_back({.connection = worker.connection(),
                                           .route = is_sequenced ? Route::sequencer : route,
                                           .partition = keys.empty() ? 0 : partition_of(keys[0]),
+                                          .is_strict = is_strict(worker),
                                           .steps = std::move(steps)});
     return round.history.transactions.size() - 1;
   }
@@ -398,14 +422,14 @@ class TransactionLists final : public TransactionScenario {
     }
   }
 
-  bool fills_memory_;
+  Variant variant_;
   std::map<uint64_t, Round> rounds_;  // by number
 };
 
-template <bool kFillsMemory>
+template <TransactionLists::Variant kVariant>
 std::unique_ptr<Scenario> make_transaction_lists(const Scenario::Context& context) {
-  return std::make_unique<TransactionLists>(
-      context, kFillsMemory ? "transaction-memory" : "transaction-lists", kFillsMemory);
+  constexpr std::array kNames = {"transaction-lists", "transaction-memory", "strict-order"};
+  return std::make_unique<TransactionLists>(context, kNames[raw(kVariant)], kVariant);
 }
 
 void configure_transaction_memory(SimRng& rng, SimOptions& options) {
@@ -423,7 +447,7 @@ extern constexpr ScenarioRow kTransactionListsScenario = {
     .help = "MULTI, WATCH and scripts on lists in any partitions are strictly serializable",
     .permille = 100,
     .configure = &configure_transactions,
-    .make = &make_transaction_lists<false>};
+    .make = &make_transaction_lists<TransactionLists::Variant::plain>};
 
 extern constexpr ScenarioRow kTransactionMemoryScenario = {
     .name = "transaction-memory",
@@ -431,6 +455,13 @@ extern constexpr ScenarioRow kTransactionMemoryScenario = {
     .permille = 15,
     .is_exclusive = true,
     .configure = &configure_transaction_memory,
-    .make = &make_transaction_lists<true>};
+    .make = &make_transaction_lists<TransactionLists::Variant::fills_memory>};
+
+extern constexpr ScenarioRow kStrictOrderScenario = {
+    .name = "strict-order",
+    .help = "with strict-order, the history is serializable in the order of each connection",
+    .permille = 70,
+    .configure = &configure_transactions,
+    .make = &make_transaction_lists<TransactionLists::Variant::strict>};
 
 }  // namespace quoris::sim

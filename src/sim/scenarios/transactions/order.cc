@@ -1,82 +1,37 @@
 // Scenario: a transaction across partitions is a barrier in its connection.
 //
 // Each connection pipelines transactions, split reads, hints (writes at ANY), RENAME and BRPOP on
-// keys that only it uses, so every reply is predictable. After an unknown outcome it changes keys.
+// keys that only it uses, so every reply is predictable.
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
-#include <deque>
-#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "sim/scenarios/transactions/transaction_scenario.h"
+#include "sim/scenarios/transactions/predicting_scenario.h"
 
 namespace quoris::sim {
 
 namespace {
 
-class TransactionOrder final : public TransactionScenario {
+class TransactionOrder final : public PredictingScenario {
  public:
   explicit TransactionOrder(const Context& context)
-      : TransactionScenario(context, "transaction-order") {}
-
-  void audit() override {
-    for (const Model& model : models_) {
-      complain_unless_any_lost(model.keys, model.period, model.violation);
-    }
-  }
+      : PredictingScenario(context, "transaction-order") {}
 
  private:
   // The first keys are strings. The last two are lists of one element at most.
   static constexpr size_t kStrings = 3;
   static constexpr size_t kUrgent = kStrings;
   static constexpr size_t kNormal = kStrings + 1;
-  static constexpr const char* kAbsent = "nil";
 
-  // What the keys hold after the requests that were answered.
-  struct Model {
-    Words keys;
-    Words values = Words(kNormal + 1, kAbsent);
-    uint64_t connection = 0;
-    uint64_t round = 0;
-    bool is_valid = true;
-    std::string violation = {};
-    ActivePeriod period = {};
-
-    [[nodiscard]] Words strings() const { return {keys.begin(), keys.begin() + kStrings}; }
-  };
-
-  // Changes the values as a request does, and returns its reply as reply_text() gives it.
-  using Effect = std::function<std::string(Words& values)>;
-
-  [[nodiscard]] static Pipeline::Handler expect(Model& model, std::string_view what,
-                                                Effect effect) {
-    return [&model, what, effect = std::move(effect)](const Reply& reply) {
-      if (!model.is_valid) return;
-      model.period.add(reply);
-      if (reply.outcome == Outcome::unknown) model.is_valid = false;
-      if (!reply.is_ok() && reply.value.text != kNoSuchKey) return;
-      const std::string expected = effect(model.values);
-      if (reply_text(reply.value) == expected) return;
-      model.is_valid = false;
-      model.violation = fmt::format("{} gives '{}' instead of '{}' ({})", what,
-                                    reply_text(reply.value), expected, describe(reply));
-    };
+  [[nodiscard]] Words keys_of_model(std::string_view group) const override {
+    return make_keys(group, kNormal + 1);
   }
 
-  [[nodiscard]] Model& model_of(const Worker& worker) {
-    Model*& model = current_[worker.index];
-    if (model == nullptr || !model->is_valid || model->connection != worker.connection() ||
-        model->round != current_round()) {
-      model = &models_.emplace_back(
-          Model{.keys = make_keys(std::to_string(models_.size()), kNormal + 1),
-                .connection = worker.connection(),
-                .round = current_round()});
-    }
-    return *model;
+  [[nodiscard]] static Words strings_of(const Model& model) {
+    return {model.keys.begin(), model.keys.begin() + kStrings};
   }
 
   void add_request(Worker& worker, Pipeline& pipeline) override {
@@ -85,7 +40,7 @@ class TransactionOrder final : public TransactionScenario {
     const uint64_t choice = rng.below(20);
     if (choice < 7) return add_read(rng, model, pipeline);
     if (choice < 13) return add_transaction(rng, model, pipeline);
-    if (choice < 17) return add_set(rng, model, pipeline);
+    if (choice < 17) return add_set(rng, model, rng.below(kStrings), pipeline);
     if (choice < 19) return add_rename(rng, model, pipeline);
     add_pops(rng, model, pipeline);
   }
@@ -94,19 +49,18 @@ class TransactionOrder final : public TransactionScenario {
     const size_t key = rng.below(kStrings);
     const uint64_t choice = rng.below(4);
     if (choice == 0) {
-      pipeline.add({"GET", model.keys[key]},
-                   expect(model, "GET", [key](Words& values) { return values[key]; }));
+      add_get(model, key, pipeline);
     } else if (choice == 1) {
       pipeline.add(
-          join_words({"EXISTS"}, model.strings()), expect(model, "EXISTS", [](Words& values) {
+          join_words({"EXISTS"}, strings_of(model)), expect(model, "EXISTS", [](Words& values) {
             const auto absent = std::count(values.begin(), values.begin() + kStrings, kAbsent);
             return std::to_string(kStrings - static_cast<size_t>(absent));
           }));
     } else {
-      pipeline.add(join_words({"MGET"}, model.strings()), expect(model, "MGET", [](Words& values) {
-                     return fmt::format("[{}]",
-                                        fmt::join(values.begin(), values.begin() + kStrings, " "));
-                   }));
+      pipeline.add(
+          join_words({"MGET"}, strings_of(model)), expect(model, "MGET", [](Words& values) {
+            return fmt::format("[{}]", fmt::join(values.begin(), values.begin() + kStrings, " "));
+          }));
     }
   }
 
@@ -121,7 +75,7 @@ class TransactionOrder final : public TransactionScenario {
         written[key] = kAbsent;
         commands.push_back({"GETDEL", model.keys[key]});
       } else {
-        written[key] = std::to_string(++values_);
+        written[key] = next_value();
         commands.push_back({"SET", model.keys[key], written[key], "GET"});
       }
     }
@@ -133,18 +87,7 @@ class TransactionOrder final : public TransactionScenario {
       }
       return fmt::format("[{}]", fmt::join(results, " "));
     };
-    pipeline.add_atomic(rng, commands, model.strings(), expect(model, "a transaction", effect));
-  }
-
-  void add_set(SimRng& rng, Model& model, Pipeline& pipeline) {
-    const size_t key = rng.below(kStrings);
-    const std::string value = std::to_string(++values_);
-    const Words level = rng.chance(650) ? Words{"CONSISTENCY", "ANY"} : Words();
-    pipeline.add(join_words(level, {"SET", model.keys[key], value}),
-                 expect(model, "SET", [key, value](Words& values) {
-                   values[key] = value;
-                   return "OK";
-                 }));
+    pipeline.add_atomic(rng, commands, strings_of(model), expect(model, "a transaction", effect));
   }
 
   static void add_rename(SimRng& rng, Model& model, Pipeline& pipeline) {
@@ -161,7 +104,7 @@ class TransactionOrder final : public TransactionScenario {
   // BRPOP serves its keys in the order given.
   void add_pops(SimRng& rng, Model& model, Pipeline& pipeline) {
     const Words lists = {model.keys[kUrgent], model.keys[kNormal]};
-    const std::string value = std::to_string(++values_);
+    const std::string value = next_value();
     const std::vector<Words> refill = {{"LTRIM", lists[0], "1", "0"},
                                        {"LTRIM", lists[1], "1", "0"},
                                        {"RPUSH", lists[1], value},
@@ -179,10 +122,6 @@ class TransactionOrder final : public TransactionScenario {
       pipeline.add({"BRPOP", lists[0], lists[1], "0.02"}, expect(model, "BRPOP", pop));
     }
   }
-
-  std::deque<Model> models_;
-  std::array<Model*, kWorkers> current_{};  // by worker
-  uint64_t values_ = 0;
 };
 
 }  // namespace

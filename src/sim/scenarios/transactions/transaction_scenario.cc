@@ -18,7 +18,7 @@ void TransactionScenario::start() {
   constexpr uint64_t kBurstGapMaxUs = 300'000;
   for (size_t index = 0; index < kWorkers; ++index) {
     const Worker& worker = workers_.emplace_back(Worker{.client = add_client(), .index = index});
-    worker.client.set_setup({linearizable_levels(worker.rng())});
+    worker.client.set_setup(setup_of(worker));
   }
   repeat(workers_[0].client, kBurstGapMaxUs, [this] { start_burst(workers_[0].rng()); });
 }

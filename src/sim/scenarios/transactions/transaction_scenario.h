@@ -8,6 +8,7 @@
 #include <deque>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "sim/check/transaction_losses.h"
 #include "sim/scenarios/client_scenario.h"
@@ -23,7 +24,8 @@ class TransactionScenario : public ClientScenario {
 
   [[nodiscard]] std::string_view name() const final { return name_; }
 
-  void start() final;
+  // Starts the workers.
+  void start() override;
 
  protected:
   struct Worker {
@@ -43,8 +45,16 @@ class TransactionScenario : public ClientScenario {
 
   static constexpr size_t kWorkers = 4;
 
-  // Adds one request, or a few that belong together.
-  virtual void add_request(Worker& worker, Pipeline& pipeline) = 0;
+  // The variant of scripts that stay in one slot. No node learns to send them to the sequencer.
+  static constexpr uint64_t kOneSlotVariant = ~uint64_t{0};
+
+  // Returns the commands that begin each of the worker's connections.
+  [[nodiscard]] virtual std::vector<Words> setup_of(const Worker& worker) const {
+    return {linearizable_levels(worker.rng())};
+  }
+
+  // Adds one request, or a few that belong together. Not called if the workers are not started.
+  virtual void add_request(Worker& /*worker*/, Pipeline& /*pipeline*/) {}
 
   void send_pipeline(Worker& worker, Pipeline pipeline);
 

@@ -1,0 +1,34 @@
+#include "sim/scenarios/order/session_watch.h"
+
+#include "server/connection/connections.h"
+
+namespace quoris::sim {
+
+bool SessionWatch::has_ended(const Reply& reply) const {
+  Machine& machine = world_.machine(reply.node);
+  return machine.node() == nullptr || machine.lives() != reply.life ||
+         machine.node()->runtime().is_sealed();
+}
+
+const server::Session* SessionWatch::find(const Reply& reply, std::string_view name) const {
+  if (has_ended(reply)) return nullptr;
+  for (const server::Session* const session :
+       world_.machine(reply.node).node()->connections().clients().all()) {
+    if (session->name() == name) return session;
+  }
+  return nullptr;
+}
+
+void SessionWatch::on_turn(Machine& machine) {
+  if (machine.node() == nullptr) return;
+  const server::NodeStats& stats = machine.node()->runtime().stats();
+  uint64_t failures = stats.errors;
+  for (const auto& ends : stats.levels.reads) failures += ends.refused + ends.uncertain;
+  for (const auto& ends : stats.levels.writes) failures += ends.refused + ends.uncertain;
+  if (std::exchange(failures_[{machine.index(), machine.lives()}], failures) != failures ||
+      machine.node()->runtime().formation_gate().is_closed()) {
+    failed_us_ = world_.now_us();
+  }
+}
+
+}  // namespace quoris::sim

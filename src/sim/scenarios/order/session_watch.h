@@ -1,0 +1,41 @@
+// SessionWatch: tells a scenario what its clients can't see: the state of their sessions, and
+// whether any request has failed.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string_view>
+#include <utility>
+
+#include "sim/clients/scripted_client.h"
+#include "sim/observer.h"
+
+namespace quoris::server {
+class Session;
+}
+
+namespace quoris::sim {
+
+class SessionWatch final : public Observer {
+ public:
+  explicit SessionWatch(World& world) : world_(world) { world.add_observer(*this); }
+
+  // Returns true if the process that sent `reply` has ended.
+  [[nodiscard]] bool has_ended(const Reply& reply) const;
+
+  // Returns the session of that name in the process that sent `reply`, or null.
+  [[nodiscard]] const server::Session* find(const Reply& reply, std::string_view name) const;
+
+  // Returns true if a node has counted an error or a failed request of any client since then, or
+  // has kept commands waiting because the cluster was still forming.
+  [[nodiscard]] bool has_failure_since(uint64_t since_us) const { return failed_us_ >= since_us; }
+
+ private:
+  void on_turn(Machine& machine) override;
+
+  World& world_;
+  std::map<std::pair<size_t, uint64_t>, uint64_t> failures_;  // by machine and life
+  uint64_t failed_us_ = 0;
+};
+
+}  // namespace quoris::sim

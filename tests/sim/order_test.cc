@@ -1,0 +1,51 @@
+// The scenarios of a connection's order pass on the code as it is, and report their planted bugs.
+#include <catch2/catch.hpp>
+#include <string>
+
+#include "base/planted.h"
+#include "tests/sim/runs.h"
+
+namespace quoris::sim {
+namespace {
+
+SimOptions three_nodes_with(const std::string& scenarios, const std::string& faults) {
+  return options_of({"--search", "--scenario", scenarios, "--faults", faults, "--nodes", "3",
+                     "--replication-factor", "3", "--partitions", "8", "--clients", "1", "--time",
+                     "12s"});
+}
+
+TEST_CASE("order: pipelines stay within their limits of round trips", "[sim]") {
+  const SimReport report = run_simulation(options_of({"--scenario", "round-trips"}), 1);
+  INFO(complaints_of(report));
+  CHECK(report.passed());
+  CHECK(report.measurements.size() == 9);
+}
+
+TEST_CASE("order: connections keep their order under crashes and partitions", "[sim]") {
+  const SimReport report =
+      run_simulation(three_nodes_with("hang-ups,slot-order,strict-order,waiter-order,write-ranks",
+                                      "kill,long_cut"),
+                     1);
+  INFO(complaints_of(report));
+  CHECK(report.passed());
+  CHECK(report.reached.contains("sim: a client looks for a write of lower rank"));
+  CHECK(report.reached.contains("sim: the pipeline of a closed connection is judged"));
+  CHECK(report.reached.contains("sim: the order of waiters is judged"));
+}
+
+TEST_CASE("order: each scenario reports a planted bug", "[sim]") {
+  if (!kHasPlantedBugs) return;
+  const auto [scenario, bug] = GENERATE(table<std::string, std::string>({
+      {"hang-ups", "order: a client that hung up gets no reply slots"},
+      {"waiter-order", "order: the newest waiter is served first"},
+  }));
+  INFO(bug);
+  SimOptions options = three_nodes_with(scenario, "kill,long_cut");
+  options.plant = bug;
+  uint64_t seed = 1;
+  while (seed <= 20 && !is_complaint_of(run_simulation(options, seed), scenario)) ++seed;
+  CHECK(seed <= 20);
+}
+
+}  // namespace
+}  // namespace quoris::sim
