@@ -101,7 +101,8 @@ class ConnectionWords(ClusterWords):
         commands = []
         for _ in range(self.rng.randint(1, self.pick([3, 10, 40]))):
             if self.chance(4):
-                commands.append(Command(self.pick([[b"UNWATCH"], *4 * [[b"WATCH", *self.keys(2)]]])))
+                watch = [b"WATCH", *self.keys(2)]
+                commands.append(Command(watch if self.chance(80) else [b"UNWATCH"]))
             elif self.chance(15):
                 queued = [self.request(OTHER_CHANNEL) for _ in range(self.rng.randint(0, 4))]
                 commands += [Command([b"MULTI"]), *queued,

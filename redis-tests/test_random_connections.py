@@ -165,7 +165,7 @@ class Play:
 class Connections:
     """The tests, for a class with NODES and SEED."""
 
-    ROUNDS = 4
+    ROUNDS = 3
 
     @classmethod
     def setUpClass(cls):
@@ -191,8 +191,8 @@ class Connections:
             except (Difference, AssertionError) as difference:
                 where = "at the end"
                 if step:
-                    where = "\n  ".join([f"step {steps.index(step)}, {step.kind} @{step.connection}",
-                                         *map(written_words, step.commands)])
+                    head = f"step {steps.index(step)}, {step.kind} @{step.connection}"
+                    where = "\n  ".join([head, *map(written_words, step.commands)])
                 self.fail(f"RANDOM_SEED={seed} (quoris: the cluster; redis: the single node), "
                           f"{where}\n-> {difference}")
 

@@ -36,7 +36,8 @@ TEST_CASE("order: connections keep their order under crashes and partitions", "[
 TEST_CASE("order: each scenario reports a planted bug", "[sim]") {
   if (!kHasPlantedBugs) return;
   const auto [scenario, bug] = GENERATE(table<std::string, std::string>({
-      {"hang-ups", "order: a client that hung up gets no reply slots"},
+      {"hang-ups", "order: a client that hung up is not held"},
+      {"hang-ups", "order: a hang-up drops the commands that wait"},
       {"waiter-order", "order: the newest waiter is served first"},
   }));
   INFO(bug);

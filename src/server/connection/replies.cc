@@ -31,10 +31,6 @@ SlotId Replies::open_slot(Session& session) {
   // A client that has only hung up still gets slots, because they order its remaining commands.
   if (session.closes_now()) [[unlikely]]
     return {};
-  if (QUORIS_PLANTED("order: a client that hung up gets no reply slots") &&
-      session.drops_output()) {
-    return {};
-  }
   SessionOutput& output = session.output();
   ReplyQueue& queue = queue_of(session);
   // While a command of a subscriber runs, what was written before it stands with the messages.
@@ -121,6 +117,7 @@ void Replies::charge(Session& session, size_t bytes) {
 }
 
 void Replies::hold(Session& session) {
+  if (QUORIS_PLANTED("order: a client that hung up is not held") && session.drops_output()) return;
   session.output().is_on_hold = true;
   note_room(session);
 }

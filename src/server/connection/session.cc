@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/log_limiter.h"
+#include "base/planted.h"
 #include "cluster/member/replication.h"
 #include "command/table.h"
 #include "server/connection/connections.h"
@@ -132,6 +133,7 @@ bool Session::has_unfinished_commands() const {
   if (awaits_exec && !is_inner && (authenticated || !close_dropping_)) return true;
   if (close_dropping_) return false;
   if (open_writes > 0) return true;  // a failover retries only the writes of existing sessions
+  if (QUORIS_PLANTED("order: a hang-up drops the commands that wait")) return false;
   const bool may_wait_for_ever = postponed_ || is_blocked() || awaits_replicas;
   return !closing_ && !may_wait_for_ever && !reader_.commands().empty();
 }
