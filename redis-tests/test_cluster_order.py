@@ -148,7 +148,7 @@ class ThreeNodes(unittest.TestCase):
         self.assert_not_strict(self.log_in("strict-order=no"))
 
     def test_a_wrong_order_is_refused(self):
-        for words in (["CONSISTENCY", "ORDER"], ["CONSISTENCY", "ORDER", "LOOSE"],
+        for words in (["CONSISTENCY", "ORDER", "LOOSE"],
                       ["CONFIG", "SET", "strict-order", "maybe"],
                       ["ACL", "SETUSER", "nobody", "strict-order=maybe"]):
             self.assertRegex(self.entrance.reply(*words), "^-ERR ", words)

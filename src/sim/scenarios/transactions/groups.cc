@@ -1,8 +1,9 @@
 // Scenario: strings that transactions set and delete in groups. No read shows half a transaction.
 //
 // The writers include plain MSET, DEL and UNLINK, unless a setting makes the nodes split them.
-// The readers are MGET and EXISTS, which are split, and transactions. One group has a database to
-// itself and is seldom used: it is deleted by FLUSHDB, and read by DBSIZE and KEYS.
+// The readers are MGET and EXISTS, which are split, transactions, and KEYS with `strict-order`. One
+// group has a database to itself and is seldom used: it is deleted by FLUSHDB, and read by DBSIZE
+// and KEYS.
 //
 // Transactions also append tokens to a key that hints (writes at ANY) overwrite. Each token must
 // always show behind the same text, so no hint gets between a transaction's run and its commit.
@@ -87,6 +88,8 @@ class TransactionGroups final : public TransactionScenario {
     }
   };
 
+  [[nodiscard]] bool is_strict(const Worker& worker) const override { return worker.index == 1; }
+
   void add_request(Worker& worker, Pipeline& pipeline) override {
     SimRng& rng = worker.rng();
     const bool may_write = !worker.is_reader();
@@ -96,6 +99,7 @@ class TransactionGroups final : public TransactionScenario {
     Group& group = groups_[number];
     if (group.keys.empty()) group.keys = make_keys(std::to_string(number), rng.between(2, 5));
     if (may_write && rng.chance(500)) return add_write(rng, group, pipeline);
+    if (is_strict(worker) && rng.chance(400)) return add_listing(group, pipeline);
     const uint64_t choice = rng.below(10);
     if (choice < 6) return pipeline.add(join_words({"MGET"}, group.keys), read_handler(group));
     if (choice < 7) {
@@ -104,6 +108,15 @@ class TransactionGroups final : public TransactionScenario {
     pipeline.add(join_words({"EXISTS"}, group.keys), [&group](const Reply& reply) {
       const auto count = static_cast<size_t>(reply.value.integer);
       if (reply.is_ok() && count != 0 && count != group.keys.size()) group.note_half(reply);
+    });
+  }
+
+  static void add_listing(Group& group, Pipeline& pipeline) {
+    std::string pattern = group.keys[0];
+    pattern.back() = '*';
+    pipeline.add({"KEYS", pattern}, [&group](const Reply& reply) {
+      const size_t count = reply.value.items.size();
+      if (count != 0 && count != group.keys.size()) group.note_half(reply);
     });
   }
 

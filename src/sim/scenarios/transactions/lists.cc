@@ -150,14 +150,8 @@ class TransactionLists final : public TransactionScenario {
 
   // --- requests
 
-  [[nodiscard]] bool is_strict(const Worker& worker) const {
+  [[nodiscard]] bool is_strict(const Worker& worker) const override {
     return variant_ == Variant::strict && worker.index + 1 < kWorkers;
-  }
-
-  [[nodiscard]] std::vector<Words> setup_of(const Worker& worker) const override {
-    std::vector<Words> commands = TransactionScenario::setup_of(worker);
-    if (is_strict(worker)) commands.push_back({"CONSISTENCY", "ORDER", "STRICT"});
-    return commands;
   }
 
   // A client whose setup fails sends nothing that could be checked.

@@ -18,7 +18,9 @@ void TransactionScenario::start() {
   constexpr uint64_t kBurstGapMaxUs = 300'000;
   for (size_t index = 0; index < kWorkers; ++index) {
     const Worker& worker = workers_.emplace_back(Worker{.client = add_client(), .index = index});
-    worker.client.set_setup(setup_of(worker));
+    std::vector<Words> setup = {linearizable_levels(worker.rng())};
+    if (is_strict(worker)) setup.push_back({"CONSISTENCY", "ORDER", "STRICT"});
+    worker.client.set_setup(std::move(setup));
   }
   repeat(workers_[0].client, kBurstGapMaxUs, [this] { start_burst(workers_[0].rng()); });
 }

@@ -8,7 +8,6 @@
 #include <deque>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "sim/check/transaction_losses.h"
 #include "sim/scenarios/client_scenario.h"
@@ -48,10 +47,8 @@ class TransactionScenario : public ClientScenario {
   // The variant of scripts that stay in one slot. No node learns to send them to the sequencer.
   static constexpr uint64_t kOneSlotVariant = ~uint64_t{0};
 
-  // Returns the commands that begin each of the worker's connections.
-  [[nodiscard]] virtual std::vector<Words> setup_of(const Worker& worker) const {
-    return {linearizable_levels(worker.rng())};
-  }
+  // Returns true if the worker's connections ask for `strict-order`.
+  [[nodiscard]] virtual bool is_strict(const Worker& /*worker*/) const { return false; }
 
   // Adds one request, or a few that belong together. Not called if the workers are not started.
   virtual void add_request(Worker& /*worker*/, Pipeline& /*pipeline*/) {}
