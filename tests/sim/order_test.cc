@@ -38,6 +38,14 @@ TEST_CASE("order: each scenario reports a planted bug", "[sim]") {
   const auto [scenario, bug] = GENERATE(table<std::string, std::string>({
       {"hang-ups", "order: a client that hung up is not held"},
       {"hang-ups", "order: a hang-up drops the commands that wait"},
+      {"slot-order", "order: a request overtakes a held write in its slot"},
+      {"slot-order", "order: a transaction overtakes the requests that join it"},
+      {"strict-order", "order: a strict request overtakes another partition's"},
+      {"transaction-groups", "order: MSET and DEL are split"},
+      {"transaction-groups", "order: a strict connection's commands are split"},
+      {"write-ranks", "order: a delete overtakes a write"},
+      {"write-ranks", "order: a message overtakes a write"},
+      {"write-ranks", "order: a push overtakes a write"},
       {"waiter-order", "order: the newest waiter is served first"},
   }));
   INFO(bug);

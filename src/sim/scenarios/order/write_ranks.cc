@@ -8,6 +8,7 @@
 // Writes to one slot are ordered whatever their ranks, and so is a transaction across partitions.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <deque>
 #include <map>
@@ -44,7 +45,9 @@ class WriteRanks final : public TransactionScenario {
     for (Write& write : writes_) {
       if (write.miss.empty()) continue;
       reads.add({"EXISTS", write.key}, [this, &write](const Reply& reply) {
-        if (!write.is_acknowledged && !write.shows_in(reply)) return;
+        if (!write.is_acknowledged && (!write.shows_in(reply) || may_have_failed_probe(write))) {
+          return;
+        }
         complain_unless_any_lost(write.missed_keys, write.period, write.miss);
       });
     }
@@ -71,6 +74,7 @@ class WriteRanks final : public TransactionScenario {
     ActivePeriod period = {};
     std::string miss = {};  // describes the first read that has missed this write
     Words missed_keys = {};
+    size_t overtaker = 0;
 
     [[nodiscard]] int rank() const {
       if (kind == Kind::publish) return 3;
@@ -231,6 +235,7 @@ class WriteRanks final : public TransactionScenario {
         write.miss = fmt::format("{} (write {}) overtakes {}, which a later read misses ({})",
                                  later.text(), id, write.text(), describe(reply));
         write.missed_keys = {write.key};
+        write.overtaker = id;
         write.period.add(reply);
         if (later.kind != Kind::del) return;
         // A lock that was lost looks like one that was deleted.
@@ -239,6 +244,16 @@ class WriteRanks final : public TransactionScenario {
       });
     }
     read(reads);
+  }
+
+  // If the probe after an uncertain write fails, so do the writes that have waited for it, and later
+  // ones no longer wait.
+  [[nodiscard]] bool may_have_failed_probe(const Write& uncertain) const {
+    for (size_t id = uncertain.overtaker - 1; &writes_[id] != &uncertain; --id) {
+      const Write& between = writes_[id];
+      if (must_precede(uncertain, between) && !between.is_acknowledged) return true;
+    }
+    return false;
   }
 
   // Uses the reader that has the least to wait for.
