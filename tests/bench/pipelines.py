@@ -34,7 +34,7 @@ LISTS = 200
 CALLERS = 200
 FINDS_KEY = "return redis.call('INCR', redis.call('GET', KEYS[1]))"
 
-# In a word, {a}, {b} and {c} are numbers of random keys, and {x} and {y} those of random lists.
+# In a word, {a}, {b} and {c} are numbers of random keys, and {x} is that of a random list.
 Pipeline = collections.namedtuple("Pipeline", "label limit repeats commands")
 SET = ("SET", "string:{a}", "v")
 MULTI = [("MULTI",), ("SET", "string:{b}", "v"), ("SET", "string:{c}", "v"), ("EXEC",)]
@@ -45,7 +45,7 @@ PIPELINES = (
     Pipeline("50 x (SET, PUBLISH)", 5, 50, [SET, ("PUBLISH", "channel", "v")]),
     Pipeline("50 x (MULTI of two keys, SET)", 10, 50, [*MULTI, SET]),
     Pipeline("50 x (RPOPLPUSH, GET)", 10, 50,
-             [("RPOPLPUSH", "list:{x}", "list:{y}"), ("GET", "string:{a}")]),
+             [("RPOPLPUSH", "list:{x}", "done:{b}"), ("GET", "string:{a}")]),
     Pipeline("100 x (HSET, LPUSH)", 6, 100,
              [("HSET", "job:{a}", "f", "v"), ("LPUSH", "jobs", "{a}")]),
     Pipeline("100 x (LPUSH k, LTRIM k)", 6, 100,
@@ -65,7 +65,7 @@ def delayed_client(stack, binary, count):
     client = stack.enter_context(node.client())
     pipelined(client, (("SET", f"string:{i}", "v") for i in range(KEYS)))
     pipelined(client, (("SET", f"pointer:{i}", f"counter:{i}") for i in range(KEYS)))
-    pipelined(client, (("RPUSH", f"list:{i}", *"abcd") for i in range(LISTS)))
+    pipelined(client, (("RPUSH", f"list:{i}", *"v" * 16) for i in range(LISTS)))
     for sender, receiver in itertools.permutations(cluster.nodes, 2):
         sender.call("FAULT", "DELAY", DELAY_MS, "TO", receiver.name)
     return client
@@ -74,7 +74,7 @@ def delayed_client(stack, binary, count):
 def count_trips(client, pipeline):
     commands = []
     for _ in range(pipeline.repeats):
-        numbers = {name: random.randrange(KEYS if name < "x" else LISTS) for name in "abcxy"}
+        numbers = {name: random.randrange(KEYS if name < "x" else LISTS) for name in "abcx"}
         commands += [[word.format(**numbers) for word in words] for words in pipeline.commands]
     time.sleep(PAUSE_S)
     begin = time.monotonic()

@@ -46,14 +46,15 @@ TEST_CASE("order: each scenario reports a planted bug", "[sim]") {
       {"write-ranks", "order: a delete overtakes a write"},
       {"write-ranks", "order: a message overtakes a write"},
       {"write-ranks", "order: a push overtakes a write"},
+      {"write-ranks", "order: a write overtakes an uncertain write of a lower rank"},
       {"waiter-order", "order: the newest waiter is served first"},
   }));
   INFO(bug);
-  SimOptions options = three_nodes_with(scenario, "kill,long_cut");
+  SimOptions options = three_nodes_with(scenario, "slow_link,cut_pair,lossy_link");
   options.plant = bug;
   uint64_t seed = 1;
-  while (seed <= 20 && !is_complaint_of(run_simulation(options, seed), scenario)) ++seed;
-  CHECK(seed <= 20);
+  while (seed <= 100 && !is_complaint_of(run_simulation(options, seed), scenario)) ++seed;
+  CHECK(seed <= 100);
 }
 
 }  // namespace

@@ -77,7 +77,7 @@ class RoundTripsScenario final : public FaultFreeScenario {
             {"a script that finds a key", 4.5, 1, {{"EVAL", kFindsKey, "1", "pointer:#"}}},
             {"50 x (SET, PUBLISH)", 5, 50, {set, {"PUBLISH", "channel", "v"}}},
             {"50 x (MULTI of two keys, SET)", 10, 50, {{"MULTI"}, set, set, {"EXEC"}, set}},
-            {"50 x (RPOPLPUSH, GET)", 10, 50, {{"RPOPLPUSH", "list:%", "list:%"}, {"GET", set[1]}}},
+            {"50 x (RPOPLPUSH, GET)", 10, 50, {{"RPOPLPUSH", "list:%", "done:#"}, {"GET", set[1]}}},
             {"100 x (HSET, LPUSH)", 6, 100, {{"HSET", "job:#", "f", "v"}, {"LPUSH", "jobs", "="}}},
             {"100 x (LPUSH k, LTRIM k)",
              6,
@@ -93,7 +93,9 @@ class RoundTripsScenario final : public FaultFreeScenario {
     for (uint64_t i = 0; i < kKeys; ++i) {
       commands.push_back({"SET", fmt::format("string:{}", i), "v"});
       commands.push_back({"SET", fmt::format("pointer:{}", i), fmt::format("counter:{}", i)});
-      if (i < kLists) commands.push_back({"RPUSH", fmt::format("list:{}", i), "a", "b", "c", "d"});
+      if (i >= kLists) continue;
+      commands.push_back({"RPUSH", fmt::format("list:{}", i)});
+      commands.back().resize(2 + kRounds, "v");
     }
     send(client_, commands, [this, nodes](const Replies& /*replies*/) {
       for (size_t from = 0; from < nodes; ++from) {
