@@ -246,8 +246,8 @@ class WriteRanks final : public TransactionScenario {
     read(reads);
   }
 
-  // If the probe after an uncertain write fails, so do the writes that have waited for it, and later
-  // ones no longer wait.
+  // If the probe after an uncertain write fails, so do the writes that have waited for it, and
+  // later ones no longer wait.
   [[nodiscard]] bool may_have_failed_probe(const Write& uncertain) const {
     for (size_t id = uncertain.overtaker - 1; &writes_[id] != &uncertain; --id) {
       const Write& between = writes_[id];
