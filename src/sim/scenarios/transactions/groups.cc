@@ -1,7 +1,9 @@
 // Scenario: strings that transactions set and delete in groups. No read shows half a transaction.
 //
-// The readers are MGET and EXISTS, which are split, and transactions. One group has a database to
-// itself and is seldom used: it is deleted by FLUSHDB, and read by DBSIZE and KEYS.
+// The writers include plain MSET, DEL and UNLINK, unless a setting makes the nodes split them.
+// The readers are MGET and EXISTS, which are split, transactions, and KEYS with `strict-order`. One
+// group has a database to itself and is seldom used: it is deleted by FLUSHDB, and read by DBSIZE
+// and KEYS.
 //
 // Transactions also append tokens to a key that hints (writes at ANY) overwrite. Each token must
 // always show behind the same text, so no hint gets between a transaction's run and its commit.
@@ -86,6 +88,8 @@ class TransactionGroups final : public TransactionScenario {
     }
   };
 
+  [[nodiscard]] bool is_strict(const Worker& worker) const override { return worker.index == 1; }
+
   void add_request(Worker& worker, Pipeline& pipeline) override {
     SimRng& rng = worker.rng();
     const bool may_write = !worker.is_reader();
@@ -95,6 +99,7 @@ class TransactionGroups final : public TransactionScenario {
     Group& group = groups_[number];
     if (group.keys.empty()) group.keys = make_keys(std::to_string(number), rng.between(2, 5));
     if (may_write && rng.chance(500)) return add_write(rng, group, pipeline);
+    if (is_strict(worker) && rng.chance(400)) return add_listing(group, pipeline);
     const uint64_t choice = rng.below(10);
     if (choice < 6) return pipeline.add(join_words({"MGET"}, group.keys), read_handler(group));
     if (choice < 7) {
@@ -103,6 +108,15 @@ class TransactionGroups final : public TransactionScenario {
     pipeline.add(join_words({"EXISTS"}, group.keys), [&group](const Reply& reply) {
       const auto count = static_cast<size_t>(reply.value.integer);
       if (reply.is_ok() && count != 0 && count != group.keys.size()) group.note_half(reply);
+    });
+  }
+
+  static void add_listing(Group& group, Pipeline& pipeline) {
+    std::string pattern = group.keys[0];
+    pattern.back() = '*';
+    pipeline.add({"KEYS", pattern}, [&group](const Reply& reply) {
+      const size_t count = reply.value.items.size();
+      if (count != 0 && count != group.keys.size()) group.note_half(reply);
     });
   }
 
@@ -129,11 +143,16 @@ class TransactionGroups final : public TransactionScenario {
 
   void add_write(SimRng& rng, Group& group, Pipeline& pipeline) {
     const std::string value = std::to_string(++values_);
-    const uint64_t choice = rng.below(10);
+    const uint64_t choice = rng.below(has_atomic_writes(context().options) ? 16 : 10);
     Words pairs;
     for (const std::string& key : group.keys) pairs.insert(pairs.end(), {key, value});
     if (choice == 0)
       return pipeline.add(join_words({"MSETNX"}, pairs), write_handler(group, value));
+    if (choice >= 14) {
+      return pipeline.add(join_words({choice == 14 ? "DEL" : "UNLINK"}, group.keys),
+                          write_handler(group, value));
+    }
+    if (choice >= 10) return pipeline.add(join_words({"MSET"}, pairs), write_handler(group, value));
     std::vector<Words> commands = for_each_key(group, "SET", {value});
     if (choice == 1) commands = {join_words({"MSET"}, pairs)};
     if (choice == 2) commands = {join_words({"DEL"}, group.keys)};
@@ -216,7 +235,7 @@ class TransactionGroups final : public TransactionScenario {
 extern constexpr ScenarioRow kTransactionGroupsScenario = {
     .name = "transaction-groups",
     .help = "MGET, EXISTS, KEYS and DBSIZE never show half a transaction; hints wait for it",
-    .permille = 35,
+    .permille = 60,
     .configure = &configure_transactions,
     .make = &make_scenario<TransactionGroups>};
 

@@ -23,7 +23,8 @@ class TransactionScenario : public ClientScenario {
 
   [[nodiscard]] std::string_view name() const final { return name_; }
 
-  void start() final;
+  // Starts the workers.
+  void start() override;
 
  protected:
   struct Worker {
@@ -43,8 +44,14 @@ class TransactionScenario : public ClientScenario {
 
   static constexpr size_t kWorkers = 4;
 
-  // Adds one request, or a few that belong together.
-  virtual void add_request(Worker& worker, Pipeline& pipeline) = 0;
+  // The variant of scripts that stay in one slot. No node learns to send them to the sequencer.
+  static constexpr uint64_t kOneSlotVariant = ~uint64_t{0};
+
+  // Returns true if the worker's connections ask for `strict-order`.
+  [[nodiscard]] virtual bool is_strict(const Worker& /*worker*/) const { return false; }
+
+  // Adds one request, or a few that belong together. Not called if the workers are not started.
+  virtual void add_request(Worker& /*worker*/, Pipeline& /*pipeline*/) {}
 
   void send_pipeline(Worker& worker, Pipeline pipeline);
 
