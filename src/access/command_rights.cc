@@ -63,7 +63,9 @@ RuleOutcome CommandRights::apply(std::string_view rule, const RuleContext& conte
   RuleOutcome problem;
   if (equals_ignoring_case(name, "@all")) {
     set_all(allowed);
-  } else if (name.starts_with('@')) {
+    return std::nullopt;
+  }
+  if (name.starts_with('@')) {
     const uint32_t category = category_named(name.substr(1));
     if (category == 0) {
       problem = RuleProblem::unknown_command;
@@ -77,6 +79,7 @@ RuleOutcome CommandRights::apply(std::string_view rule, const RuleContext& conte
   } else {
     problem = RuleProblem::unknown_command;
   }
+  if (!problem) record(rule);
   const bool may_be_unknown = context.skips_unknown || is_only_in_redis(name);
   if (problem == RuleProblem::unknown_command && may_be_unknown) return std::nullopt;
   return problem;
@@ -119,6 +122,7 @@ void CommandRights::set_all(bool allowed) {
   allows_all_ = allowed;
   began_with_all_ = allowed;
   first_arguments_.clear();
+  rules_.clear();
 }
 
 void CommandRights::set_bit(uint32_t index, bool allowed) {
@@ -150,59 +154,21 @@ void CommandRights::set_category(uint32_t category, bool allowed) {
 
 // --- rules ---------------------------------------------------------------------------------------
 
-// The one in which most commands are still to be said, and fewest are not.
-const Category* CommandRights::best_category(uint32_t applied) const {
-  const Category* best = nullptr;
-  size_t least_wrong = SIZE_MAX;
-  size_t most_right = 0;
-  for (const Category& category : categories()) {
-    if ((category.bit & applied) != 0) continue;
-    size_t right = 0;
-    size_t wrong = 0;
-    for_each([&](const Command& command) {
-      if ((command.categories & category.bit) == 0) return;
-      ++(has(command.index) == began_with_all_ ? wrong : right);
-    });
-    const bool is_better = wrong < least_wrong || (wrong == least_wrong && right > most_right);
-    if (right <= wrong || !is_better) continue;
-    best = &category;
-    least_wrong = wrong;
-    most_right = right;
-  }
-  return best;
+// As in Redis 7.2, a rule replaces earlier ones about the same name or its subcommands.
+void CommandRights::record(std::string_view rule) {
+  const std::string_view name = rule.substr(1);
+  std::erase_if(rules_, [name](std::string_view earlier) {
+    earlier.remove_prefix(1);
+    return equals_ignoring_case(earlier, name) ||
+           equals_ignoring_case(earlier.substr(0, earlier.find('|')), name);
+  });
+  rules_.push_back(to_lower(rule));
 }
 
 std::string CommandRights::describe() const {
-  std::string rules = began_with_all_ ? "+@all" : "-@all";
-  const bool adds = !began_with_all_;
-  CommandRights made(*table_);  // by the rules so far
-  made.set_all(began_with_all_);
-  CommandRights left = *this;  // without what they have said
-  uint32_t applied = 0;
-  while (const Category* const best = left.best_category(applied)) {
-    made.set_category(best->bit, adds);
-    left.set_category(best->bit, !adds);
-    applied |= best->bit;
-    rules += adds ? " +@" : " -@";
-    rules += best->name;
-  }
-  for (const Command* command : table_->commands()) {
-    const auto add = [&](const Command& each) {
-      const bool allowed = has(each.index);
-      if (allowed == made.has(each.index)) return;
-      rules += allowed ? " +" : " -";
-      rules += each.full_name;
-      made.set(each, allowed);
-    };
-    add(*command);
-    for (const Command* subcommand : command->subcommands) add(*subcommand);
-    const auto found = first_arguments_.find(command->index);
-    if (found == first_arguments_.end() || has(command->index)) continue;
-    for (const std::string& argument : found->second) {
-      rules += " +" + command->full_name + "|" + argument;
-    }
-  }
-  return rules;
+  std::string text = began_with_all_ ? "+@all" : "-@all";
+  for (const std::string& rule : rules_) text.append(" ").append(rule);
+  return text;
 }
 
 }  // namespace quoris::access

@@ -50,7 +50,7 @@ class CommandRights {
   // Nothing was taken away from all.
   [[nodiscard]] bool allows_all() const { return allows_all_; }
 
-  // Rules that make an equal set: "+@all -@dangerous +info".
+  // The rules as they were set, without those that later ones replace: "+@all -@dangerous +info".
   [[nodiscard]] std::string describe() const;
 
  private:
@@ -69,8 +69,7 @@ class CommandRights {
   // Calls `use` with each command, and with each subcommand behind its container.
   template <class Use>
   void for_each(const Use& use) const;
-  // Nothing: no category comes near to what is left.
-  [[nodiscard]] const Category* best_category(uint32_t applied) const;
+  void record(std::string_view rule);
 
   static constexpr uint32_t kWordBits = 64;
 
@@ -78,6 +77,7 @@ class CommandRights {
   std::vector<uint64_t> words_;
   bool allows_all_ = false;
   bool began_with_all_ = false;
+  std::vector<std::string> rules_;  // since the last rule about all commands
   // Of commands that are allowed with certain first arguments only, by their numbers.
   std::map<uint32_t, std::vector<std::string>> first_arguments_;
 };

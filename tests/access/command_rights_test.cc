@@ -35,7 +35,8 @@ TEST_CASE("command rights: containers, subcommands and first arguments", "[acces
   CHECK(rules_of({"+config"}) == "-@all +config");
   CHECK(rules_of({"+config", "-config|set"}) == "-@all +config -config|set");
   CHECK(rules_of({"+@all", "-config", "+config|get"}) == "+@all -config +config|get");
-  CHECK(rules_of({"+select|0", "+select|1", "+SELECT|0"}) == "-@all +select|0 +select|1");
+  CHECK(rules_of({"+select|0", "+select|1", "+SELECT|0"}) == "-@all +select|1 +select|0");
+  CHECK(rules_of({"+@string", "-GET", "+@read", "+get"}) == "-@all +@string +@read +get");
   CHECK(rules_of({"+select|0", "+select"}) == "-@all +select");
 
   User user = user_with({"+select|0", "+config|get"});
