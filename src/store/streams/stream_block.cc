@@ -35,6 +35,14 @@ size_t listpack_head(StreamFields fields) {
   return size;
 }
 
+void collect_fields(const StreamEntry& entry, std::vector<StringView>& fields) {
+  fields.clear();
+  entry.for_each([&fields](const StringView& field, const StringView& value) {
+    fields.push_back(field);
+    fields.push_back(value);
+  });
+}
+
 // Flags, id, number of parts; and the values, with their names unless those are the first entry's.
 size_t listpack_entry(StreamId id, StreamId base, StreamFields fields, bool has_names) {
   size_t size = 2 + 2 + listpack_integer(static_cast<int64_t>(id.ms - base.ms)) +
@@ -218,6 +226,19 @@ void StreamBlock::erase(StreamId id) {
   rewrite(id, nullptr);
 }
 
+void StreamBlock::retract(StreamId id) {
+  Reader reader(*this);
+  StreamEntry entry;
+  while (reader.next(entry) && entry.id != id) continue;
+  std::vector<StringView> fields;
+  collect_fields(entry, fields);
+  const size_t bytes = listpack_entry(id, base_, fields, entry.has_names_of_block());
+  const size_t left = listpack_bytes_ - std::min<size_t>(bytes, listpack_bytes_);
+  erase(id);
+  --gone_;
+  listpack_bytes_ = static_cast<uint32_t>(left);
+}
+
 void StreamBlock::add(StreamId id, StreamFields fields) {
   if (count_ == 0) {
     *this = StreamBlock(id, fields);
@@ -233,11 +254,7 @@ StreamBlock StreamBlock::split(StreamId from) {
   Reader reader(*this);
   StreamEntry entry;
   while (reader.next(entry)) {
-    fields.clear();
-    entry.for_each([&fields](const StringView& field, const StringView& value) {
-      fields.push_back(field);
-      fields.push_back(value);
-    });
+    collect_fields(entry, fields);
     (entry.id < from ? before : behind).add(entry.id, fields);
   }
   QUORIS_ASSERT(before.count_ > 0);
@@ -259,11 +276,7 @@ void StreamBlock::rewrite(StreamId without, const StreamFields* with) {
       is_pending = false;
     }
     if (entry.id == without) continue;
-    fields.clear();
-    entry.for_each([&fields](const StringView& field, const StringView& value) {
-      fields.push_back(field);
-      fields.push_back(value);
-    });
+    collect_fields(entry, fields);
     block.add(entry.id, fields);
   }
   if (is_pending) block.add(without, *with);

@@ -111,6 +111,8 @@ class StreamBlock {
   void insert(StreamId id, StreamFields fields);
   // REQUIRES: the entry is there, and another as well.
   void erase(StreamId id);
+  // Like erase(), but the entry no longer counts as written.
+  void retract(StreamId id);
   // Takes the entries from this id on out of the block, into one of their own. REQUIRES: there are
   // some, and some before them.
   [[nodiscard]] StreamBlock split(StreamId from);

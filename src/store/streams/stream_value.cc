@@ -201,7 +201,10 @@ void StreamValue::erase(StreamId id) {
   if (!contains(id)) return;
   const size_t index = block_before(id);
   if (blocks_[index].count() == 1) return remove_block(index);
-  change_block(blocks_[index], [id](StreamBlock& block) { block.erase(id); });
+  // An id above the last one is that of an XADD that is being undone, which must leave no trace.
+  const bool is_undone = id > state_.last_id;
+  change_block(blocks_[index],
+               [&](StreamBlock& block) { is_undone ? block.retract(id) : block.erase(id); });
 }
 
 void StreamValue::trim(StreamId up_to) {
