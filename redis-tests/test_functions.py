@@ -48,6 +48,12 @@ class Kept(unittest.TestCase):
         self.start_again()
         self.assertEqual(self.ask("FUNCTION", "LIST").value, [])
 
+    def test_an_unchanged_library_is_not_written_again(self):
+        self.ask("FUNCTION", "LOAD", library("a", 1))
+        os.utime(self.file, (0, 0))
+        self.assertEqual(self.ask("FUNCTION", "LOAD", "REPLACE", library("a", 1)).value, b"a")
+        self.assertEqual(os.stat(self.file).st_mtime, 0)
+
     def test_a_damaged_file_is_said_and_kept(self):
         self.ask("FUNCTION", "LOAD", library("a", 1))
         self.server.kill()

@@ -105,8 +105,10 @@ void Functions::start() {
 }
 
 Status Functions::replace(script::LibrarySet next) {
-  if (!path().empty()) {
-    if (Status kept = runtime_.edge().replace_file(path(), dump(next)); !kept) return kept;
+  const std::string payload = dump(next);
+  const bool is_stored = !next.empty() && payload == dump(libraries().all());
+  if (!path().empty() && !is_stored) {
+    if (Status kept = runtime_.edge().replace_file(path(), payload); !kept) return kept;
   }
   libraries().adopt(std::move(next));
   ++runtime_.stats().keyspace.changes;
