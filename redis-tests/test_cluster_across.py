@@ -59,7 +59,8 @@ class Well(unittest.TestCase):
     def test_a_shard_channel_reaches_all_nodes_from_each(self):
         listeners = self.listeners("SSUBSCRIBE", "news")
         for node in self.five.nodes:
-            self.assertEqual(node.ask("SPUBLISH", "news", node.name), 1)
+            self.assertEqual(node.ask("PUBSUB", "SHARDNUMSUB", "news"), ["news", 5])
+            self.assertEqual(node.ask("SPUBLISH", "news", node.name), 5)
             self.assertEqual([self.hear(each, 1) for each in listeners], [[node.name]] * 5)
         self.check_quiet(listeners)
 

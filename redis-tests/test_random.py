@@ -64,6 +64,7 @@ class Play:
         self.looker = Pair(*servers, 2)  # looks at keys that are watched
         self.monitor = self.listener = None
         self.hits_twice = False  # by SPOP of a whole set with a count: Redis looks it up again
+        self.timed_out = []  # by CLIENT UNBLOCK TIMEOUT, which only Redis 7.0 counts as a failure
 
     def run(self):
         try:
@@ -498,6 +499,8 @@ class Play:
         replies = [admin.ask("CLIENT", "UNBLOCK", word, *how)
                    for admin, word in zip(self._admins(), words)]
         self._judge(Command([b"CLIENT", b"UNBLOCK", *how]), *replies)
+        if replies[0].value == 1 and how != [b"ERROR"]:
+            self.timed_out.append("cmdstat_" + command.name.lower().decode())
         self._judge(command, *pair.read())
 
     # The end.
@@ -568,6 +571,8 @@ class Play:
             figures.pop("cmdstat_client|unblock", None)
             if self.hits_twice:
                 figures.pop("keyspace_hits")
+            for name in figures.keys() & self.timed_out:
+                figures[name] = figures[name][:2]
         different = [f"{name}: quoris {seen[0].get(name)}, redis {seen[1].get(name)}"
                      for name in sorted({*seen[0], *seen[1]})
                      if seen[0].get(name) != seen[1].get(name)]

@@ -29,6 +29,17 @@ struct Notification {
     monitor_line = 13,  // `text` is a line for MONITOR CLUSTER
     // Asks the sequencer to end a script between its runs. Needs topology::Feature::rerun_kill.
     kill_reruns = 14,
+    // These need Feature::message_order. message_order.h defines their contents.
+    ordered_message = 20,
+    message_clock = 21,
+    // These need Feature::shared_tables. src/server/routing/shared_table.h defines their contents.
+    subscriptions = 22,
+    subscriptions_sync = 23,
+    scripts = 24,
+    scripts_sync = 25,
+    // These queries need Feature::client_queries.
+    keyspace = 26,       // asks for the key counts of the partitions that the node leads
+    client_action = 27,  // unblocks or closes a connection
   };
 
   Kind kind = Kind::message;

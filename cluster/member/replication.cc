@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <iterator>
 #include <optional>
 #include <string_view>
 
@@ -17,6 +16,7 @@
 #include "cluster/member/contract/timing.h"
 #include "cluster/member/data_time.h"
 #include "cluster/member/member.h"
+#include "cluster/member/message_order.h"
 #include "cluster/member/messages.h"
 #include "cluster/member/primary_transfers.h"
 #include "cluster/member/replica_recovery.h"
@@ -189,6 +189,7 @@ void Replication::start(RecoveredReplicas found) {
       parts_.member.map(), [this](NodeNumber to, const Notification& notification) {
         return send_notification(to, notification);
       });
+  message_order_ = std::make_unique<MessageOrder>(parts_.member.number(), parts_.member.boot());
   parts_.outbox.add_listener(*this);
   replicator_->restore(found.replica_states, found.is_truncated, found.is_forgotten);
   if (found.tombstones) {
@@ -205,6 +206,14 @@ void Replication::log_replica_states() { replicator_->log_replica_states(); }
 
 bool Replication::is_led_here(PartitionIndex partition) const {
   return raw(partition) < partitions_ && replicator_->partition(partition).is_led_here();
+}
+
+bool Replication::supports(topology::Feature feature) const {
+  const topology::ClusterMap& map = parts_.member.map();
+  if (std::exchange(features_version_, map.version) != map.version) features_.clear();
+  const auto [known, is_new] = features_.try_emplace(feature);
+  if (is_new) known->second = topology::supports(map, feature);
+  return known->second;
 }
 
 bool Replication::has_work() const {
@@ -409,6 +418,31 @@ void Replication::notify_all(const Notification& notification) {
   has_congested_notification_ = has_congested_link();
 }
 
+uint64_t Replication::clock_us() const { return parts_.env.clock.monotonic_ns() / kNsPerUs; }
+
+bool Replication::publish(const Notification& message) {
+  if (!supports(topology::Feature::message_order)) {
+    notify_all(message);
+    return true;
+  }
+  const MessageOrder::Published published = message_order_->publish(message, clock_us());
+  for (const Notification& part : published.parts) notify_all(part);
+  has_events_ = has_events_ || published.is_held;
+  return !published.is_held;
+}
+
+void Replication::queue_notification(Notification notification) {
+  if (!message_order_->take(notification, clock_us())) {
+    return notifications_.push_back(std::move(notification));
+  }
+  has_events_ = true;
+}
+
+std::vector<Notification> Replication::take_notifications() {
+  if (message_order_->has_held()) message_order_->release(clock_us(), notifications_);
+  return std::exchange(notifications_, {});
+}
+
 // --- the node's turn ----------------------------------------------------------------------------
 
 void Replication::on_turn_end() {
@@ -416,6 +450,10 @@ void Replication::on_turn_end() {
 }
 
 bool Replication::send(NodeNumber to, const data::Frame& frame) {
+  if (message_order_->has_news_for(to)) [[unlikely]] {
+    const std::optional<Notification> clock = message_order_->clock_for(to, clock_us());
+    if (clock && supports(topology::Feature::message_order)) notify(to, *clock);
+  }
   if (routes_->has(to)) return routes_->send(to, frame);
   bus::Channel<DataMessages> channel(parts_.member.links());
   if (channel.send(to, frame) != bus::SendResult::sent) return false;
@@ -439,10 +477,12 @@ Status Replication::on_message(const bus::Sender& from, bus::Words words) {
   if (auto* notification = std::get_if<Notification>(&*message)) {
     if (!has_begun()) return ok();
     if (routes_->take(from.number, *notification)) {
-      std::ranges::move(routes_->take_notifications(), std::back_inserter(notifications_));
+      for (Notification& relayed : routes_->take_notifications()) {
+        queue_notification(std::move(relayed));
+      }
       has_events_ = true;
     } else {
-      notifications_.push_back(std::move(*notification));
+      queue_notification(std::move(*notification));
     }
     return ok();
   }

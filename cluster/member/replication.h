@@ -37,6 +37,7 @@
 #include "cluster/member/requests.h"
 #include "cluster/member/standalone_keys.h"
 #include "cluster/member/status.h"
+#include "cluster/topology/features.h"
 #include "persistence/data_directory.h"
 #include "persistence/recovery.h"
 #include "store/outbox.h"
@@ -53,6 +54,7 @@ namespace quoris::member {
 class ReplicaRecovery;
 class PrimaryTransfers;
 class Member;
+class MessageOrder;
 class Routes;
 struct RecoveredReplicas;
 
@@ -121,6 +123,9 @@ class Replication final : public DataPath, public store::BatchListener {
   // the partition only here. Returns false if the partition does not exist.
   [[nodiscard]] bool is_led_here(PartitionIndex partition) const;
 
+  // Like topology::supports() for the current map, but usually in constant time.
+  [[nodiscard]] bool supports(topology::Feature feature) const;
+
   // These convert between partitions, database numbers and keyspaces; see store::PartitionLayout.
   [[nodiscard]] DbIndex keyspace(PartitionIndex partition, DbIndex number) const {
     return store::PartitionLayout(partitions_).keyspace(partition, number);
@@ -148,6 +153,9 @@ class Replication final : public DataPath, public store::BatchListener {
 
   // --- status (replication_status.cc). All REQUIRE: has_begun() ----------------------------------
   [[nodiscard]] LocalReplica replica(PartitionIndex partition) const;
+  [[nodiscard]] Position position(PartitionIndex partition) const;
+  // Returns true if the history of this node's replica is known to include the position.
+  [[nodiscard]] bool has_passed(PartitionIndex partition, const Position& position) const;
   // Returns how many changes the replica on `node` has not acknowledged, or nothing if it is out of
   // sync. REQUIRES: the partition is led here.
   [[nodiscard]] std::optional<uint64_t> lag_of(PartitionIndex partition, NodeNumber node) const;
@@ -192,8 +200,9 @@ class Replication final : public DataPath, public store::BatchListener {
   // --- notifications -----------------------------------------------------------------------------
   // Sends a notification once, if `node` is reachable. `node` may be this node.
   void notify(NodeNumber node, const Notification& notification);
-  // Sends a notification to every other member.
-  void notify_all(const Notification& notification);
+  // Sends a Pub/Sub message to every other member. Returns true if this node's subscribers may get
+  // it now. Otherwise it follows an earlier message, and comes from take_notifications().
+  [[nodiscard]] bool publish(const Notification& message);
 
   // Returns the bytes that a notification to `node` would queue behind.
   [[nodiscard]] size_t queued_bytes(NodeNumber node);
@@ -201,15 +210,13 @@ class Replication final : public DataPath, public store::BatchListener {
   // Returns true if a data link has a long send queue and its peer does not count as stalled yet.
   [[nodiscard]] bool has_congested_link();
 
-  // Returns true if notify_all() has added to a congested send queue since the last call.
+  // Returns true if publish() has added to a congested send queue since the last call.
   [[nodiscard]] bool take_congested_notification() {
     return std::exchange(has_congested_notification_, false);
   }
 
   // Returns the notifications received since the last call.
-  [[nodiscard]] std::vector<Notification> take_notifications() {
-    return std::exchange(notifications_, {});
-  }
+  [[nodiscard]] std::vector<Notification> take_notifications();
 
   // --- the node's turn --------------------------------------------------------------------------
   // Handles the events and frames received since the last turn. REQUIRES: commands can be executed.
@@ -262,6 +269,9 @@ class Replication final : public DataPath, public store::BatchListener {
   [[nodiscard]] bool send(NodeNumber to, const data::Frame& frame);
   // Sends a notification over the direct link to `to`, never through a relay.
   [[nodiscard]] bool send_notification(NodeNumber to, const Notification& notification);
+  void notify_all(const Notification& notification);
+  void queue_notification(Notification notification);
+  [[nodiscard]] uint64_t clock_us() const;
   void follow_links();
   // Returns true if a frame that arrives before begin() should be buffered.
   [[nodiscard]] bool keeps_early(NodeNumber from, const data::Frame& frame);
@@ -288,6 +298,7 @@ class Replication final : public DataPath, public store::BatchListener {
   std::unique_ptr<data::Network> frames_;
   std::unique_ptr<data::Replicator> replicator_;
   std::unique_ptr<Routes> routes_;
+  std::unique_ptr<MessageOrder> message_order_;
   std::optional<Requests> requests_;
   std::optional<RemoteEviction> remote_eviction_;
   uint16_t partitions_ = 0;
@@ -297,6 +308,10 @@ class Replication final : public DataPath, public store::BatchListener {
   Timeouts timeouts_;
   size_t transaction_limit_ = size_t{256} << 20;
   uint64_t anti_entropy_interval_us_ = 0;
+
+  // The answers of supports() for one version of the map.
+  mutable LogIndex features_version_{0};
+  mutable std::map<topology::Feature, bool> features_;
 
   std::map<NodeNumber, uint64_t> congested_since_us_;
   bool has_congested_notification_ = false;

@@ -15,6 +15,14 @@ LocalReplica Replication::replica(PartitionIndex partition) const {
           .position = here.replica().state().position};
 }
 
+Position Replication::position(PartitionIndex partition) const {
+  return replicator_->partition(partition).replica().state().position;
+}
+
+bool Replication::has_passed(PartitionIndex partition, const Position& position) const {
+  return replicator_->partition(partition).replica().state().passed(position);
+}
+
 std::optional<uint64_t> Replication::lag_of(PartitionIndex partition, NodeNumber node) const {
   return replicator_->partition(partition).leadership().progress().lag_of(node);
 }

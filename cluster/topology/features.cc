@@ -36,6 +36,10 @@ Release first_release_with(Feature feature) {
     case Feature::grant_metadata:
     case Feature::rerun_kill:
     case Feature::rename_mutation:
+    case Feature::message_order:
+    case Feature::shared_tables:
+    case Feature::client_queries:
+    case Feature::write_positions:
       break;
   }
   return {.major_number = 0, .minor_number = 3};

@@ -22,6 +22,10 @@ enum class Feature : uint8_t {
   grant_metadata,   // lock grants that describe keys without their values
   rerun_kill,       // SCRIPT KILL reaches a script that the sequencer keeps rerunning
   rename_mutation,  // store::DataFormat::renames
+  message_order,    // messages carry a vector clock, and the primary publishes those of a MULTI
+  shared_tables,    // nodes exchange their subscriber counts and loaded scripts
+  client_queries,   // queries for INFO keyspace, CLIENT UNBLOCK and CLIENT KILL ID
+  write_positions,  // a primary reports the position of a write at ONE, for WAIT
 };
 
 // Is set, for good, once a member has stored a rename mutation. Releases before 0.3.0 cannot

@@ -29,6 +29,14 @@ struct ScanOptions {
 
 [[nodiscard]] Parsed<uint64_t> parse_cursor(std::string_view text);
 
+// A transaction across partitions scans all keys in one order, and a plain SCAN of a cluster scans
+// partition by partition. Cursors are bucket boundaries, so their lowest bit is free to tell which.
+inline constexpr uint64_t kTransactionCursorBit = 1;
+
+[[nodiscard]] constexpr bool is_transaction_cursor(uint64_t cursor) {
+  return (cursor & kTransactionCursorBit) != 0;
+}
+
 enum class ScanKind : uint8_t { keys, elements, fields, scored_members };
 
 // The words behind the cursor. TYPE is an option of `keys` only, NOVALUES of `fields` only.

@@ -233,7 +233,7 @@ TEST_CASE("CLIENT UNBLOCK ends a wait as it says", "[server]") {
   CHECK(f.a.received() == "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n");
   CHECK(f.b.ask({"CLIENT", "UNBLOCK", "1"}) == ":0\r\n");
   CHECK(f.b.ask({"INFO", "commandstats"}).find("cmdstat_take:calls=2,") != std::string::npos);
-  CHECK(f.b.ask({"INFO", "commandstats"}).find("failed_calls=2\r\n") != std::string::npos);
+  CHECK(f.b.ask({"INFO", "commandstats"}).find("failed_calls=1\r\n") != std::string::npos);
 }
 
 TEST_CASE("one that has left, or is being closed, takes nothing", "[server]") {

@@ -63,7 +63,14 @@ Scanned scan(DataContext& context, uint64_t cursor, const ScanOptions& options) 
       result.live.push_back(&entry);
     }
   };
-  result.next_cursor = context.keyspace().scan(cursor, options.count, visit);
+  if (context.store().observer() == nullptr) {
+    result.next_cursor = context.keyspace().scan(cursor, options.count, visit);
+    return result;
+  }
+  // A plain cursor is no position in this order. Starting again repeats keys, but misses none.
+  const uint64_t from = is_transaction_cursor(cursor) ? cursor - kTransactionCursorBit : 0;
+  result.next_cursor = context.keyspace().scan(from, options.count, visit);
+  if (result.next_cursor != 0) result.next_cursor |= kTransactionCursorBit;
   return result;
 }
 

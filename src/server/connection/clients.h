@@ -37,6 +37,15 @@ class Clients final : public StreamAcceptor {
   void on_unserved() override;
 
   // --- sessions ---------------------------------------------------------------------------------
+  // Gives later sessions ids from the node's own range, so that ids are unique in a cluster.
+  void use_ids_of(NodeNumber node) { next_id_ += raw(node) * kIdsPerNode; }
+
+  // Returns the node whose range has the id, or node 0.
+  [[nodiscard]] static NodeNumber node_of(SessionId id) {
+    const uint64_t node = raw(id) / kIdsPerNode;
+    return static_cast<NodeNumber>(node <= UINT16_MAX ? node : 0);
+  }
+
   // Takes a client that is served whatever the limits are.
   Session& open(std::unique_ptr<Stream> stream);
 
@@ -125,6 +134,9 @@ class Clients final : public StreamAcceptor {
   [[nodiscard]] bool let_go();
 
  private:
+  // All ids stay below 2^53, because some clients store numbers as doubles.
+  static constexpr uint64_t kIdsPerNode = 100'000'000'000;
+
   void destroy(Session& session);
   void check(Session& session);
   void feed_monitor(Session& session, std::string_view line);

@@ -35,9 +35,9 @@ Runtime& Session::runtime() const { return connections_.runtime_; }
 
 bool Session::has_backlog() const {
   // Only reading shows that a client has hung up while its blocking command is under way.
-  const bool awaits_pop = output_.is_on_hold && last_command != nullptr &&
-                          last_command->has(command::blocking) &&
-                          reader_.buffered() < kReadPerTurnMax;
+  const bool may_block =
+      awaits_replicas || (last_command != nullptr && last_command->has(command::blocking));
+  const bool awaits_pop = output_.is_on_hold && may_block && reader_.buffered() < kReadPerTurnMax;
   return progress.is_behind || ((progress.is_paused || output_.is_full) && !awaits_pop) ||
          awaits_requests;
 }

@@ -15,6 +15,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -137,6 +138,7 @@ class Session final : public StreamHandler, public Caller {
   bool takes_unknown_lengths = false;
   bool wants_to_follow = false;  // it is a server that wants changes, too
   bool is_asking = false;        // it is served like any client, whatever cluster-client-mode says
+  bool is_readonly = false;      // it has sent READONLY, as cluster clients do to replicas
   bool debugs_in_copy = false;   // SCRIPT DEBUG YES: what debugged scripts do isn't to stay
   ReplyMode reply_mode = ReplyMode::on;
   int64_t created_s = 0;                // wall clock
@@ -215,6 +217,10 @@ class Session final : public StreamHandler, public Caller {
   bool awaits_exec = false;
   // In a cluster: it is in a command such as WAIT, which may never end.
   bool awaits_replicas = false;
+
+  // In a cluster: the position of its last write at ONE in each partition and epoch, until a WAIT.
+  using WritePositions = std::map<std::pair<PartitionIndex, Epoch>, uint64_t>;
+  std::unique_ptr<WritePositions> unconfirmed_writes;
 
   // Limits of rates have counted its next command already, which had to wait since.
   bool has_counted_next = false;

@@ -21,9 +21,10 @@ class Connections;
 
 inline void count_call(Runtime& runtime, const CountedCall& call) {
   CommandStats& stats = runtime.stats().commands[call.command];
-  ++stats.calls;
   stats.nanoseconds += call.nanoseconds;
   if (call.has_failed) ++stats.failed;
+  if (call.is_retry) return;
+  ++stats.calls;
   ++runtime.stats().commands_processed;
 }
 

@@ -638,7 +638,7 @@ void Dispatcher::call(Caller& caller, const command::Command& command,
   const size_t reply_bytes = bytes_written(reply, size_before);
 
   const bool has_failed = reply.errors() != errors_before;
-  reporter_.report_call({.command = command.index, .has_failed = has_failed, .nanoseconds = took});
+  reporter_.report_call({command.index, has_failed, caller.retries_blocked_command, took});
   if (has_failed) reporter_.report_error(reply.last_error_code());
   if (session != nullptr) {
     ++session->commands_executed;

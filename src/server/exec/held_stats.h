@@ -17,6 +17,7 @@ class Runtime;
 struct CountedCall {
   uint32_t command = 0;  // command::Command::index
   bool has_failed = false;
+  bool is_retry = false;  // of a blocked command, whose first attempt was the call
   uint64_t nanoseconds = 0;
 };
 

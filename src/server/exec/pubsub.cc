@@ -12,18 +12,6 @@
 
 namespace quoris::server {
 
-namespace {
-
-// Sends a message to the subscribers of all other nodes, if there are any.
-void tell_other_nodes(Runtime& runtime, member::Notification::Kind kind, std::string_view channel,
-                      std::string_view message) {
-  if (runtime.replication() == nullptr) return;
-  runtime.replication()->notify_all(
-      {.kind = kind, .subject = std::string(channel), .text = std::string(message)});
-}
-
-}  // namespace
-
 Subscriptions::Names& PubSub::names(Subscriptions& subscriptions, Kind kind) {
   switch (kind) {
     case Kind::channel:
@@ -44,6 +32,7 @@ void PubSub::subscribe(Session& session, Kind kind, std::string_view name) {
   auto found = channels.find(name);
   if (found == channels.end()) found = channels.emplace(name, Subscribers()).first;
   found->second.emplace(session.id(), &session);
+  if (listener_) listener_(kind, name);
 }
 
 void PubSub::unsubscribe(Session& session, Kind kind, std::string_view name) {
@@ -58,6 +47,7 @@ void PubSub::unsubscribe(Session& session, Kind kind, std::string_view name) {
   QUORIS_ASSERT(found != channels.end());
   found->second.erase(session.id());
   if (found->second.empty()) channels.erase(found);
+  if (listener_) listener_(kind, name);
   subscribed.erase(own);
 }
 
@@ -83,45 +73,48 @@ bool PubSub::has_subscribers() const {
   return runtime_.replication() != nullptr;  // maybe those of other nodes
 }
 
-size_t PubSub::publish(std::string_view channel, std::string_view message) {
-  if (is_holding_) return enqueue(Kind::channel, channel, message);
-  tell_other_nodes(runtime_, member::Notification::Kind::message, channel, message);
-  return deliver(channel, message);
+std::optional<PubSub::Kind> PubSub::published_by(const command::Command& command) {
+  if (command.spec->channels != command::ChannelUse::publish) return std::nullopt;
+  return command.spec->name == "SPUBLISH" ? Kind::shard_channel : Kind::channel;
 }
 
-size_t PubSub::publish_to_shard(std::string_view channel, std::string_view message) {
-  if (is_holding_) return enqueue(Kind::shard_channel, channel, message);
-  tell_other_nodes(runtime_, member::Notification::Kind::shard_message, channel, message);
-  return deliver_to_shard(channel, message);
+size_t PubSub::publish(Kind kind, std::string_view channel, std::string_view message) {
+  if (is_holding_ && !is_muted_) enqueue(kind, channel, message);
+  if (is_holding_ || is_muted_) return receivers(kind, channel);
+  const bool is_shard = kind == Kind::shard_channel;
+  if (member::Replication* const replication = runtime_.replication()) {
+    using Sent = member::Notification::Kind;
+    const bool is_due =
+        replication->publish({.kind = is_shard ? Sent::shard_message : Sent::message,
+                              .subject = std::string(channel),
+                              .text = std::string(message)});
+    if (!is_due) return receivers(kind, channel);
+  }
+  return is_shard ? deliver_to_shard(channel, message) : deliver(channel, message);
 }
 
-size_t PubSub::enqueue(Kind kind, std::string_view channel, std::string_view message) {
+void PubSub::enqueue(Kind kind, std::string_view channel, std::string_view message) {
   held_.push_back({.kind = kind,
                    .offset = held_bytes_.size(),
                    .channel_size = channel.size(),
                    .message_size = message.size()});
   held_bytes_.append(channel).append(message);
-  size_t receivers = 0;
-  const auto count = [&receivers](const Subscribers& subscribers) {
+}
+
+size_t PubSub::receivers(Kind kind, std::string_view channel) const {
+  size_t total = 0;
+  const auto count = [&total](const Subscribers& subscribers) {
     for (const auto& [id, session] : subscribers) {
-      if (!session->closes_now()) ++receivers;
+      if (!session->closes_now()) ++total;
     }
   };
   const auto found = channels(kind).find(channel);
   if (found != channels(kind).end()) count(found->second);
-  if (kind == Kind::shard_channel) return receivers;
+  if (kind == Kind::shard_channel) return total;
   for (const auto& [pattern, subscribers] : channels(Kind::pattern)) {
     if (glob_match(pattern, channel)) count(subscribers);
   }
-  return receivers;
-}
-
-void PubSub::publish(Kind kind, std::string_view channel, std::string_view message) {
-  if (kind == Kind::channel) {
-    publish(channel, message);
-  } else {
-    publish_to_shard(channel, message);
-  }
+  return total;
 }
 
 std::vector<PubSub::Message> PubSub::copy_held(size_t count) const {

@@ -10,8 +10,10 @@
 #include <functional>
 #include <initializer_list>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
@@ -32,6 +34,11 @@ class PubSub {
   PubSub(Runtime& runtime, Connections& connections)
       : runtime_(runtime), connections_(connections) {}
 
+  // The listener is called whenever the number of subscribers of a name has changed.
+  void set_listener(std::function<void(Kind, std::string_view name)> listener) {
+    listener_ = std::move(listener);
+  }
+
   // Nothing happens if the session is subscribed (not subscribed) already.
   void subscribe(Session& session, Kind kind, std::string_view name);
   void unsubscribe(Session& session, Kind kind, std::string_view name);
@@ -41,8 +48,17 @@ class PubSub {
 
   // Sends to subscribers of all nodes. Returns how many messages were sent to those of this one; a
   // session whose patterns match as well gets several.
-  size_t publish(std::string_view channel, std::string_view message);
-  size_t publish_to_shard(std::string_view channel, std::string_view message);
+  size_t publish(Kind kind, std::string_view channel, std::string_view message);
+
+  size_t publish(std::string_view channel, std::string_view message) {
+    return publish(Kind::channel, channel, message);
+  }
+
+  // Returns the kind of channel to which PUBLISH or SPUBLISH sends, or nothing for other commands.
+  [[nodiscard]] static std::optional<Kind> published_by(const command::Command& command);
+
+  // While muted, publish() only counts. It is for a message that another node has published.
+  void set_muted(bool is_muted) { is_muted_ = is_muted; }
 
   // Between hold() and release(), published messages are queued instead of sent. The publisher is
   // told how many subscribers they would reach now.
@@ -96,14 +112,16 @@ class PubSub {
     size_t message_size = 0;
   };
 
-  void publish(Kind kind, std::string_view channel, std::string_view message);
-  // Returns the number of receivers.
-  size_t enqueue(Kind kind, std::string_view channel, std::string_view message);
+  void enqueue(Kind kind, std::string_view channel, std::string_view message);
+  // Returns how many messages this node's subscribers would get.
+  [[nodiscard]] size_t receivers(Kind kind, std::string_view channel) const;
   size_t send(const Subscribers& subscribers, std::initializer_list<std::string_view> parts);
 
   Runtime& runtime_;
   Connections& connections_;
   std::array<Channels, 3> channels_;
+  std::function<void(Kind, std::string_view)> listener_;
+  bool is_muted_ = false;
   bool is_holding_ = false;
   std::vector<Held> held_;
   std::string held_bytes_;

@@ -48,6 +48,11 @@ void run_transaction(Runtime& runtime, Storage& storage, Exec& exec, Caller& cal
   transaction.for_each([&](const command::Command& command, auto arguments) {
     if (caller.is_redirected) return;
     if (keyspace != transaction.keyspaces.end()) caller.db = *keyspace++;
+    // The client's node replies to PUBLISH. The message is sent from here, in commit order.
+    if (const std::optional<PubSub::Kind> kind = PubSub::published_by(command)) {
+      exec.pubsub().publish(*kind, arguments[1], arguments[2]);
+      return;
+    }
     // Whether its user may do this was looked at where the client is.
     exec.dispatcher().call(caller, command, arguments, {}, reply);
     if (ends != nullptr) ends->push_back(reply.out().size());

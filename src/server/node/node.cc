@@ -150,7 +150,7 @@ void Node::run_turn() {
   if (!runtime_.is_sealed()) exec_.command_batches().run();
   if (clients.is_dismissing() && clients.finish_dismissal()) [[unlikely]]
     say_good_bye();
-  if (shared != nullptr && !runtime_.is_sealed()) shared->replication().run();
+  if (shared != nullptr && !runtime_.is_sealed()) shared->run();
   storage_.outbox().end_turn();
   if (!tracer_->runs().empty()) [[unlikely]]
     tracer_->runs().end_turn();

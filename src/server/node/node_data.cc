@@ -36,6 +36,8 @@ void Node::share_data() {
   runtime_.serve(shared_data_->replication());
   connections_.serve(shared_data_->backpressure());
   exec_.serve(shared_data_->router(), runtime_.layout());
+  shared_data_->share_tables();
+  connections_.clients().use_ids_of(runtime_.cluster()->number());
   runtime_.enter(runtime_.cluster()->map().is_merging() ? DataPhase::merging : DataPhase::ready);
 }
 

@@ -12,6 +12,7 @@
 #include "server/routing/remote_request.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
+#include "server/routing/unconfirmed_writes.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/durability.h"
 
@@ -85,6 +86,7 @@ void Driver::submit(Session& session, Request&& request, Callback callback) {
     if (shared_.tracer().is_between()) ended = shared_.tracer().sent(command, std::move(ended));
     ended = track(session, request, began_ns, std::move(ended));
   }
+  record_write_position(runtime_, connections_.clients(), session, command, ended);
   if (command.runs_script) prepare_script(session, command, ended);
   shared_.replication().requests().submit(std::move(command), std::move(ended));
 }

@@ -146,11 +146,19 @@ void Executor::execute(PartitionIndex partition, std::string_view content, std::
   breathe();
   RemoteRequestReader request(content);
   const RemoteClientRuns client(exec_.tracking(), {.node = origin_, .client = request.client()});
+  const member::Replication& replication = *runtime_.replication();
+  const bool reports_position = request.asks_for_position() && exec_.sequenced() == nullptr;
+  const uint64_t before = reports_position ? replication.position(partition).count : 0;
   // A transaction's trace covers all of its runs: TransactionRunner::begin_trace().
   if (request.trace() != 0 && partition != member::sequencer_of(runtime_.partitions())) {
     run_traced(request, partition, reply);
   } else if (!reports_newer_batch(request, {&partition, 1}, reply)) {
     run(request, partition, reply);
+  }
+  // The coordinator must still recognize errors and redirects.
+  if (reports_position && replication.position(partition).count != before &&
+      !reply.starts_with('-') && reply != member::kRedirectReply) {
+    add_position(reply, replication.position(partition));
   }
   if (!script_reads_.empty()) [[unlikely]]
     add_script_reads(reply);
@@ -283,6 +291,11 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
     }
     return;
   }
+  if (request.kind() == RemoteRequestKind::has_position) {
+    const member::Position position{.synced = Epoch{request.number()}, .count = request.number()};
+    if (runtime_.replication()->has_passed(partition, position)) reply = kInSyncReply;
+    return;
+  }
   if (request.kind() == RemoteRequestKind::in_sync) {
     if (runtime_.replication()->are_all_replicas_available(partition)) reply = kInSyncReply;
     return;
@@ -342,10 +355,13 @@ Executor::ReadKeys Executor::keys_of(std::string_view content) const {
 }
 
 // Returns null for an unknown command, which only a node of another version can have sent.
-const command::Command* Executor::find_command() const {
+const command::Command* Executor::find_command(bool may_publish) const {
   if (arguments_.empty()) return nullptr;
   const command::Command* const command = runtime_.commands().find_original_request(arguments_);
-  if (command == nullptr || command->spec->handler == nullptr) return nullptr;
+  if (command == nullptr) return nullptr;
+  if (command->spec->handler == nullptr && !(may_publish && PubSub::published_by(*command))) {
+    return nullptr;
+  }
   return command->arity_fits(arguments_.size()) ? command : nullptr;
 }
 
@@ -367,6 +383,7 @@ void Executor::run_blocking(RemoteRequestReader& request, ForwardedCaller& calle
   NotingBlocker blocker(shared_.router().waits(), requester, caller.db, arguments_, answer,
                         awaited != 0);
   caller.blocker = &blocker;
+  caller.retries_blocked_command = awaited != 0;
   ByteChain bytes;
   resp::ReplyWriter writer(bytes, caller.protocol);
   if (awaited != 0) {
@@ -410,7 +427,7 @@ void Executor::run_transaction(RemoteRequestReader& request, ForwardedCaller& ca
       read_watched(request, caller.db, watched);
       continue;
     }
-    const command::Command* const command = find_command();
+    const command::Command* const command = find_command(true);
     if (command == nullptr) break;
     needs_databases = needs_databases || command::needs_databases(*command->spec, arguments_);
     transaction.keyspaces.push_back(caller.db);

@@ -78,7 +78,7 @@ class Executor final : public member::Executor {
                                          std::string& reply) const;
   void select(RemoteRequestReader& request, DbIndex number, Caller& caller);
   // Returns the data command in arguments_, or null if it is unknown or its arity is wrong.
-  [[nodiscard]] const command::Command* find_command() const;
+  [[nodiscard]] const command::Command* find_command(bool may_publish = false) const;
   // Runs the request's command, which must have the flags in `needs`.
   void run_command(RemoteRequestReader& request, ForwardedCaller& caller, resp::ReplyWriter& reply,
                    uint32_t needs = 0);

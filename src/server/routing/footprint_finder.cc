@@ -22,6 +22,7 @@ void add_watched_keys(RemoteRequestReader& request, DbIndex database, Footprint&
 void FootprintFinder::add_command(DbIndex database, Footprint& footprint) const {
   const command::Command* const command = commands_.find_original_request(words_);
   if (command == nullptr || !command->arity_fits(words_.size())) return;
+  if (command->spec->channels == command::ChannelUse::publish) return;
   const auto keys = command::find_keys(*command, words_);
   if (!keys || keys->empty() || needs_rules(*command)) footprint.is_open_ended = true;
   if (!keys) return;

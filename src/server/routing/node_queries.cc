@@ -39,6 +39,19 @@ std::vector<NodeNumber> NodeQueries::upgraded_nodes() const {
   return nodes;
 }
 
+std::vector<NodeNumber> NodeQueries::serving_nodes(topology::Feature feature) const {
+  const member::Member& cluster = *runtime_.cluster();
+  std::vector<NodeNumber> nodes{cluster.number()};
+  if (replication_.is_cut_off()) return nodes;
+  for (const NodeNumber node : answering_nodes()) {
+    if (node != cluster.number() && topology::supports(*cluster.map().find(node), feature) &&
+        !cluster.details(node).is_loading) {
+      nodes.push_back(node);
+    }
+  }
+  return nodes;
+}
+
 void NodeQueries::ask(Notification::Kind kind, std::string_view subject,
                       const std::vector<NodeNumber>& nodes, Ended ended, uint64_t answer_time_us) {
   // Query numbers include the boot number, so that a late answer from before a restart is ignored.

@@ -32,6 +32,10 @@ class NodeQueries {
   // The same without nodes of release 0.1.0, which close the link at a kind that they don't know.
   [[nodiscard]] std::vector<NodeNumber> upgraded_nodes() const;
 
+  // Returns this node, and the members with the feature that are neither down nor loading. A node
+  // that is cut off returns only itself.
+  [[nodiscard]] std::vector<NodeNumber> serving_nodes(topology::Feature feature) const;
+
   // Sends a query with the given `subject`. `ended` is never called from inside this call.
   void ask(member::Notification::Kind kind, std::string_view subject,
            const std::vector<NodeNumber>& nodes, Ended ended,

@@ -48,6 +48,8 @@ void Notifier::receive(ClusterObserver& observer) {
       case Notification::Kind::slowlog:
       case Notification::Kind::monitor:
       case Notification::Kind::monitor_line:
+      case Notification::Kind::keyspace:
+      case Notification::Kind::client_action:
         observer.on_cluster_wide(notification);
         break;
       case Notification::Kind::fsync:
@@ -58,6 +60,17 @@ void Notifier::receive(ClusterObserver& observer) {
                                       encode_fields(runtime_.cluster()->number()) +
                                           encode_fields(replication_.requests().kill_reruns()));
         break;
+      case Notification::Kind::subscriptions:
+      case Notification::Kind::subscriptions_sync:
+        shared_.subscribers().receive(notification);
+        break;
+      case Notification::Kind::scripts:
+      case Notification::Kind::scripts_sync:
+        shared_.scripts().receive(notification);
+        break;
+      case Notification::Kind::ordered_message:
+      case Notification::Kind::message_clock:
+        break;  // Replication has turned them into messages
       case Notification::Kind::traced:
         shared_.tracer().on_report(notification.text);
         break;

@@ -23,10 +23,12 @@ constexpr uint8_t kKnownBatch = 128;
 // The bits of the first byte, whose other bits are the kind.
 constexpr uint8_t kReportsReads = 128;
 constexpr uint8_t kIgnoresCache = 64;
+constexpr uint8_t kAsksForPosition = 32;
 
 // No RESP reply and no TransactionAnswer begins with one of these bytes.
 constexpr char kNewerBatchMark = '@';
 constexpr char kTrackedMark = '&';
+constexpr char kPositionMark = '^';
 
 // The initial capacity of a request. A small command fits without a second allocation.
 constexpr size_t kUsualBytes = 95;
@@ -90,7 +92,9 @@ RemoteRequestReader::RemoteRequestReader(std::string_view bytes)
     return;
   }
   const auto first = static_cast<uint8_t>(*at_++);
-  kind_ = static_cast<RemoteRequestKind>(first & ~(kReportsReads | kIgnoresCache));
+  kind_ =
+      static_cast<RemoteRequestKind>(first & ~(kReportsReads | kIgnoresCache | kAsksForPosition));
+  asks_for_position_ = (first & kAsksForPosition) != 0;
   script_options_.reports_reads = (first & kReportsReads) != 0;
   script_options_.ignores_cache = (first & kIgnoresCache) != 0;
   const auto flags = static_cast<uint8_t>(*at_++);
@@ -138,6 +142,22 @@ std::string tracked_reply(const TrackedAnswer& answer) {
 std::optional<TrackedAnswer> tracked_answer_in(std::string_view reply) {
   if (!reply.starts_with(kTrackedMark)) return std::nullopt;
   return decode_fields<TrackedAnswer>(reply.substr(1));
+}
+
+void ask_for_position(std::string& request) {
+  request[0] = static_cast<char>(static_cast<uint8_t>(request[0]) | kAsksForPosition);
+}
+
+void add_position(std::string& reply, const member::Position& position) {
+  reply.insert(0, kPositionMark + encode_fields(position));
+}
+
+std::optional<member::Position> take_position(std::string& reply) {
+  if (!reply.starts_with(kPositionMark)) return std::nullopt;
+  member::Position position;
+  if (!FieldReader(std::string_view(reply).substr(1)).get(position)) return std::nullopt;
+  reply.erase(0, 1 + encode_fields(position).size());
+  return position;
 }
 
 void add_known_batch(std::string& request, member::BatchId known) {

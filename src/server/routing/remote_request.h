@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/fields.h"
+#include "cluster/member/contract/stats.h"
 #include "cluster/member/contract/transactions.h"
 #include "server/runtime/caller.h"
 
@@ -46,6 +47,8 @@ enum class RemoteRequestKind : uint8_t {
   link_transaction = 11,
   // One word, an ExportRequest. The reply is an ExportAnswer (exec/exports/export_protocol.h).
   export_step = 12,
+  // An epoch and a change count. The reply is kInSyncReply if the partition's history has them.
+  has_position = 16,
 };
 
 inline constexpr std::string_view kInSyncReply = "1";
@@ -151,6 +154,8 @@ class RemoteRequestReader {
 
   [[nodiscard]] ScriptOptions script_options() const { return script_options_; }
 
+  [[nodiscard]] bool asks_for_position() const { return asks_for_position_; }
+
   // The batch from add_known_batch(), if there is one.
   [[nodiscard]] std::optional<member::BatchId> known_batch() const { return known_batch_; }
 
@@ -185,6 +190,7 @@ class RemoteRequestReader {
   DbIndex database_{0};
   uint64_t trace_ = 0;
   bool may_redirect_ = false;
+  bool asks_for_position_ = false;
   ScriptOptions script_options_;
   std::optional<member::BatchId> known_batch_;
 };
@@ -197,6 +203,12 @@ void set_script_options(std::string& request, ScriptOptions options);
 [[nodiscard]] std::string tracked_reply(const TrackedAnswer& answer);
 // Returns the content of a tracked_reply(), or nothing for any other reply to a command or EXEC.
 [[nodiscard]] std::optional<TrackedAnswer> tracked_answer_in(std::string_view reply);
+
+// Asks the primary to put the partition's position in front of the reply, if the request writes.
+void ask_for_position(std::string& request);
+void add_position(std::string& reply, const member::Position& position);
+// Removes the position from the reply and returns it, if there is one.
+[[nodiscard]] std::optional<member::Position> take_position(std::string& reply);
 
 // Marks a complete request as one part of a split read. If its partition has applied a batch of
 // transactions that is newer than `known`, the reply is newer_batch_reply().

@@ -4,11 +4,13 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "cluster/topology/tls_ports.h"
 #include "command/errors.h"
+#include "command/scan_options.h"
 #include "server/exec/exec.h"
 #include "server/routing/client_address.h"
 #include "server/routing/remote_request.h"
@@ -17,6 +19,7 @@
 #include "server/routing/sort_patterns.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/routing/transaction_plans.h"
+#include "server/routing/unconfirmed_writes.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 
@@ -183,6 +186,10 @@ bool Router::is_kept_whole(const Session& session, const command::Command& comma
 
 void Router::scatter(Session& session, const command::Command& command, Arguments arguments,
                      resp::ReplyWriter& reply) {
+  if (command.spec->split == command::Split::scan && has_transactions(session) &&
+      command::is_transaction_cursor(parse_uint64(arguments[1]).value_or(0))) {
+    return forward(session, sequencer(), command, arguments);
+  }
   ScatterOptions options{.is_isolated = is_isolated_read(session, command),
                          .follows_reads = session.open_split_reads > 0};
   if (allows_replicas(session, command)) {
@@ -357,6 +364,7 @@ bool Router::run_in_place(Session& session, PartitionIndex partition,
     requests.note_redirected(script);
     return false;
   }
+  record_local_write(runtime_, session, partition, *run);
   const uint64_t ended_ns = exec_.dispatcher().clock_ns();
   if (requests.is_settled(partition, *run, ended_ns / kNsPerUs)) {
     driver_.count(asked_at(levels, is_write), member::Outcome::done, ended_ns - began_ns);

@@ -4,6 +4,7 @@
 
 #include "cluster/member/member.h"
 #include "server/connection/connections.h"
+#include "server/exec/exec.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 
@@ -14,6 +15,7 @@ SharedData::SharedData(Runtime& runtime, Storage& storage, Connections& connecti
     : runtime_(runtime),
       storage_(storage),
       connections_(connections),
+      exec_(exec),
       cluster_(cluster),
       tracer_(tracer),
       executor_(runtime, storage, exec, *this),
@@ -29,7 +31,8 @@ SharedData::SharedData(Runtime& runtime, Storage& storage, Connections& connecti
       notifier_(runtime, storage, exec, *this, replication_),
       backpressure_(connections.replies(), replication_),
       node_queries_(runtime, replication_),
-
+      subscribers_(runtime, node_queries_, exec.pubsub()),
+      scripts_(runtime, node_queries_, exec.scripts()),
       key_merge_(runtime, storage, cluster, replication_) {}
 
 bool SharedData::is_wanted() const { return cluster_.is_member() && cluster_.map().shares_data(); }
@@ -40,6 +43,20 @@ void SharedData::begin() {
                       .recovered = durability.recovered(),
                       .is_logged = runtime_.values().appendonly,
                       .now_ms = runtime_.data_time_ms()});
+}
+
+void SharedData::share_tables() {
+  exec_.pubsub().set_listener([this](PubSub::Kind kind, std::string_view name) {
+    subscribers_.note_local_change(kind, name);
+  });
+  subscribers_.begin();
+  scripts_.begin();
+}
+
+void SharedData::run() {
+  subscribers_.send_changes();
+  scripts_.send_changes();
+  replication_.run();
 }
 
 void SharedData::receive(ClusterObserver& observer) {

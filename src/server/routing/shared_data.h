@@ -17,7 +17,9 @@
 #include "server/routing/key_merge.h"
 #include "server/routing/node_queries.h"
 #include "server/routing/notifier.h"
+#include "server/routing/remote_subscribers.h"
 #include "server/routing/router.h"
+#include "server/routing/shared_scripts.h"
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
@@ -64,7 +66,8 @@ class SharedData final : private member::Journal {
 
   // Returns true if the node's next turn has something to do.
   [[nodiscard]] bool has_work() const {
-    return replication_.has_work() || router_.driver().has_work() || key_merge_.has_events();
+    return replication_.has_work() || router_.driver().has_work() || key_merge_.has_events() ||
+           subscribers_.has_changes() || scripts_.has_changes();
   }
 
   [[nodiscard]] Tracer& tracer() { return tracer_; }
@@ -83,6 +86,16 @@ class SharedData final : private member::Journal {
 
   [[nodiscard]] Isolation& isolation() { return isolation_; }
 
+  [[nodiscard]] RemoteSubscribers& subscribers() { return subscribers_; }
+
+  [[nodiscard]] SharedScripts& scripts() { return scripts_; }
+
+  // Starts the exchange of subscriptions and scripts. REQUIRES: the runtime has the replication.
+  void share_tables();
+
+  // Executes and sends what this turn's commands have left to do.
+  void run();
+
   // Handles the messages received since the last turn. REQUIRES: no command runs.
   void receive(ClusterObserver& observer);
 
@@ -97,6 +110,7 @@ class SharedData final : private member::Journal {
   Runtime& runtime_;
   Storage& storage_;
   Connections& connections_;
+  Exec& exec_;
   member::Member& cluster_;
   Tracer& tracer_;
   Executor executor_;
@@ -105,6 +119,8 @@ class SharedData final : private member::Journal {
   Notifier notifier_;
   Backpressure backpressure_;
   NodeQueries node_queries_;
+  RemoteSubscribers subscribers_;
+  SharedScripts scripts_;
   KeyMerge key_merge_;
   Isolation isolation_{runtime_, connections_, replication_, router_};
 };

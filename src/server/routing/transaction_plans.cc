@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/field_codec.h"
+#include "cluster/member/replication.h"
 #include "server/connection/session.h"
 #include "server/exec/exec.h"
 #include "server/routing/merging.h"
@@ -42,6 +43,19 @@ std::optional<DbIndex> selected_by(const Runtime& runtime, const Session& sessio
 bool is_exec_pipelined(Runtime& runtime, Session& session) {
   if (!session.is_source || runtime.upstream().link == nullptr) return false;
   return !has_local_command(*session.transaction());
+}
+
+// Returns true if the transaction's messages are published where it runs, so that they follow the
+// commit order. Subscriptions change on this node only, so their order needs local messages.
+bool publishes_at_primary(Runtime& runtime, Session& session) {
+  const auto is_other_pubsub = [](const QueuedCommand& one) {
+    return one.command->spec->group == command::CommandGroup::pubsub &&
+           !PubSub::published_by(*one.command);
+  };
+  const Transaction& transaction = *session.transaction();
+  return !session.is_source && has_data_command(transaction, true) &&
+         std::ranges::none_of(transaction.queue, is_other_pubsub) &&
+         runtime.replication()->supports(topology::Feature::message_order);
 }
 
 class WatchPlan final : public Plan {
@@ -101,7 +115,8 @@ class ExecPlan final : public Plan {
         session_(session),
         partition_(partition),
         may_redirect_(may_redirect),
-        is_pipelined_(is_exec_pipelined(runtime, session)) {}
+        is_pipelined_(is_exec_pipelined(runtime, session)),
+        publishes_at_primary_(publishes_at_primary(runtime, session)) {}
 
   [[nodiscard]] bool holds_connection() const override { return !is_pipelined_; }
 
@@ -199,7 +214,8 @@ class ExecPlan final : public Plan {
       const size_t position = next_position++;
       const std::optional<DbIndex> selected = selected_by(runtime_, session_, command, arguments);
       const bool is_load = command.full_name == "script|load";
-      if (!is_about_data(command) && !selected && !is_load) return;
+      const bool is_message = publishes_at_primary_ && PubSub::published_by(command);
+      if (!is_about_data(command) && !selected && !is_load && !is_message) return;
       std::string error =
           exec_.rights().refusal(session_, Rights::Way::in_exec, command, arguments);
       if (!error.empty()) {
@@ -207,6 +223,7 @@ class ExecPlan final : public Plan {
         return;
       }
       if (is_load) return loaded.push_back(arguments[2]);
+      if (is_message) return content.words(arguments);
       db = selected.value_or(db);
       if (selected) return;
       if (command.spec->name.starts_with("EVALSHA")) preload(std::exchange(loaded, {}));
@@ -234,7 +251,9 @@ class ExecPlan final : public Plan {
         writer.error(refused->second);
         runtime_.count_error(writer.last_error_code());
       } else if (!is_about_data(command)) {
+        exec_.pubsub().set_muted(publishes_at_primary_ && PubSub::published_by(command));
         exec_.dispatcher().call_queued(session_, command, arguments, writer);
+        exec_.pubsub().set_muted(false);
       } else if (remote != answer_.replies.end()) {
         writer.raw(*remote++);
         // A read behind CLIENT TRACKING ON has run before it, and may be outdated already.
@@ -258,6 +277,7 @@ class ExecPlan final : public Plan {
   PartitionIndex partition_;
   bool may_redirect_;
   bool is_pipelined_;
+  bool publishes_at_primary_;
   uint64_t script_ = 0;  // identifies one of the transaction's scripts, if it has any
   Transaction transaction_;
   DbIndex encoded_db_{0};                  // the database selected after the commands so far

@@ -6,9 +6,11 @@
 
 #include "base/units.h"
 #include "cluster/member/contract/timing.h"
+#include "server/connection/session.h"
 #include "server/routing/merging.h"
 #include "server/routing/node_queries.h"
 #include "server/routing/remote_request.h"
+#include "server/routing/unconfirmed_writes.h"
 
 namespace quoris::server {
 
@@ -23,6 +25,16 @@ step::Send probe_each(std::span<const PartitionIndex> partitions, Level level,
   return send;
 }
 
+// How often a wait that nothing can end checks whether its client is still there.
+constexpr uint64_t kHangUpCheckUs = 250'000;
+
+// Returns true if the client has ended its input. The rest of its pipeline is then dropped.
+bool close_if_leaving(const PlanContext& context) {
+  Session& session = *context.client.session();
+  if (session.is_leaving() && !session.closing()) session.close_after_reply();
+  return session.is_leaving();
+}
+
 class ReplicaWaitPlan final : public Plan {
  public:
   explicit ReplicaWaitPlan(const ReplicaWait& wait) : wait_(wait) {}
@@ -34,8 +46,17 @@ class ReplicaWaitPlan final : public Plan {
   }
 
   Step next(const PlanContext& context, Responses responses) override {
-    if (tally_) return std::exchange(is_paused_, false) ? ask_fsync() : count(*tally_, responses);
-    if (error_of(responses, false)) return start(context);
+    const bool was_paused = std::exchange(is_paused_, false);
+    const bool were_checks = std::exchange(checks_writes_, false);
+    const bool has_failed = !tally_ && error_of(responses, false);
+    if ((was_paused || has_failed) && close_if_leaving(context))
+      return step::Reply{timeout_reply()};
+    if (tally_) return was_paused ? ask_fsync() : count(*tally_, responses);
+    if (was_paused) return pause(kHangUpCheckUs);
+    if (has_failed) return start(context);
+    if (std::optional<Step> check = check_writes(context, were_checks ? responses : Responses())) {
+      return *std::move(check);
+    }
     if (wait_.needs_fsync) {
       tally_.emplace(context.map, probed_);
       return ask_fsync();
@@ -47,7 +68,7 @@ class ReplicaWaitPlan final : public Plan {
     known_.replicas = static_cast<int64_t>(level_ == Level::all ? replicas : replicas / 2 + 1) - 1;
     if (wait_.is_met_by(known_)) return step::Reply{timeout_reply()};
     // If ALL was not enough, WAIT asks for more replicas than exist, so wait for its timeout.
-    if (std::exchange(level_, Level::all) == Level::all) return step::Send{};
+    if (std::exchange(level_, Level::all) == Level::all) return pause(kHangUpCheckUs);
     return start(context);
   }
 
@@ -65,6 +86,29 @@ class ReplicaWaitPlan final : public Plan {
   // doubles the pause between rounds, so that waiting for more replicas than exist costs little.
   static constexpr unsigned kDoublingsMax = 5;
 
+  static constexpr const char* kWriteLost =
+      "-UNCERTAIN a failover may have lost an earlier write of this connection at level ONE\r\n";
+
+  Step pause(uint64_t us) {
+    is_paused_ = true;
+    return step::Pause{us};
+  }
+
+  // Checks that the current primaries have the connection's writes at ONE. `answers` is empty
+  // before they were asked. Returns nothing if the wait goes on. REQUIRES: the probes have passed.
+  std::optional<Step> check_writes(const PlanContext& context, Responses answers) {
+    Session& session = *context.client.session();
+    if (answers.empty()) {
+      std::vector<Request> probes = probe_earlier_epochs(session, context.map);
+      checks_writes_ = !probes.empty();
+      if (checks_writes_) return step::Send{std::move(probes)};
+    }
+    session.unconfirmed_writes.reset();
+    const auto is_kept = [](const Response& answer) { return answer.reply == kInSyncReply; };
+    if (std::ranges::all_of(answers, is_kept)) return std::nullopt;
+    return step::Reply{kWriteLost};
+  }
+
   [[nodiscard]] Step ask_fsync() const {
     return step::AskFsync{member::timing().node_query_timeout_us << doublings_};
   }
@@ -74,9 +118,8 @@ class ReplicaWaitPlan final : public Plan {
     for (const Response& response : responses) reports.push_back(response.reply);
     known_ = tally.count(reports);
     if (wait_.is_met_by(known_)) return step::Reply{timeout_reply()};
-    is_paused_ = true;
     const unsigned doublings = std::exchange(doublings_, std::min(doublings_ + 1, kDoublingsMax));
-    return step::Pause{member::timing().fsync_poll_interval_us << doublings};
+    return pause(member::timing().fsync_poll_interval_us << doublings);
   }
 
   ReplicaWait wait_;
@@ -86,6 +129,7 @@ class ReplicaWaitPlan final : public Plan {
   std::optional<FsyncTally> tally_;  // set once WAITAOF has its quorum
   unsigned doublings_ = 0;
   bool is_paused_ = false;
+  bool checks_writes_ = false;  // the open requests are those of check_writes()
 };
 
 // The plan of WAITCONVERGED. It probes all partitions. If some are out of sync, it polls one of
@@ -100,7 +144,9 @@ class ConvergencePlan final : public Plan {
   }
 
   Step next(const PlanContext& context, Responses responses) override {
-    if (responses.empty()) return probe(context, 1);  // a pause has ended, so poll again
+    if (responses.empty()) {  // a pause has ended, so poll again
+      return close_if_leaving(context) ? step::Reply{timeout_reply()} : probe(context, 1);
+    }
     std::vector<PartitionIndex> left;
     for (size_t i = 0; i < left_.size(); ++i) {
       if (i < responses.size() && cannot_tell(responses[i])) return step::Reply{kCannotTell};

@@ -56,6 +56,7 @@ class Caller {
   ScriptReads* script_reads = nullptr;  // if set, it collects the keys that scripts read
   // Takes the wait of a command whose caller has no session. Null: such a command may not wait.
   command::Blocker* blocker = nullptr;
+  bool retries_blocked_command = false;  // for a client that is blocked on its own node
   Consistency consistency;
   // The user whose rules hold for what the caller runs. Null: he may do everything. Changed by
   // Rights.

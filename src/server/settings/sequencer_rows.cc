@@ -1,4 +1,4 @@
-// Settings of transactions across partitions, and of requests that time out.
+// Settings of commands that span nodes, and of requests that time out.
 #include "server/settings/setting_row.h"
 
 namespace quoris::server {
@@ -39,6 +39,14 @@ constexpr SettingRow kTransactionSettingRows[] = {
      .help = "Closes the client's connection instead of replying `-UNCERTAIN`. To the client, "
              "this looks like a Redis crash. Most libraries then reconnect. If they also retry, "
              "a write may run twice."},
+    {.name = "pubsub-counts-cluster",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis,
+     .kind = YesNo{&V::pubsub_counts_cluster},
+     .help =
+         "`yes`: PUBSUB and the reply of PUBLISH cover the subscribers of all nodes. `no`: only "
+         "those of the connected node, as always in `cluster-client-mode slots`. Use `no` for "
+         "a client that adds up the counts of all nodes without sending READONLY."},
 };
 
 }  // namespace

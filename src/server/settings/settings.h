@@ -215,6 +215,7 @@ struct SettingValues {
   AccessLevel enable_fault_command = AccessLevel::no;
   ClusterClientMode cluster_client_mode = ClusterClientMode::any;
   bool close_on_uncertain = false;
+  bool pubsub_counts_cluster = true;
   Consistency consistency;
   uint32_t notify_keyspace_events = 0;  // EventMask of server/exec/notifications.h
 };

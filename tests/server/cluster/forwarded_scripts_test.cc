@@ -12,20 +12,10 @@ using Words = std::vector<std::string_view>;
 
 constexpr std::string_view kIncrement = "return redis.call('INCR', KEYS[1])";
 
-// Loads the script at node 0 only, and returns its SHA-1.
+// Loads the script at node 0 only, bypassing SCRIPT LOAD, and returns its SHA-1.
 std::string load(Members& members, const std::string& body) {
-  DurableMachine::Client client = members.machine(0).connect();
-  const std::string request = TestClient::request_of({"SCRIPT", "LOAD", body});
-  for (size_t sent = 0; sent < request.size();) {
-    const std::span<char> room = client.handler->read_buffer();
-    const size_t size = request.copy(room.data(), room.size(), sent);
-    client.handler->on_read(size);
-    members.machine(0).turn();
-    sent += size;
-  }
-  std::string sha1 = script::sha1_hex(body);
-  REQUIRE(has(client.received(), sha1));
-  return sha1;
+  REQUIRE(members.machine(0).node().exec().scripts().engine().load(body, true));
+  return script::sha1_hex(body);
 }
 
 std::string numbers(int first, int last) {
@@ -41,7 +31,7 @@ TEST_CASE("forwarded scripts: the primary needs no script of its own", "[server]
   DurableMachine& machine = members.machine(0);
   const std::string key = members.key_led_by(1);
   const std::string sha1 = load(members, std::string(kIncrement));
-  const auto flush_primary = [&] { REQUIRE(members.ask(1, {"SCRIPT", "FLUSH"}) == "+OK\r\n"); };
+  const auto flush_primary = [&] { members.machine(1).node().exec().scripts().flush(); };
   CHECK(members.ask(0, {"EVALSHA", sha1, "1", key}) == ":1\r\n");
   flush_primary();
   CHECK(members.ask(0, {"EVALSHA", to_upper(sha1), "1", key}) == ":2\r\n");

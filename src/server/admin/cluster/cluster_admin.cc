@@ -2,6 +2,7 @@
 
 #include "server/admin/cluster_wide/barrier.h"
 #include "server/admin/cluster_wide/cluster_slowlog.h"
+#include "server/admin/cluster_wide/remote_clients.h"
 
 namespace quoris::server {
 
@@ -10,6 +11,8 @@ void ClusterAdmin::on_cluster_wide(const member::Notification& notification) {
   if (notification.kind == Kind::barrier) return answer_barrier(node_, notification);
   if (notification.kind == Kind::slowlog) return answer_slowlog_query(node_, notification);
   if (notification.kind == Kind::monitor) return monitor_.on_subscription(notification);
+  if (notification.kind == Kind::keyspace) return keyspace_.answer(notification);
+  if (notification.kind == Kind::client_action) return answer_client_action(node_, notification);
   monitor_.on_line(notification);
 }
 

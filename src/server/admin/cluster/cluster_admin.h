@@ -4,6 +4,7 @@
 
 #include "server/admin/cluster/cluster_commands.h"
 #include "server/admin/cluster/explainer.h"
+#include "server/admin/cluster_wide/cluster_keyspace.h"
 #include "server/admin/cluster_wide/cluster_monitor.h"
 #include "server/admin/cluster_wide/cluster_pause.h"
 #include "server/admin/sentinel/master_queries.h"
@@ -20,7 +21,8 @@ class ClusterAdmin final : public ClusterObserver {
         master_switches_(node, cluster),
         master_queries_(node),
         monitor_(node, cluster),
-        pause_(node, cluster) {}
+        pause_(node, cluster),
+        keyspace_(node) {}
 
   [[nodiscard]] Explainer& explainer() { return explainer_; }
 
@@ -31,6 +33,8 @@ class ClusterAdmin final : public ClusterObserver {
   [[nodiscard]] ClusterMonitor& monitor() { return monitor_; }
 
   [[nodiscard]] ClusterPause& pause() { return pause_; }
+
+  [[nodiscard]] ClusterKeyspace& keyspace() { return keyspace_; }
 
   void on_cluster_wide(const member::Notification& notification) override;
 
@@ -56,6 +60,7 @@ class ClusterAdmin final : public ClusterObserver {
   MasterQueries master_queries_;
   ClusterMonitor monitor_;
   ClusterPause pause_;
+  ClusterKeyspace keyspace_;
 };
 
 }  // namespace quoris::server

@@ -266,7 +266,9 @@ void handle_cluster_not_ours(NodeContext& context) {
 }
 
 void handle_cluster_mode(NodeContext& context) {
-  if (in_cluster_mode(context) != nullptr) context.reply().ok();
+  if (in_cluster_mode(context) == nullptr) return;
+  context.session().is_readonly = context.command().spec->name == "READONLY";
+  context.reply().ok();
 }
 
 void handle_asking(NodeContext& context) {

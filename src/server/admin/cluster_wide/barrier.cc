@@ -13,12 +13,10 @@
 #include "server/admin/cluster_wide/members.h"
 #include "server/admin/map/map_watch.h"
 #include "server/admin/modules.h"
+#include "server/exec/node_context.h"
 
 namespace quoris::server {
 namespace {
-
-// Long enough for a frozen member to be declared down, and for its writes to be retried elsewhere.
-constexpr uint64_t kBarrierTimeoutNs = 10 * kNsPerSecond;
 
 // The delay between two polls. A shorter one answers sooner, but sends more messages.
 constexpr uint64_t kBarrierPollUs = 5'000;
@@ -110,12 +108,23 @@ void await_barrier(Modules& node, Barrier barrier) {
   const BarrierQuery query{.version = node.runtime.cluster()->map().version,
                            .drains_writes = barrier.drains_writes,
                            .settings = barrier.settings};
-  const uint64_t deadline_ns = node.runtime.env().clock.monotonic_ns() + kBarrierTimeoutNs;
+  const uint64_t deadline_ns = node.runtime.env().clock.monotonic_ns() + barrier.timeout_ns;
   schedule_barrier_poll(std::make_shared<BarrierWait>(BarrierWait{.node = node,
                                                                   .barrier = std::move(barrier),
                                                                   .query = encode_fields(query),
                                                                   .deadline_ns = deadline_ns}),
                         0);
+}
+
+std::function<void(const ChangeDone&)> await_members(NodeContext& context) {
+  Modules& node = context.node();
+  if (!may_await_members(context) || !node.runtime.cluster()->members_of_first_release().empty()) {
+    return {};
+  }
+  return [&node](const ChangeDone& done) {
+    await_barrier(node, {.timeout_ns = kNsPerSecond / 2,
+                         .done = [done](const std::string& /*problem*/) { done({}); }});
+  };
 }
 
 void answer_barrier(Modules& node, const member::Notification& question) {

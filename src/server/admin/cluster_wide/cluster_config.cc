@@ -78,12 +78,12 @@ void await_settings(Modules& node, std::vector<std::string> names, const ChangeD
                  }});
 }
 
-// Removes the entries of `names` from the map and adds `added`, in one change, and replies.
-void replace_config_entries(NodeContext& context, const std::vector<std::string>& names,
-                            std::vector<ConfigEntry> added) {
-  const auto is_too_large = std::make_shared<bool>(false);  // shared by the step and its sequel
-  const auto step = [names, added = std::move(added), is_too_large](
-                        const topology::ClusterMap& map) -> std::optional<topology::MapChange> {
+// Returns the step that removes the entries of `names` from the map and adds `added`.
+ChangeStep replace_entries_step(const std::vector<std::string>& names,
+                                std::vector<ConfigEntry> added,
+                                const std::shared_ptr<bool>& is_too_large) {
+  return [names, added = std::move(added),
+          is_too_large](const topology::ClusterMap& map) -> std::optional<topology::MapChange> {
     std::vector<ConfigEntry> entries = config_entries(map);
     std::erase_if(entries, [&names](const ConfigEntry& entry) {
       return std::ranges::find(names, entry.name) != names.end();
@@ -97,6 +97,31 @@ void replace_config_entries(NodeContext& context, const std::vector<std::string>
                                     .seen = seen != nullptr ? std::optional(*seen) : std::nullopt,
                                     .value = std::move(encoded)};
   };
+}
+
+// Proposes the step for a client that can't wait, again if a concurrent change has made it stale.
+void propose_unattended(Modules& node, const ChangeStep& step, int tries_left) {
+  const std::optional<topology::MapChange> change = step(node.runtime.cluster()->map());
+  if (!change) return;
+  node.runtime.cluster()->propose(
+      *change, [&node, step, tries_left](const member::ProposalResult& result) {
+        if (result.kind == member::ProposalResult::Kind::applied) return;
+        if (tries_left > 0) return propose_unattended(node, step, tries_left - 1);
+        node.runtime.log().write(LogLevel::warning, "CONFIG SET has changed only this node: {}",
+                                 result.message);
+      });
+}
+
+// Replaces entries in one change, and replies.
+void replace_config_entries(NodeContext& context, const std::vector<std::string>& names,
+                            std::vector<ConfigEntry> added) {
+  const auto is_too_large = std::make_shared<bool>(false);  // shared by the step and its sequel
+  const ChangeStep step = replace_entries_step(names, std::move(added), is_too_large);
+  if (!context.may_block()) {
+    constexpr int kRetries = 4;
+    propose_unattended(context.node(), step, kRetries);
+    return context.reply().ok();
+  }
   change_map(
       context, {step}, {}, [&node = context.node(), names, is_too_large](const ChangeDone& done) {
         if (!*is_too_large) return await_settings(node, names, done);
@@ -191,6 +216,25 @@ void reply_config_help(NodeContext& context) {
 }
 
 }  // namespace
+
+const Settings::Change* find_cluster_wide_change(Modules& node,
+                                                 std::span<const Settings::Change> changes) {
+  if (node.shared_data == nullptr || !node.runtime.cluster()->members_of_first_release().empty() ||
+      node.runtime.values().cluster_client_mode == ClusterClientMode::slots) {
+    return nullptr;
+  }
+  const auto found = std::ranges::find_if(changes, [](const Settings::Change& change) {
+    return equals_ignoring_case(change.name, "notify-keyspace-events");
+  });
+  return found == changes.end() ? nullptr : &*found;
+}
+
+void set_on_all_nodes(NodeContext& context, const Settings::Change& change) {
+  const Result<std::string> value = context.node().runtime.settings().parsed(change);
+  if (!value) return context.reply().error(value.error().message);
+  const std::string name(find_setting(change.name)->name);
+  replace_config_entries(context, {name}, {{.name = name, .value = *value}});
+}
 
 void handle_cluster_config(NodeContext& context) {
   const std::string_view action = context.argument(2);

@@ -1,9 +1,22 @@
 // CLUSTER CONFIG SET, UNSET and GET: settings for all nodes, which map/map_config.h applies.
 #pragma once
 
+#include <span>
+
+#include "server/settings/settings_table.h"
+
 namespace quoris::server {
 
 class NodeContext;
+struct Modules;
+
+// Returns the change that a plain CONFIG SET makes on all nodes, or null. Applications turn
+// keyspace events on themselves, and each key's events come from its primary.
+[[nodiscard]] const Settings::Change* find_cluster_wide_change(
+    Modules& node, std::span<const Settings::Change> changes);
+
+// Makes that change, and replies. Inside MULTI the reply does not wait for it.
+void set_on_all_nodes(NodeContext& context, const Settings::Change& change);
 
 void handle_cluster_config(NodeContext& context);
 

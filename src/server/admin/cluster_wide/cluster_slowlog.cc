@@ -105,15 +105,10 @@ void run_on_all_slowlogs(NodeContext& context, const SlowlogQuery& query) {
     return write_merged_slowlogs(context.reply(), query, {run_on_own_slowlog(node, query)});
   }
   if (!may_query_members(context)) return;
-  Session& session = context.session();
-  const SlotId slot = node.connections.replies().open_slot(session);
-  node.connections.replies().hold(session);
-  const auto ended = [&node, slot, query,
-                      protocol = session.protocol](const std::vector<std::string>& answers) {
-    ByteChain bytes;
-    resp::ReplyWriter reply(bytes, protocol);
-    write_slowlog_answers(node, reply, query, answers);
-    node.connections.replies().fill(slot, std::move(bytes));
+  const auto ended = [&node, query, later = LaterReply::holding(context)](
+                         const std::vector<std::string>& answers) {
+    later.write(
+        [&](resp::ReplyWriter& reply) { write_slowlog_answers(node, reply, query, answers); });
   };
   NodeQueries& queries = node.shared_data->node_queries();
   queries.ask(member::Notification::Kind::slowlog, encode_fields(query), queries.upgraded_nodes(),

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "cluster/member/member.h"
 #include "command/errors.h"
@@ -30,6 +31,29 @@ bool may_query_members(NodeContext& context) {
     return true;
   }
   return false;
+}
+
+bool may_await_members(NodeContext& context) {
+  return context.node().shared_data != nullptr && context.may_block() &&
+         !context.session().is_source && !context.node().exec.scripts().is_running();
+}
+
+LaterReply::LaterReply(NodeContext& context)
+    : replies_(&context.node().connections.replies()),
+      slot_(replies_->open_slot(context.session())),
+      protocol_(context.session().protocol) {}
+
+LaterReply LaterReply::holding(NodeContext& context) {
+  const LaterReply later(context);
+  later.replies_->hold(context.session());
+  return later;
+}
+
+void LaterReply::write(const std::function<void(resp::ReplyWriter&)>& writer) const {
+  ByteChain bytes;
+  resp::ReplyWriter reply(bytes, protocol_);
+  writer(reply);
+  replies_->fill(slot_, std::move(bytes));
 }
 
 std::vector<NodeNumber> missing_members(Modules& node, std::span<const NodeNumber> heard) {

@@ -8,6 +8,7 @@
 #include "command/errors.h"
 #include "command/help.h"
 #include "server/admin/cluster/cluster_admin.h"
+#include "server/admin/cluster_wide/remote_clients.h"
 #include "server/admin/commands/client_filter.h"
 #include "server/admin/modules.h"
 #include "server/exec/client_list.h"
@@ -180,6 +181,10 @@ void handle_client_kill(NodeContext& context) {
                                : ClientFilter::parse(context.arguments().subspan(2),
                                                      ClientFilter::Use::kill, context.node());
   if (!filter) return context.reply().error(filter.error());
+  if (context.count() == 4 && is(context.argument(2), "ID")) {
+    const SessionId id{parse_uint64(context.argument(3)).value_or(0)};
+    if (id != context.session().id()) return act_on_client(context, id, ClientAction::kill);
+  }
   int64_t killed = 0;
   for (Session* session : context.node().connections.clients().all()) {
     if (session->closes_now()) continue;
@@ -225,27 +230,20 @@ void handle_client_unpause(NodeContext& context) {
 }
 
 void handle_client_unblock(NodeContext& context) {
-  UnblockReason reason = UnblockReason::client_timeout;
+  ClientAction action = ClientAction::unblock;
   if (context.count() > 4) {
     return context.reply().error(errors::bad_subcommand_call(context.argument(1), "CLIENT"));
   }
   if (context.count() == 4) {
     if (is(context.argument(3), "ERROR")) {
-      reason = UnblockReason::client_unblock;
+      action = ClientAction::unblock_with_error;
     } else if (!is(context.argument(3), "TIMEOUT")) {
       return context.reply().error(errors::kBadUnblockReason);
     }
   }
   const auto id = command::integer_argument(context.argument(2));
   if (!id) return context.reply().error(id.error());
-  Session* session =
-      *id > 0 ? context.node().connections.clients().find(SessionId{static_cast<uint64_t>(*id)})
-              : nullptr;
-  if (session == nullptr || !session->is_blocked()) return context.reply().integer(0);
-  // In either way it has not got what it waited for: for INFO commandstats that is a failure.
-  ++context.node().runtime.stats().commands[session->blocked_command().index].failed;
-  context.node().connections.clients().interrupt(*session, reason);
-  context.reply().integer(1);
+  act_on_client(context, SessionId{static_cast<uint64_t>(*id)}, action);
 }
 
 void handle_client_help(NodeContext& context) {

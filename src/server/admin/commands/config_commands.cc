@@ -7,6 +7,7 @@
 
 #include "command/errors.h"
 #include "command/help.h"
+#include "server/admin/cluster_wide/cluster_config.h"
 #include "server/admin/map/map_settings.h"
 #include "server/admin/map/map_users.h"
 #include "server/admin/modules.h"
@@ -101,6 +102,10 @@ void handle_config_set(NodeContext& context) {
   }
   if (set_in_map(context, changes)) return;
   Modules& node = context.node();
+  const Settings::Change* const cluster_wide = find_cluster_wide_change(node, changes);
+  if (cluster_wide != nullptr && changes.size() == 1 && context.may_block()) {
+    return set_on_all_nodes(context, *cluster_wide);
+  }
   const uint64_t maxmemory = node.runtime.values().maxmemory;
   std::vector<const SettingRow*> changed;
   const Status status = node.runtime.settings().change(changes, [&](const SettingRow& row) {
@@ -119,6 +124,7 @@ void handle_config_set(NodeContext& context) {
   for (const SettingRow* row : changed) log_change(context, *row);
   node.control.settings_changed();
   if (node.runtime.values().maxmemory != maxmemory) warn_of_low_maxmemory(node);
+  if (cluster_wide != nullptr) return set_on_all_nodes(context, *cluster_wide);
   reply.ok();
 }
 

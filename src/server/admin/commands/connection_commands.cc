@@ -157,6 +157,7 @@ void handle_reset(NodeContext& context) {
   if (session.reply_mode != ReplyMode::skip_this) session.reply_mode = ReplyMode::on;
   session.no_evict = false;
   session.is_asking = false;
+  session.is_readonly = false;
   session.no_touch = false;
   session.set_name({});
   context.node().exec.rights().admit(session);

@@ -3,6 +3,8 @@
 
 #include "command/args.h"
 #include "command/errors.h"
+#include "server/admin/cluster/cluster_admin.h"
+#include "server/admin/cluster_wide/members.h"
 #include "server/admin/commands/monitoring_commands.h"
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/info_sections.h"
@@ -14,7 +16,18 @@
 namespace quoris::server {
 
 void handle_info(NodeContext& context) {
-  context.reply().verbatim("txt", info_text(context.node(), context.arguments().subspan(1)));
+  Modules& node = context.node();
+  const auto names = context.arguments().subspan(1);
+  if (!may_await_members(context) || !node.cluster_admin->keyspace().is_shown() ||
+      !asks_for_keyspace(names)) {
+    return context.reply().verbatim("txt", info_text(node, names));
+  }
+  node.cluster_admin->keyspace().refresh([&node, later = LaterReply::holding(context),
+                                          kept = std::vector<std::string>(names.begin(),
+                                                                          names.end())] {
+    const std::vector<std::string_view> views(kept.begin(), kept.end());
+    later.write([&](resp::ReplyWriter& reply) { reply.verbatim("txt", info_text(node, views)); });
+  });
 }
 
 void handle_metrics(NodeContext& context) {

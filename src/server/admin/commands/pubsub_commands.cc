@@ -1,10 +1,17 @@
 #include "server/admin/commands/pubsub_commands.h"
 
+#include <algorithm>
 #include <array>
+#include <set>
+#include <string>
+#include <vector>
 
 #include "base/text.h"
+#include "cluster/member/member.h"
+#include "cluster/topology/client_master.h"
 #include "command/errors.h"
 #include "command/help.h"
+#include "server/admin/cluster_wide/members.h"
 #include "server/admin/modules.h"
 #include "server/exec/node_context.h"
 #include "server/routing/shared_data.h"
@@ -92,29 +99,106 @@ void unsubscribe(NodeContext& context, PubSub::Kind kind) {
   if (all.empty()) answer(context, kind, words(kind).unsubscribe, nullptr);
 }
 
+// Returns the subscribers of the other nodes if this client's counts include them, or else null.
+RemoteSubscribers* counted_remote_subscribers(NodeContext& context) {
+  SharedData* const shared = context.node().shared_data;
+  const bool is_counted = shared != nullptr &&
+                          context.node().runtime.values().pubsub_counts_cluster &&
+                          !shared->router().driver().routes_itself(context.session()) &&
+                          shared->replication().supports(topology::Feature::shared_tables);
+  return is_counted ? &shared->subscribers() : nullptr;
+}
+
+std::string client_host(const Session& session) {
+  const std::string address = session.address();
+  return address.substr(0, address.rfind(':'));
+}
+
+// Returns true for a cluster client's connection to a node that it takes for a replica. GLIDE's
+// cluster client sends no READONLY by default, but opens a second, named connection to each node.
+bool is_replica_connection(Modules& node, const Session& session) {
+  const member::Member& cluster = *node.runtime.cluster();
+  if (node.runtime.values().cluster_client_mode != ClusterClientMode::any ||
+      topology::client_master(cluster.map()) == cluster.number()) {
+    return false;
+  }
+  if (session.is_readonly) return true;
+  return session.library_name().starts_with("Glide") &&
+         std::ranges::any_of(node.connections.clients().all(), [&](const Session* other) {
+           return other->name() == "glide_management_connection" &&
+                  client_host(*other) == client_host(session);
+         });
+}
+
+// The subscribers that PUBSUB reports. Either part may be null.
+struct Subscribed {
+  const PubSub* local = nullptr;
+  const RemoteSubscribers* remote = nullptr;
+
+  [[nodiscard]] std::set<std::string_view> names(PubSub::Kind kind) const {
+    std::set<std::string_view> all;
+    if (local != nullptr) {
+      for (const auto& [name, subscribers] : local->channels(kind)) all.insert(all.end(), name);
+    }
+    if (remote != nullptr) remote->add_names(kind, all);
+    return all;
+  }
+
+  [[nodiscard]] uint64_t count(PubSub::Kind kind, std::string_view name) const {
+    return (local != nullptr ? local->subscribers(kind, name) : 0) +
+           (remote != nullptr ? remote->subscribers(kind, name) : 0);
+  }
+};
+
+using PubsubWriter = void (*)(resp::ReplyWriter& reply, const Subscribed& subscribed,
+                              PubSub::Kind kind, const std::vector<std::string>& arguments);
+
+void write_channels(resp::ReplyWriter& reply, const Subscribed& subscribed, PubSub::Kind kind,
+                    const std::vector<std::string>& pattern) {
+  std::set<std::string_view> names = subscribed.names(kind);
+  if (!pattern.empty()) {
+    std::erase_if(names, [&](std::string_view name) { return !glob_match(pattern[0], name); });
+  }
+  reply.array(names.size());
+  for (const std::string_view name : names) reply.bulk(name);
+}
+
+void write_subscriber_counts(resp::ReplyWriter& reply, const Subscribed& subscribed,
+                             PubSub::Kind kind, const std::vector<std::string>& names) {
+  reply.array(2 * names.size());
+  for (const std::string& name : names) {
+    reply.bulk(name);
+    reply.integer(static_cast<int64_t>(subscribed.count(kind, name)));
+  }
+}
+
+void write_name_count(resp::ReplyWriter& reply, const Subscribed& subscribed, PubSub::Kind kind,
+                      const std::vector<std::string>& /*arguments*/) {
+  reply.integer(static_cast<int64_t>(subscribed.names(kind).size()));
+}
+
+void report_subscribers(NodeContext& context, PubSub::Kind kind, PubsubWriter write) {
+  std::vector<std::string> arguments(context.arguments().begin() + 2, context.arguments().end());
+  RemoteSubscribers* const remote = counted_remote_subscribers(context);
+  const Subscribed all{.local = &context.node().exec.pubsub(), .remote = remote};
+  // A cluster client adds up the replies of all nodes, and that of the master has everything.
+  if (remote != nullptr && is_replica_connection(context.node(), context.session())) {
+    return write(context.reply(), {}, kind, arguments);
+  }
+  if (remote == nullptr || !may_await_members(context)) {
+    return write(context.reply(), all, kind, arguments);
+  }
+  remote->synchronize(
+      [write, all, kind, arguments = std::move(arguments), later = LaterReply::holding(context)] {
+        later.write([&](resp::ReplyWriter& reply) { write(reply, all, kind, arguments); });
+      });
+}
+
 void list_channels(NodeContext& context, PubSub::Kind kind) {
   if (context.count() > 3) {
     return context.reply().error(errors::bad_subcommand_call(context.argument(1), "PUBSUB"));
   }
-  resp::ReplyWriter& reply = context.reply();
-  const auto deferred = reply.open();
-  size_t count = 0;
-  for (const auto& [name, subscribers] : context.node().exec.pubsub().channels(kind)) {
-    if (context.count() == 3 && !glob_match(context.argument(2), name)) continue;
-    reply.bulk(name);
-    ++count;
-  }
-  reply.close_array(deferred, count);
-}
-
-void count_subscribers(NodeContext& context, PubSub::Kind kind) {
-  const auto asked = context.arguments().subspan(2);
-  context.reply().array(2 * asked.size());
-  for (const std::string_view name : asked) {
-    context.reply().bulk(name);
-    context.reply().integer(
-        static_cast<int64_t>(context.node().exec.pubsub().subscribers(kind, name)));
-  }
+  report_subscribers(context, kind, &write_channels);
 }
 
 // The subscribers of an isolated node have gone to other nodes, which a message would not reach.
@@ -125,6 +209,16 @@ bool refuse_if_isolated(NodeContext& context) {
   if (session.consistency.write == Level::any || session.is_inner) return false;
   context.reply().error(shared->router().cut_off_error(session));
   return true;
+}
+
+void publish_message(NodeContext& context, PubSub::Kind kind) {
+  if (refuse_if_isolated(context)) return;
+  const std::string_view channel = context.argument(1);
+  uint64_t receivers = context.node().exec.pubsub().publish(kind, channel, context.argument(2));
+  if (const RemoteSubscribers* const remote = counted_remote_subscribers(context)) {
+    receivers += remote->receivers(kind, channel);
+  }
+  context.reply().integer(static_cast<int64_t>(receivers));
 }
 
 }  // namespace
@@ -146,29 +240,20 @@ void handle_sunsubscribe(NodeContext& context) {
   unsubscribe(context, PubSub::Kind::shard_channel);
 }
 
-void handle_publish(NodeContext& context) {
-  if (refuse_if_isolated(context)) return;
-  const size_t sent =
-      context.node().exec.pubsub().publish(context.argument(1), context.argument(2));
-  context.reply().integer(static_cast<int64_t>(sent));
-}
+void handle_publish(NodeContext& context) { publish_message(context, PubSub::Kind::channel); }
 
 void handle_spublish(NodeContext& context) {
-  if (refuse_if_isolated(context)) return;
-  const size_t sent =
-      context.node().exec.pubsub().publish_to_shard(context.argument(1), context.argument(2));
-  context.reply().integer(static_cast<int64_t>(sent));
+  publish_message(context, PubSub::Kind::shard_channel);
 }
 
 void handle_pubsub_channels(NodeContext& context) { list_channels(context, PubSub::Kind::channel); }
 
 void handle_pubsub_numsub(NodeContext& context) {
-  count_subscribers(context, PubSub::Kind::channel);
+  report_subscribers(context, PubSub::Kind::channel, &write_subscriber_counts);
 }
 
 void handle_pubsub_numpat(NodeContext& context) {
-  const size_t patterns = context.node().exec.pubsub().channels(PubSub::Kind::pattern).size();
-  context.reply().integer(static_cast<int64_t>(patterns));
+  report_subscribers(context, PubSub::Kind::pattern, &write_name_count);
 }
 
 void handle_pubsub_shardchannels(NodeContext& context) {
@@ -176,7 +261,7 @@ void handle_pubsub_shardchannels(NodeContext& context) {
 }
 
 void handle_pubsub_shardnumsub(NodeContext& context) {
-  count_subscribers(context, PubSub::Kind::shard_channel);
+  report_subscribers(context, PubSub::Kind::shard_channel, &write_subscriber_counts);
 }
 
 void handle_pubsub_help(NodeContext& context) {

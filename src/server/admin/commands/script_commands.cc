@@ -1,18 +1,32 @@
 #include "server/admin/commands/script_commands.h"
 
 #include <array>
+#include <string>
 
 #include "command/args.h"
 #include "command/errors.h"
 #include "command/help.h"
 #include "command/valkey_errors.h"
 #include "server/admin/cluster/remote_kill.h"
+#include "server/admin/cluster_wide/members.h"
 #include "server/admin/modules.h"
 #include "server/exec/node_context.h"
+#include "server/routing/shared_data.h"
 
 namespace quoris::server {
 
 namespace errors = command::errors;
+
+namespace {
+
+// Replies once the other nodes have this node's changes of the script cache.
+void reply_when_shared(NodeContext& context, std::function<void(resp::ReplyWriter&)> write) {
+  if (!may_await_members(context)) return write(context.reply());
+  context.node().shared_data->scripts().synchronize(
+      [later = LaterReply(context), write = std::move(write)] { later.write(write); });
+}
+
+}  // namespace
 
 void handle_eval(command::DataContext& context) { context.run_script({}); }
 
@@ -56,7 +70,8 @@ void handle_script_flush(NodeContext& context) {
                                                 command::is(context.argument(2), "ASYNC"));
   if (context.count() > 2 && !is_mode) return context.reply().error(errors::kBadScriptFlush);
   context.node().exec.scripts().flush();
-  context.reply().ok();
+  if (SharedData* const shared = context.node().shared_data) shared->scripts().note_flush();
+  reply_when_shared(context, [](resp::ReplyWriter& reply) { reply.ok(); });
 }
 
 void handle_script_help(NodeContext& context) {
@@ -83,11 +98,10 @@ void handle_script_kill(NodeContext& context) { kill_script(context, false); }
 
 void handle_script_load(NodeContext& context) {
   const auto loaded = context.node().exec.scripts().engine().load(context.argument(2), true);
-  if (loaded) {
-    context.reply().bulk((*loaded)->sha1);
-  } else {
-    context.reply().error(loaded.error());
-  }
+  if (!loaded) return context.reply().error(loaded.error());
+  const AttachmentPtr source = (*loaded)->source;
+  if (SharedData* const shared = context.node().shared_data) shared->scripts().note_load(source);
+  reply_when_shared(context, [source](resp::ReplyWriter& reply) { reply.bulk(source->name); });
 }
 
 void handle_script_show(NodeContext& context) {

@@ -9,6 +9,7 @@
 #include "cluster/member/member.h"
 #include "cluster/topology/function_texts.h"
 #include "command/errors.h"
+#include "server/admin/cluster_wide/barrier.h"
 #include "server/admin/map/map_changes.h"
 #include "server/admin/modules.h"
 #include "server/exec/node_context.h"
@@ -105,14 +106,16 @@ void MapFunctions::change(NodeContext& context, const LibrarySet& next,
     }
   }
   if (next.empty()) forget_pieces(cluster_.map(), steps);
-  change_map(context, std::move(steps),
-             [this, added, reply = std::move(reply)](resp::ReplyWriter& out) {
-               if (!without(added, node_.exec.functions().libraries().all()).empty()) {
-                 return out.error(errors::kFunctionsChanged);
-               }
-               if (reply) return reply(out);
-               out.ok();
-             });
+  change_map(
+      context, std::move(steps),
+      [this, added, reply = std::move(reply)](resp::ReplyWriter& out) {
+        if (!without(added, node_.exec.functions().libraries().all()).empty()) {
+          return out.error(errors::kFunctionsChanged);
+        }
+        if (reply) return reply(out);
+        out.ok();
+      },
+      await_members(context));
 }
 
 std::vector<Setting> functions_to_found_with(std::string_view payload) {

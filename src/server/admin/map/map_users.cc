@@ -11,6 +11,7 @@
 #include "cluster/member/member.h"
 #include "cluster/topology/operator_settings.h"
 #include "command/errors.h"
+#include "server/admin/cluster_wide/barrier.h"
 #include "server/admin/map/map_changes.h"
 #include "server/admin/modules.h"
 #include "server/admin/rows/rows.h"
@@ -190,10 +191,13 @@ void MapUsers::apply(NodeContext& context, std::string_view name,
   });
   // Skipped if the change was refused, or other nodes would lose their startup users.
   steps.push_back(unless_refused(set_to(std::string(topology::kUsersSetting), "yes")));
-  change_map(context, std::move(steps), [draft](resp::ReplyWriter& out) {
-    if (!draft->problem.empty()) return out.error(draft->problem);
-    out.ok();
-  });
+  change_map(
+      context, std::move(steps),
+      [draft](resp::ReplyWriter& out) {
+        if (!draft->problem.empty()) return out.error(draft->problem);
+        out.ok();
+      },
+      await_members(context));
 }
 
 void MapUsers::change(NodeContext& context, std::vector<User> changed,
@@ -228,16 +232,18 @@ void MapUsers::change(NodeContext& context, std::vector<User> changed,
     steps.push_back(set_to(setting_of_user(name), std::nullopt));
   }
   steps.push_back(set_to(std::string(topology::kUsersSetting), "yes"));
-  change_map(context, std::move(steps),
-             [this, lines = std::move(lines), reply = std::move(reply)](resp::ReplyWriter& out) {
-               // A concurrent change may have overwritten these users.
-               const bool has_all = std::ranges::all_of(lines, [this](const std::string& line) {
-                 return lines_.find('\n' + line + '\n') != std::string::npos;
-               });
-               if (!has_all) return out.error(errors::kUsersChanged);
-               if (reply) return reply(out);
-               out.ok();
-             });
+  change_map(
+      context, std::move(steps),
+      [this, lines = std::move(lines), reply = std::move(reply)](resp::ReplyWriter& out) {
+        // A concurrent change may have overwritten these users.
+        const bool has_all = std::ranges::all_of(lines, [this](const std::string& line) {
+          return lines_.find('\n' + line + '\n') != std::string::npos;
+        });
+        if (!has_all) return out.error(errors::kUsersChanged);
+        if (reply) return reply(out);
+        out.ok();
+      },
+      await_members(context));
 }
 
 bool has_default_user_in_map(Modules& node) {

@@ -6,6 +6,7 @@
 #include "base/append_format.h"
 #include "base/text.h"
 #include "base/units.h"
+#include "server/admin/cluster/cluster_admin.h"
 #include "server/admin/cluster/cluster_sections.h"
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/keyspace_figures.h"
@@ -383,7 +384,9 @@ void write_latencystats(Modules& node, InfoWriter& out) {
 }
 
 void write_keyspace(Modules& node, InfoWriter& out) {
-  for (const ShownDatabase& database : shown_databases(node)) {
+  const bool is_whole = node.cluster_admin != nullptr && node.cluster_admin->keyspace().is_shown();
+  for (const ShownDatabase& database :
+       is_whole ? node.cluster_admin->keyspace().databases() : shown_databases(node)) {
     out.line("db{}:keys={},expires={},avg_ttl={}", database.number, database.totals.keys,
              database.totals.expiring, database.totals.mean_ttl_ms);
   }
@@ -434,6 +437,10 @@ bool is_asked_for(const InfoSection& section, std::span<const std::string_view> 
 }  // namespace
 
 std::span<const InfoSection> info_sections() { return kSections; }
+
+bool asks_for_keyspace(std::span<const std::string_view> names) {
+  return is_asked_for(*std::ranges::find(kSections, &write_keyspace, &InfoSection::write), names);
+}
 
 std::string info_text(Modules& node, std::span<const std::string_view> names) {
   std::string text;

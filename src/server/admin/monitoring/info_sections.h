@@ -26,6 +26,8 @@ struct InfoSection {
 // In the order in which INFO shows them.
 [[nodiscard]] std::span<const InfoSection> info_sections();
 
+[[nodiscard]] bool asks_for_keyspace(std::span<const std::string_view> names);
+
 // What INFO with these section names answers, whatever their case and order.
 [[nodiscard]] std::string info_text(Modules& node, std::span<const std::string_view> names);
 

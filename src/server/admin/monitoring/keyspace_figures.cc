@@ -1,6 +1,9 @@
 #include "server/admin/monitoring/keyspace_figures.h"
 
 #include <algorithm>
+#include <iterator>
+#include <map>
+#include <utility>
 
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/memory_figures.h"
@@ -13,28 +16,45 @@ namespace {
 constexpr size_t kSample = 500;
 constexpr size_t kSampleStep = 50;
 
-// Totals of database `number` in the partitions that this node leads.
-KeyspaceTotals led_keys(Modules& node, DbIndex number) {
+}  // namespace
+
+std::vector<KeyCounts> key_counts(Modules& node, PartitionIndex partition) {
   const store::PartitionLayout layout = node.runtime.layout();
-  KeyspaceTotals totals;
-  double expire_at_ms = 0;
-  for (uint16_t partition = 0; partition < layout.partitions(); ++partition) {
-    const DbIndex db = layout.keyspace(PartitionIndex{partition}, number);
-    store::Keyspace* const keyspace = node.storage.store().find(db);
-    if (keyspace == nullptr || keyspace->size() == 0 || !node.storage.owns(db)) continue;
+  store::Store& store = node.storage.store();
+  std::vector<KeyCounts> counts;
+  const uint16_t databases = store.has_created_on_demand() ? layout.databases() : uint16_t{1};
+  for (uint16_t number = 0; number < databases; ++number) {
+    store::Keyspace* const keyspace = store.find(layout.keyspace(partition, DbIndex{number}));
+    if (keyspace == nullptr || keyspace->size() == 0) continue;
     const size_t markers = store::link_markers_in(*keyspace);
-    totals.keys += keyspace->size() - markers;
-    totals.expiring += keyspace->expiring() - markers;
-    expire_at_ms += static_cast<double>(keyspace->expiring()) *
-                    static_cast<double>(keyspace->mean_expire_at_ms());
+    if (keyspace->size() == markers) continue;
+    counts.push_back({.database = number,
+                      .keys = keyspace->size() - markers,
+                      .expiring = keyspace->expiring() - markers,
+                      .mean_expire_at_ms = keyspace->mean_expire_at_ms()});
   }
-  if (totals.expiring == 0) return totals;
-  const double mean_ms = expire_at_ms / static_cast<double>(totals.expiring);
-  totals.mean_ttl_ms = std::max<int64_t>(static_cast<int64_t>(mean_ms) - node.runtime.now_ms(), 0);
-  return totals;
+  return counts;
 }
 
-}  // namespace
+std::vector<ShownDatabase> sum_by_database(std::span<const KeyCounts> counts, int64_t now_ms) {
+  std::map<uint16_t, std::pair<KeyspaceTotals, double>> sums;  // with the sum of the lifetimes
+  for (const KeyCounts& part : counts) {
+    auto& [totals, ttl_ms] = sums[part.database];
+    totals.keys += part.keys;
+    totals.expiring += part.expiring;
+    ttl_ms += static_cast<double>(part.expiring) *
+              (static_cast<double>(part.mean_expire_at_ms) - static_cast<double>(now_ms));
+  }
+  std::vector<ShownDatabase> shown;
+  for (auto& [number, sum] : sums) {
+    auto& [totals, ttl_ms] = sum;
+    if (totals.expiring > 0 && ttl_ms > 0) {
+      totals.mean_ttl_ms = static_cast<int64_t>(ttl_ms / static_cast<double>(totals.expiring));
+    }
+    shown.push_back({.number = number, .totals = totals});
+  }
+  return shown;
+}
 
 uint64_t expired_backlog(Modules& node) {
   store::Store& store = node.storage.store();
@@ -64,15 +84,15 @@ uint64_t held_keys(Modules& node) {
 }
 
 std::vector<ShownDatabase> shown_databases(Modules& node) {
-  std::vector<ShownDatabase> shown;
   if (node.shared_data != nullptr) {
-    for (uint16_t number = 0; number < node.runtime.layout().databases(); ++number) {
-      const KeyspaceTotals totals = led_keys(node, DbIndex{number});
-      if (totals.keys > 0) shown.push_back({.number = number, .totals = totals});
-      if (!node.storage.store().has_created_on_demand()) break;
+    std::vector<KeyCounts> led;
+    for (uint16_t partition = 0; partition < node.runtime.partitions(); ++partition) {
+      if (!node.storage.owns(DbIndex{partition})) continue;
+      std::ranges::copy(key_counts(node, PartitionIndex{partition}), std::back_inserter(led));
     }
-    return shown;
+    return sum_by_database(led, node.runtime.now_ms());
   }
+  std::vector<ShownDatabase> shown;
   for (const DbIndex db : node.storage.store().created()) {
     const store::Keyspace& keyspace = node.storage.store().db(db);
     if (keyspace.size() == 0) continue;

@@ -3,8 +3,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <vector>
 
+#include "base/fields.h"
 #include "base/ids.h"
 
 namespace quoris::server {
@@ -31,6 +33,24 @@ struct ShownDatabase {
   size_t number = 0;
   KeyspaceTotals totals;
 };
+
+// The keys of one database in one partition. It is sent between nodes.
+struct KeyCounts {
+  uint16_t database = 0;
+  uint64_t keys = 0;
+  uint64_t expiring = 0;
+  int64_t mean_expire_at_ms = 0;
+
+  static constexpr FieldList<&KeyCounts::database, &KeyCounts::keys, &KeyCounts::expiring,
+                             &KeyCounts::mean_expire_at_ms>
+      kFields{};
+};
+
+// Returns the counts of the databases that have keys in this node's replica of the partition.
+[[nodiscard]] std::vector<KeyCounts> key_counts(Modules& node, PartitionIndex partition);
+
+[[nodiscard]] std::vector<ShownDatabase> sum_by_database(std::span<const KeyCounts> counts,
+                                                         int64_t now_ms);
 
 // Those that have keys of this node's.
 [[nodiscard]] std::vector<ShownDatabase> shown_databases(Modules& node);

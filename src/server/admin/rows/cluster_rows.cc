@@ -490,7 +490,7 @@ constexpr auto kClusterRows = std::to_array<CommandSpec>({
      .group = CommandGroup::cluster,
      .since = "3.0.0",
      .complexity = "O(1)",
-     .summary = "Accepted from cluster clients, and changes nothing.",
+     .summary = "Marks a cluster client's connection to a replica. Only PUBSUB depends on it.",
      .node_handler = &handle_cluster_mode},
     {.name = "READWRITE",
      .arity = 1,
@@ -499,7 +499,7 @@ constexpr auto kClusterRows = std::to_array<CommandSpec>({
      .group = CommandGroup::cluster,
      .since = "3.0.0",
      .complexity = "O(1)",
-     .summary = "Accepted from cluster clients: takes READONLY back, which changed nothing.",
+     .summary = "Cancels READONLY.",
      .node_handler = &handle_cluster_mode},
 });
 

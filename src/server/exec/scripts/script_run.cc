@@ -109,10 +109,10 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
     return refuse(command, std::string(errors::kKeyElsewhereInScript));
   }
   has_written_ = has_written_ || command->has(command::write);
-  // DEBUG and other administrative commands may change the store without a Writer.
   if (command->spec->handler == nullptr && command->has(command::admin)) {
     if (exec_.sequenced() == nullptr) {
-      undo_.commit();
+      // DEBUG may change the store without a Writer.
+      if (is_allowed_debug) undo_.commit();
     } else if (exec_.sequenced()->is_speculative()) {
       // Its effect could not be undone. The script runs again, so nobody sees this error.
       return std::string(errors::kNotInScript);

@@ -1,0 +1,170 @@
+#include "cluster/member/message_order.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "base/field_codec.h"
+
+namespace quoris::member {
+
+MessageOrder::MessageOrder(NodeNumber self, BootNumber boot) : self_(self) {
+  constexpr unsigned kMessageBitsPerBoot = 44;
+  peers_[self].arrived = uint64_t{raw(boot)} << kMessageBitsPerBoot;
+}
+
+// --- the clock ----------------------------------------------------------------------------------
+
+void MessageOrder::learn(const Stamp& stamp, uint64_t now_us) {
+  Peer& peer = peers_[stamp.node];
+  if (stamp.node == self_ || stamp.number <= peer.known) return;
+  peer.known = stamp.number;
+  peer.known_us = now_us;
+  peer.known_version = ++version_;
+}
+
+// This node's own entry is left out: its messages precede all that it sends later on each link.
+std::vector<MessageOrder::Stamp> MessageOrder::clock(uint64_t version, uint64_t now_us) const {
+  std::vector<Stamp> stamps;
+  for (const auto& [node, peer] : peers_) {
+    if (peer.known_version > version && now_us < peer.known_us + kWaitUs) {
+      stamps.push_back({.node = node, .number = peer.known});
+    }
+  }
+  return stamps;
+}
+
+bool MessageOrder::has_news_for(NodeNumber to) const {
+  const auto found = peers_.find(to);
+  return version_ > (found == peers_.end() ? 0 : found->second.told_version);
+}
+
+std::optional<Notification> MessageOrder::clock_for(NodeNumber to, uint64_t now_us) {
+  std::vector<Stamp> news = clock(std::exchange(peers_[to].told_version, version_), now_us);
+  std::erase_if(news, [to](const Stamp& stamp) { return stamp.node == to; });
+  if (news.empty()) return std::nullopt;
+  return Notification{
+      .kind = Notification::Kind::message_clock, .subject = {}, .text = encode_fields(news)};
+}
+
+// --- messages -----------------------------------------------------------------------------------
+
+MessageOrder::Published MessageOrder::publish(const Notification& message, uint64_t now_us) {
+  Peer& own = peers_[self_];
+  Header header{.stamp = {.node = self_, .number = ++own.arrived},
+                .after = clock(0, now_us),
+                .is_shard = message.kind == Notification::Kind::shard_message};
+  Published published{.parts = {}, .is_held = !own.held.empty() || !are_delivered(header.after)};
+  do {
+    const std::string_view part = std::string_view(message.text).substr(header.offset, kPartBytes);
+    header.is_last = header.offset + part.size() == message.text.size();
+    std::string text = encode_fields(header);
+    append_fields(text, part);
+    published.parts.push_back({.kind = Notification::Kind::ordered_message,
+                               .subject = message.subject,
+                               .text = std::move(text)});
+    header.offset += part.size();
+  } while (!header.is_last);
+  if (published.is_held) {
+    hold(self_, {.message = message,
+                 .number = header.stamp.number,
+                 .after = std::move(header.after),
+                 .since_us = now_us});
+  }
+  return published;
+}
+
+bool MessageOrder::take(const Notification& notification, uint64_t now_us) {
+  if (notification.kind == Notification::Kind::ordered_message) {
+    take_message(notification, now_us);
+    return true;
+  }
+  if (notification.kind != Notification::Kind::message_clock) return false;
+  if (const auto stamps = decode_fields<std::vector<Stamp>>(notification.text)) {
+    for (const Stamp& stamp : *stamps) learn(stamp, now_us);
+  }
+  return true;
+}
+
+void MessageOrder::take_message(const Notification& part, uint64_t now_us) {
+  FieldReader reader(part.text);
+  Header header;
+  std::string text;
+  if (!reader.get(header) || !reader.get(text) || header.stamp.node == self_) return;
+  Peer& publisher = peers_[header.stamp.node];
+  std::string earlier = std::exchange(publisher.partial, {});
+  if (header.offset > 0) {
+    if (publisher.partial_number != header.stamp.number || earlier.size() != header.offset) return;
+    text = std::move(earlier.append(text));
+  }
+  if (!header.is_last) {
+    publisher.partial_number = header.stamp.number;
+    publisher.partial = std::move(text);
+    return;
+  }
+  learn(header.stamp, now_us);
+  for (const Stamp& stamp : header.after) learn(stamp, now_us);
+  publisher.arrived = std::max(publisher.arrived, header.stamp.number);
+  using Kind = Notification::Kind;
+  hold(header.stamp.node,
+       {.message = {.kind = header.is_shard ? Kind::shard_message : Kind::message,
+                    .subject = part.subject,
+                    .text = std::move(text)},
+        .number = header.stamp.number,
+        .after = std::move(header.after),
+        .since_us = now_us});
+}
+
+// --- delivery -----------------------------------------------------------------------------------
+
+void MessageOrder::hold(NodeNumber publisher, Held held) {
+  held_bytes_ += held.bytes();
+  peers_[publisher].held.push_back(std::move(held));
+}
+
+bool MessageOrder::are_delivered(const std::vector<Stamp>& stamps) const {
+  return std::ranges::all_of(stamps, [this](const Stamp& stamp) {
+    const Peer& publisher = peers_.at(stamp.node);
+    return publisher.arrived >= stamp.number &&
+           (publisher.held.empty() || publisher.held.front().number > stamp.number);
+  });
+}
+
+void MessageOrder::deliver_first(Peer& publisher, std::vector<Notification>& out) {
+  held_bytes_ -= publisher.held.front().bytes();
+  out.push_back(std::move(publisher.held.front().message));
+  publisher.held.pop_front();
+}
+
+bool MessageOrder::give_up(uint64_t now_us, std::vector<Notification>& out) {
+  Peer* overdue = nullptr;
+  for (auto& [node, peer] : peers_) {
+    if (peer.held.empty()) continue;
+    const Held& first = peer.held.front();
+    if (now_us < first.since_us + kWaitUs && held_bytes_ <= kHeldBytesMax) continue;
+    overdue = &peer;
+    bool has_lost_one = false;
+    for (const Stamp& stamp : first.after) {
+      uint64_t& arrived = peers_.at(stamp.node).arrived;
+      if (stamp.node == self_ || arrived >= stamp.number) continue;
+      arrived = stamp.number;
+      has_lost_one = true;
+    }
+    if (has_lost_one) return true;
+  }
+  // It waits only for messages that are held themselves.
+  if (overdue != nullptr) deliver_first(*overdue, out);
+  return overdue != nullptr;
+}
+
+void MessageOrder::release(uint64_t now_us, std::vector<Notification>& out) {
+  while (has_held()) {
+    const size_t before = out.size();
+    for (auto& [node, peer] : peers_) {
+      while (!peer.held.empty() && are_delivered(peer.held.front().after)) deliver_first(peer, out);
+    }
+    if (out.size() == before && !give_up(now_us, out)) return;
+  }
+}
+
+}  // namespace quoris::member

@@ -1,0 +1,26 @@
+// CLIENT UNBLOCK and CLIENT KILL ID for a connection of another node.
+//
+// A pool behind a load balancer sends these commands to any node. A client's id names its node
+// (Clients::node_of()), so the command is passed on to that node.
+#pragma once
+
+#include <cstdint>
+
+#include "base/ids.h"
+#include "cluster/member/notification.h"
+
+namespace quoris::server {
+
+class NodeContext;
+struct Modules;
+
+// The values are sent between nodes.
+enum class ClientAction : uint8_t { unblock = 1, unblock_with_error = 2, kill = 3 };
+
+// Applies the action on the client's node, and replies 1 if it had an effect, or else 0.
+// REQUIRES: the action is not `kill` of the caller's own connection.
+void act_on_client(NodeContext& context, SessionId id, ClientAction action);
+
+void answer_client_action(Modules& node, const member::Notification& query);
+
+}  // namespace quoris::server

@@ -1,0 +1,47 @@
+// RemoteSubscribers: how many subscribers each channel and pattern has on the other nodes, so that
+// PUBSUB and the reply of PUBLISH cover the cluster. Messages are sent to all nodes regardless.
+//
+// An entry's key is one byte for the PubSub::Kind, then the name. Its value is the count.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "server/exec/pubsub.h"
+#include "server/routing/shared_table.h"
+
+namespace quoris::server {
+
+class RemoteSubscribers final : public SharedTable {
+ public:
+  RemoteSubscribers(Runtime& runtime, NodeQueries& queries, const PubSub& local);
+
+  // Called when the number of this node's subscribers of a name has changed.
+  void note_local_change(PubSub::Kind kind, std::string_view name);
+
+  [[nodiscard]] uint64_t subscribers(PubSub::Kind kind, std::string_view name) const;
+  // Like subscribers(), but also counts the patterns that match a channel.
+  [[nodiscard]] uint64_t receivers(PubSub::Kind kind, std::string_view channel) const;
+  // Adds the names that have subscribers. The views are valid until the node's next turn.
+  void add_names(PubSub::Kind kind, std::set<std::string_view>& names) const;
+
+ private:
+  using Counts = std::map<std::string, uint64_t, std::less<>>;
+
+  void list(std::string_view begin, const Visit& visit) const override;
+  void apply(NodeNumber owner, const Entry& entry) override;
+  void erase(NodeNumber owner, std::string_view begin, std::string_view end) override;
+
+  // Calls `use` with each name of this kind and its count on one node.
+  template <class Use>
+  void for_each(PubSub::Kind kind, const Use& use) const;
+
+  const PubSub& local_;
+  std::map<NodeNumber, Counts> nodes_;  // only nodes that have had subscribers
+};
+
+}  // namespace quoris::server
