@@ -36,6 +36,8 @@ Release first_release_with(Feature feature) {
     case Feature::grant_metadata:
     case Feature::rerun_kill:
     case Feature::rename_mutation:
+    case Feature::sequenced_commands:
+    case Feature::order_rules:
     case Feature::message_order:
     case Feature::shared_tables:
     case Feature::client_queries:
