@@ -30,9 +30,10 @@ constexpr uint64_t kHangUpCheckUs = 250'000;
 
 // Returns true if the client has ended its input. The rest of its pipeline is then dropped.
 bool close_if_leaving(const PlanContext& context) {
-  Session& session = *context.client.session();
-  if (session.is_leaving() && !session.closing()) session.close_after_reply();
-  return session.is_leaving();
+  Session* const session = context.client.session();
+  if (session == nullptr || !session->is_leaving()) return false;
+  if (!session->closing()) session->close_after_reply();
+  return true;
 }
 
 class ReplicaWaitPlan final : public Plan {
@@ -97,6 +98,7 @@ class ReplicaWaitPlan final : public Plan {
   // Checks that the current primaries have the connection's writes at ONE. `answers` is empty
   // before they were asked. Returns nothing if the wait goes on. REQUIRES: the probes have passed.
   std::optional<Step> check_writes(const PlanContext& context, Responses answers) {
+    if (context.client.session() == nullptr) return std::nullopt;
     Session& session = *context.client.session();
     if (answers.empty()) {
       std::vector<Request> probes = probe_earlier_epochs(session, context.map);

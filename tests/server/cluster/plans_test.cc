@@ -184,7 +184,7 @@ TEST_CASE_METHOD(Planning, "plans: WAIT probes at QUORUM, then at ALL", "[server
   CHECK(requests().front().command.read == Level::all);
   CHECK(plan->timeout_reply() == ":1\r\n");
   answer(confirmed);
-  CHECK(requests().empty());
+  CHECK(std::holds_alternative<step::Pause>(last));
   CHECK(plan->timeout_reply() == ":2\r\n");
 }
 

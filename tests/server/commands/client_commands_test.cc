@@ -151,7 +151,7 @@ TEST_CASE("CLIENT UNBLOCK: ends a WAIT, with its reply or an error", "[server]")
         "-ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR\r\n");
 }
 
-TEST_CASE("CLIENT UNBLOCK: counts as a failure of the command that waited", "[server]") {
+TEST_CASE("CLIENT UNBLOCK: only ERROR counts as a failure of the command that waited", "[server]") {
   TestNode node;
   TestClient client = node.connect();
   TestClient other = node.connect();
@@ -164,10 +164,10 @@ TEST_CASE("CLIENT UNBLOCK: counts as a failure of the command that waited", "[se
   CHECK(node.node().runtime().stats().errors == 1);
   other.ask({"WAIT", "1", "0"});
   client.ask({"CLIENT", "UNBLOCK", "2", "TIMEOUT"});
-  CHECK(wait.failed == 2);
+  CHECK(wait.failed == 1);
   other.ask({"WAIT", "1", "100"});
   node.advance_ms(200);
-  CHECK(wait.failed == 2);
+  CHECK(wait.failed == 1);
   CHECK(wait.calls == 3);
   CHECK(node.node().runtime().stats().errors == 1);
 }
