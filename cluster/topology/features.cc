@@ -38,6 +38,10 @@ Release first_release_with(Feature feature) {
     case Feature::rename_mutation:
     case Feature::sequenced_commands:
     case Feature::order_rules:
+    case Feature::message_order:
+    case Feature::shared_tables:
+    case Feature::client_queries:
+    case Feature::write_positions:
       break;
   }
   return {.major_number = 0, .minor_number = 3};

@@ -24,6 +24,10 @@ enum class Feature : uint8_t {
   rename_mutation,     // store::DataFormat::renames
   sequenced_commands,  // ordinary commands may run at the sequencer, which is cheap for them
   order_rules,         // the ACL rule strict-order
+  message_order,       // messages carry a vector clock, and the primary publishes those of a MULTI
+  shared_tables,       // nodes exchange their subscriber counts and loaded scripts
+  client_queries,      // queries for INFO keyspace, CLIENT UNBLOCK and CLIENT KILL ID
+  write_positions,     // a primary reports the position of a write at ONE, for WAIT
 };
 
 // Is set, for good, once a member has stored a rename mutation. Releases before 0.3.0 cannot

@@ -5,11 +5,13 @@
 #include <vector>
 
 #include "base/planted.h"
+#include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "cluster/topology/tls_ports.h"
 #include "command/errors.h"
+#include "command/scan_options.h"
 #include "server/exec/exec.h"
 #include "server/routing/client_address.h"
 #include "server/routing/command_order.h"
@@ -20,6 +22,7 @@
 #include "server/routing/sort_patterns.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/routing/transaction_plans.h"
+#include "server/routing/unconfirmed_writes.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 
@@ -238,13 +241,7 @@ bool Router::is_atomic(const Session& session, const command::Command& command,
 }
 
 bool Router::supports_sequenced_commands() const {
-  const member::Member& cluster = *runtime_.cluster();
-  if (sequencing_support_.first != cluster.map().version) {
-    sequencing_support_ = {
-        cluster.map().version,
-        topology::supports(cluster.map(), topology::Feature::sequenced_commands)};
-  }
-  return sequencing_support_.second;
+  return replication_.supports(topology::Feature::sequenced_commands);
 }
 
 member::OrderedWork Router::request_work(const Session& session, PartitionIndex partition,
@@ -263,6 +260,11 @@ member::OrderedWork Router::request_work(const Session& session, PartitionIndex 
 
 void Router::scatter(Session& session, const command::Command& command, Arguments arguments,
                      resp::ReplyWriter& reply) {
+  if (command.spec->split == command::Split::scan && has_transactions(session) &&
+      command::is_transaction_cursor(parse_uint64(arguments[1]).value_or(0))) {
+    return forward(session, request_work(session, sequencer(), command, arguments, {}), command,
+                   arguments);
+  }
   const bool is_strict = session.strict_order;
   ScatterOptions options{
       .is_isolated = !is_strict && is_isolated_read(session, command),
@@ -442,6 +444,7 @@ bool Router::run_in_place(Session& session, const member::OrderedWork& work,
     requests.note_redirected(script);
     return false;
   }
+  record_local_write(runtime_, session, partition, *run);
   const uint64_t ended_ns = exec_.dispatcher().clock_ns();
   if (requests.is_settled(partition, *run, ended_ns / kNsPerUs)) {
     driver_.count(asked_at(levels, is_write), member::Outcome::done, ended_ns - began_ns);

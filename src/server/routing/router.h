@@ -138,8 +138,6 @@ class Router final : public CommandRouter {
   member::Replication& replication_;
   SharedData& shared_;
   std::vector<PartitionIndex> prefetched_;
-  // The result of supports_sequenced_commands() for one version of the map.
-  mutable std::pair<LogIndex, bool> sequencing_support_{LogIndex{0}, false};
   Driver driver_;
   RemoteWaits waits_;
   HintedHandoff hinted_handoff_;
