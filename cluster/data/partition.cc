@@ -16,6 +16,22 @@ bool Partition::is_replica() const {
          topology::contains(entry_.future, context_.self());
 }
 
+bool Partition::is_stable() const {
+  const uint64_t count = replica_.state().position.count;
+  if (is_primary_) return is_led_here() && leadership_->progress().is_on_quorum(count);
+  // Only with up to three replicas, and outside a move, are two logs a quorum.
+  const bool are_two_enough =
+      entry_.replicas.size() <= 3 || QUORIS_PLANTED("transactions: two logs are a quorum of five");
+  if (!are_two_enough || entry_.is_moving() || !is_replica() || !replica_.is_at(count))
+    return false;
+  const Peers::Peer* const primary = context_.peers().find(entry_.primary.node);
+  if (primary == nullptr || primary->pipe.has_gap()) return false;
+  return (replica_.acknowledged() >= count ||
+          QUORIS_PLANTED("transactions: a replica is stable before its own log")) &&
+         (primary_acknowledged_ >= count ||
+          QUORIS_PLANTED("transactions: a replica is stable before the primary's log"));
+}
+
 // --- epochs -------------------------------------------------------------------------------------
 
 // Remembers the outgoing primary until its lease ends. The list has at most one entry per process.
@@ -39,6 +55,7 @@ void Partition::enter(const topology::Partition& entry, BootNumber boot) {
   entry_ = entry;
   is_primary_ = entry.primary.node == context_.self() && entry.primary.boot == boot;
   acknowledged_.reset();
+  primary_acknowledged_.reset();
   replica_.leave_stream(entry.epoch);
   const bool is_newer = entry.epoch > replica_.synced();
   if (!is_replica() && (is_newer || QUORIS_PLANTED("data: an old entry costs a copy"))) {
@@ -154,12 +171,19 @@ void Partition::acknowledge() {
   acknowledged_ = count;
   context_.debug_log(LogTopic::replication, "partition {}: the log here has all up to change {}",
                      raw(index_), *count);
-  if (leadership_ != nullptr) {
-    leadership_->on_acknowledged(context_.self(), *count);
-  } else {
-    context_.peers().acknowledge(
-        entry_.primary.node,
-        {.where = {.partition = index_, .epoch = entry_.epoch}, .count = *count});
+  const Acknowledged own{.where = {.partition = index_, .epoch = entry_.epoch}, .count = *count};
+  if (leadership_ == nullptr) return context_.peers().acknowledge(entry_.primary.node, own);
+  leadership_->on_acknowledged(context_.self(), *count);
+  share_acknowledgement(own);
+}
+
+// Only the sequencer asks whether a replica is stable, and only about a prepare record. Telling all
+// replicas of all changes would make every write pay for it.
+void Partition::share_acknowledgement(const Acknowledged& own) {
+  if (!leadership_->participant().is_prepared()) return;
+  const NodeNumber sequencer = context_.entry(kSequencerPartition)->primary.node;
+  if (sequencer != context_.self() && topology::contains(entry_.replicas, sequencer)) {
+    context_.peers().acknowledge(sequencer, own);
   }
 }
 
@@ -219,7 +243,11 @@ void Partition::on(NodeNumber from, Acknowledged& message) {
 }
 
 void Partition::on_acknowledged(NodeNumber from, const Acknowledged& message) {
-  if (leadership_ == nullptr || !is_current(message.where.epoch)) return;
+  if (!is_current(message.where.epoch)) return;
+  if (leadership_ == nullptr) {
+    if (from == entry_.primary.node) primary_acknowledged_ = message.count;
+    return;
+  }
   replica_.resync_sender().note_in_sync(from);
   leadership_->on_acknowledged(from, message.count);
 }

@@ -50,6 +50,11 @@ class Partition {
     return is_primary_ && (leadership_ == nullptr || !leadership_->is_complete());
   }
 
+  // Returns true if this node can tell that a quorum has everything in its replica, and that the
+  // replica has all changes that the primary's later messages have followed. docs/protocol.md,
+  // "Changes".
+  [[nodiscard]] bool is_stable() const;
+
   // Returns this node's Leadership, even during the takeover, or null if it is not the primary.
   [[nodiscard]] const Leadership* primary_role() const { return leadership_.get(); }
 
@@ -117,6 +122,8 @@ class Partition {
   void remember_predecessor(Epoch next);
   [[nodiscard]] uint64_t predecessors_until_us();
   void acknowledge();
+  // Passes this primary's acknowledgement on to the replicas that need it for is_stable().
+  void share_acknowledgement(const Acknowledged& own);
   void on_in_sync();
 
   template <class Message>
@@ -132,6 +139,7 @@ class Partition {
   std::unique_ptr<Leadership> leadership_;
   std::vector<Predecessor> predecessors_;
   std::optional<uint64_t> acknowledged_;  // the change count last acknowledged in this epoch
+  std::optional<uint64_t> primary_acknowledged_;  // the same, by the primary
 };
 
 }  // namespace quoris::data

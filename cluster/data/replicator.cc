@@ -288,6 +288,7 @@ bool Replicator::on(NodeNumber from, Message& message, Item& item) {
   } else if constexpr (std::is_same_v<Message, AccessClocks>) {
     return access_sync_.on_clocks(message);
   } else if constexpr (std::is_same_v<Message, ChangesDropped>) {
+    context_.peers().at(from).pipe.close_gap();
     if (QUORIS_PLANTED("data: a lost place is not noticed")) return true;
     for (const auto& partition : partitions_) partition->on_changes_dropped(from);
   } else {
@@ -466,7 +467,8 @@ void Replicator::run() {
 
 void Replicator::handle_own_messages() {
   Mailbox& mailbox = context_.mailbox();
-  while (!mailbox.requests.empty()) {
+  for (size_t handled = 0; !mailbox.requests.empty(); ++handled) {
+    if (handled % Pipe::kPreviewedMax == 0) prefetcher_.for_own_steps();
     auto own = std::move(mailbox.requests.front());
     mailbox.requests.pop_front();
     const auto handle = [&]<class Message>(Message& message) {
@@ -490,7 +492,10 @@ void Replicator::on_turn_end() {
   if (hint_delivery_.take_log(journal.appended(), journal.synced())) journal.request_sync();
   context_.log_progress().end_turn(context_.touched());
   const uint64_t now_us = context_.now_us();
-  context_.touched().take([&](PartitionIndex index) { at(index).end_turn(now_us); });
+  context_.touched().take([&](PartitionIndex index) {
+    at(index).end_turn(now_us);
+    sequencer_.on_replica_progress(index);
+  });
   context_.peers().send_acknowledgements();
   batched_reads_.release(now_us);
   context_.scheduler().begin_queued();

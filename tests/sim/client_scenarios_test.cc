@@ -149,6 +149,27 @@ TEST_CASE("client scenarios: faults of two-phase commit are reported at once", "
   CHECK(is_found);
 }
 
+TEST_CASE("client scenarios: faults of local votes and early runs are reported", "[sim]") {
+  if (!kHasPlantedBugs) return;
+  const auto [bug, nodes, checker] = GENERATE(table<std::string, std::string, std::string>({
+      {"transactions: a replica is stable before its own log", "3", "commits"},
+      {"transactions: a replica is stable before the primary's log", "3", "commits"},
+      {"transactions: two logs are a quorum of five", "5", "commits"},
+      {"transactions: a local vote counts at ALL", "3", "commits"},
+      {"transactions: an early run gives the reply", "3", "transaction-lists"},
+  }));
+  INFO(bug);
+  const SimOptions options =
+      options_of({"--search", "--scenario", "transaction-lists", "--time", "12s", "--clients", "1",
+                  "--partitions", "4", "--nodes", nodes, "--replication-factor", nodes,
+                  "--appendfsync", "always", "--faults", "slow_disk,slow_link", "--plant", bug});
+  bool is_found = false;
+  for (uint64_t seed = 1; seed <= 20 && !is_found; ++seed) {
+    is_found = is_complaint_of(run_simulation(options, seed), checker);
+  }
+  CHECK(is_found);
+}
+
 TEST_CASE("client scenarios: a leaver that is dropped while it is down is reported", "[sim]") {
   if (!kHasPlantedBugs) return;
   const SimOptions options =

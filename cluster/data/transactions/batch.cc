@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <unordered_set>
 #include <utility>
 
 #include "base/fault_point.h"
@@ -53,10 +54,11 @@ bool is_held_by_fault(const Context& context, const Transactions& requests) {
 }  // namespace
 
 Batch::Batch(Context& context, StepSender& sender, ValueCache& cache, PinKeeper& pins,
-             TransactionQueue& queue, BatchId id, Transactions requests)
+             KeyPredictor& predictor, TransactionQueue& queue, BatchId id, Transactions requests)
     : context_(context),
       sender_(sender),
       cache_(cache),
+      predictor_(predictor),
       queue_(queue),
       id_(id),
       requests_(std::move(requests)),
@@ -73,6 +75,7 @@ void Batch::take_in(size_t first) {
        one != requests_.end(); ++one) {
     one->needs.lacking.clear();
     locks_.add(one->needs);
+    has_early_runs_ = has_early_runs_ || predictor_.wants_early_run(*one);
     if (one->trace == 0) continue;
     is_traced_ = true;
     one->note(context_.transactions(), TransactionEvent::batched,
@@ -101,7 +104,8 @@ std::vector<PartitionIndex> Batch::partitions() {
 }
 
 bool Batch::can_advance() const {
-  return awaited_ == 0 && phase_ < Phase::voted && !is_held_by_fault(context_, requests_);
+  return awaited_ == 0 && phase_ < Phase::voted && !awaits_apply() &&
+         !is_held_by_fault(context_, requests_);
 }
 
 void Batch::advance() {
@@ -113,6 +117,8 @@ void Batch::advance() {
     phase_ = Phase::voted;
     return;
   }
+  if (!drop_cancelled()) return;
+  if (std::exchange(has_early_runs_, false)) run_early();
   if (locks_.bytes() + fetcher_.unplanned_bytes() > context_.parts().transaction_bytes_max) {
     return exceed_limit(TransactionFailure::too_large);
   }
@@ -140,6 +146,59 @@ void Batch::advance() {
   for (const Transaction& transaction : requests_) locks_.add(transaction.needs);
 }
 
+// The client of a blocking pop may have hung up, and would never receive the element.
+bool Batch::drop_cancelled() {
+  Transactions cancelled;
+  for (auto next = requests_.begin(); next != requests_.end();) {
+    const auto one = next++;
+    if (one->is_cancelled) cancelled.splice(cancelled.end(), requests_, one);
+  }
+  if (!cancelled.empty()) queue_.put_back(cancelled);
+  if (requests_.empty()) phase_ = Phase::failed;
+  return !requests_.empty();
+}
+
+// --- early runs ---------------------------------------------------------------------------------
+
+// The lock requests would wait for the same applies. A batch that holds locks does not wait.
+bool Batch::awaits_apply() const {
+  if (!has_early_runs_ || has_grant_) return false;
+  const auto awaits = [this](const Transaction& one) { return predictor_.awaits_apply(one); };
+  return context_.busy().working_us() < began_us_ + member::timing().step_timeout_us / 2 &&
+         std::ranges::any_of(requests_, awaits);
+}
+
+void Batch::run_early() {
+  QUORIS_REACHED("data: a script runs before its first lock request");
+  const uint64_t until_us = context_.now_us() + member::timing().batch_run_us;
+  LockSet none(context_.partitions());
+  Workspace workspace(context_, none, cache_);
+  workspace.begin_speculation();
+  begin_run(workspace);
+  for (Transaction& transaction : requests_) {
+    if (!predictor_.wants_early_run(transaction)) continue;
+    // The run meets the declared keys too, and would ask for all their values.
+    Needs needs = std::exchange(transaction.needs, {});
+    const size_t declared_count = needs.keys.size();
+    std::unordered_set<uint64_t> declared;
+    for (const Needs::Key& key : needs.keys) declared.insert(key.id);
+    run_request(transaction, workspace);
+    for (Needs::Key& key : transaction.needs.keys) {
+      // A mere prediction must not make the request wait for a partition that has failed.
+      if (declared.contains(key.id) || !sender_.is_available(key.partition)) continue;
+      needs.keys.push_back(std::move(key));
+    }
+    if (needs.keys.size() == declared_count) predictor_.forget(transaction);
+    transaction.needs = std::move(needs);
+    locks_.add(transaction.needs);
+    transaction.note(context_.transactions(), TransactionEvent::run_undone);
+    if (context_.transactions().was_killed() || context_.now_us() > until_us) break;
+  }
+  context_.transactions().end_run(0);
+  context_.parts().outbox.end();
+  ++context_.transaction_stats().reruns;
+}
+
 // --- reruns -------------------------------------------------------------------------------------
 
 uint64_t Batch::searched_us() const {
@@ -149,8 +208,7 @@ uint64_t Batch::searched_us() const {
 bool Batch::stop_reruns() {
   if (runs_ <= kEagerRunsMax) return false;
   Transaction& first = requests_.front();
-  if (first.is_cancelled ||
-      (requests_.size() > 1 && searched_us() > member::timing().shared_key_search_us)) {
+  if (requests_.size() > 1 && searched_us() > member::timing().shared_key_search_us) {
     first.runs_alone = true;
     phase_ = Phase::failed;
     return true;
@@ -276,6 +334,7 @@ void Batch::run_request(Transaction& transaction, Workspace& workspace) {
   const size_t before = context_.parts().outbox.open_batch().size();
   workspace.begin_request(transaction.needs);
   transaction.reply.clear();
+  transaction.has_run = true;
   transaction.note(runner, TransactionEvent::run_started);
   context_.execute(transaction.from, request, transaction.reply);
   transaction.note(runner, TransactionEvent::run_finished);
@@ -284,23 +343,34 @@ void Batch::run_request(Transaction& transaction, Workspace& workspace) {
   if (runner.was_killed()) transaction.failure = TransactionFailure::killed;
 }
 
+void Batch::begin_run(Workspace& workspace) {
+  context_.parts().outbox.begin();
+  context_.transactions().begin_run(
+      {.link_states = link_states_,
+       .earliest_ms = granted_ms_,
+       .keeps_time = runs_ >= kEagerRunsMax,
+       .is_speculative = [&workspace] { return workspace.is_speculative(); }});
+}
+
 Batch::Run Batch::run(Workspace& workspace) {
   store::Outbox& outbox = context_.parts().outbox;
   member::TransactionRunner& runner = context_.transactions();
   const uint64_t began_us = context_.now_us();
   const uint64_t busy_us = context_.busy().busy_us();
-  outbox.begin();
-  runner.begin_run({.link_states = link_states_,
-                    .earliest_ms = granted_ms_,
-                    .keeps_time = runs_ >= kEagerRunsMax,
-                    .is_speculative = [&workspace] { return workspace.is_speculative(); }});
+  begin_run(workspace);
   ++runs_;
   Run result;
   size_t kept_mutations = 0;
   size_t reply_bytes = 0;
   bool is_spent = false;
   for (Transaction& transaction : requests_) {
+    const size_t known_keys = transaction.needs.keys.size();
+    const bool is_early_reply = QUORIS_PLANTED("transactions: an early run gives the reply") &&
+                                runs_ == 1 && transaction.has_run && transaction.aborts == 0;
+    std::string early_reply = is_early_reply ? transaction.reply : std::string();
     run_request(transaction, workspace);
+    if (is_early_reply) transaction.reply = std::move(early_reply);
+    if (transaction.needs.keys.size() > known_keys) predictor_.remember(transaction);
     reply_bytes += transaction.reply.size();
     if (!workspace.is_speculative()) {
       result.is_too_large = outbox.open_bytes() > context_.parts().transaction_bytes_max;
@@ -346,6 +416,22 @@ void Batch::request_votes(Run& run) {
     await(partition, share, sender_.send(Purpose::vote, partition, id_, std::move(action)));
   }
   start_timeout(bytes);
+}
+
+// The primary's own vote says the same one round trip later, and is then ignored.
+void Batch::count_local_vote(PartitionIndex index, const Partition& partition) {
+  if (phase_ != Phase::voting || !has_written_) return;
+  if (level_ == Level::all && !QUORIS_PLANTED("transactions: a local vote counts at ALL")) return;
+  const auto found = locks_.shares().find(index);
+  if (found == locks_.shares().end()) return;
+  LockSet::Share& share = found->second;
+  if (share.awaited == 0 || share.epoch != partition.entry().epoch || partition.is_led_here())
+    return;
+  if (!partition.is_stable() || context_.records().summary(index).prepared != id_) return;
+  QUORIS_REACHED("data: a stable replica stands in for a vote");
+  share.awaited = 0;
+  --awaited_;
+  trace(TransactionEvent::voted, raw(index));
 }
 
 // --- failures -----------------------------------------------------------------------------------

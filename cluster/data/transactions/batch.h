@@ -10,6 +10,7 @@
 #include <optional>
 #include <vector>
 
+#include "cluster/data/transactions/key_predictor.h"
 #include "cluster/data/transactions/partition_refusals.h"
 #include "cluster/data/transactions/step_sender.h"
 #include "cluster/data/transactions/transaction_queue.h"
@@ -29,7 +30,7 @@ class Batch {
   };
 
   Batch(Context& context, StepSender& sender, ValueCache& cache, PinKeeper& pins,
-        TransactionQueue& queue, BatchId id, Transactions requests);
+        KeyPredictor& predictor, TransactionQueue& queue, BatchId id, Transactions requests);
 
   [[nodiscard]] BatchId id() const { return id_; }
 
@@ -48,7 +49,7 @@ class Batch {
   // Returns the partitions that may hold locks for this batch.
   [[nodiscard]] std::vector<PartitionIndex> partitions();
 
-  // Returns true if no answer is awaited.
+  // Returns true if neither an answer nor an earlier batch is awaited.
   [[nodiscard]] bool can_advance() const;
 
   // Returns true once, when the first grants have arrived. More requests may then join the batch.
@@ -63,6 +64,8 @@ class Batch {
   void advance();
   // `grant` is the decoded reply to a lock request, whose values are in the cache already.
   void on_answer(const Answer& answer, Grant* grant);
+  // Takes this batch's prepare record in a stable local replica as the partition's yes vote.
+  void count_local_vote(PartitionIndex index, const Partition& partition);
   // Fails the first request if it has long been finding new keys. Returns false otherwise.
   [[nodiscard]] bool kill_reruns();
   // Fails the batch if an epoch that it relies on has ended.
@@ -82,10 +85,17 @@ class Batch {
 
   // Adds the needs of the requests from index `first` on.
   void take_in(size_t first);
+  // Removes the cancelled requests. Fails the batch and returns false if no other is left.
+  [[nodiscard]] bool drop_cancelled();
+  // Returns true while the early runs wait for local replicas to apply the previous batch.
+  [[nodiscard]] bool awaits_apply() const;
+  // Adds the keys that the scripts are likely to use to the locks (key_predictor.h).
+  void run_early();
   // Sends the missing lock requests. Returns false if there are none.
   bool request_locks();
   void fetch_lacking();
   void set_aside_unavailable();
+  void begin_run(Workspace& workspace);
   [[nodiscard]] Run run(Workspace& workspace);
   void run_request(Transaction& transaction, Workspace& workspace);
   // Returns the age of the batch once its first request keeps finding new keys, and 0 until then.
@@ -102,6 +112,7 @@ class Batch {
   Context& context_;
   StepSender& sender_;
   ValueCache& cache_;
+  KeyPredictor& predictor_;
   TransactionQueue& queue_;
   BatchId id_;
   Transactions requests_;
@@ -114,6 +125,7 @@ class Batch {
   bool has_grant_ = false;
   bool has_grown_ = false;
   bool has_written_ = false;
+  bool has_early_runs_ = false;  // a request may be due for one
   bool is_traced_ = false;
   PartitionRefusals refusals_;
   std::optional<PartitionIndex> lacking_;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory_resource>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -84,9 +85,9 @@ class LockSet {
     return found == by_id_.end() ? nullptr : found->second;
   }
 
-  [[nodiscard]] std::deque<Key>& keys() { return keys_; }
+  [[nodiscard]] std::pmr::deque<Key>& keys() { return keys_; }
 
-  [[nodiscard]] std::map<PartitionIndex, Share>& shares() { return shares_; }
+  [[nodiscard]] std::pmr::map<PartitionIndex, Share>& shares() { return shares_; }
 
   // The next four describe the grants. REQUIRES: no lock request is missing or awaited.
   [[nodiscard]] bool is_whole() const { return is_whole_; }
@@ -103,9 +104,10 @@ class LockSet {
 
  private:
   uint16_t partitions_;
-  std::deque<Key> keys_;
-  std::unordered_map<uint64_t, Key*> by_id_;
-  std::map<PartitionIndex, Share> shares_;
+  std::pmr::monotonic_buffer_resource arena_;  // keeps the nodes close together in the CPU's cache
+  std::pmr::deque<Key> keys_{&arena_};
+  std::pmr::unordered_map<uint64_t, Key*> by_id_{&arena_};
+  std::pmr::map<PartitionIndex, Share> shares_{&arena_};
   bool is_whole_ = false;
   std::vector<Listing> listings_;
   std::vector<Listed> listed_;

@@ -59,9 +59,17 @@ class PartitionLocks {
     keys_ = record.keys;
   }
 
-  void release() { *this = PartitionLocks(secret_); }
+  void release() {
+    batch_ = BatchId{0};
+    is_whole_ = false;
+    prepared_us_.reset();
+    keys_.clear();
+    if (keys_.capacity() > kKeysKept) keys_.shrink_to_fit();
+  }
 
  private:
+  static constexpr size_t kKeysKept = 16;  // the capacity that saves most batches an allocation
+
   HashSecret secret_;
   BatchId batch_{0};
   bool is_whole_ = false;

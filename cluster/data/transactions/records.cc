@@ -29,21 +29,36 @@ void Records::note_changed(PartitionIndex partition) {
   const Summary current = summary(partition);
   note_committed(current.applied);
   transient_memory_.reset();
-  if (current.is_prepared) {
-    prepared_[partition] = {.batch = current.prepared,
-                            .record_bytes = store_.db(layout_.records(partition)).memory()};
-  } else {
-    prepared_.erase(partition);
+  uint32_t& at = prepared_at_[raw(partition)];
+  if (at != 0) {
+    prepared_[at - 1] = prepared_.back();
+    prepared_at_[raw(prepared_.back().partition)] = at;
+    prepared_.pop_back();
+    at = 0;
   }
+  if (!current.is_prepared) return;
+  prepared_.push_back({.partition = partition,
+                       .batch = current.prepared,
+                       .record_bytes = store_.db(layout_.records(partition)).memory()});
+  at = static_cast<uint32_t>(prepared_.size());
+}
+
+std::string_view Records::prepared_mutations(PartitionIndex partition) const {
+  FieldReader reader(find(partition, kPartitionRecordKey));
+  Summary head;
+  bool is_whole = false;
+  uint64_t keys = 0;
+  bool is_good = reader.get(head.applied) && reader.get(head.is_prepared) && head.is_prepared &&
+                 reader.get(head.prepared) && reader.get(is_whole) && reader.get(keys);
+  for (uint64_t hash = 0; is_good && keys > 0; --keys) is_good = reader.get(hash);
+  std::string_view mutations;
+  return is_good && reader.get(mutations) ? mutations : std::string_view();
 }
 
 size_t Records::removed_bytes(PartitionIndex partition) const {
   if (QUORIS_PLANTED("overload: a renamed value counts twice")) return 0;
-  const PartitionRecord record = read(partition);
   std::vector<store::Mutation> mutations;
-  if (!record.prepared || !persistence::decode_batches(record.prepared->mutations, mutations)) {
-    return 0;
-  }
+  if (!persistence::decode_batches(prepared_mutations(partition), mutations)) return 0;
   std::unordered_set<const store::Entry*> removed;
   size_t bytes = 0;
   for (const store::Mutation& mutation : mutations) {
@@ -59,10 +74,10 @@ size_t Records::removed_bytes(PartitionIndex partition) const {
 size_t Records::transient_memory() {
   if (transient_memory_) return *transient_memory_;
   size_t bytes = 0;
-  for (auto& [partition, one] : prepared_) {
+  for (Prepared& one : prepared_) {
     if (!QUORIS_PLANTED("overload: a prepare record counts as data")) bytes += one.record_bytes;
     if (one.batch > newest_committed_) continue;
-    if (!one.removed_bytes) one.removed_bytes = removed_bytes(partition);
+    if (!one.removed_bytes) one.removed_bytes = removed_bytes(one.partition);
     bytes += *one.removed_bytes;
   }
   transient_memory_ = bytes;

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -52,7 +51,7 @@ struct CommitRecord {
 class Records {
  public:
   Records(store::Store& store, store::Outbox& outbox, uint16_t partitions)
-      : store_(store), outbox_(outbox), layout_(partitions) {}
+      : store_(store), outbox_(outbox), layout_(partitions), prepared_at_(partitions) {}
 
   // The fields of a PartitionRecord that can be read in constant time.
   struct Summary {
@@ -63,6 +62,8 @@ class Records {
 
   [[nodiscard]] Summary summary(PartitionIndex partition) const;
   [[nodiscard]] PartitionRecord read(PartitionIndex partition) const;
+  // Returns PrepareRecord::mutations, or "". The view is valid until the record changes.
+  [[nodiscard]] std::string_view prepared_mutations(PartitionIndex partition) const;
   [[nodiscard]] std::vector<CommitRecord> read_commits() const;
 
   // These make a change of the partition, or join the open batch of the outbox.
@@ -86,6 +87,7 @@ class Records {
 
  private:
   struct Prepared {
+    PartitionIndex partition{0};
     BatchId batch{0};
     size_t record_bytes = 0;
     std::optional<size_t> removed_bytes = {};  // computed on demand
@@ -100,7 +102,8 @@ class Records {
   store::Outbox& outbox_;
   store::PartitionLayout layout_;
   BatchId newest_committed_{0};
-  std::map<PartitionIndex, Prepared> prepared_;
+  std::vector<Prepared> prepared_;
+  std::vector<uint32_t> prepared_at_;  // for each partition: its index in `prepared_` plus 1, or 0
   std::optional<size_t> transient_memory_;  // cached until a record changes
 };
 

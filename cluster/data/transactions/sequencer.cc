@@ -37,6 +37,7 @@ void Sequencer::admit(NodeNumber from, Request&& request) {
       .from = from, .request = std::move(request), .since_us = context_.busy().working_us()};
   member::Footprint& footprint = context_.footprint();
   context_.transactions().find_footprint(transaction.request.content, footprint);
+  transaction.script = footprint.script;
   transaction.needs.is_whole = footprint.is_whole;
   transaction.needs.keys.reserve(footprint.keys.size());
   for (const member::Footprint::Key& key : footprint.keys) {
@@ -301,8 +302,8 @@ void Sequencer::begin_batch() {
   fill(requests);
   is_stalled_ = requests.empty();
   if (is_stalled_) return;
-  batch_.emplace(context_, sender_, cache_, pins_, queue_, batch_id(epoch_, ++last_number_),
-                 std::move(requests));
+  batch_.emplace(context_, sender_, cache_, pins_, predictor_, queue_,
+                 batch_id(epoch_, ++last_number_), std::move(requests));
 }
 
 void Sequencer::decide() {

@@ -45,6 +45,12 @@ class Sequencer {
   // --- the turn ---------------------------------------------------------------------------------
   // Called after partitions have entered new epochs.
   void on_epochs();
+
+  // Called at the end of each turn in which the partition's local replica may have become stable.
+  void on_replica_progress(PartitionIndex partition) {
+    if (batch_) batch_->count_local_vote(partition, *partitions_[raw(partition)]);
+  }
+
   void tick();
   // Handles the answers to steps, and advances the batch. REQUIRES: no batch of the outbox is open.
   void run();
@@ -52,6 +58,10 @@ class Sequencer {
 
   // --- status -----------------------------------------------------------------------------------
   [[nodiscard]] size_t queued() const { return queue_.size(); }
+
+  [[nodiscard]] bool has_batch_at_level_all() const {
+    return batch_ && batch_->level() == Level::all;
+  }
 
   [[nodiscard]] size_t commit_records() const { return commits_.stored(); }
 
@@ -89,6 +99,7 @@ class Sequencer {
   CommitLog commits_{context_, sender_};
   ValueCache cache_;
   PinKeeper pins_{context_, partitions_};
+  KeyPredictor predictor_{context_, partitions_};
   TransactionQueue queue_;
   // The limit has room for the full windows of 32 nodes (server/connection/backpressure.h).
   QueueLimit limit_{{.requests = 32'768, .bytes = size_t{64} << 20}};

@@ -43,9 +43,10 @@ void TransactionQueue::put_back(Transactions& transactions) {
   if (std::ranges::any_of(transactions, &Transaction::is_cancelled)) {
     QUORIS_REACHED("data: a cancelled transaction leaves its batch");
   }
-  if (!QUORIS_PLANTED("transactions: a cancellation during a batch is forgotten")) {
-    transactions.remove_if([](const Transaction& one) { return one.is_cancelled; });
+  if (QUORIS_PLANTED("transactions: a cancellation during a batch is forgotten")) {
+    for (Transaction& one : transactions) one.is_cancelled = false;
   }
+  transactions.remove_if([](const Transaction& one) { return one.is_cancelled; });
   for (const Transaction& one : transactions) bytes_ += one.request.content.size();
   transactions.sort(has_earlier_round);
   transactions.merge(waiting_, has_earlier_round);

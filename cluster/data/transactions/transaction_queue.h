@@ -32,6 +32,7 @@ struct Transaction {
   NodeNumber from{0};
   Request request;        // always has `retry`
   uint64_t since_us = 0;  // when its timeout began: at its arrival, or with a pending notice
+  uint64_t script = 0;    // from member::Footprint
   Needs needs = {};
   ReplicaWait replica_wait = {};
   std::string reply = {};  // of the latest run
@@ -41,6 +42,7 @@ struct Transaction {
   uint64_t round = 0;      // set by TransactionQueue
   uint64_t retry_us = 0;   // the earliest next attempt, if ALL lacked a replica
   bool is_looked_up = false;
+  bool has_run = false;
   bool runs_alone = false;  // a batch with this request has exceeded a limit
   bool is_cancelled = false;
   std::optional<member::TransactionFailure> failure = {};

@@ -7,6 +7,7 @@
 #include "base/planted.h"
 #include "cluster/data/hints/whole_writes.h"
 #include "cluster/data/transactions/pin_keeper.h"
+#include "cluster/data/transport/key_prefetch.h"
 #include "store/link_marker_key.h"
 
 namespace quoris::data {
@@ -29,6 +30,8 @@ void put_placeholder(store::Keyspace& keyspace, const store::HashedKey& key, sto
 
 // Most scripts find all their keys in this many runs, and don't pay for a search.
 constexpr unsigned kRunsBeforeSearch = 2;
+
+constexpr size_t kPrefetchedKeys = 32;
 
 }  // namespace
 
@@ -92,9 +95,24 @@ bool Workspace::move_in(const Needs::Key& key, store::Version version) {
          take_from(&cache_.database(key.database));
 }
 
+void Workspace::prefetch_from(size_t first) {
+  KeyPrefetch prefetch(store_);
+  for (size_t i = first; i < std::min(locks_.keys().size(), first + kPrefetchedKeys); ++i) {
+    const LockSet::Key& key = locks_.keys()[i];
+    if (key.version != store::kNoVersion)
+      prefetch.add(layout_.keyspace(key.partition, key.database), key.name);
+  }
+  prefetch.load_buckets();
+  prefetch.load_entries();
+}
+
 bool Workspace::load() {
   bool has_all = true;
+  loaded_.reserve(locks_.keys().size());
+  size_t index = 0;
   for (LockSet::Key& key : locks_.keys()) {
+    if (index % kPrefetchedKeys == 0) prefetch_from(index);
+    ++index;
     store_.breath().work();
     QUORIS_ASSERT(key.is_granted);
     if (key.version == store::kNoVersion || move_in(key, key.version)) continue;

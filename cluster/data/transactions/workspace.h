@@ -58,6 +58,8 @@ class Workspace final : public store::KeyObserver {
   // Checks that the request's mutations are covered by locks.
   void end_request(std::span<const store::Mutation> mutations);
 
+  void begin_speculation() { is_speculative_ = true; }
+
   [[nodiscard]] bool is_speculative() const { return is_speculative_; }
 
   // Encodes mutations of the workspace as those of each partition.
@@ -92,6 +94,8 @@ class Workspace final : public store::KeyObserver {
   // Moves the key in from the local replica or the cache, if one of them has `version`. Any version
   // will do if it is kNoVersion. `key` must outlive the workspace.
   bool move_in(const Needs::Key& key, store::Version version);
+  // Prefetches the next locked keys, from index `first` on.
+  void prefetch_from(size_t first);
   void add_placeholder(const LockSet::Key& key);
   void add_listed_placeholders();
   void on_placeholder(const LockSet::Key& locked, const store::HashedKey& key);

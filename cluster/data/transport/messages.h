@@ -93,7 +93,8 @@ struct CommitChange : Change {
       kFields{};
 };
 
-// The sender has logged all changes up to `count`, as durably as `appendfsync` requires.
+// The sender has logged all changes up to `count`, as durably as `appendfsync` requires. A primary
+// sends it too (Partition::is_stable()); releases before 0.3.0 ignore it then.
 struct Acknowledged {
   PartitionEpoch where;
   uint64_t count = 0;
@@ -673,12 +674,12 @@ using Item =
                  Acknowledgements, BatchedRead, CommitChange, BatchStep, OutcomeQuery>;
 
 // Returns the number that identifies a message type on the wire: its index in the Item variant.
-template <class Message, size_t kFrom = 0>
+template <class Message, size_t kFrom = 0, class Variant = Item>
 [[nodiscard]] constexpr uint64_t ordinal_of() {
-  if constexpr (std::is_same_v<std::variant_alternative_t<kFrom, Item>, Message>) {
+  if constexpr (std::is_same_v<std::variant_alternative_t<kFrom, Variant>, Message>) {
     return kFrom;
   } else {
-    return ordinal_of<Message, kFrom + 1>();
+    return ordinal_of<Message, kFrom + 1, Variant>();
   }
 }
 

@@ -18,6 +18,10 @@ constexpr uint64_t kLast = 1;
 constexpr uint64_t kDropped = 2;
 constexpr unsigned kFlagBits = 2;
 
+// The content of a dropped change. A withdrawn item has none. Releases before 0.3.0 send no content
+// in a dropped part, and ignore it.
+constexpr std::string_view kDroppedChange = "c";
+
 constexpr size_t kPipeBlockBytes = size_t{16} << 10;
 
 void append_head(std::string& out, size_t size, uint64_t flags) {
@@ -124,8 +128,10 @@ bool Pipe::next(Frame& frame) {
     const Part& part = parts_[sent_];
     if (!frame.parts.empty() && frame.parts.size() + part.size > kFrameBytes) break;
     const uint64_t flags = (part.is_last ? kLast : 0) | (part.item == nullptr ? kDropped : 0);
-    append_head(frame.parts, part.size, flags);
-    if (part.item != nullptr) frame.parts.append(*part.item, part.begin, part.size);
+    std::string_view bytes = part.is_change ? kDroppedChange : std::string_view();
+    if (part.item != nullptr) bytes = std::string_view(*part.item).substr(part.begin, part.size);
+    append_head(frame.parts, bytes.size(), flags);
+    frame.parts.append(bytes);
     ++sent_;
   }
   left_before_ = std::exchange(left_, std::max(left_, acknowledged_ + sent_));
@@ -180,6 +186,7 @@ bool Pipe::receive(const Frame& frame, const Handle& handle, const Preview& prev
     needs_ack_ = true;
     if ((head & kDropped) != 0) {
       item_.clear();
+      has_gap_ = has_gap_ || bytes == kDroppedChange;
     } else if (!receive_part(bytes, (head & kLast) != 0, handle)) {
       return false;
     }
@@ -207,7 +214,7 @@ void Pipe::restart() {
   lost_at_ = 0;
   lost_ = 0;
   received_ = 0;
-  needs_ack_ = false;
+  needs_ack_ = has_gap_ = false;
   item_.clear();
 }
 

@@ -7,7 +7,7 @@
 //
 // Changes for a slow or unreachable peer would fill the memory. At the limit all of them are
 // dropped, and ChangesDropped makes the receiver ask for a resync. Requests and answers stay
-// queued; is_full() tells their senders to stop.
+// queued, so they can pass the lost changes (has_gap()); is_full() tells their senders to stop.
 //
 // Pure. docs/protocol.md, "Fence".
 #pragma once
@@ -105,6 +105,11 @@ class Pipe {
   // Returns true while a large item has arrived only in part.
   [[nodiscard]] bool has_begun_item() const { return !item_.empty(); }
 
+  // Returns true from the first dropped change until close_gap(), which ChangesDropped calls for.
+  [[nodiscard]] bool has_gap() const { return has_gap_; }
+
+  void close_gap() { has_gap_ = false; }
+
   // Marks the items up to this position as withdrawn by their sender. Returns the position of the
   // last item already delivered, which can't be withdrawn. May be called from within receive().
   uint64_t refuse_until(uint64_t position) {
@@ -160,9 +165,10 @@ class Pipe {
   uint64_t lost_at_ = 0;       // the part number of the last ChangesDropped message
   size_t lost_ = 0;            // the bytes of dropped changes that the peer doesn't know of
   uint64_t received_ = 0;      // number of the last part that was handled
-  bool needs_ack_ = false;     // the peer has not been told `received_`
-  size_t unreported_ = 0;      // the bytes received since the last acknowledgement
-  std::string item_;           // the parts received so far of a split item
+  bool has_gap_ = false;
+  bool needs_ack_ = false;  // the peer has not been told `received_`
+  size_t unreported_ = 0;   // the bytes received since the last acknowledgement
+  std::string item_;        // the parts received so far of a split item
 };
 
 }  // namespace quoris::data

@@ -1,69 +1,125 @@
 #include "cluster/data/transport/prefetcher.h"
 
-#include <array>
 #include <optional>
+#include <variant>
 
 #include "base/field_codec.h"
 #include "cluster/data/partition.h"
 #include "persistence/mutation_codec.h"
-#include "store/prefetch.h"
 
 namespace quoris::data {
 
 namespace {
 
-// Returns the first key of a change or request, and sets `partition`.
-std::optional<Executor::Key> peek_item(std::string_view item, const Executor& executor,
-                                       PartitionIndex& partition) {
-  FieldReader reader(item);
-  uint64_t ordinal = 0;
-  if (!reader.get(ordinal)) return std::nullopt;
-  const bool is_change =
-      ordinal == ordinal_of<Change>() || ordinal == ordinal_of<ChangeWithResults>();
-  if (!is_change && ordinal != ordinal_of<RetryableRequest>()) return std::nullopt;
-  // Changes and requests begin with the partition, then this many numbers, then the payload.
-  constexpr int kNumbersOfChange = 2;
-  constexpr int kNumbersOfRequest = 6;
-  if (!reader.get(partition)) return std::nullopt;
-  for (int left = is_change ? kNumbersOfChange : kNumbersOfRequest; left > 0; --left) {
-    if (uint64_t skipped = 0; !reader.get(skipped)) return std::nullopt;
+// Of a larger batch of mutations only the first key is prefetched.
+constexpr size_t kDecodedBytesMax = 1024;
+
+// Of a lock request with more keys only these are prefetched.
+constexpr uint64_t kLockedKeysMax = 8;
+
+bool skip_numbers(FieldReader& reader, int count) {
+  for (uint64_t skipped = 0; count > 0; --count) {
+    if (!reader.get(skipped)) return false;
   }
-  std::string_view payload;
-  if (!reader.get(payload)) return std::nullopt;
-  if (!is_change) return executor.guess_key(partition, payload);
-  store::Mutation first;
-  if (!persistence::decode_first(payload, first)) return std::nullopt;
-  return Executor::Key{.db = first.db, .name = first.key};
+  return true;
 }
+
+template <class Action>
+constexpr uint64_t kActionIndex = ordinal_of<Action, 0, StepAction>();
 
 }  // namespace
 
-void Prefetcher::for_items(std::span<const std::string_view> items) const {
-  struct KeyLookup {
-    const store::Keyspace* keyspace = nullptr;
-    std::string_view key;
-    uint64_t hash = 0;
-  };
+void Prefetcher::for_items(std::span<const std::string_view> items) {
+  for (const std::string_view item : items) add_item(item);
+  load();
+}
 
-  store::Store& store = context_.parts().store;
-  std::array<KeyLookup, Pipe::kPreviewedMax> lookups;
-  std::array<PartitionIndex, Pipe::kPreviewedMax> touched{};
-  size_t count = 0;
-  for (const std::string_view item : items) {
-    const auto key = peek_item(item, context_.executor(), touched[count]);
-    const store::Keyspace* const keyspace = key ? store.find(key->db) : nullptr;
-    if (keyspace == nullptr) continue;
-    lookups[count++] = {.keyspace = keyspace, .key = key->name};
-    store::prefetch_range(keyspace);
+void Prefetcher::for_own_steps() {
+  const auto& messages = context_.mailbox().requests;
+  for (size_t i = 0; i < std::min(messages.size(), Pipe::kPreviewedMax); ++i) {
+    const BatchStep* const step = std::get_if<BatchStep>(&messages[i]);
+    if (step == nullptr) break;
+    add_step(step->where.partition, step->action.index());
+    const auto* const lock = std::get_if<SelectiveLockStep>(&step->action);
+    for (size_t k = 0; lock != nullptr && k < std::min(lock->keys.size(), kLockedKeysMax); ++k) {
+      add_locked_key(step->where.partition, lock->keys[k].database, lock->keys[k].name);
+    }
   }
-  for (KeyLookup& lookup : std::span(lookups).first(count)) {
-    lookup.hash = lookup.keyspace->hashed(lookup.key).hash;
-    lookup.keyspace->prefetch_bucket(lookup.hash);
+  if (!touched_.empty()) load();
+}
+
+// Changes, requests and steps all begin with their partition and some numbers.
+void Prefetcher::add_item(std::string_view item) {
+  constexpr int kNumbersOfChange = 2;
+  constexpr int kNumbersOfRequest = 6;
+  constexpr int kNumbersOfStep = 3;
+  constexpr int kNumbersOfLock = 3;
+  FieldReader reader(item);
+  uint64_t ordinal = 0;
+  PartitionIndex partition{0};
+  std::string_view bytes;
+  if (!reader.get(ordinal) || !reader.get(partition)) return;
+  if (ordinal == ordinal_of<Change>() || ordinal == ordinal_of<ChangeWithResults>()) {
+    if (!skip_numbers(reader, kNumbersOfChange) || !reader.get(bytes)) return;
+    touched_.push_back(partition);
+    add_mutations(bytes);
+  } else if (ordinal == ordinal_of<RetryableRequest>()) {
+    if (!skip_numbers(reader, kNumbersOfRequest) || !reader.get(bytes)) return;
+    const std::optional<Executor::Key> key = context_.executor().guess_key(partition, bytes);
+    if (!key) return;
+    touched_.push_back(partition);
+    keys_.add(key->db, key->name);
+  } else if (ordinal == ordinal_of<BatchStep>()) {
+    uint64_t action = 0;
+    uint64_t count = 0;
+    if (!skip_numbers(reader, kNumbersOfStep) || !reader.get(action)) return;
+    add_step(partition, action);
+    if (action != kActionIndex<SelectiveLockStep>) return;
+    if (!skip_numbers(reader, kNumbersOfLock) || !reader.get(count)) return;
+    for (count = std::min(count, kLockedKeysMax); count > 0; --count) {
+      DbIndex database{0};
+      if (!reader.get(database) || !reader.get(bytes) || !skip_numbers(reader, 1)) return;
+      add_locked_key(partition, database, bytes);
+    }
   }
-  for_partitions(std::span(touched).first(count));
-  for (const KeyLookup& lookup : std::span(lookups).first(count)) {
-    lookup.keyspace->prefetch_entry(lookup.hash);
+}
+
+void Prefetcher::add_mutations(std::string_view batch) {
+  mutations_.clear();
+  const bool is_good = batch.size() <= kDecodedBytesMax
+                           ? persistence::decode_batches(batch, mutations_)
+                           : persistence::decode_first(batch, mutations_.emplace_back());
+  if (!is_good) return;
+  for (const store::Mutation& mutation : mutations_) keys_.add(mutation.db, mutation.key);
+}
+
+void Prefetcher::add_step(PartitionIndex partition, uint64_t action) {
+  if (raw(partition) >= partitions_.size()) return;
+  touched_.push_back(partition);
+  if (action == kActionIndex<SelectiveLockStep>) return;
+  keys_.add(context_.replica_store().layout().records(partition), kPartitionRecordKey);
+  if (action == kActionIndex<ApplyStep>) applying_.push_back(partition);
+}
+
+void Prefetcher::add_locked_key(PartitionIndex partition, DbIndex database, std::string_view key) {
+  const store::PartitionLayout& layout = context_.replica_store().layout();
+  if (raw(partition) >= partitions_.size() || raw(database) >= layout.databases()) return;
+  keys_.add(layout.keyspace(partition, database), key);
+}
+
+void Prefetcher::load() {
+  keys_.load_buckets();
+  for_partitions(touched_);
+  keys_.load_entries();
+  touched_.clear();
+  if (applying_.empty()) return;
+  // An apply names no keys. They are in the prepare record, which has been loaded by now.
+  for (const PartitionIndex partition : applying_) {
+    add_mutations(context_.records().prepared_mutations(partition));
   }
+  applying_.clear();
+  keys_.load_buckets();
+  keys_.load_entries();
 }
 
 void Prefetcher::for_partitions(std::span<const PartitionIndex> partitions) const {

@@ -7,24 +7,40 @@
 
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "cluster/data/context.h"
+#include "cluster/data/transport/key_prefetch.h"
 
 namespace quoris::data {
 
 class Prefetcher {
  public:
   Prefetcher(Context& context, const Partitions& partitions)
-      : context_(context), partitions_(partitions) {}
+      : context_(context), partitions_(partitions), keys_(context.parts().store) {}
 
   // Prefetches for encoded messages. REQUIRES: there are at most Pipe::kPreviewedMax.
-  void for_items(std::span<const std::string_view> items) const;
+  void for_items(std::span<const std::string_view> items);
+  // Prefetches for the steps of a batch at the front of this node's own mailbox.
+  void for_own_steps();
   // Prefetches the state of these partitions.
   void for_partitions(std::span<const PartitionIndex> partitions) const;
 
  private:
+  void add_item(std::string_view item);
+  void add_mutations(std::string_view batch);
+  // `action` is an index into StepAction.
+  void add_step(PartitionIndex partition, uint64_t action);
+  void add_locked_key(PartitionIndex partition, DbIndex database, std::string_view key);
+  // Prefetches all that was added.
+  void load();
+
   Context& context_;
   const Partitions& partitions_;
+  KeyPrefetch keys_;
+  std::vector<PartitionIndex> touched_;
+  std::vector<PartitionIndex> applying_;
+  std::vector<store::Mutation> mutations_;
 };
 
 }  // namespace quoris::data

@@ -3,6 +3,7 @@
 #include "base/planted.h"
 #include "server/exec/key_use.h"
 #include "server/exec/rights/rights.h"
+#include "server/routing/plan.h"
 
 namespace quoris::server {
 
@@ -25,6 +26,7 @@ void FootprintFinder::add_command(DbIndex database, Footprint& footprint) const 
   const auto keys = command::find_keys(*command, words_);
   if (!keys || keys->empty() || needs_rules(*command)) footprint.is_open_ended = true;
   if (!keys) return;
+  footprint.script += script_id(*command, words_);
   for (const command::FoundKey& key : *keys) {
     footprint.keys.push_back({.database = database,
                               .name = words_[key.position],
@@ -36,6 +38,7 @@ void FootprintFinder::find(std::string_view content, Footprint& footprint) {
   using Kind = RemoteRequestKind;
   footprint.keys.clear();
   footprint.is_open_ended = false;
+  footprint.script = 0;
   RemoteRequestReader request(content);
   const bool is_link_transaction = request.kind() == Kind::link_transaction;
   if (is_link_transaction) {

@@ -33,7 +33,8 @@ void CommitChecker::on_batch(Machine& machine, std::span<const store::Mutation> 
                   .replicas = partition.entry().replicas};
     ++change.position.count;
     if (mutation.key == data::kCommitRecordsKey) {
-      on_commit_records(change, mutation.value);
+      data::Replicator& replicator = machine.node()->shared_data()->replication().replicator();
+      on_commit_records(change, mutation.value, replicator.sequencer().has_batch_at_level_all());
     } else {
       on_partition_record(partition, change, mutation.value);
     }
@@ -70,7 +71,8 @@ void CommitChecker::on_partition_record(const data::Partition& partition, const 
   check_outcome(id);
 }
 
-void CommitChecker::on_commit_records(const Change& change, std::string_view value) {
+void CommitChecker::on_commit_records(const Change& change, std::string_view value,
+                                      bool is_at_all) {
   std::optional records = decode_fields<std::vector<data::CommitRecord>>(value);
   if (!records) return;
   Sequencer& sequencer = sequencers_[change.position.synced];
@@ -79,16 +81,25 @@ void CommitChecker::on_commit_records(const Change& change, std::string_view val
     if (record.partitions.empty() || batches_[record.batch].commit) continue;
     batches_[record.batch].commit = change;
     sequencer.commits.insert(change.position.count);
-    check_prepared(record);
+    check_prepared(record, is_at_all && data::epoch_of(record.batch) == change.position.synced);
     check_outcome(record.batch);
   }
   sequencer.records = std::move(*records);
 }
 
-void CommitChecker::check_prepared(const data::CommitRecord& record) {
+void CommitChecker::check_prepared(const data::CommitRecord& record, bool is_at_all) {
   for (const PartitionIndex index : record.partitions) {
-    if (is_logged(batches_[record.batch].shares[index].prepare)) continue;
-    complain_of(index, record.batch, "commits before a majority has logged its prepare record");
+    const std::optional<Change>& prepare = batches_[record.batch].shares[index].prepare;
+    if (!prepare || !is_logged(prepare)) {
+      complain_of(index, record.batch, "commits before a majority has logged its prepare record");
+      continue;
+    }
+    const auto has_logged = [&](NodeNumber node) {
+      return is_logged(
+          Change{.partition = index, .position = prepare->position, .replicas = {node}});
+    };
+    if (!is_at_all || std::ranges::all_of(prepare->replicas, has_logged)) continue;
+    complain_of(index, record.batch, "commits at ALL before all have logged its prepare record");
   }
 }
 

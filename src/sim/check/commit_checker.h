@@ -4,6 +4,7 @@
 //  - A primary answers a step only with what a majority has logged. A vote without a prepare record
 //    is a confirmed answer.
 //  - A commit record is written only when all its partitions have a prepare record on a majority.
+//    At ALL, every replica must have it.
 //  - A batch is applied or answered only when its commit record is on a majority.
 //  - No prepare record is aborted if its batch is applied elsewhere, or if the batch's sequencer is
 //    still the newest and writes a commit record.
@@ -77,8 +78,8 @@ class CommitChecker final : public Checker, private ReplicationChecker::Listener
   void on_batch(Machine& machine, std::span<const store::Mutation> batch) override;
   void on_partition_record(const data::Partition& partition, const Change& change,
                            std::string_view value);
-  void on_commit_records(const Change& change, std::string_view value);
-  void check_prepared(const data::CommitRecord& record);
+  void on_commit_records(const Change& change, std::string_view value, bool is_at_all);
+  void check_prepared(const data::CommitRecord& record, bool is_at_all);
   void check_dropped(const data::CommitRecord& old, const std::vector<data::CommitRecord>& records);
   void check_outcome(BatchId id);
 

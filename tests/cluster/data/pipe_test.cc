@@ -139,6 +139,24 @@ TEST_CASE("pipe: past its limit it drops changes, says so, and keeps the rest", 
   CHECK(line.received.back() == "news");
 }
 
+TEST_CASE("pipe: an item that passes dropped changes arrives behind a gap", "[data]") {
+  Line line(10'000);
+  line.near.add(item_of("withdrawn"));
+  REQUIRE(line.near.withdraw(line.near.last_added()));
+  line.near.add(item_of("before"));
+  line.near.add_change(item_of("change"));
+  line.near.add(item_of("behind"));
+  line.near.add_change(item_of(std::string(20'000, 'z')));
+  Frame frame;
+  REQUIRE(line.near.next(frame));
+  std::vector<bool> gaps;
+  REQUIRE(line.far.receive(frame, [&](std::string_view /*item*/) {
+    gaps.push_back(line.far.has_gap());
+    return true;
+  }));
+  CHECK(gaps == std::vector{false, true, true});  // the last item is ChangesDropped
+}
+
 TEST_CASE("pipe: a large value on its way costs no changes", "[data]") {
   Line line(10'000);
   line.near.add(item_of(std::string(100'000, 'v')));

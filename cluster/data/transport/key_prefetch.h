@@ -1,0 +1,55 @@
+// KeyPrefetch: loads a group of keys into the CPU's cache, so that their cache misses overlap.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "store/prefetch.h"
+#include "store/store.h"
+
+namespace quoris::data {
+
+class KeyPrefetch {
+ public:
+  static constexpr size_t kKeysMax = 96;
+
+  explicit KeyPrefetch(store::Store& store) : store_(store) {}
+
+  // Ignores an unknown database, and keys beyond kKeysMax. `key` must outlive load_buckets().
+  void add(DbIndex db, std::string_view key) {
+    const store::Keyspace* const keyspace = count_ < kKeysMax ? store_.find(db) : nullptr;
+    if (keyspace == nullptr) return;
+    lookups_[count_++] = {.keyspace = keyspace, .key = key};
+    store::prefetch_range(keyspace);
+  }
+
+  void load_buckets() {
+    for (Lookup& lookup : std::span(lookups_).first(count_)) {
+      lookup.hash = lookup.keyspace->hashed(lookup.key).hash;
+      lookup.keyspace->prefetch_bucket(lookup.hash);
+    }
+  }
+
+  // Follows load_buckets(), and empties the group.
+  void load_entries() {
+    for (const Lookup& lookup : std::span(lookups_).first(count_)) {
+      lookup.keyspace->prefetch_entry(lookup.hash);
+    }
+    count_ = 0;
+  }
+
+ private:
+  struct Lookup {
+    const store::Keyspace* keyspace = nullptr;
+    std::string_view key;
+    uint64_t hash = 0;
+  };
+
+  store::Store& store_;
+  std::array<Lookup, kKeysMax> lookups_;
+  size_t count_ = 0;
+};
+
+}  // namespace quoris::data
