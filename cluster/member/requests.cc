@@ -11,6 +11,10 @@ void Requests::submit(Command&& command, Ended&& ended) {
   replicator_.submit(std::move(command), std::move(ended));
 }
 
+void Requests::give_up_lane(PartitionIndex partition, uint64_t connection) {
+  replicator_.coordinator().give_up_lane(partition, connection);
+}
+
 void Requests::abandon_reads(uint64_t connection) {
   replicator_.coordinator().abandon_reads(connection);
 }

@@ -32,6 +32,8 @@ class Requests {
   void submit(Command&& command, Ended&& ended);
   // Drops the pending reads of a connection that has closed.
   void abandon_reads(uint64_t connection);
+  // Cancels the connection's pending requests to a partition or to the sequencer, at the next tick.
+  void give_up_lane(PartitionIndex partition, uint64_t connection);
 
   // Returns true if the connection has pending requests in the partition, other than WAIT's probes.
   // Here and below, a transaction across partitions counts as a write in all of them.

@@ -629,11 +629,12 @@ void Coordinator::abandon_reads(uint64_t connection) {
       if (one->command.is_read) one->is_given_up = true;
     }
   }
-  // A lone transaction that is delayed may be a pop, whose element nobody would receive.
-  OpenRequest* const lone = first_of(lanes_.find(sequencer_, connection));
-  if (lone != nullptr && lone->next == nullptr &&
-      delegate_.now_us() >= lone->sent_us + member::timing().pending_notice_interval_us) {
-    lone->is_given_up = true;
+}
+
+void Coordinator::give_up_lane(PartitionIndex partition, uint64_t connection) {
+  const Lane* const lane = lanes_.find(partition, connection);
+  for (OpenRequest* one = first_of(lane); one != nullptr; one = one->next) {
+    one->is_abandoned = one->is_given_up = true;
   }
 }
 

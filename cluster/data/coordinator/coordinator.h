@@ -127,8 +127,9 @@ class Coordinator {
   // that the connection is about to write.
   void give_up_reads(PartitionIndex partition, uint64_t connection);
   // Called when a connection closes. Gives up all its reads, and stops retries of its writes.
-  // A delayed transaction is cancelled if it is the connection's only one.
   void abandon_reads(uint64_t connection);
+  // Cancels the requests of a lane at the next tick.
+  void give_up_lane(PartitionIndex partition, uint64_t connection);
 
   // --- transactions (transactions/connection_order.h) --------------------------------------------
   [[nodiscard]] bool has_lane(PartitionIndex partition, uint64_t connection) const {

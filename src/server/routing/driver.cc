@@ -5,6 +5,7 @@
 
 #include "base/units.h"
 #include "cluster/member/busy_nodes.h"
+#include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "command/errors.h"
 #include "server/connection/connections.h"
@@ -200,9 +201,11 @@ struct Driver::Run {
   SlotId slot;
   Consistency levels;
   TimerId timeout{0};
+  TimerId hang_up_check{0};
   uint64_t trace = 0;       // from Tracer::hold()
   bool has_failed = false;  // an error in its reply is this node's own, not a primary's
   bool awaits_replicas = false;
+  bool is_slot_open = true;
 };
 
 void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms) {
@@ -243,6 +246,17 @@ void Driver::take_step(const RunPtr& run, Session& session, Step next) {
              [this, run](Responses responses) { resume(run, responses); });
   } else if (auto* const read = std::get_if<step::SendSplitRead>(&next)) {
     send_split_read(run, session, std::move(*read));
+  } else if (auto* const pop = std::get_if<step::SendPop>(&next)) {
+    const member::Command& command = pop->request.command;
+    if (!command.is_read) cancel_on_hang_up(run, command.partition, member::timing().tick_us, true);
+    submit(session, std::move(pop->request), [this, run](Outcome outcome, std::string&& reply) {
+      runtime_.env().timers.cancel(std::exchange(run->hang_up_check, TimerId{0}));
+      const Response response{.outcome = outcome, .reply = std::move(reply)};
+      resume(run, {&response, 1});
+    });
+  } else if (std::holds_alternative<step::Block>(next)) {
+    fill_slot(*run, {});
+    resume(run, {});
   } else if (const auto* const fsync = std::get_if<step::AskFsync>(&next)) {
     ask_fsync(run, fsync->timeout_us);
   } else if (const auto* const pause = std::get_if<step::Pause>(&next)) {
@@ -284,6 +298,22 @@ void Driver::send_split_read(const RunPtr& run, Session& session, step::SendSpli
   send_all(session, std::move(read.requests), split_reads_.add(id, ended));
 }
 
+void Driver::cancel_on_hang_up(const RunPtr& run, PartitionIndex partition, uint64_t delay_us,
+                               bool is_first) {
+  run->hang_up_check = runtime_.env().timers.schedule(delay_us, [this, run, partition, is_first] {
+    Session* const session = connections_.clients().find(run->slot.session);
+    uint64_t next_us = member::timing().tick_us;
+    const bool is_leaving = session != nullptr && session->is_leaving();
+    if (is_first && is_leaving && run->is_slot_open && !session->reader().commands().empty()) {
+      // The client has sent a pipeline and left at once. The commands behind the pop should run.
+      next_us = member::timing().pending_notice_interval_us;
+    } else if (session == nullptr || (is_leaving && session->open_slots() <= 1)) {
+      shared_.replication().requests().give_up_lane(partition, raw(run->slot.session));
+    }
+    cancel_on_hang_up(run, partition, next_us, false);
+  });
+}
+
 void Driver::ask_fsync(const RunPtr& run, uint64_t timeout_us) {
   const std::vector<NodeNumber> nodes = shared_.node_queries().upgraded_nodes();
   const auto on_reports = [this, run](const std::vector<std::string>& reports) {
@@ -317,9 +347,14 @@ void Driver::finish(Run& run, std::string_view reply) {
     Session* const session = connections_.clients().find(run.slot.session);
     if (session != nullptr) session->awaits_replicas = false;
   }
+  fill_slot(run, reply);
+}
+
+void Driver::fill_slot(Run& run, std::string_view reply) {
+  if (!std::exchange(run.is_slot_open, false)) return;
   connections_.replies().fill(run.slot, reply);
   if (run.trace != 0) [[unlikely]]
-    shared_.tracer().release(run.trace);
+    shared_.tracer().release(std::exchange(run.trace, 0));
 }
 
 }  // namespace quoris::server

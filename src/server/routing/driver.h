@@ -79,9 +79,12 @@ class Driver {
   [[nodiscard]] PlanContext context_of(const Run& run, const Session& session) const;
   void take_step(const RunPtr& run, Session& session, Step next);
   void send_split_read(const RunPtr& run, Session& session, step::SendSplitRead read);
+  void cancel_on_hang_up(const RunPtr& run, PartitionIndex partition, uint64_t delay_us,
+                         bool is_first);
   void ask_fsync(const RunPtr& run, uint64_t timeout_us);
   void resume(const RunPtr& run, Responses responses);
   void finish(Run& run, std::string_view reply);
+  void fill_slot(Run& run, std::string_view reply);
 
   template <class Callback>
   void submit(Session& session, Request&& request, Callback callback);

@@ -173,6 +173,8 @@ void Executor::execute_batched(std::span<const PartitionIndex> partitions, std::
   const store::PartitionLayout layout = runtime_.layout();
   const DbIndex number = layout.number_of(caller.db);
   for (const PartitionIndex one : partitions) databases_.push_back(layout.keyspace(one, number));
+  if (request.kind() == RemoteRequestKind::versions)
+    return tell_versions(request, databases_, reply);
   caller.databases = databases_;
   request.words(arguments_);
   const command::Command* const command = find_command();
@@ -270,7 +272,7 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
   begin(request, partition, caller);
   if (request.kind() == RemoteRequestKind::empty) return;
   if (request.kind() == RemoteRequestKind::versions)
-    return tell_versions(request, caller.db, reply);
+    return tell_versions(request, {&caller.db, 1}, reply);
   if (request.kind() == RemoteRequestKind::writes) return take_writes(request, partition, reply);
   if (request.kind() == RemoteRequestKind::transaction)
     return run_transaction(request, caller, reply);
@@ -452,12 +454,14 @@ void Executor::take_writes(RemoteRequestReader& request, PartitionIndex partitio
                        raw(partition));
 }
 
-void Executor::tell_versions(RemoteRequestReader& request, DbIndex db, std::string& reply) {
-  const store::Keyspace& keyspace = storage_.store().db(db);
+void Executor::tell_versions(RemoteRequestReader& request, std::span<const DbIndex> databases,
+                             std::string& reply) {
   request.words(arguments_);
   std::vector<uint64_t> versions;
   for (const std::string_view key : arguments_) {
-    versions.push_back(raw(version_now(exec_, db, keyspace.hashed(key))));
+    // A batched read has one database for each key.
+    const DbIndex db = databases[std::min(versions.size(), databases.size() - 1)];
+    versions.push_back(raw(version_now(exec_, db, storage_.store().db(db).hashed(key))));
   }
   reply = encode_fields(versions);
 }

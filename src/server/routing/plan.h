@@ -81,6 +81,16 @@ struct SendSplitRead {
   bool is_batched = false;  // there is one request per primary
 };
 
+// Like Send, for one request that may take an element for the client. The request is cancelled if
+// the client hangs up before it is answered, because nobody would receive the element.
+struct SendPop {
+  Request request;
+};
+
+// The plan has blocked its client (Clients::block()), so the reply no longer goes to the command's
+// slot. The slot is freed, which lets pushes pass, and the plan is called again at once.
+struct Block {};
+
 // Asks all nodes for an fsync. The plan gets the reports that arrive in time (fsync_reports.h).
 struct AskFsync {
   uint64_t timeout_us = 0;
@@ -104,8 +114,8 @@ struct Reply {
 
 }  // namespace step
 
-using Step = std::variant<step::Send, step::SendSplitRead, step::AskFsync, step::Pause,
-                          step::NextTurn, step::Suspend, step::Reply>;
+using Step = std::variant<step::Send, step::SendSplitRead, step::SendPop, step::Block,
+                          step::AskFsync, step::Pause, step::NextTurn, step::Suspend, step::Reply>;
 
 // Returns the step that sends one request.
 [[nodiscard]] Step send_one(Request request);

@@ -1,29 +1,22 @@
-// RemoteWaits: blocking commands (BLPOP and its like) in a cluster.
-//
-// The first attempt runs at the primary. If it finds nothing, the client blocks on its own node.
-// The primary remembers which nodes wait for a key, and notifies them when the key is filled.
+// RemoteWaits: the queues of this node's blocked clients, and the wake-ups that resume their plans
+// (blocking_plan.h). A primary remembers which nodes wait for a key, and notifies them when the key
+// is filled.
 //
 // Clients that would take the same elements form a queue. Only its head retries, so they are served
-// in the order of their arrival at this node. If a client times out while its retry is in flight,
-// it waits for the response: an element that was taken for it would be lost otherwise. A client
-// whose retry has failed is *stalled* until a retry is answered: the next client retries beside it.
+// in the order of their arrival at this node. A client whose retry has failed is *stalled* until a
+// retry is answered: the next client retries beside it.
 //
 // A notification can be lost with a link or a primary, so each queue also polls its key. A poll
 // takes nothing, so it cannot end as uncertain. Consumers of a stream poll by running their
 // command, and with CLAIM they do so more often: no primary reports that an entry has become idle.
-//
-// A command with keys in several slots runs at the sequencer, with all its keys each time. This
-// node then polls those keys that it doesn't watch yet, which makes their primaries remember it.
-// XREAD, XREADGROUP and the clients of a large idle pool (worker_pools.h) retry with one key, at
-// that key's primary.
+// After an attempt at the sequencer, a poll is also what makes a primary remember this node.
 //
 // Limits: one command per session. A primary remembers kInterestsMax keys; polling covers the rest.
 #pragma once
 
+#include <array>
 #include <cstdint>
-#include <deque>
 #include <map>
-#include <memory>
 #include <set>
 #include <span>
 #include <string>
@@ -31,6 +24,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/hash.h"
 #include "command/table.h"
 #include "server/connection/session.h"
 #include "server/exec/wait_table.h"
@@ -58,11 +52,6 @@ class RemoteWaits final : public store::KeyWaiters {
         pools_(runtime) {}
 
   // --- on the client's node ---------------------------------------------------------------------
-  // Returns the plan of the first attempt. REQUIRES: the session is not blocked.
-  [[nodiscard]] std::unique_ptr<Plan> plan(Session& session, PartitionIndex partition,
-                                           const command::Command& command,
-                                           std::span<const std::string_view> arguments);
-
   // Handles a primary's notification that the key was filled.
   void wake(DbIndex database, std::string_view key);
 
@@ -79,7 +68,7 @@ class RemoteWaits final : public store::KeyWaiters {
   void dbs_swapped(DbIndex a, DbIndex b) override;
 
  private:
-  class FirstAttempt;
+  friend class BlockingPlan;
 
   static constexpr size_t kInterestsMax = 100'000;
 
@@ -96,15 +85,14 @@ class RemoteWaits final : public store::KeyWaiters {
   struct Wait : KeyWait {
     PartitionIndex partition{0};
     QueueId queue{};
-    std::deque<std::string> filled{};  // keys to retry, in the order in which they were filled
+    std::vector<std::string> filled{};  // keys to retry, in the order in which they were filled
     WorkerPools::Pool* pool = nullptr;
     bool is_in_flight = false;
     bool is_sequenced = false;  // the latest retry went to the sequencer
     bool is_stalled = false;
-    // A retry with all keys has met a key of another type, so further retries name only one key.
-    bool has_met_other_type = false;
     std::string asked{};  // the key of the latest request
     std::string reply{};
+    std::function<void()> resume{};  // set while the plan is suspended
 
     [[nodiscard]] bool is_read() const { return !request.command->may_change_data(); }
 
@@ -114,14 +102,25 @@ class RemoteWaits final : public store::KeyWaiters {
     }
 
     void note_filled(std::string_view key);
+
+    // Makes the plan retry, unless it is doing so already. Never unblocks the client itself.
+    void retry() {
+      if (resume) std::exchange(resume, nullptr)();
+    }
   };
 
   friend class WaitTable<Wait>;
 
-  void block(Session& session, Wait wait, const BlockingAnswer& answer, bool is_muted);
-  // Sends the session's next retry, unless one is in flight.
-  void retry(SessionId id);
-  void on_response(SessionId id, uint64_t ticket, member::Outcome outcome, std::string&& reply);
+  [[nodiscard]] uint64_t& woken_ticket(std::string_view key) {
+    return woken_tickets_[hash_bytes(key, HashSecret{}) % woken_tickets_.size()];
+  }
+
+  void block(Session& session, Wait wait, const BlockingAnswer& answer);
+  // Encodes a first attempt, or a retry for a key. A retry without words is a poll.
+  [[nodiscard]] std::string encode(const Session& session, std::optional<WaitKeyView> key,
+                                   std::span<const std::string_view> words) const;
+  // Returns the keys of a pop across slots that come before its first filled key.
+  [[nodiscard]] std::vector<std::string_view> keys_with_priority(const Wait& wait) const;
   [[nodiscard]] bool spans_partitions(const Wait& wait) const;
   // Returns true if the wait's retries run at the sequencer.
   [[nodiscard]] bool retries_at_sequencer(const Wait& wait) const;
@@ -132,8 +131,7 @@ class RemoteWaits final : public store::KeyWaiters {
   void serve(SessionId id, std::string&& reply);
   void forget(SessionId id);
   void end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason);
-  void schedule_poll();
-  void schedule_claims();
+  void schedule_poll(bool claims_only);
   void poll(bool claims_only);
   // Makes the first client in the queue retry the key. Skips tickets up to `after`.
   void wake_queue(std::string_view key, const QueueId& queue, uint64_t after = 0);
@@ -144,17 +142,14 @@ class RemoteWaits final : public store::KeyWaiters {
   SharedData& shared_;
   Router& router_;
   WaitTable<Wait> waits_;
-  // Blocking commands whose first attempt is in flight, by ticket and indexed by every argument.
-  // Each records the keys that become ready, because a wake-up may arrive before the response.
-  // Pops across slots are not indexed, since they rely on `watched_`.
-  std::map<uint64_t, Wait> starting_;
-  WaitIndex starting_index_;
+  // For each hash of a key: the newest ticket at its last wake-up, which may arrive before the
+  // response to a first attempt. A collision only causes a needless retry.
+  std::array<uint64_t, 4096> woken_tickets_{};
   // Keys that were polled after their last notification, so their next element will be reported.
   std::set<WaitKey, WaitKeyOrder> watched_;
   WorkerPools pools_;
   uint64_t last_ticket_ = 0;
-  bool is_poll_scheduled_ = false;
-  bool are_claims_scheduled_ = false;
+  std::array<bool, 2> is_poll_scheduled_{};  // indexed by `claims_only`
   std::map<std::pair<DbIndex, std::string>, std::set<NodeNumber>> interests_;
 };
 

@@ -10,6 +10,7 @@
 #include "cluster/topology/tls_ports.h"
 #include "command/errors.h"
 #include "server/exec/exec.h"
+#include "server/routing/blocking_plan.h"
 #include "server/routing/client_address.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/scatter_plans.h"
@@ -136,7 +137,8 @@ bool Router::route_data(Session& session, const command::Command& command, Argum
       is_planned ? PartitionIndex{raw(key.db)} : partition_of(session, command, arguments, reply);
   if (!partition) return false;
   if (command.spec->has(command::blocking)) {
-    driver_.run(session, waits_.plan(session, *partition, command, arguments));
+    driver_.run(session,
+                std::make_unique<BlockingPlan>(waits_, session, *partition, command, arguments));
     return true;
   }
   if (*partition != sequencer() &&
@@ -192,6 +194,15 @@ void Router::scatter(Session& session, const command::Command& command, Argument
   }
   if (may_batch(session, command)) {
     options.batching = session.open_batched_reads > 0 ? Batching::always : Batching::if_cheaper;
+  }
+  if (command.spec->split == command::Split::scan) {
+    options.count_keys = [this, db = session.db](PartitionIndex one) -> std::optional<size_t> {
+      const member::Member& cluster = *runtime_.cluster();
+      if (!topology::contains(cluster.map().partitions[raw(one)].replicas, cluster.number())) {
+        return std::nullopt;
+      }
+      return std::as_const(storage_.store()).db(replication_.keyspace(one, db)).size();
+    };
   }
   auto plan = plan_scatter(command, arguments, std::move(options), reply);
   if (plan != nullptr) driver_.run(session, std::move(plan));

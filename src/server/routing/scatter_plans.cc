@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/fault_point.h"
+#include "base/field_codec.h"
 #include "cluster/topology/slot.h"
 #include "command/errors.h"
 #include "command/scan_options.h"
@@ -188,8 +189,11 @@ class SplitPlan final : public Plan {
 // cursor in its low bits. It stays below 2^53, because some clients store numbers as doubles.
 class ScanPlan final : public Plan {
  public:
-  ScanPlan(Words arguments, uint64_t cursor, size_t wanted)
-      : words_(arguments.begin(), arguments.end()), cursor_(cursor), wanted_(wanted) {}
+  ScanPlan(Words arguments, uint64_t cursor, size_t wanted, KeyCounter count_keys)
+      : words_(arguments.begin(), arguments.end()),
+        cursor_(cursor),
+        wanted_(wanted),
+        count_keys_(std::move(count_keys)) {}
 
   Step start(const PlanContext& context) override {
     const int dropped = dropped_bits(context);
@@ -215,10 +219,38 @@ class ScanPlan final : public Plan {
  private:
   static constexpr int kInnerBits = 48;  // the width of a partition's own SCAN cursor
   static constexpr int kCursorBits = 53;
+  static constexpr size_t kSampledPartitions = 32;
+  static constexpr double kMargin = 1.25;  // covers expired keys, and the error of the average
 
   // Returns how many low bits of a partition's cursor the client's cursor omits. Keys may repeat.
   static int dropped_bits(const PlanContext& context) {
     return std::max(0, std::countr_zero(context.partition_count()) + kInnerBits - kCursorBits);
+  }
+
+  // Returns how many of `asked_` are likely to complete the reply. Asking too few costs another
+  // round, and asking too many wastes reads. A remote partition is taken to have the average size.
+  size_t round_size() {
+    if (!count_keys_) return kSampledPartitions;
+    size_t local_keys = 0;
+    size_t local_partitions = 0;
+    for (size_t i = 0; i < asked_.size() && local_partitions < kSampledPartitions; ++i) {
+      const std::optional<size_t> keys = count_keys_(asked_[i]);
+      local_keys += keys.value_or(0);
+      local_partitions += keys ? 1U : 0U;
+    }
+    if (local_partitions == 0) return kSampledPartitions;
+    const double average = static_cast<double>(local_keys) / static_cast<double>(local_partitions);
+    // The earlier rounds show which share of the keys passes MATCH and TYPE.
+    const double keys_per_match = std::max(1.0, scanned_ / (static_cast<double>(found_) + 0.1));
+    const double goal = scanned_ + kMargin * static_cast<double>(wanted_ - found_) * keys_per_match;
+    size_t size = cursor_ == 0 ? 0 : 1;  // a partition that was begun may have no keys left
+    while (size < asked_.size() && scanned_ < goal) {
+      const std::optional<size_t> keys = count_keys_(asked_[size++]);
+      const double expected = keys ? static_cast<double>(*keys) : average;
+      scanned_ += expected;
+      if (expected > kMargin * static_cast<double>(wanted_)) break;  // the reply ends within it
+    }
+    return size;
   }
 
   Step ask(const PlanContext& context) {
@@ -228,8 +260,8 @@ class ScanPlan final : public Plan {
       partition_ = context.partition_count();
       return reply(context);
     }
-    asked_.resize(std::min(asked_.size(), batch_));
-    batch_ *= 2;
+    asked_.resize(std::min(asked_.size(), std::max(round_size(), round_size_min_)));
+    round_size_min_ = std::max(kSampledPartitions, 2 * asked_.size());
     step::Send send;
     std::vector<std::string_view> words(words_.begin(), words_.end());
     for (const PartitionIndex partition : asked_) {
@@ -252,10 +284,10 @@ class ScanPlan final : public Plan {
   std::vector<std::string> words_;
   uint64_t cursor_;  // the client's cursor until start(); then the cursor within partition_
   size_t wanted_;
+  KeyCounter count_keys_;
   uint64_t partition_ = 0;
-  // How many partitions the next round scans; doubles each round. A higher start answers sooner in
-  // a sparse database, but wastes reads if the first partitions have enough keys.
-  size_t batch_ = 32;
+  size_t round_size_min_ = 1;  // doubles, so that wrong key counts cause only a few rounds
+  double scanned_ = 0;         // the estimated keys of the partitions that were asked
   std::vector<PartitionIndex> asked_;
   size_t found_ = 0;
   std::string keys_;  // in RESP
@@ -319,6 +351,28 @@ KeyGroups KeyGroups::of(Words words, size_t stride, uint32_t partition_count) {
   return split;
 }
 
+step::Send read_versions(const PlanContext& context, Words keys) {
+  step::Send send;
+  for (Batch& batch : batches_of(context, keys)) {
+    RemoteRequestWriter content(RemoteRequestKind::versions, context.client);
+    content.number(batch.indexes.size());
+    for (const uint32_t index : batch.indexes) content.word(keys[index]);
+    Request& request = send.requests.emplace_back(
+        Request::probe(Level::strong, batch.partitions.front(), content.take()));
+    request.command.batched = std::move(batch.partitions);
+    request.is_ordered = false;
+  }
+  return send;
+}
+
+bool are_all_absent(Responses versions) {
+  return std::ranges::all_of(versions, [](const Response& response) {
+    const auto all = decode_fields<std::vector<uint64_t>>(response.reply);
+    return response.outcome == member::Outcome::done && all &&
+           std::ranges::all_of(*all, [](uint64_t version) { return version == 0; });
+  });
+}
+
 bool is_batchable(const command::Command& command) {
   const command::Split split = command.spec->split;
   return (split == command::Split::by_key || split == command::Split::all_partitions) &&
@@ -338,7 +392,8 @@ std::unique_ptr<Plan> plan_scatter(const command::Command& command, Words argume
     if (!cursor) return refuse(cursor.error());
     const auto scan = command::parse_scan_options(arguments.subspan(2), command::ScanKind::keys);
     if (!scan) return refuse(scan.error());
-    return std::make_unique<ScanPlan>(arguments, *cursor, scan->count);
+    return std::make_unique<ScanPlan>(arguments, *cursor, scan->count,
+                                      std::move(options.count_keys));
   }
   if (split == command::Split::by_key &&
       (arguments.size() - 1) % static_cast<size_t>(command.key_step) != 0) {

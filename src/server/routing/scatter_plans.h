@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -35,8 +36,18 @@ struct KeyGroups {
 // Returns true if replicas may answer a read of the key.
 using ReplicaFilter = std::function<bool(std::string_view key)>;
 
+// Returns the number of keys in this node's replica of a partition, if it has one.
+using KeyCounter = std::function<std::optional<size_t>(PartitionIndex partition)>;
+
 // Returns true if the command is a read that one primary can run for several partitions at once.
 [[nodiscard]] bool is_batchable(const command::Command& command);
+
+// Reads the versions of keys, with one request per primary, and without touching any statistics.
+// REQUIRES: there are keys, and Requests::may_batch_reads().
+[[nodiscard]] step::Send read_versions(const PlanContext& context,
+                                       std::span<const std::string_view> keys);
+// Returns false if a key exists, is locked, or has a primary that fails or is older than 0.3.0.
+[[nodiscard]] bool are_all_absent(Responses versions);
 
 // Whether a read such as MGET is sent as one request per primary instead of one per partition.
 enum class Batching : uint8_t { never, if_cheaper, always };
@@ -46,6 +57,7 @@ struct ScatterOptions {
   Batching batching = Batching::never;
   bool is_isolated = false;    // the read must not show half of a transaction
   bool follows_reads = false;  // the connection has open split reads
+  KeyCounter count_keys = {};  // lets SCAN ask only the partitions that it needs
 };
 
 // Plans a command that spans partitions; returns null and writes an error for invalid arguments.

@@ -162,6 +162,22 @@ TEST_CASE_METHOD(Planning, "plans: SCAN resumes in the partition where it stoppe
   CHECK(reply() == empty);
 }
 
+TEST_CASE_METHOD(Planning, "plans: SCAN asks the partitions that its COUNT needs", "[server]") {
+  using Counts = std::vector<std::optional<size_t>>;
+  const auto asked = [&](const Counts& counts) {
+    const std::vector<std::string_view> words{"SCAN", "0"};
+    ByteChain bytes;
+    resp::ReplyWriter writer(bytes, client.protocol);
+    const auto count_keys = [counts](PartitionIndex partition) { return counts[raw(partition)]; };
+    start(plan_scatter(*table().find_request(words), words, {.count_keys = count_keys}, writer));
+    return requests().size();
+  };
+  CHECK(asked({500, 500, 500, 500}) == 1);
+  CHECK(asked({0, 0, 500, 500}) == 3);
+  CHECK(asked({5, std::nullopt, 5, 5}) == 3);
+  CHECK(asked({1, 1, 1, 1}) == 4);
+}
+
 TEST_CASE_METHOD(Planning, "plans: RANDOMKEY gives up on partitions that empty", "[server]") {
   const Strings sizes{":0\r\n", ":0\r\n", ":9\r\n", ":0\r\n"};
   scatter({"RANDOMKEY"});

@@ -1,0 +1,52 @@
+// BlockingPlan: a blocking command (BLPOP and its like) in a cluster, from its first attempt on.
+//
+// If the attempt finds nothing, the client blocks on its own node, and the plan is suspended until
+// RemoteWaits has a filled key for it. A timeout waits for a retry that is in flight, because an
+// element that was taken for the client would be lost otherwise.
+//
+// A command with keys in several slots runs at the sequencer, with all its keys each time. XREAD,
+// XREADGROUP and the clients of a large idle pool (worker_pools.h) retry with one key, at that
+// key's primary. A pop does so only after reading that the keys before that one are absent.
+#pragma once
+
+#include <optional>
+
+#include "server/routing/remote_waits.h"
+
+namespace quoris::server {
+
+class BlockingPlan final : public Plan {
+ public:
+  // REQUIRES: the session is not blocked.
+  BlockingPlan(RemoteWaits& waits, Session& session, PartitionIndex partition,
+               const command::Command& command, std::span<const std::string_view> arguments);
+
+  Step start(const PlanContext& context) override;
+  Step next(const PlanContext& context, Responses responses) override;
+  void cancel() override;
+
+ private:
+  using Wait = RemoteWaits::Wait;
+
+  [[nodiscard]] Step attempt(const PlanContext& context);
+  [[nodiscard]] Step on_attempt(const Response& response);
+  [[nodiscard]] Step block(BlockingAnswer answer);
+  // `is_first_filled` says whether the keys before the filled one are absent, once that was read.
+  [[nodiscard]] Step retry(const PlanContext& context, Wait& wait,
+                           std::optional<bool> is_first_filled = {});
+  [[nodiscard]] Step on_retry(const PlanContext& context, Wait& wait, const Response& response);
+  [[nodiscard]] Step serve(std::string reply, bool is_own_error);
+
+  RemoteWaits& waits_;
+  Session& session_;
+  Wait first_;  // moves into the RemoteWaits when the client blocks
+  uint64_t ticket_;
+  bool is_muted_;
+  bool is_blocked_ = false;
+  bool is_refused_ = false;          // the ACL has refused the retry, which ends in the next turn
+  bool has_met_other_type_ = false;  // in a retry with all keys; further retries name only one
+  std::optional<uint64_t> queued_us_;
+  uint64_t last_ticket_ = 0;  // the node's newest ticket when the attempt was sent; 0: not sent
+};
+
+}  // namespace quoris::server
