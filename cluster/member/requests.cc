@@ -16,6 +16,10 @@ void Requests::forget(uint64_t connection, bool drops_reads) {
   if (drops_reads) replicator_.coordinator().abandon_reads(connection);
 }
 
+void Requests::give_up_lane(PartitionIndex partition, uint64_t connection) {
+  replicator_.coordinator().give_up_lane(partition, connection);
+}
+
 // --- the order of a connection -------------------------------------------------------------------
 
 bool Requests::may_start(uint64_t connection, const OrderedWork& work) {

@@ -32,6 +32,8 @@ class Requests {
   void submit(Command&& command, Ended&& ended);
   // Called when a session is destroyed. With `drops_reads`, its pending reads are given up.
   void forget(uint64_t connection, bool drops_reads);
+  // Cancels the connection's pending requests to a partition or to the sequencer, at the next tick.
+  void give_up_lane(PartitionIndex partition, uint64_t connection);
 
   // --- the order of a connection -----------------------------------------------------------------
   // Returns true if the work need not wait for its connection's earlier work. submit() asks itself.

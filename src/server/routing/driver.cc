@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/units.h"
 #include "cluster/member/busy_nodes.h"
+#include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "command/errors.h"
 #include "server/connection/connections.h"
@@ -255,9 +256,11 @@ struct Driver::Run {
   WriteRank rank = WriteRank::plain;
   member::Ticket ticket = {};  // if later work of the connection waits for the plan
   TimerId timeout{0};
+  TimerId hang_up_check{0};
   uint64_t trace = 0;       // from Tracer::hold()
   bool has_failed = false;  // an error in its reply is this node's own, not a primary's
   bool awaits_replicas = false;
+  bool is_slot_open = true;
   bool is_message = false;
   bool holds_connection = false;
 
@@ -312,6 +315,11 @@ void Driver::take_step(const RunPtr& run, Session& session, Step next) {
              [this, run](Responses responses) { resume(run, responses); });
   } else if (auto* const read = std::get_if<step::SendSplitRead>(&next)) {
     send_split_read(run, session, std::move(*read));
+  } else if (auto* const pop = std::get_if<step::SendPop>(&next)) {
+    send_pop(run, session, std::move(pop->request));
+  } else if (std::holds_alternative<step::Block>(next)) {
+    fill_slot(*run, {});
+    resume(run, {});
   } else if (std::holds_alternative<step::AwaitWrites>(next)) {
     await_writes(run, session);
   } else if (const auto* const fsync = std::get_if<step::AskFsync>(&next)) {
@@ -369,6 +377,34 @@ void Driver::await_writes(const RunPtr& run, Session& session) {
                                 });
 }
 
+void Driver::send_pop(const RunPtr& run, Session& session, Request&& request) {
+  if (!request.command.is_read) {
+    if (run->is_slot_open) request.command.order.rank = run->rank;
+    cancel_on_hang_up(run, request.command.partition, member::timing().tick_us, true);
+  }
+  submit(session, std::move(request), [this, run](Outcome outcome, std::string&& reply) {
+    runtime_.env().timers.cancel(std::exchange(run->hang_up_check, TimerId{0}));
+    const Response response{.outcome = outcome, .reply = std::move(reply)};
+    resume(run, {&response, 1});
+  });
+}
+
+void Driver::cancel_on_hang_up(const RunPtr& run, PartitionIndex partition, uint64_t delay_us,
+                               bool is_first) {
+  run->hang_up_check = runtime_.env().timers.schedule(delay_us, [this, run, partition, is_first] {
+    Session* const session = connections_.clients().find(run->slot.session);
+    uint64_t next_us = member::timing().tick_us;
+    const bool is_leaving = session != nullptr && session->is_leaving();
+    if (is_first && is_leaving && run->is_slot_open && !session->reader().commands().empty()) {
+      // The client has sent a pipeline and left at once. The commands behind the pop should run.
+      next_us = member::timing().pending_notice_interval_us;
+    } else if (session == nullptr || (is_leaving && session->open_slots() <= 1)) {
+      requests().give_up_lane(partition, raw(run->slot.session));
+    }
+    cancel_on_hang_up(run, partition, next_us, false);
+  });
+}
+
 void Driver::ask_fsync(const RunPtr& run, uint64_t timeout_us) {
   const std::vector<NodeNumber> nodes = shared_.node_queries().upgraded_nodes();
   const auto on_reports = [this, run](const std::vector<std::string>& reports) {
@@ -398,6 +434,11 @@ void Driver::finish(Run& run, std::string_view reply) {
   if (std::exchange(run.plan, nullptr) == nullptr) return;
   if (run.timeout != TimerId{0}) runtime_.env().timers.cancel(run.timeout);
   if (run.has_failed && reply.starts_with('-')) count_error(reply);
+  fill_slot(run, reply);
+}
+
+void Driver::fill_slot(Run& run, std::string_view reply) {
+  if (!std::exchange(run.is_slot_open, false)) return;
   if (Session* const session = connections_.clients().find(run.slot.session)) {
     if (run.awaits_replicas) session->awaits_replicas = false;
     if (run.is_message) --session->held_messages;
@@ -408,7 +449,7 @@ void Driver::finish(Run& run, std::string_view reply) {
   requests().close(run.ticket);
   connections_.replies().fill(run.slot, reply);
   if (run.trace != 0) [[unlikely]]
-    shared_.tracer().release(run.trace);
+    shared_.tracer().release(std::exchange(run.trace, 0));
 }
 
 }  // namespace quoris::server

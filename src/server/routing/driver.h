@@ -91,9 +91,13 @@ class Driver {
   void take_step(const RunPtr& run, Session& session, Step next);
   void send_split_read(const RunPtr& run, Session& session, step::SendSplitRead read);
   void await_writes(const RunPtr& run, Session& session);
+  void send_pop(const RunPtr& run, Session& session, Request&& request);
+  void cancel_on_hang_up(const RunPtr& run, PartitionIndex partition, uint64_t delay_us,
+                         bool is_first);
   void ask_fsync(const RunPtr& run, uint64_t timeout_us);
   void resume(const RunPtr& run, Responses responses);
   void finish(Run& run, std::string_view reply);
+  void fill_slot(Run& run, std::string_view reply);
 
   template <class Callback>
   void submit(Session& session, Request&& request, Callback callback);

@@ -13,6 +13,7 @@
 #include "command/errors.h"
 #include "command/scan_options.h"
 #include "server/exec/exec.h"
+#include "server/routing/blocking_plan.h"
 #include "server/routing/client_address.h"
 #include "server/routing/command_order.h"
 #include "server/routing/message_plan.h"
@@ -173,7 +174,8 @@ bool Router::route_data(Session& session, const command::Command& command, Argum
       is_planned ? PartitionIndex{raw(key.db)} : partition_of(session, command, arguments, reply);
   if (!partition) return false;
   if (command.spec->has(command::blocking)) {
-    driver_.run(session, waits_.plan(session, *partition, command, arguments), {},
+    driver_.run(session,
+                std::make_unique<BlockingPlan>(waits_, session, *partition, command, arguments), {},
                 rank_of(session, command));
     return true;
   }
@@ -278,6 +280,15 @@ void Router::scatter(Session& session, const command::Command& command, Argument
   if (may_batch(session, command)) {
     options.batching =
         driver_.may_start(session, Work::split_read) ? Batching::if_cheaper : Batching::always;
+  }
+  if (command.spec->split == command::Split::scan) {
+    options.count_keys = [this, db = session.db](PartitionIndex one) -> std::optional<size_t> {
+      const member::Member& cluster = *runtime_.cluster();
+      if (!topology::contains(cluster.map().partitions[raw(one)].replicas, cluster.number())) {
+        return std::nullopt;
+      }
+      return std::as_const(storage_.store()).db(replication_.keyspace(one, db)).size();
+    };
   }
   auto plan = plan_scatter(command, arguments, std::move(options), reply);
   if (plan != nullptr) driver_.run(session, std::move(plan), {}, rank_of(session, command));
