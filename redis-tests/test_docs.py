@@ -70,7 +70,8 @@ def script_of(page):
                       flags=re.MULTILINE)
     commands = re.sub(r"^redis-cli -p (\d+) SHUTDOWN(?=\nquoris check)",
                       r'pid=$(pid_of \1)\n\g<0>\nwait "$pid"', commands, flags=re.MULTILINE)
-    started = r"^(quoris (?:.*--port (\d+))?.*&)$"
+    # Nodes with the same seeds wait for each other.
+    started = r"^(quoris (?!\$cluster )(?:.*--port (\d+))?.*&)$"
     return re.sub(started, lambda line: f"{line[1]}\nawait {line[2] or '$QUORIS_PORT'}", commands,
                   flags=re.MULTILINE)
 

@@ -56,6 +56,22 @@ class TwoReleases(Ends):
                          if name[1].startswith(b"key:")}
             self.assertEqual(found, wanted, node.name)
 
+    def test_an_older_seed_is_joined_but_never_counts_as_empty(self):
+        only_before(0, 3)
+        cluster = self.cluster(0, "--bootstrap-expect", "2")
+        new, old = sorted((cluster.add(), cluster.add()), key=lambda node: node.cluster_address)
+        new.seeds = old.seeds = [new.cluster_address, old.cluster_address]
+        old.binary, old.arguments = OLDER, []
+        new.begin()
+        old.begin()
+        cluster.wait(lambda: "runs an older release" in new.output(), "the reason", 2 * JOIN_S)
+        self.assertNotIn("cluster: founded", new.output())
+        old.kill()
+        old.wipe()
+        old.seeds = []
+        old.begin()
+        cluster.wait_agreed(2, 2 * JOIN_S)
+
     def test_an_upgrade_node_by_node_loses_no_request(self):
         cluster = self.older_cluster(3)
         counters = self.count(cluster)

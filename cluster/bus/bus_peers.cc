@@ -341,7 +341,9 @@ void Bus::report_refusal(const Connection& connection) {
   if (may_log(what)) {
     const std::string who = describe(report.node, connection.claimed_number(), report.address);
     // What is not ready is tried again, and passes by itself. Of a removal the owner tells.
-    const bool is_told = report.notice.reason == Refusal::not_ready ||
+    // A node may be among its own seeds.
+    const bool is_own_seed = report.notice.reason == Refusal::itself && !connection.peer();
+    const bool is_told = report.notice.reason == Refusal::not_ready || is_own_seed ||
                          (report.notice.reason == Refusal::removed && report.by_peer);
     const LogLevel level = is_told ? LogLevel::verbose : LogLevel::warning;
     env_.log.write(level, "{} {}: {}: {}", report.by_peer ? "Refused by" : "Refusing", who,

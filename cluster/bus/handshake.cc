@@ -178,6 +178,10 @@ Handshake::Next Handshake::on_hello(Words words) {
   if (!take_greeting(*hello)) {
     return notice_.text.empty() ? malformed() : end_with(notice_.reason, notice_.text, false);
   }
+  // An empty proof must not match a caller that claims to have a secret, nor the reverse.
+  std::optional<std::string>& alternate = local_.alternate_secret;
+  if (alternate && hello->has_secret == alternate->empty()) alternate.reset();
+  if (alternate && hello->has_secret == local_.secret.empty()) local_.secret = *alternate;
   if (hello->has_secret != !local_.secret.empty()) {
     return end_with(
         Refusal::secret,
@@ -228,7 +232,14 @@ std::string Handshake::proof_of(Role role, std::string_view what) const {
   return hmac_sha256(local_.secret, fmt::format("quoris {} {}\n{}", who, what, transcript_));
 }
 
-bool Handshake::accepts_proof(std::string_view proof, std::string_view what) const {
+bool Handshake::accepts_proof(std::string_view proof, std::string_view what) {
+  if (matches_proof(proof, what)) return true;
+  if (role_ != Role::called || !local_.alternate_secret) return false;
+  local_.secret.swap(*local_.alternate_secret);
+  return matches_proof(proof, what);
+}
+
+bool Handshake::matches_proof(std::string_view proof, std::string_view what) const {
   if (QUORIS_PLANTED("bus: a proof is not compared")) return true;
   const Role other = role_ == Role::caller ? Role::called : Role::caller;
   const std::string expected = proof_of(other, what);

@@ -15,6 +15,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -30,6 +31,9 @@ struct LocalNode {
   std::string secret;  // empty: none
   NodeFacts facts;     // wall_us is filled in by whoever begins a handshake
   ProtocolVersions versions = kProtocolVersions;
+  // Also accepted from callers, while the secret is being changed. Empty: callers without a secret.
+  // The called side answers with the secret that the caller has proved.
+  std::optional<std::string> alternate_secret{};
 };
 
 struct Notice {
@@ -108,7 +112,9 @@ class Handshake {
   Next end_with(Refusal reason, std::string text, bool with_proof);
   Next malformed();
   [[nodiscard]] std::string proof_of(Role role, std::string_view what) const;
-  [[nodiscard]] bool accepts_proof(std::string_view proof, std::string_view what) const;
+  [[nodiscard]] bool matches_proof(std::string_view proof, std::string_view what) const;
+  // Makes the alternate secret this link's secret if the caller has used it.
+  [[nodiscard]] bool accepts_proof(std::string_view proof, std::string_view what);
 
   LocalNode local_;
   Role role_;

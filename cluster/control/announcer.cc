@@ -17,10 +17,12 @@ void Announcer::run(bool has_leader) {
   announce_self();
 }
 
-// An open link to a member proves that the member knows the new secret.
+// A member that has accepted a link from this node knows the new secret. A link in the other
+// direction may use the alternate secret.
 void Announcer::save_secret() {
   const auto has_taken_it = [](const bus::LinkStatus& link) {
-    return link.number != topology::kNoNode && link.state == bus::Connection::State::open;
+    return link.began_here && link.number != topology::kNoNode &&
+           link.state == bus::Connection::State::open;
   };
   if (!self_.old_secret || std::ranges::none_of(links_.links(), has_taken_it)) return;
   self_.old_secret.reset();

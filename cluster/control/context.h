@@ -24,6 +24,7 @@ struct Self {
   NodeFile file{};
   // The secret that stays on disk until a member has accepted the new one in `file`.
   std::optional<std::string> old_secret{};
+  std::optional<std::string> alternate_secret{};  // see bus::LocalNode; never stored
   NodeNumber number{0};  // 0 until the node runs as a member, even if `file` has a number
   std::string host{};    // where others reach this node; empty: not known yet
 

@@ -43,6 +43,7 @@ inline constexpr bool kIsIn<T, std::variant<Ts...>> = (std::same_as<T, Ts> || ..
 
 Control::Control(const Parts& parts, const Options& options, const StartConfig& config)
     : options_(options),
+      config_(config),
       self_{.directory = parts.directory, .identity = parts.identity, .program = parts.program},
       context_{.env = parts.env,
                .log = parts.log,
@@ -86,6 +87,7 @@ Status Control::load(const StartConfig& config) {
         "one is saved once another member has accepted it");
   }
   if (Status usable = check_secret(self_.file.secret); !usable) return usable;
+  if (Status usable = check_secret(config.alternate_secret.value_or("")); !usable) return usable;
   const bool has_others = known_map().members.size() > 1;
   if (Status status = check_backup_marker(disk, self_.directory, has_others); !status)
     return status;
@@ -108,12 +110,17 @@ Status Control::load(const StartConfig& config) {
   return ok();
 }
 
-// `first` is the snapshot of a new cluster, or null. The founder saves its number only after it.
+// `first` is the snapshot of a new cluster, or null.
 Result<raft::StoredState> Control::open_storage(const raft::SnapshotPtr& first) {
   auto opened = raft::RaftStorage::open(context_.env.disk, *this, self_.directory);
   if (!opened) return opened.error();
   storage_ = std::move(opened->storage);
   if (first == nullptr) return std::move(opened->state);
+  return store_new_cluster(first);
+}
+
+// The founder saves its number only after the snapshot.
+Result<raft::StoredState> Control::store_new_cluster(const raft::SnapshotPtr& first) {
   Result<raft::StoredState> state = storage_->found(first);
   if (!state) return state;
   self_.file.number = self_.number = first->configuration.voters.front();
@@ -165,26 +172,55 @@ Status Control::add_seed(const HostPort& seed) {
   return ok();
 }
 
+void Control::ask_seeds() {
+  joiner_.ask();
+  if (!seed_bootstrap_.is_active()) return;
+  forming_.count_listening_time();
+  const std::optional<HostPort> own = seed_bootstrap_.run(forming_.has_listened());
+  if (!own) return;
+  if (self_.host.empty()) self_.host = own->host;
+  const topology::ClusterMap before = map_;
+  const auto first = bootstrap_cluster(self_, config_, context_.env.rng, map_);
+  if (!first) return fatal(first.error().message);
+  Result<raft::StoredState> state = store_new_cluster(*first);
+  if (!state) return fatal(state.error().message);
+  become_member(std::move(state).value(), before);
+}
+
 void Control::on_join_answer(const bus::Sender& from, const JoinAnswer& answer) {
   if (phase_ != Phase::newcomer) return;
-  Joiner::Progress progress = joiner_.on_answer(from, answer);
+  Joiner::Progress progress = joiner_.on_answer(from, answer, seed_bootstrap_.is_active());
   if (!progress) return fatal(progress.error().message);
   if (!*progress) return;
   const topology::ClusterMap before = std::exchange(map_, std::move(**progress));
   context_.log.write(LogLevel::notice, "cluster: this is node {} of {} ({} members)",
                      raw(self_.number), map_.name, map_.members.size());
+  become_member(std::exchange(stored_, {}), before);
+}
+
+void Control::become_member(raft::StoredState state, const topology::ClusterMap& before) {
   // Reconnect with the new number. A member that learns of this node later would treat the old
   // links as a non-member's, and could not follow this node if it is the leader by then.
   for (const bus::LinkStatus& link : links_.links()) {
     if (link.number == topology::kNoNode) links_.drop(link.peer);
   }
-  make_member(std::exchange(stored_, {}));
+  make_member(std::move(state));
   map_changed(before);
 }
 
 // --- events of the bus --------------------------------------------------------------------------
 
+std::optional<bus::Notice> Control::admit(const bus::PeerFacts& peer) {
+  std::optional<bus::Notice> refusal = admission_.admit(peer);
+  if (!refusal) seed_bootstrap_.on_admitted(peer);
+  return refusal;
+}
+
 void Control::on_refused(const bus::RefusalReport& report) {
+  seed_bootstrap_.on_refused(report);
+  // A node may be one of its own seeds, but should not be the only one.
+  const bool is_self = report.notice.reason == bus::Refusal::itself;
+  if (is_self && (seed_bootstrap_.is_active() || self_.file.contacts.size() > 1)) return;
   // A node that refuses early in the handshake has not sent its name.
   const std::string_view who =
       report.node.name.empty() ? std::string_view("the node") : report.node.name;
@@ -196,7 +232,7 @@ void Control::on_refused(const bus::RefusalReport& report) {
         "{}): to join the other start with an empty directory, to go on start without --seed",
         who, report.address, map_.name, map_.id));
   }
-  if (!report.by_peer || !is_true) return;
+  if (!report.by_peer || (!is_true && !is_self)) return;
   switch (report.notice.reason) {
     case bus::Refusal::removed:
       // Only the answer to a connection that this node made counts.
@@ -229,6 +265,7 @@ void Control::on_link_down(bus::PeerId peer, bus::LinkKind link, bus::EndReason 
   if (link != bus::LinkKind::control) return;
   peers_.forget_stranger(peer);
   joiner_.on_link_down(peer);
+  seed_bootstrap_.on_link_down(peer);
   const topology::Member* member = peers_.member_of(peer);
   if (gossip_ == nullptr || member == nullptr) return;
   using bus::EndReason;
@@ -266,6 +303,10 @@ void Control::dispatch(const bus::Sender& from, const Message& message) {
     join_handler_.on_request(from, message);
   } else if constexpr (std::same_as<Message, JoinAnswer>) {
     on_join_answer(from, message);
+  } else if constexpr (std::same_as<Message, SeedQuery>) {
+    if (phase_ != Phase::over) seed_bootstrap_.on_query(from, message);
+  } else if constexpr (std::same_as<Message, SeedAnswer>) {
+    seed_bootstrap_.on_answer(from, message);
   } else if constexpr (std::same_as<Message, Propose>) {
     if (raft_ != nullptr) proposals_.on_propose(from, message, *raft_);
   } else if constexpr (std::same_as<Message, ProposeAnswer>) {
@@ -339,7 +380,7 @@ void Control::do_what_is_due() {
   const uint64_t now = now_us();
   if (raft_ != nullptr && raft_->wake_at_us() <= now) raft_->tick(now);
   if (gossip_ != nullptr && gossip_->next_due_us() <= now) gossip_->tick(time_.moment());
-  if (phase_ == Phase::newcomer && joiner_.due_us() <= now) joiner_.ask();
+  if (phase_ == Phase::newcomer && joiner_.due_us() <= now) ask_seeds();
   if (raft_ != nullptr && leases_.renewal_due_us() <= now) {
     adjust_time();
     leases_.renew(*raft_);

@@ -34,6 +34,7 @@
 #include "cluster/control/map_applier.h"
 #include "cluster/control/peer_directory.h"
 #include "cluster/control/proposal_router.h"
+#include "cluster/control/seed_bootstrap.h"
 #include "cluster/control/start_config.h"
 #include "cluster/control/timekeeper.h"
 #include "cluster/raft/raft_storage.h"
@@ -86,10 +87,7 @@ class Control final : private raft::StorageOwner {
   void end_breath() { is_breathing_ = false; }
 
   // --- bus callbacks, as in bus::BusOwner --------------------------------------------------------
-  [[nodiscard]] std::optional<bus::Notice> admit(const bus::PeerFacts& peer) {
-    return admission_.admit(peer);
-  }
-
+  [[nodiscard]] std::optional<bus::Notice> admit(const bus::PeerFacts& peer);
   void on_link_up(bus::PeerId peer, bus::LinkKind link);
   void on_link_down(bus::PeerId peer, bus::LinkKind link, bus::EndReason reason);
   [[nodiscard]] Status on_message(const bus::Sender& from, bus::Words words);
@@ -249,7 +247,10 @@ class Control final : private raft::StorageOwner {
   // --- startup
   [[nodiscard]] Status load(const StartConfig& config);
   [[nodiscard]] Result<raft::StoredState> open_storage(const raft::SnapshotPtr& first);
+  [[nodiscard]] Result<raft::StoredState> store_new_cluster(const raft::SnapshotPtr& first);
   void make_member(raft::StoredState state);
+  void ask_seeds();
+  void become_member(raft::StoredState state, const topology::ClusterMap& before);
   void on_join_answer(const bus::Sender& from, const JoinAnswer& answer);
 
   // --- raft::StorageOwner
@@ -291,6 +292,7 @@ class Control final : private raft::StorageOwner {
   void go_on_stopping();
 
   Options options_;
+  StartConfig config_;  // for a bootstrap after the start
   Self self_;
   Phase phase_ = Phase::newcomer;
   topology::ClusterMap map_;
@@ -315,6 +317,7 @@ class Control final : private raft::StorageOwner {
   DutyRunner duties_{context_, time_, status_, leases_.grants(), forming_, health_};
   ProposalRouter proposals_{context_, peers_, duties_};
   MapApplier applier_{context_, map_, peers_, proposals_};
+  SeedBootstrap seed_bootstrap_{context_, self_, links_, config_.bootstraps_with_seeds};
   Joiner joiner_{context_, self_, links_};
   JoinHandler join_handler_{context_, self_, links_, std::bind_front(&Control::propose, this)};
   Announcer announcer_{context_, self_, links_, peers_, std::bind_front(&Control::propose, this)};

@@ -61,8 +61,7 @@ void Forming::add_end_of_forming(std::vector<topology::MapChange>& changes, size
   // The decision has to be made on the map that the change is applied to.
   if (!changes.empty() || !topology::is_forming(context_.map)) return;
   const size_t expected = topology::expected_members(context_.map);
-  const bool has_waited = listened_us_ >= context_.options.founder_wait_us ||
-                          !may_be_second_cluster() ||
+  const bool has_waited = has_listened() || !may_be_second_cluster() ||
                           QUORIS_PLANTED("control: a founder on an empty disk serves at once");
   const size_t needed = has_waited ? expected : std::max(expected, kMembersWithoutWait);
   if (needed == 1 || (voters >= std::min(voters_wanted(needed), voters_wanted(context_.map)) &&

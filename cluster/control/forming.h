@@ -23,6 +23,12 @@ class Forming {
 
   // Called periodically.
   void count_listening_time();
+
+  // Returns true once an existing cluster has had time to call this node.
+  [[nodiscard]] bool has_listened() const {
+    return listened_us_ >= context_.options.founder_wait_us;
+  }
+
   // A member of another cluster has called this address and expected another node. An error means
   // that this node has to exit.
   [[nodiscard]] Status on_called_by_other_cluster(const bus::RefusalReport& report) const;

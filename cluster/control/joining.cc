@@ -16,6 +16,12 @@ namespace {
 // A piece of this size fits into a frame beside the other fields of an answer.
 constexpr size_t kMapPieceMax = bus::kFrameBytesMax - 1024;
 
+// Newcomers compare this text, and all releases send it.
+constexpr const char* kNoMemberYet = "the node that was asked is no member yet";
+constexpr std::string_view kBootstrapAdvice =
+    ". If the cluster is new, set bootstrap-expect and the same seeds on all nodes, or start one "
+    "node without seed";
+
 Joiner::Progress not_admitted() { return std::optional<topology::ClusterMap>(); }
 
 std::optional<JoinAnswer> check_join(const Context& context, const JoinRequest& request) {
@@ -24,7 +30,7 @@ std::optional<JoinAnswer> check_join(const Context& context, const JoinRequest& 
     return JoinAnswer{.error = std::move(why), .is_final = is_final};
   };
   if (context.phase == Phase::newcomer || !map.is_founded()) {
-    return refuse("the node that was asked is no member yet", false);
+    return refuse(kNoMemberYet, false);
   }
   if (request.replication_factor != 0 && request.replication_factor != map.replication_wanted) {
     return refuse(fmt::format("the cluster's replication factor is {}, not {}",
@@ -58,7 +64,8 @@ void Joiner::ask() {
   }
 }
 
-Joiner::Progress Joiner::on_answer(const bus::Sender& from, const JoinAnswer& answer) {
+Joiner::Progress Joiner::on_answer(const bus::Sender& from, const JoinAnswer& answer,
+                                   bool may_bootstrap) {
   if (answer.number != topology::kNoNode) return accept_map(from, answer.map);
   if (!answer.map.empty()) {
     std::string& arrived = arriving_maps_[from.peer];
@@ -67,8 +74,11 @@ Joiner::Progress Joiner::on_answer(const bus::Sender& from, const JoinAnswer& an
     return is_whole ? accept_map(from, std::exchange(arrived, {})) : not_admitted();
   }
   if (answer.is_final) due_us_ = context_.now_us() + context_.options.join_refused_us;
+  const bool has_no_cluster = answer.error == kNoMemberYet;
+  if (has_no_cluster && may_bootstrap) return not_admitted();
   if (!answer.error.empty() && is_new_refusal(answer.error)) {
-    context_.log.write(LogLevel::warning, "not let in: {}", answer.error);
+    context_.log.write(LogLevel::warning, "not let in: {}{}", answer.error,
+                       has_no_cluster ? kBootstrapAdvice : std::string_view());
   }
   return not_admitted();
 }

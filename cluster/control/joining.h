@@ -26,7 +26,9 @@ class Joiner {
   void ask_soon() { due_us_ = 0; }
 
   void ask();
-  [[nodiscard]] Progress on_answer(const bus::Sender& from, const JoinAnswer& answer);
+  // Logs nothing about seeds without a cluster if `may_bootstrap`: SeedBootstrap reports those.
+  [[nodiscard]] Progress on_answer(const bus::Sender& from, const JoinAnswer& answer,
+                                   bool may_bootstrap);
 
   void on_link_down(bus::PeerId peer) { arriving_maps_.erase(peer); }
 

@@ -92,6 +92,25 @@ struct LeaseGrant {
       kFields{};
 };
 
+// A node without a cluster asks a seed whether it has one (seed_bootstrap.h). Since version 11.
+struct SeedQuery {
+  bool wants_promise = false;  // the sender is about to bootstrap
+
+  static constexpr FieldList<&SeedQuery::wants_promise> kFields{};
+};
+
+// The other fields are empty if `has_cluster` is set.
+struct SeedAnswer {
+  bool has_cluster = false;
+  std::string seeds{};        // the sender's seed list, sorted
+  std::string promised_to{};  // the identity of the only node whose bootstrap the sender supports
+  std::string caller{};       // a member of a cluster that expects another node at this address
+
+  static constexpr FieldList<&SeedAnswer::has_cluster, &SeedAnswer::seeds, &SeedAnswer::promised_to,
+                             &SeedAnswer::caller>
+      kFields{};
+};
+
 using ControlMessages = bus::MessageTable<
     // membership
     bus::Row<"PING", 10, bus::LinkKind::control, membership::Ping>,
@@ -116,6 +135,8 @@ using ControlMessages = bus::MessageTable<
     bus::Row<"PROPOSE", 42, bus::LinkKind::control, Propose>,
     bus::Row<"PROPOSE-ANSWER", 43, bus::LinkKind::control, ProposeAnswer>,
     bus::Row<"LEASE", 44, bus::LinkKind::control, LeaseRequest>,
-    bus::Row<"LEASE-GRANT", 45, bus::LinkKind::control, LeaseGrant>>;
+    bus::Row<"LEASE-GRANT", 45, bus::LinkKind::control, LeaseGrant>,
+    bus::Row<"SEED-QUERY", 46, bus::LinkKind::control, SeedQuery>,
+    bus::Row<"SEED-ANSWER", 47, bus::LinkKind::control, SeedAnswer>>;
 
 }  // namespace quoris::control

@@ -65,6 +65,7 @@ Result<std::optional<NodeFile>> read_node_file(Disk& disk, const std::string& di
   take(*record, "secret", file.secret);
   take(*record, "announce-host", file.announce_host);
   take(*record, "rack", file.rack);
+  take(*record, "promised-to", file.promised_to);
   uint16_t number = 0;
   uint64_t boot = 0;
   const bool good = take(*record, "number", number) && take(*record, "boot", boot) &&
@@ -96,6 +97,7 @@ Status write_node_file(Disk& disk, const std::string& directory, const NodeFile&
   add("secret", file.secret);
   add("announce-host", file.announce_host);
   add("rack", file.rack);
+  if (!file.is_member()) add("promised-to", file.promised_to);
   record.add("number", uint64_t{raw(file.number)});
   record.add("boot", raw(file.boot));
   record.add("weight", uint64_t{file.weight});

@@ -37,6 +37,7 @@ struct NodeFile {
   uint8_t replication_factor = 0;  // wished for; 0: not said
   uint16_t partitions = 0;         // the same
   std::vector<HostPort> contacts;  // seeds, and members when it was written
+  std::string promised_to{};       // see seed_bootstrap.h; stored only until the node is a member
 
   [[nodiscard]] bool is_member() const { return number != NodeNumber{0}; }
 

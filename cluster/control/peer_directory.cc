@@ -46,6 +46,7 @@ void PeerDirectory::update_bus() {
   local.cluster = self.file.cluster_name;
   local.cluster_id = self.file.cluster_id;
   local.secret = self.file.secret;
+  local.alternate_secret = self.alternate_secret;
   local.facts.identity = self.identity;
   local.facts.number = self.number;
   local.facts.boot = self.file.boot;

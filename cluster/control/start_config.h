@@ -35,6 +35,9 @@ struct StartConfig {
   bool shares_data = false;
   bool has_own_data = false;  // the directory's, of a node that ran alone. Only of a founder
   std::vector<HostPort> seeds;
+  // The seeds may create the cluster if none of them has one (seed_bootstrap.h).
+  bool bootstraps_with_seeds = false;
+  std::optional<std::string> alternate_secret{};  // see bus::LocalNode
 };
 
 }  // namespace quoris::control

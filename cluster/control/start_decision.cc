@@ -65,6 +65,7 @@ NodeFile apply_flags(NodeFile file, const StartConfig& config, const std::string
   if (!file.is_member() && has_identity_flags(config)) {
     NodeFile fresh;
     fresh.boot = file.boot;
+    fresh.promised_to = std::move(file.promised_to);
     if (config.seeds.empty()) fresh.contacts = std::move(file.contacts);
     file = std::move(fresh);
   }
@@ -109,6 +110,7 @@ Result<StartDecision> decide_start(Self self, const StoredNode& stored,
                          std::to_string(config.partitions));
   }
   self.file = apply_flags(stored.file, config, self.identity);
+  self.alternate_secret = config.alternate_secret;
   self.file.boot = BootNumber{raw(self.file.boot) + 1};
   self.host = !self.file.announce_host.empty() ? self.file.announce_host : config.bind_host;
   // The other members may not know a new secret.

@@ -60,8 +60,8 @@ Status check_databases(const ClusterEdge::Context& context) {
 // What is said of a cluster where there is none would pass in silence.
 void warn_of_no_cluster(const server::Settings& settings, LogSink& sink) {
   std::string said;
-  for (const char* name : {"cluster-name", "cluster-secret", "announce-host", "weight",
-                           "replication-factor", "partitions"}) {
+  for (const char* name : {"cluster-name", "cluster-secret", "cluster-secret-alternate",
+                           "announce-host", "weight", "replication-factor", "partitions"}) {
     if (settings.is_given(name)) said += (said.empty() ? "" : ", ") + std::string(name);
   }
   if (said.empty()) return;
@@ -112,6 +112,11 @@ Result<NodePorts> find_ports(const server::Settings& settings,
 uint16_t announced_tls_port(const SettingValues& values) {
   const bool is_mapped = values.tls_port != 0 && values.cluster_announce_tls_port != 0;
   return static_cast<uint16_t>(is_mapped ? values.cluster_announce_tls_port : values.tls_port);
+}
+
+std::optional<std::string> alternate_secret(const SettingValues& values) {
+  if (values.cluster_secret_alternate.empty()) return std::nullopt;
+  return values.cluster_secret_alternate == "none" ? "" : values.cluster_secret_alternate;
 }
 
 // The one address that others can reach it at; empty if there are several, or all.
@@ -237,7 +242,9 @@ member::StartConfig ClusterEdge::start_config() const {
           .settings = std::move(settings),
           .shares_data = true,
           .has_own_data = has_own_data_,
-          .seeds = values.seeds};
+          .seeds = values.seeds,
+          .bootstraps_with_seeds = values.bootstrap_expect > 0 && !values.seeds.empty(),
+          .alternate_secret = alternate_secret(values)};
 }
 
 void ClusterEdge::mark_departure() {
@@ -298,6 +305,12 @@ void ClusterEdge::start() {
 
 void ClusterEdge::warn_of_open_port() {
   const SettingValues& values = context_.settings.values();
+  if (const std::optional<std::string> alternate = alternate_secret(values)) {
+    log_.write(LogLevel::warning,
+               "cluster-secret-alternate is set, so this node also accepts nodes with {}. Remove "
+               "it once all nodes have the new cluster-secret",
+               alternate->empty() ? "no secret" : "that secret");
+  }
   if (std::ranges::none_of(values.bind, &server::special::is_every_interface)) return;
   std::string secret = values.cluster_secret;
   if (!context_.settings.is_given("cluster-secret")) {

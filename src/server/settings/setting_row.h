@@ -131,6 +131,7 @@ struct SettingRow {
 [[nodiscard]] std::span<const SettingRow> set_encoding_rows();
 [[nodiscard]] std::span<const SettingRow> command_log_rows();
 [[nodiscard]] std::span<const SettingRow> sequencer_rows();
+[[nodiscard]] std::span<const SettingRow> secret_rows();
 
 // All settings, in the order of docs/settings.md.
 [[nodiscard]] std::span<const SettingRow> setting_rows();

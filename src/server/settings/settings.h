@@ -200,6 +200,7 @@ struct SettingValues {
   int64_t cluster_port = 0;
   std::string cluster_name;
   std::string cluster_secret;
+  std::string cluster_secret_alternate;
   std::vector<HostPort> seeds;
   int64_t cluster_announce_port = 0;
   int64_t cluster_announce_tls_port = 0;

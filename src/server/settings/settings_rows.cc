@@ -532,14 +532,6 @@ constexpr SettingRow kRows[] = {
      .help = "Name of the cluster to create or join. Nodes with another name are refused, so a "
              "wrong `seed` cannot mix two clusters. Empty: a member keeps its stored name, and a "
              "new node uses `quoris`."},
-    {.name = "cluster-secret",
-     .group = SettingGroup::cluster,
-     .flags = not_in_redis | immutable | sensitive,
-     .kind = Text{.field = &V::cluster_secret, .rule = Text::Rule::line},
-     .help = "Shared secret with which nodes authenticate each other; it is never sent. Empty: "
-             "anyone who can reach the cluster port may join. Flags are visible in `ps`, so "
-             "prefer the config file or `QUORIS_CLUSTER_SECRET`. The secret is saved in the data "
-             "directory."},
     {.name = "seed",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable | multi_word | adds_up,
@@ -547,9 +539,11 @@ constexpr SettingRow kRows[] = {
                     .format = &special::format_seeds,
                     .lines = &special::seed_lines,
                     .allowed = "up to 64 of `host:port` or `[IPv6 address]:port`"},
-     .help = "Cluster addresses of nodes in the cluster to join. One is enough, and a node that "
-             "has joined needs none. A seed that is down is retried until it is up. For several "
-             "seeds, list them or repeat the flag."},
+     .help =
+         "Cluster addresses of nodes in the cluster to join. One is enough, and a node that "
+         "has joined needs none. A seed that is down is retried until it is up. For several "
+         "seeds, list them or repeat the flag. With `bootstrap-expect`, seeds that all have the "
+         "same list create a new cluster."},
     {.name = "announce-host",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable,
@@ -604,8 +598,9 @@ constexpr SettingRow kRows[] = {
      .flags = not_in_redis | in_map,
      .kind = Integer{.field = &V::bootstrap_expect, .low = 0, .high = topology::kNodeNumberMax},
      .help = "Number of members that must hold their replicas before a new cluster serves data. "
-             "Until then data commands get `-LOADING`; afterwards the setting has no effect. The "
-             "first node sets it, and CONFIG SET changes it. 0 or 1: the first node is enough."},
+             "Until then data commands get `-LOADING`; afterwards the setting has no effect. It "
+             "also lets the nodes in `seed` create a cluster if none of them has one. CONFIG SET "
+             "changes it. 0 or 1: the first node is enough."},
     {.name = "min-replicas-to-write",
      .alias = "min-slaves-to-write",
      .group = SettingGroup::cluster,
@@ -790,6 +785,8 @@ std::span<const SettingRow> setting_rows() {
     all.insert(place, command_log_rows().begin(), command_log_rows().end());
     place = std::ranges::find(all, "repl-backlog-size", &SettingRow::name);
     all.insert(place, sequencer_rows().begin(), sequencer_rows().end());
+    place = std::ranges::find(all, "seed", &SettingRow::name);
+    all.insert(place, secret_rows().begin(), secret_rows().end());
     return all;
   }();
   return rows;

@@ -37,6 +37,7 @@ extern const ScenarioRow kReadyNodesScenario;
 extern const ScenarioRow kRenamesScenario;
 extern const ScenarioRow kRenewedTtlsScenario;
 extern const ScenarioRow kReplicaofScenario;
+extern const ScenarioRow kSameSeedsScenario;
 extern const ScenarioRow kSecondFounderScenario;
 extern const ScenarioRow kShortLivedKeysScenario;
 extern const ScenarioRow kSlowReadersScenario;
@@ -88,6 +89,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kRenamesScenario,               //
       &kRenewedTtlsScenario,           //
       &kReplicaofScenario,             //
+      &kSameSeedsScenario,             //
       &kSecondFounderScenario,         //
       &kShortLivedKeysScenario,        //
       &kSlowReadersScenario,           //

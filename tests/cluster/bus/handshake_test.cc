@@ -153,6 +153,23 @@ TEST_CASE("handshake: both have a secret or neither", "[bus]") {
   CHECK(with.caller.notice().reason == Refusal::secret);
 }
 
+TEST_CASE("handshake: a caller may prove the alternate secret, and no other", "[bus]") {
+  const std::vector<std::string> secrets = {"", "old", "new"};
+  for (const std::string& own : secrets) {
+    for (const std::string& alternate : secrets) {
+      for (const std::string& proved : secrets) {
+        CAPTURE(own, alternate, proved);
+        LocalNode called = node('2', own);
+        called.alternate_secret = alternate;
+        // A caller never uses its own alternate secret.
+        LocalNode caller = node('1', proved);
+        caller.alternate_secret = own;
+        CHECK(Pair(caller, called).run() == (proved == own || proved == alternate));
+      }
+    }
+  }
+}
+
 TEST_CASE("handshake: nodes of another cluster are told so", "[bus]") {
   LocalNode other = node('2');
   other.cluster = "or\"chid\r\n";
