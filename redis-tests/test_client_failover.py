@@ -1,5 +1,5 @@
 """redis-py, ioredis and node-redis, in Cluster and Sentinel mode, leave a master that is alive but
-unfit. The master is the first address that each library is given."""
+unfit, or replaced by SENTINEL FAILOVER. Each library gets the master as its first address."""
 
 import contextlib
 import re
@@ -92,6 +92,33 @@ class Libraries(ClusterTest):
         self.master.call("FAULT", "DELAY", 100)
         self.wait_for_writes(self.others, FAILOVER_S)
         self.assertIn("slow", [member["degraded"] for member in self.others[0].members().values()])
+
+    def test_a_drill_moves_the_master_and_its_clients(self):
+        self.start_writers(with_redis_py_4=True)
+        asked, visited = self.others[0], {self.master}
+        for _ in range(2):
+            self.assertEqual(asked.ask("SENTINEL", "FAILOVER", "mymaster"), "OK")
+            port = int(asked.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[1])
+            master = next(node for node in self.nodes.up if node.port == port)
+            self.assertNotIn(master, visited)
+            visited.add(master)
+            self.wait_for_writes([master], FAILOVER_S)
+        self.assertEqual(self.master.reply("SET", "new", "connection"), "+OK\r\n")
+
+    def test_a_drill_that_is_refused(self):
+        def refusal(name="mymaster"):
+            return self.master.reply("SENTINEL", "FAILOVER", name).strip()
+
+        self.assertEqual(refusal("other"), "-ERR No such master with that name")
+        for node in self.others:
+            node.kill()
+        self.nodes.wait(lambda: "NOQUORUM" in self.master.reply("SENTINEL", "CKQUORUM", "mymaster"),
+                        "the other nodes are suspect", FAILOVER_S)
+        self.assertEqual(refusal(), "-NOGOODSLAVE No suitable replica to promote")
+        self.master.call("CONFIG", "SET", "cluster-client-mode", "slots")
+        self.assertIn("needs cluster-client-mode any", refusal())
+        self.master = self.cluster(0, "--partitions", "1").start(1)
+        self.assertIn("with one partition", refusal())
 
 
 del ClusterTest

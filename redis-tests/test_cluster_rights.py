@@ -77,6 +77,7 @@ class Rules(ClusterTest):
     def test_a_door_that_is_shut_stays_so_when_all_nodes_start_again(self):
         cluster = self.cluster(3)
         cluster.nodes[0].call("SET", "kept", "1")
+        self.assertIn("none is needed", cluster.nodes[0].reply("ACL", "SAVE"))
         cluster.nodes[1].call("ACL", "SETUSER", BOSS[0], "on", ">" + BOSS[1], "~*", "&*", "+@all")
         cluster.nodes[1].call("ACL", "SETUSER", "default", "off")
         for node in cluster.nodes:

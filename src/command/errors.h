@@ -555,14 +555,6 @@ inline constexpr std::string_view kNoLinks =
 inline constexpr std::string_view kNothingToCorrupt =
     "ERR the key does not exist on this node. RING KEY shows the nodes that hold its partition";
 
-inline constexpr std::string_view kNoSuchMaster = "ERR No such master with that name";
-
-[[nodiscard]] inline std::string no_quorum(size_t usable) {
-  return "NOQUORUM " + std::to_string(usable) +
-         " usable Sentinels. Not enough available Sentinels to reach the specified quorum for this "
-         "master. Not enough available Sentinels to reach the majority and authorize a failover";
-}
-
 inline constexpr std::string_view kDebugInTransaction =
     "ERR this DEBUG command can't run in a script that spans partitions";
 inline constexpr std::string_view kSequencedTooLarge =
@@ -726,6 +718,8 @@ inline constexpr std::string_view kNoAclFile =
     "ERR This Redis instance is not configured to use an ACL file. You may want to specify users "
     "via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis "
     "configuration file set) in order to store users in the Redis configuration.";
+inline constexpr std::string_view kUsersAreInMap =
+    "ERR there is no ACL file, and none is needed: the cluster has stored its users already";
 inline constexpr std::string_view kAclNotSaved =
     "ERR There was an error trying to save the ACLs. Please check the server logs for more "
     "information";

@@ -7,6 +7,7 @@
 #include "cluster/member/member.h"
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/degraded.h"
+#include "cluster/topology/failover_drill.h"
 #include "cluster/topology/tls_ports.h"
 #include "command/errors.h"
 #include "server/connection/connections.h"
@@ -46,8 +47,15 @@ void ClientFailover::update(bool is_isolated) {
   const bool is_unfit = topology::is_degraded(cluster.map(), cluster.number());
   was_master_ = is_master || (was_master_ && (is_unfit || is_isolated || !cluster.has_lease()));
   Reason reason = was_master_ && !is_master && is_unfit ? Reason::replaced : Reason::none;
+  const std::string_view drill =
+      topology::drill_for(cluster.map(), cluster.number(), cluster.boot());
+  const bool is_new_drill = !drill.empty() && drill != drill_;
+  if (is_new_drill) drill_ = drill;
+  // A drill lasts until the role returns, or until this node has a reason of its own.
+  const bool is_drill = is_new_drill || reason_ == Reason::drill;
+  if (is_drill && !is_master && reason == Reason::none) reason = Reason::drill;
   if (is_isolated) reason = Reason::isolated;
-  updates_ = std::exchange(reason_, reason) == reason ? updates_ + 1 : 0;
+  updates_ = std::exchange(reason_, reason) == reason && !is_new_drill ? updates_ + 1 : 0;
   const bool is_due = updates_ == 0 || (is_isolated && updates_ % kUpdatesPerGracePeriod == 0);
   if (!is_active() || !is_due) return;
   const std::vector<Session*> sessions = connections_.clients().all();
@@ -57,8 +65,11 @@ void ClientFailover::update(bool is_isolated) {
 }
 
 bool ClientFailover::must_leave(const Session& session) const {
-  if (session.id() > cutoff_ || !depends_on_majority(session)) return false;
+  if (session.id() > cutoff_) return false;
   if (session.is_inner || session.stream().is_http() || session.is_subscribed()) return false;
+  // Redis Sentinel also disconnects all clients of the former master.
+  if (reason_ == Reason::drill) return true;
+  if (!depends_on_majority(session)) return false;
   if (reason_ == Reason::isolated && runtime_.cluster()->has_lease()) return false;
   // A client without a library name may be unable to reconnect. It is closed only where it gets no
   // service, and where discovery may have sent it.
@@ -76,8 +87,8 @@ bool ClientFailover::disconnect(Session& session, const command::Command& comman
                        raw(session.id()));
   // The cluster client of node-redis reloads the topology after a redirect, but not after a
   // connection loss. Its standalone client fails the command in both cases.
-  const bool is_announced =
-      was_master_ || runtime_.values().cluster_client_mode == ClusterClientMode::slots;
+  const bool is_announced = was_master_ || reason_ == Reason::drill ||
+                            runtime_.values().cluster_client_mode == ClusterClientMode::slots;
   if (is_announced && session.library_name().starts_with("node-redis")) {
     redirect(session, command, arguments, reply);
   }

@@ -191,7 +191,10 @@ void handle_acl_load(NodeContext& context) {
 void handle_acl_save(NodeContext& context) {
   Modules& node = context.node();
   const std::string path = acl_path(node.runtime.values());
-  if (path.empty()) return context.reply().error(errors::kNoAclFile);
+  if (path.empty()) {
+    const bool is_in_cluster = node.runtime.cluster() != nullptr;
+    return context.reply().error(is_in_cluster ? errors::kUsersAreInMap : errors::kNoAclFile);
+  }
   std::string text;
   for (const auto& [name, user] : node.exec.rights().users()) text += access::line_of(*user) + '\n';
   const Status written = node.runtime.edge().replace_file(path, text);

@@ -1,4 +1,4 @@
-// Command table rows of SENTINEL: only the subcommands that applications use to find their server.
+// Command table rows of SENTINEL: the subcommands for service discovery and failover drills.
 #include <array>
 
 #include "command/row_parts.h"
@@ -48,6 +48,13 @@ constexpr CommandSpec sentinel_help() {
   return row;
 }
 
+constexpr CommandSpec sentinel_failover() {
+  CommandSpec row = about_master("FAILOVER", "2.8.4", "Makes another node the master, as a drill.",
+                                 &unless_standalone<handle_sentinel_failover>);
+  row.flags = admin | noscript | no_multi;
+  return row;
+}
+
 constexpr CommandSpec sentinel_slaves() {
   CommandSpec row = about_master("SLAVES", "2.8.0", "The old name of SENTINEL REPLICAS.",
                                  &unless_standalone<handle_sentinel_replicas>);
@@ -59,6 +66,7 @@ constexpr CommandSpec sentinel_slaves() {
 constexpr auto kSentinelSubcommands = std::to_array<CommandSpec>({
     about_master("CKQUORUM", "2.8.4", "Tells whether a majority of the nodes lives.",
                  &unless_standalone<handle_sentinel_ckquorum>),
+    sentinel_failover(),
     about_master("GET-MASTER-ADDR-BY-NAME", "2.8.4", "Returns the address of the master.",
                  &unless_standalone<handle_sentinel_get_master_address>),
     sentinel_help(),

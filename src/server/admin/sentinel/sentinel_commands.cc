@@ -6,9 +6,13 @@
 #include <string_view>
 
 #include "cluster/member/member.h"
-#include "command/errors.h"
+#include "cluster/topology/client_master.h"
+#include "cluster/topology/degraded.h"
+#include "cluster/topology/failover_drill.h"
 #include "command/help.h"
+#include "command/sentinel_errors.h"
 #include "server/admin/cluster/cluster_commands.h"
+#include "server/admin/map/map_changes.h"
 #include "server/admin/modules.h"
 #include "server/admin/sentinel/master_queries.h"
 #include "server/admin/sentinel/sentinel_replies.h"
@@ -44,6 +48,20 @@ void reply_named(NodeContext& context, void (*write)(resp::ReplyWriter&, const C
   const std::optional<ClusterView> view = named_view(context);
   if (!view) return context.reply().error(command::errors::kNoSuchMaster);
   write(context.reply(), *view);
+}
+
+// Returns the next healthy member after the master, so that repeated drills visit every node.
+NodeNumber next_master(const member::Member& cluster, NodeNumber master) {
+  NodeNumber lowest = topology::kNoNode;
+  for (const topology::Member& member : cluster.map().members) {
+    const bool is_fit = member.state == topology::MemberState::up && !member.departs &&
+                        !topology::is_degraded(cluster.map(), member.number) &&
+                        (member.number == cluster.number() || cluster.is_well(member.number));
+    if (!is_fit || member.number == master) continue;
+    if (member.number > master) return member.number;
+    if (lowest == topology::kNoNode) lowest = member.number;
+  }
+  return lowest;
 }
 
 }  // namespace
@@ -89,12 +107,35 @@ void handle_sentinel_replicas(NodeContext& context) { reply_named(context, &writ
 
 void handle_sentinel_ckquorum(NodeContext& context) { reply_named(context, &write_quorum); }
 
+void handle_sentinel_failover(NodeContext& context) {
+  namespace errors = command::errors;
+  if (!named_view(context)) return context.reply().error(errors::kNoSuchMaster);
+  const member::Member& cluster = *context.node().runtime.cluster();
+  const NodeNumber master = sole_master(context.node());
+  if (master == topology::kNoNode) return context.reply().error(errors::kEveryNodeIsMaster);
+  if (cluster.map().partitions.size() == 1) return context.reply().error(errors::kMasterIsPrimary);
+  const NodeNumber next = next_master(cluster, master);
+  if (next == topology::kNoNode) return context.reply().error(errors::kNoGoodReplica);
+  using Change = std::optional<topology::MapChange>;
+  // The role moves first, so that a disconnected client finds the new master.
+  change_map(context, {[next](const topology::ClusterMap& map) -> Change {
+                         return topology::record_client_master(map, next);
+                       },
+                       [master](const topology::ClusterMap& map) -> Change {
+                         const topology::Member* const former = map.find(master);
+                         if (former == nullptr) return std::nullopt;
+                         return topology::record_drill(map, *former);
+                       }});
+}
+
 void handle_sentinel_myid(NodeContext& context) { handle_cluster_myid(context); }
 
 void handle_sentinel_help(NodeContext& context) {
   static constexpr auto kLines = std::to_array<std::string_view>({
       "CKQUORUM <master-name>",
       "    Whether a majority of the nodes lives.",
+      "FAILOVER <master-name>",
+      "    Make another node the master, and disconnect the clients of the old one.",
       "GET-MASTER-ADDR-BY-NAME <master-name>",
       "    Host and port of the master. Any other node serves all data, too.",
       "MASTER <master-name>",

@@ -13,6 +13,7 @@ class NodeContext;
 [[nodiscard]] bool refuse_sentinel_as_standalone(NodeContext& context);
 
 void handle_sentinel_ckquorum(NodeContext& context);
+void handle_sentinel_failover(NodeContext& context);
 void handle_sentinel_get_master_address(NodeContext& context);
 void handle_sentinel_help(NodeContext& context);
 void handle_sentinel_master(NodeContext& context);

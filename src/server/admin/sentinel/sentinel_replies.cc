@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "command/errors.h"
+#include "command/sentinel_errors.h"
 
 namespace quoris::server {
 namespace {

@@ -1,0 +1,23 @@
+// The error texts of SENTINEL. They are Redis Sentinel's where it has the same error.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+namespace quoris::command::errors {
+
+inline constexpr std::string_view kNoSuchMaster = "ERR No such master with that name";
+inline constexpr std::string_view kNoGoodReplica = "NOGOODSLAVE No suitable replica to promote";
+inline constexpr std::string_view kEveryNodeIsMaster =
+    "ERR every node reports itself as the master; a failover needs cluster-client-mode any";
+inline constexpr std::string_view kMasterIsPrimary =
+    "ERR with one partition the master is the primary; restart that node to force a failover";
+
+[[nodiscard]] inline std::string no_quorum(size_t usable) {
+  return "NOQUORUM " + std::to_string(usable) +
+         " usable Sentinels. Not enough available Sentinels to reach the specified quorum for this "
+         "master. Not enough available Sentinels to reach the majority and authorize a failover";
+}
+
+}  // namespace quoris::command::errors
