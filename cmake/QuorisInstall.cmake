@@ -15,6 +15,17 @@ install(FILES ${CMAKE_BINARY_DIR}/quoris.1 scripts/package.d/quoris-backup.1
         DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES README.md CHANGELOG.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
+# The sources are not installed, so links to them become plain text. README.md and CHANGELOG.md,
+# which the pattern skips by their initials, are installed.
+install(CODE "set(manual \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_DOCDIR}\")")
+install(CODE [=[
+  file(GLOB pages "${manual}/docs/*.md")
+  foreach(page IN LISTS pages)
+    file(READ "${page}" text)
+    string(REGEX REPLACE "\\[([^][]*)\\]\\(\\.\\./[^RC)][^)]*\\)" "\\1" text "${text}")
+    file(WRITE "${page}" "${text}")
+  endforeach()
+]=])
 install(FILES scripts/package.d/quoris.bash RENAME quoris
         DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
 install(FILES scripts/package.d/quoris.conf scripts/package.d/quoris.service

@@ -4,7 +4,9 @@ The clone has the program that is tested instead of one of its own: only its rul
 are looked at, and nothing is compiled.
 """
 
+import glob
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -77,6 +79,13 @@ class Installed(ClusterTest):
         offered = run("bash", "-c", complete, "bash",
                       self.path("share/bash-completion/completions/quoris"), program)
         self.assertIn("--port", offered.split())
+
+    def test_the_manual_links_only_to_installed_files(self):
+        folder = self.path("share/doc/quoris/docs")
+        for page in glob.glob(os.path.join(folder, "*.md")):
+            with open(page, encoding="utf-8") as file:
+                for target in re.findall(r"\]\((\.\./[^)#]*)", file.read()):
+                    self.assertTrue(os.path.exists(os.path.join(folder, target)), (page, target))
 
     def test_one_node_with_the_settings_of_the_example(self):
         with open(self.path("share/doc/quoris/examples/quoris.conf"), encoding="utf-8") as file:

@@ -222,11 +222,17 @@ class Settings(unittest.TestCase):
         self.assertEqual(os.stat(path).st_gid, group.gr_gid)
 
     def test_a_secret_from_a_file_and_a_share_of_the_memory(self):
-        server = self.start(QUORIS_PRIMARYAUTH_FILE=self.file("secret", "hush\n"),
+        server = self.start(QUORIS_PRIMARYAUTH_FILE=self.file("secret", "\ufeffhush\r\n"),
                             QUORIS_MAXMEMORY="50%")
         self.assertEqual(self.setting(server, "masterauth"), "hush")
         memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
         self.assertIn(int(self.setting(server, "maxmemory")), range(1 << 20, memory // 2 + 1))
+
+    def test_io_threads_points_to_several_nodes(self):
+        for threads in (1, 4):
+            path = self.file("threads.conf", f"io-threads {threads}")
+            status, output = self.run_to_end("check-config", path)
+            self.assertEqual((status, "Several nodes per host" in output), (0, threads > 1), output)
 
     def test_debians_redis_conf_starts_in_the_foreground(self):
         path = os.path.join(PEERS, "../root/etc/redis/redis.conf")

@@ -47,7 +47,7 @@ class TreeBuilder {
 
   bool parse_error(size_t position, const std::string& /*token*/,
                    const nlohmann::detail::exception& /*error*/) {
-    error_ = fmt::format("no JSON: byte {} of the body doesn't fit", position);
+    error_ = fmt::format("invalid JSON: syntax error at byte {} of the body", position);
     return false;
   }
 

@@ -209,7 +209,9 @@ RequestParser::Event RequestParser::parse_lines(bool is_empty_line) {
 
 RequestParser::Event RequestParser::finish_head() {
   if (request_.headers.size() > kHeadersMax) return fail(431, "too many headers");
-  if (!is_valid_target(request_.target)) return fail(400, "malformed request target");
+  if (!is_valid_target(request_.target)) {
+    return fail(400, "malformed request target; percent-encode spaces and non-ASCII characters");
+  }
   if (!has_unambiguous_headers(request_)) {
     return fail(400, "Host, Content-Length or Transfer-Encoding is missing, repeated or invalid");
   }

@@ -1,4 +1,5 @@
 // URLs on a command line: redis[s]://[[USER:]PASSWORD@]HOST[:PORT][/0], as redis-cli reads them.
+// valkey[s]:// means the same.
 #include <charconv>
 #include <optional>
 
@@ -64,8 +65,8 @@ Result<std::vector<std::string>> expand_urls(std::span<const std::string> words)
   for (size_t i = 0; i < words.size(); ++i) {
     const std::string_view word = words[i];
     if (word == "--user" || word == "--password") ++i;
-    const bool is_tls = word.starts_with("rediss://");
-    if (!is_tls && !word.starts_with("redis://")) continue;
+    const bool is_tls = word.starts_with("rediss://") || word.starts_with("valkeys://");
+    if (!is_tls && !word.starts_with("redis://") && !word.starts_with("valkey://")) continue;
     if (uses_tls.value_or(is_tls) != is_tls)
       return url_error("redis:// and rediss:// can't be mixed");
     uses_tls = is_tls;

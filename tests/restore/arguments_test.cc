@@ -47,6 +47,8 @@ TEST_CASE("arguments: a URL stands for an address and flags", "[restore]") {
   CHECK(*expand_urls(Words{"redis://:word@h:1/"}) == Words{"--password", "word", "h:1"});
   CHECK(*expand_urls(Words{"redis://word@h"}) == Words{"--password", "word", "h:6379"});
   CHECK(*expand_urls(Words{"--password", "redis://x"}) == Words{"--password", "redis://x"});
+  CHECK(*expand_urls(Words{"valkey://h"}) == Words{"h:6379"});
+  CHECK(*expand_urls(Words{"valkeys://h"}) == Words{"--tls", "h:6379"});
   CHECK_FALSE(expand_urls(Words{"redis://a", "rediss://b"}));
   for (const char* url :
        {"redis://", "redis://ann:secret", "redis://secret@h/3", "redis://secret%4@h",

@@ -30,8 +30,15 @@ void read_secret_file(Assignment& assignment, std::span<const Assignment> all,
     assignment.problem = text.error().message;
     return;
   }
+  if (text_file::is_utf16(*text)) {
+    assignment.problem = text_file::kUtf16Problem;
+    return;
+  }
+  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+  const std::string secret =
+      text->substr(text->starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
   assignment.name = row->name;
-  assignment.words = {text->substr(0, text->find_last_not_of("\r\n") + 1)};
+  assignment.words = {secret.substr(0, secret.find_last_not_of("\r\n") + 1)};
   // An empty secret would turn authentication off.
   assignment.problem = assignment.words.front().empty() ? "the file is empty" : "";
 }

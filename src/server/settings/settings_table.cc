@@ -167,6 +167,15 @@ Status Settings::apply_all(std::span<const Assignment> assignments) {
     warnings_.push_back(fmt::format("settings of Redis that change nothing here: {}",
                                     fmt::join(without_effect, ", ")));
   }
+  const auto asks_for_threads = [](const Assignment& each) {
+    return equals_ignoring_case(each.name, "io-threads") && each.words.size() == 1 &&
+           parse_int64(each.words.front()).value_or(0) > 1;
+  };
+  if (std::ranges::any_of(assignments, asks_for_threads)) {
+    warnings_.emplace_back(
+        "io-threads is ignored: a node runs its commands on one thread. To use more cores, run "
+        "several nodes on this machine; see \"Several nodes per host\" in docs/install.md");
+  }
   if (refused == 0) return ok();
   if (refused > kComplaintsMax) {
     complaints.push_back(fmt::format("and {} more", refused - kComplaintsMax));

@@ -170,7 +170,7 @@ TEST_CASE("config file: what changes nothing here is one warning, what it relies
           "[config]") {
   Settings settings{command_table()};
   REQUIRE(
-      settings.apply_all(parse("rdbcompression yes\nsocket-mark-id 0\nio-threads 4\n"
+      settings.apply_all(parse("rdbcompression yes\nsocket-mark-id 0\nio-threads 1\n"
                                "rdbcompression no\ncluster-enabled no\ntimeout 5\n")));
   CHECK(settings.warnings() ==
         std::vector<std::string>{"settings of Redis that change nothing here: rdbcompression, "

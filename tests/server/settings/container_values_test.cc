@@ -61,6 +61,8 @@ TEST_CASE("container values: an unusable secret file prevents the start", "[sett
   const std::string variable = "QUORIS_REQUIREPASS_FILE=/secret";
   const Files files = {{"/secret", "two words \r\n"}};
   CHECK(started("requirepass", {variable}, files) == "two words ");
+  CHECK(started("requirepass", {variable}, {{"/secret", "\xEF\xBB\xBFword\r\n"}}) == "word");
+  CHECK(started("requirepass", {variable}, {{"/secret", "\xFF\xFEw"}}) == "refused");
   CHECK(started("requirepass", {variable}) == "refused");
   CHECK(started("requirepass", {variable}, {{"/secret", "\n"}}) == "refused");
   CHECK(started("requirepass", {variable, "QUORIS_REQUIREPASS=x"}, files) == "refused");
