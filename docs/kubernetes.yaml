@@ -42,20 +42,7 @@ metadata:
   name: quoris-start
 data:
   start: |
-    # Starts a node. All join the others, but for node 0 when there is no cluster yet: it founds one.
-    # With an empty volume it can't know, so it asks the others for some seconds first.
-    is_member() {
-      timeout 1 bash -c 'exec 3<>"/dev/tcp/$0/8080" &&
-        printf "GET /health/ready HTTP/1.1\r\nHost: $0\r\nConnection: close\r\n\r\n" >&3 &&
-        answer=$(cat <&3) && [[ $answer == HTTP/* && $answer != *"has not joined"* ]]' "$1" 2>/dev/null
-    }
-    founds() {
-      [ "$QUORIS_NODE_ID" = quoris-0 ] && [ ! -e quoris.cluster ] && [ ! -e former ] || return 1
-      for _ in 1 2 3 4 5; do
-        if is_member quoris-1.quoris-nodes || is_member quoris-2.quoris-nodes; then return 1; fi
-        sleep 1
-      done
-    }
+    # Starts a node. The script is needed only for volumes that are reused after scaling down.
     # Moves the files of a former member below former/, so that the pod joins as a new node.
     # The marker goes last: an interrupted move continues at the next start.
     set_aside() {
@@ -79,7 +66,6 @@ data:
       set_aside quoris.removed
     fi
     echo "$POD_UID" >last-pod || true  # a full volume must not prevent the start
-    if founds; then unset QUORIS_SEED; fi
     exec quoris
 ---
 apiVersion: apps/v1
@@ -109,15 +95,13 @@ spec:
         runAsGroup: 6379
         fsGroup: 6379
         seccompProfile: {type: RuntimeDefault}
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: topology.kubernetes.io/zone
-                labelSelector:
-                  matchLabels: {app: quoris}
+      # If you have three zones, set DoNotSchedule to enforce the first rule.
       topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: quoris}
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
@@ -140,10 +124,10 @@ spec:
             - {name: QUORIS_ANNOUNCE_HOST, value: $(QUORIS_NODE_ID).quoris-nodes.$(POD_NAMESPACE).svc}
             - {name: QUORIS_CLUSTER_PORT, value: "16379"}
             - {name: QUORIS_SEED, value: "quoris-0.quoris-nodes:16379 quoris-1.quoris-nodes:16379 quoris-2.quoris-nodes:16379"}
-            # A new cluster serves no data until three nodes hold their replicas.
+            # The seeds create a cluster if none of them has one.
             - {name: QUORIS_BOOTSTRAP_EXPECT, value: "3"}
             - {name: QUORIS_HTTP_PORT, value: "8080"}
-            - {name: QUORIS_MAXMEMORY, value: 3gb}
+            - {name: QUORIS_MAXMEMORY, value: "75%"} # of the memory limit
             - name: QUORIS_REQUIREPASS
               valueFrom: {secretKeyRef: {name: quoris, key: password}}
             - name: QUORIS_CLUSTER_SECRET
@@ -184,3 +168,64 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 20Gi}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: quoris-backups
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: {storage: 20Gi}
+---
+# A nightly backup of the whole cluster.
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: quoris-backup
+spec:
+  schedule: "0 3 * * *"
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 3
+      template:
+        metadata:
+          labels: {app: quoris-backup}
+        spec:
+          restartPolicy: Never
+          enableServiceLinks: false
+          automountServiceAccountToken: false
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 6379
+            runAsGroup: 6379
+            fsGroup: 6379
+            seccompProfile: {type: RuntimeDefault}
+          containers:
+            - name: backup
+              image: quoris:0.3.0
+              workingDir: /backups
+              command:
+                - bash
+                - -ec
+                - |
+                  # A backup gets its name once it is verified. The newest seven are kept.
+                  rm -rf incomplete
+                  quoris backup --from "$SOURCE" incomplete
+                  quoris check incomplete
+                  mv -T incomplete "backup-$(date -u +%Y%m%dT%H%M%SZ)"
+                  printf '%s\n' backup-* | head -n -7 | xargs -r rm -r
+              env:
+                - {name: SOURCE, value: "quoris:6379"}
+                - name: REDISCLI_AUTH
+                  valueFrom: {secretKeyRef: {name: quoris, key: password}}
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: {drop: [ALL]}
+              volumeMounts:
+                - {name: backups, mountPath: /backups}
+          volumes:
+            - name: backups
+              persistentVolumeClaim: {claimName: quoris-backups}

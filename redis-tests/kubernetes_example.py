@@ -24,18 +24,24 @@ class Example:
         self.container = parts["StatefulSet"]["spec"]["template"]["spec"]["containers"][0]
         self.command = self.container["command"]
         self.start_script = parts["ConfigMap"]["data"]["start"]
+        job = parts["CronJob"]["spec"]["jobTemplate"]["spec"]
+        self.backup_container = job["template"]["spec"]["containers"][0]
 
-    def environment(self, name, uid):
-        """The variables of a pod. As in Kubernetes, $(NAME) refers to earlier variables only."""
-        fields = {"metadata.name": name, "metadata.namespace": NAMESPACE, "metadata.uid": uid,
-                  "metadata.labels['topology.kubernetes.io/zone']": ""}
-        variables = {}
-        for entry in self.container["env"]:
-            if "value" in entry:
-                value = re.sub(r"\$\((\w+)\)", lambda match: variables[match[1]], entry["value"])
-            elif "fieldRef" in entry["valueFrom"]:
-                value = fields[entry["valueFrom"]["fieldRef"]["fieldPath"]]
-            else:
-                value = SECRET
-            variables[entry["name"]] = value
-        return variables
+    def environment(self, name, uid, zone=""):
+        return variables_of(self.container, {
+            "metadata.name": name, "metadata.namespace": NAMESPACE, "metadata.uid": uid,
+            "metadata.labels['topology.kubernetes.io/zone']": zone})
+
+
+def variables_of(container, fields):
+    """As in Kubernetes, $(NAME) refers to earlier variables only."""
+    variables = {}
+    for entry in container["env"]:
+        if "value" in entry:
+            value = re.sub(r"\$\((\w+)\)", lambda match: variables[match[1]], entry["value"])
+        elif "fieldRef" in entry["valueFrom"]:
+            value = fields[entry["valueFrom"]["fieldRef"]["fieldPath"]]
+        else:
+            value = SECRET
+        variables[entry["name"]] = value
+    return variables

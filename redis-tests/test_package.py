@@ -244,10 +244,6 @@ class TestPackageCluster(PackageTest):
         self.is_healthy(pods[0])
 
         # An empty volume: the others have the cluster, so none is founded.
-        try:
-            run(*pods[1].place.command, "bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/8080")
-        except AssertionError:
-            self.skipTest("the program serves no HTTP: a pod can't find out whether others serve")
         self.assertEqual(pods[0].stop(), 0)
         shutil.rmtree(self.machine.path("/tmp/data-quoris-0"))
         start(pods[0])
