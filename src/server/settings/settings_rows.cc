@@ -521,14 +521,6 @@ constexpr SettingRow kRows[] = {
      .help = "Name of the cluster to create or join. Nodes with another name are refused, so a "
              "wrong `seed` cannot mix two clusters. Empty: a member keeps its stored name, and a "
              "new node uses `quoris`."},
-    {.name = "cluster-secret",
-     .group = SettingGroup::cluster,
-     .flags = not_in_redis | immutable | sensitive,
-     .kind = Text{.field = &V::cluster_secret, .rule = Text::Rule::line},
-     .help = "Shared secret with which nodes authenticate each other; it is never sent. Empty: "
-             "anyone who can reach the cluster port may join. Flags are visible in `ps`, so "
-             "prefer the config file or `QUORIS_CLUSTER_SECRET`. The secret is saved in the data "
-             "directory."},
     {.name = "seed",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable | multi_word | adds_up,
@@ -536,9 +528,11 @@ constexpr SettingRow kRows[] = {
                     .format = &special::format_seeds,
                     .lines = &special::seed_lines,
                     .allowed = "up to 64 of `host:port` or `[IPv6 address]:port`"},
-     .help = "Cluster addresses of nodes in the cluster to join. One is enough, and a node that "
-             "has joined needs none. A seed that is down is retried until it is up. For several "
-             "seeds, list them or repeat the flag."},
+     .help =
+         "Cluster addresses of nodes in the cluster to join. One is enough, and a node that "
+         "has joined needs none. A seed that is down is retried until it is up. For several "
+         "seeds, list them or repeat the flag. With `bootstrap-expect`, seeds that all have the "
+         "same list create a new cluster."},
     {.name = "announce-host",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable,
@@ -593,8 +587,9 @@ constexpr SettingRow kRows[] = {
      .flags = not_in_redis | in_map,
      .kind = Integer{.field = &V::bootstrap_expect, .low = 0, .high = topology::kNodeNumberMax},
      .help = "Number of members that must hold their replicas before a new cluster serves data. "
-             "Until then data commands get `-LOADING`; afterwards the setting has no effect. The "
-             "first node sets it, and CONFIG SET changes it. 0 or 1: the first node is enough."},
+             "Until then data commands get `-LOADING`; afterwards the setting has no effect. It "
+             "also lets the nodes in `seed` create a cluster if none of them has one. CONFIG SET "
+             "changes it. 0 or 1: the first node is enough."},
     {.name = "min-replicas-to-write",
      .alias = "min-slaves-to-write",
      .group = SettingGroup::cluster,
@@ -781,6 +776,7 @@ std::span<const SettingRow> setting_rows() {
     place = std::ranges::find(all, SettingGroup::monitoring, &SettingRow::group);
     all.insert(place, command_log_rows().begin(), command_log_rows().end());
     insert_before("repl-backlog-size", sequencer_rows());
+    insert_before("seed", secret_rows());
     return all;
   }();
   return rows;

@@ -39,6 +39,7 @@ extern const ScenarioRow kRenamesScenario;
 extern const ScenarioRow kRenewedTtlsScenario;
 extern const ScenarioRow kReplicaofScenario;
 extern const ScenarioRow kRoundTripsScenario;
+extern const ScenarioRow kSameSeedsScenario;
 extern const ScenarioRow kSecondFounderScenario;
 extern const ScenarioRow kShortLivedKeysScenario;
 extern const ScenarioRow kSlotOrderScenario;
@@ -96,6 +97,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kRenewedTtlsScenario,           //
       &kReplicaofScenario,             //
       &kRoundTripsScenario,            //
+      &kSameSeedsScenario,             //
       &kSecondFounderScenario,         //
       &kShortLivedKeysScenario,        //
       &kSlotOrderScenario,             //
