@@ -4,7 +4,7 @@ import itertools
 import unittest
 
 from cluster import Cluster
-from harness import quoris_is_oracle, wait_until
+from harness import quoris_is_oracle, start_quoris, wait_until
 from resp import encode
 
 DELAY_MS = 50
@@ -93,6 +93,53 @@ class ThreeNodes(unittest.TestCase):
         writes = (["DEL"], ["UNLINK"], ["EVAL", "redis.call('SET', KEYS[1], 1)", 1],
                   ["RPUSH", "job"], ["ZADD", 1, "job"], ["XADD", "*", "job", 1])
         self.assertEqual([one[0] for one in writes if self.overtakes_with_key(producer, *one)], [])
+
+    # --- commands of the client's node ----------------------------------------------------------
+
+    def slow_down(self):
+        self.entrance.call("FAULT", "DELAY", DELAY_MS, "TO", self.far.name)
+        self.addCleanup(self.entrance.call, "FAULT", "CLEAR")
+
+    def test_migrate_moves_what_a_held_write_has_written(self):
+        target = start_quoris()
+        self.addCleanup(target.stop)
+        slow, key = self.key_at(self.far), self.key_at(self.near)
+        producer = self.connect(self.entrance)
+        producer.call("RPUSH", key, "old")
+        self.slow_down()
+        producer.pipeline([("SET", slow, 1), ("RPUSH", key, "new"),
+                           ("MIGRATE", "127.0.0.1", target.port, key, 0, 5000)])
+        self.assertEqual(producer.call("EXISTS", key), 0)
+        self.assertEqual(self.connect(target).call("LRANGE", key, 0, -1), [b"old", b"new"])
+
+    def test_a_function_is_deleted_after_the_transaction_that_calls_it(self):
+        producer = self.connect(self.entrance)
+        library = "#!lua name=short\nredis.register_function('one', function() return 1 end)"
+        producer.call("FUNCTION", "LOAD", library)
+        slow, key = self.key_at(self.far), self.key_at(self.near)
+        wait_until(lambda: not producer.ask("FCALL", "one", 0).is_error, "the function is known")
+        self.slow_down()
+        replies = producer.pipeline([
+            ("SET", slow, 1), ("MULTI",), ("FCALL", "one", 1, key), ("SET", slow, 2), ("EXEC",),
+            ("FUNCTION", "DELETE", "short")])
+        self.assertEqual(replies[-2].plain(), [1, b"OK"])
+
+    def test_client_kill_drops_the_rest_of_a_held_pipeline(self):
+        producer, killer = self.connect(self.entrance), self.connect(self.entrance)
+        counter, other = self.key_at(self.far), self.key_at(self.near)
+        client_id = producer.call("CLIENT", "ID")
+        self.slow_down()
+        # ZUNIONSTORE can't run at the sequencer, so each round waits for the one before it.
+        one_round = [("MULTI",), ("INCR", counter), ("INCR", other), ("EXEC",),
+                     ("ZUNIONSTORE", "{z}to", 1, "{z}from")]
+        producer.send_raw(b"".join(map(encode, one_round * 100)))
+        wait_until(lambda: killer.call("GET", counter) is not None, "the pipeline has begun")
+        killer.call("CLIENT", "KILL", "ID", client_id)
+        wait_until(lambda: int(self.entrance.info("replication")["open_requests"]) == 0,
+                   "the pipeline has ended")
+        rounds = killer.call("MGET", counter, other)
+        self.assertEqual(rounds[0], rounds[1])
+        self.assertLess(int(rounds[0]), 100)
 
     # --- atomic writes --------------------------------------------------------------------------
 

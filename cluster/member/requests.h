@@ -41,9 +41,10 @@ class Requests {
   // Calls `wake` at the end of a turn, once the connection's next command may start.
   void await(uint64_t connection, const OrderedWork& work, std::function<void()> wake);
 
-  // Adds a command to its connection's open work, until close(), or for a plan until forget(). `resume` is called at the end of a
-  // turn. A message gets `done` when it may be published, or `refused` if it must fail. A split read
-  // gets `done` when it may use its responses, or `refused` if it must be sent again.
+  // Adds a command to its connection's open work, until close(), or for a plan until forget().
+  // `resume` is called at the end of a turn. A message gets `done` when it may be published, or
+  // `refused` if it must fail. A split read gets `done` when it may use its responses, or `refused`
+  // if it must be sent again.
   [[nodiscard]] Ticket open(uint64_t connection, const OrderedWork& work, Ended&& resume = {});
   // Called when a split read has all its responses.
   void note_answered(Ticket split_read);

@@ -1,8 +1,9 @@
 // StandaloneKeys: the keys that this node held before the cluster began to share data.
 //
 // They are kept in a database that no command sees. The server sends them to their primaries in
-// slices, as whole-value writes (cluster/data/hints/whole_writes.h) with their original versions, and
-// deletes them here once accepted (server/routing/key_merge.h). Sending a key twice is harmless.
+// slices, as whole-value writes (cluster/data/hints/whole_writes.h) with their original versions,
+// and deletes them here once accepted (server/routing/key_merge.h). Sending a key twice is
+// harmless.
 #pragma once
 
 #include <cstddef>

@@ -2,10 +2,9 @@
 // changed.
 //
 // A directory of a cluster's member holds copies of partitions, and replicas() says where each of
-// them stands (cluster/data/replica/replica_state.h), so that of several directories the newest copy can be
-// taken.
-// Beside them stands what the node owed: writes at ANY that their primaries may not have had yet.
-// Blocks. Errors name the directory.
+// them stands (cluster/data/replica/replica_state.h), so that of several directories the newest
+// copy can be taken. Beside them stands what the node owed: writes at ANY that their primaries may
+// not have had yet. Blocks. Errors name the directory.
 #pragma once
 
 #include <cstdint>

@@ -1,8 +1,8 @@
 // Which directory a partition is restored from: the one whose copy is the newest.
 //
 // Copies are prefixes of what primaries did, so the one at the highest place has all that the
-// others have (cluster/data/replica/replica_state.h). One that was being made when the directory was copied
-// is no prefix, and counts only if there is no other. Pure.
+// others have (cluster/data/replica/replica_state.h). One that was being made when the directory
+// was copied is no prefix, and counts only if there is no other. Pure.
 #pragma once
 
 #include <cstddef>

@@ -21,10 +21,10 @@ class Rooms(unittest.TestCase):
         self.addCleanup(self.folder.cleanup)
         for path in ("src/base/ids.h", "src/server/node/node.h", "resp/reply_writer.h",
                      "src/store/keyspace.h", "src/sim/env/clock.h",
-                     "cluster/topology/slot.h", "cluster/data/replica/replica.h", "cluster/bus/bus.h",
+                     "cluster/topology/slot.h", "cluster/data/context.h", "cluster/bus/bus.h",
                      "cluster/member/contract/request.h", "cluster/member/member.h"):
             self.write(path, "")
-        self.write("cluster/member/routes.h", '#pragma once\n#include "cluster/data/replica/replica.h"\n')
+        self.write("cluster/member/routes.h", '#pragma once\n#include "cluster/data/context.h"\n')
         self.write("cluster/member/leak.h", '#include "cluster/member/routes.h"\n')
 
     def write(self, path, text):
@@ -56,7 +56,7 @@ class Rooms(unittest.TestCase):
         text = ('#include "cluster/member/contract/request.h"\n#include "cluster/member/member.h"\n'
                 '#include "cluster/topology/slot.h"')
         self.assertEqual(self.includes("src/server/routing/router.cc", text), [])
-        text = '#include "cluster/data/replica/replica.h"\n#include "cluster/bus/bus.h"'
+        text = '#include "cluster/data/context.h"\n#include "cluster/bus/bus.h"'
         self.assertEqual(self.includes("src/server/routing/router.cc", text), [1, 2])
         seen = [rooms.ROOMS[room][0] for room in rooms.ROOMS["routing"][1]]
         self.assertEqual([folder for folder in seen if folder.startswith("cluster/")],

@@ -136,8 +136,8 @@ void ConnectionOrder::join_transactions(Connection& connection) const {
   for (; first != end; ++first) first->work = {.kind = Work::transaction};
 }
 
-// A write behind a held write of the same key takes that one's rank, if it is higher. Otherwise each
-// pair in LPUSH a, LTRIM a, LPUSH b, LTRIM b would wait for the pair before it.
+// A write behind a held write of the same key takes that one's rank, if it is higher. Otherwise
+// each pair in LPUSH a, LTRIM a, LPUSH b, LTRIM b would wait for the pair before it.
 void ConnectionOrder::inherit_rank(Connection& connection, size_t index) {
   Order& own = connection.entries[index].work.order;
   if (own.key == 0 || own.rank == WriteRank::none || own.rank >= WriteRank::push) return;

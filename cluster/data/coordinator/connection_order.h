@@ -1,9 +1,9 @@
 // ConnectionOrder: the one owner of a connection's order across partitions.
 //
-// Each connection has one list of its open work, in the order in which the client sent it. A request
-// is *held* there until the order table (order_table.h) lets it start. From then on its lane
-// (lanes.h) keeps the order within the partition. The server asks the same table before it runs a
-// command, stores a hint or publishes a message.
+// Each connection has one list of its open work, in the order in which the client sent it. A
+// request is *held* there until the order table (order_table.h) lets it start. From then on its
+// lane (lanes.h) keeps the order within the partition. The server asks the same table before it
+// runs a command, stores a hint or publishes a message.
 //
 // A write that ended as uncertain, or was stored as a hint, may still be on its way. Its partition
 // is *unsettled* for that connection, and must answer a probe before work that follows it starts.

@@ -53,8 +53,10 @@ Sequencing sequencing_of(const Session& session, const command::Command& command
   const command::CommandGroup group = command.spec->group;
   if (group == command::CommandGroup::scripting) return Sequencing::if_replicated;
   // A command with several keys may write far more than its arguments, as SUNIONSTORE does.
-  if (!has_one_key(command) && command.spec->split == command::Split::none)
+  if (!has_one_key(command) && command.spec->split == command::Split::none &&
+      group != command::CommandGroup::list) {
     return Sequencing::never;
+  }
   if (command.spec->name == "MOVE") return Sequencing::never;  // it writes the whole value
   return group == command::CommandGroup::string || reads_only_metadata(command)
              ? Sequencing::always

@@ -253,7 +253,8 @@ member::OrderedWork Router::request_work(const Session& session, PartitionIndex 
   member::OrderedWork work{.kind = is_script ? Work::script : Work::request,
                            .partition = partition,
                            .order = order_of(session, command, arguments, key)};
-  // Other requests reach the sequencer only between two transactions, which shows that it is usable.
+  // Other requests reach the sequencer only between two transactions, which shows that it is
+  // usable.
   if (!supports_sequenced_commands() || (session.strict_order && !has_transactions(session))) {
     work.order.sequencing = member::Sequencing::never;
   }
