@@ -41,6 +41,7 @@ void Bus::stop() {
   env_.timers.cancel(tick_timer_);
   for (const auto& [id, held] : held_) env_.timers.cancel(held.timer);
   held_.clear();
+  held_in_order_.clear();
   late_.clear();
   ready_.clear();
   dirty_.clear();
@@ -109,9 +110,8 @@ SendResult Bus::send(PeerId to, LinkKind link, ByteChain& frame) {
 
 SendResult Bus::send(Peer* peer, LinkKind link, ByteChain& frame) {
   if (peer == nullptr) return SendResult::not_open;
-  const SendResult result =
-      faults_.is_active() ? send_by_rule(*peer, link, frame) : put(*peer, link, frame);
-  return result;
+  if (faults_.is_active() || !held_.empty()) return send_by_rule(*peer, link, frame);
+  return put(*peer, link, frame);
 }
 
 SendResult Bus::put(Peer& peer, LinkKind link, ByteChain& frame) {
@@ -141,7 +141,10 @@ SendResult Bus::send_by_rule(Peer& peer, LinkKind link, ByteChain& frame) {
     return SendResult::sent;
   }
   const auto pass = [&](ByteChain& chain, uint64_t delay_us) {
-    if (delay_us == 0) return put(peer, link, chain);
+    if (delay_us == 0) {
+      release_in_order(connection->serial(), fault::Way::outgoing, last_held_);
+      return put(peer, link, chain);
+    }
     ++counters.delayed;
     hold({.peer = peer.id, .link = link, .serial = connection->serial(), .frame = std::move(chain)},
          delay_us);
@@ -160,7 +163,7 @@ SendResult Bus::send_by_rule(Peer& peer, LinkKind link, ByteChain& frame) {
 bool Bus::on_frame(Connection& connection, Words words) {
   Peer* peer = find_peer(*connection.peer());
   QUORIS_ASSERT(peer != nullptr);
-  if (faults_.is_active()) return receive_by_rule(*peer, connection, words);
+  if (faults_.is_active() || held() > 0) return receive_by_rule(*peer, connection, words);
   return deliver(*peer, connection, words);
 }
 
@@ -195,6 +198,11 @@ bool Bus::receive_by_rule(Peer& peer, Connection& connection, Words words) {
   if (verdict.copies > 1) ++counters.duplicated;
   for (uint32_t copy = 0; copy < verdict.copies; ++copy) {
     if (verdict.delay_us[copy] == 0) {
+      if (link != LinkKind::control) {
+        release_in_order(connection.serial(), fault::Way::incoming, last_held_);
+        deliver_late(Serve::all);
+        if (connection.state() == Connection::State::ended) return true;
+      }
       if (!deliver(peer, connection, words)) return false;
       if (connection.state() == Connection::State::ended) return true;
       continue;
@@ -218,8 +226,26 @@ void Bus::hold(Held held, uint64_t delay_us) {
     return;
   }
   const uint64_t id = ++last_held_;
-  held.timer = env_.timers.schedule(delay_us, [this, id] { release_held(id); });
+  if (held.link == LinkKind::control) {
+    held.timer = env_.timers.schedule(delay_us, [this, id] { release_held(id); });
+  } else {
+    const fault::Way way = held.words.empty() ? fault::Way::outgoing : fault::Way::incoming;
+    held_in_order_.emplace(held.serial, way, id);
+    held.timer = env_.timers.schedule(
+        delay_us, [this, serial = held.serial, way, id] { release_in_order(serial, way, id); });
+  }
   held_.emplace(id, std::move(held));
+}
+
+// The data path numbers its frames, and closes a link on which one overtakes another.
+void Bus::release_in_order(uint64_t serial, fault::Way way, uint64_t last_id) {
+  auto next = held_in_order_.lower_bound({serial, way, 0});
+  while (next != held_in_order_.end() && *next <= std::tuple(serial, way, last_id)) {
+    const uint64_t id = std::get<2>(*next);
+    next = held_in_order_.erase(next);
+    env_.timers.cancel(held_.at(id).timer);
+    release_held(id);
+  }
 }
 
 void Bus::release_held(uint64_t id) {

@@ -27,7 +27,9 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "base/env.h"
@@ -255,6 +257,8 @@ class Bus final : public Links, public StreamAcceptor, private ConnectionOwner {
   [[nodiscard]] bool receive_by_rule(Peer& peer, Connection& connection, Words words);
   [[nodiscard]] bool deliver(Peer& peer, Connection& connection, Words words);
   void hold(Held held, uint64_t delay_us);
+  // Releases the messages of a data or bulk connection that are held in one direction, up to an id.
+  void release_in_order(uint64_t serial, fault::Way way, uint64_t last_id);
   void release_held(uint64_t id);
   void deliver_late(Serve serve);
 
@@ -279,6 +283,7 @@ class Bus final : public Links, public StreamAcceptor, private ConnectionOwner {
   std::vector<Connection*> dirty_;
 
   std::map<uint64_t, Held> held_;
+  std::set<std::tuple<uint64_t, fault::Way, uint64_t>> held_in_order_;  // serial, direction, id
   uint64_t last_held_ = 0;
   std::vector<Held> late_;  // incoming, due
 

@@ -431,7 +431,7 @@ Status Replication::on_message(const bus::Sender& from, bus::Words words) {
   auto message = bus::Channel<DataMessages>::decode(from, words);
   if (!message) return message.error();
   if (malformed_from_.erase(from.number) > 0) {
-    return Error{Errc::corrupt, "an earlier TURN message was malformed"};
+    return Error{Errc::corrupt, "an earlier TURN message was lost or malformed"};
   }
   if (has_begun() && missed_.erase(from.number) > 0) {
     return Error{Errc::limit_exceeded, "an earlier TURN message was dropped for lack of memory"};

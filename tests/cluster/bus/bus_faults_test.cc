@@ -71,7 +71,7 @@ TEST_CASE("bus faults: duplicated messages come twice", "[bus]") {
   }
 }
 
-TEST_CASE("bus faults: delayed messages come later, in order without jitter, else not", "[bus]") {
+TEST_CASE("bus faults: delayed data messages come later and in order", "[bus]") {
   for (const uint16_t at : std::initializer_list<uint16_t>{1, 2}) {
     const Run even = send_thousand("DELAY 30", at);
     CHECK(even.records.size() == 1000);
@@ -79,7 +79,7 @@ TEST_CASE("bus faults: delayed messages come later, in order without jitter, els
     CHECK((at == 1 ? even.out.out.delayed : even.in.in.delayed) == 1000);
     const Run uneven = send_thousand("DELAY 30 20", at);
     CHECK(uneven.records.size() == 1000);
-    CHECK_FALSE(std::ranges::is_sorted(uneven.records));
+    CHECK(std::ranges::is_sorted(uneven.records));
   }
   World world;
   world.cluster(2);
@@ -89,6 +89,19 @@ TEST_CASE("bus faults: delayed messages come later, in order without jitter, els
   CHECK(world[2].records.empty());
   world.run_ms(22);
   CHECK(world[2].records.size() == 1);
+}
+
+TEST_CASE("bus faults: no data message overtakes a delayed one after CLEAR", "[bus]") {
+  const uint16_t at = GENERATE(as<uint16_t>(), 1, 2);
+  World world;
+  world.cluster(2);
+  fault(world, at, "DELAY 500");
+  REQUIRE(world[1].record(2, 1) == SendResult::sent);
+  world.run_ms(10);
+  fault(world, at, "CLEAR");
+  REQUIRE(world[1].record(2, 2) == SendResult::sent);
+  world.run_ms(600);
+  CHECK(world[2].records == std::vector<uint64_t>{1, 2});
 }
 
 TEST_CASE("bus faults: the same seed gives the same faults, another one others", "[bus]") {
