@@ -82,6 +82,19 @@ class Busy(ThreeNodes):
         self.assertEqual(watcher.ask("EXEC").raw, b"*-1\r\n")
         self.assertEqual(self.third.call("MGET", key, untouched), [None, None])
 
+    def test_a_kill_finds_a_script_that_has_only_just_begun(self):
+        for runner in self.three.nodes:  # one of them is the sequencer
+            runner.call("CONFIG", "SET", "busy-reply-threshold", 300, "busy-failover-delay", 0)
+            key = next(key for key in map(str, self.numbers)
+                       if self.three.primary_of(key) is runner)
+            with runner.client() as caller, self.three.others(runner)[0].client() as killer:
+                running_s = runner.cpu_s() + 0.03  # sooner than its first busy notice
+                caller.send("EVAL", ENDLESS, 1, key)
+                self.three.wait(lambda node=runner, s=running_s: node.cpu_s() > s,
+                                "the script runs", DOWN_S, between_s=0.002)
+                self.assertEqual(killer.ask("SCRIPT", "KILL").raw, b"+OK\r\n")
+                self.assertRegex(caller.read().raw, b"^-ERR Script killed")
+
     def test_any_node_kills_a_function(self):
         self.limit(100)
         self.busy.call("FUNCTION", "LOAD", LIBRARY)

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <string>
 #include <tuple>
@@ -28,60 +29,95 @@ constexpr uint64_t kKillPollUs = 10'000;
 
 struct RemoteKill {
   SlotId slot;
-  RemoteScript target;
   KillRequest request;
+  std::optional<RemoteScript> target = {};
+  bool has_had_target = false;  // one kill follows one script, not a series of short ones
+  size_t open_queries = 0;
+  bool has_killed_reruns = false;
 };
+
+// The poll timer and the open queries share it.
+using SharedKill = std::shared_ptr<RemoteKill>;
 
 std::string kill_error(std::string_view text) { return fmt::format("-{}\r\n", text); }
 
 bool can_kill_reruns(Modules& node) {
-  return node.shared_data != nullptr && node.runtime.partitions() > 1 &&
+  return node.shared_data != nullptr &&
          node.runtime.cluster()->supports(topology::Feature::rerun_kill);
 }
 
-// No script runs now, but the sequencer may be between two runs of one. That script has committed
-// nothing, so ending it needs no FORCE.
-void kill_reruns(Modules& node, SlotId slot) {
-  const auto on_answers = [&node, slot](const std::vector<std::string>& answers) {
-    const bool is_killed = !answers.empty() && answers.front().ends_with(encode_fields(true));
-    if (!is_killed) node.runtime.count_error("NOTBUSY");
-    const std::string reply = is_killed ? "+OK\r\n" : kill_error(command::errors::kNoScriptRuns);
-    node.connections.replies().fill(slot, std::string_view(reply));
+// No script is known to run, but the sequencer may be between two runs of one. That script has
+// committed nothing, so ending it needs no FORCE. The other nodes are asked too: a node whose
+// script has just begun does not answer, and its busy notice arrives before the query times out.
+void ask_nodes(Modules& node, const SharedKill& kill) {
+  if (!can_kill_reruns(node)) return;
+  const auto on_answers = [kill](const std::vector<std::string>& answers) {
+    --kill->open_queries;
+    for (const std::string& answer : answers) {
+      if (answer.ends_with(encode_fields(true))) kill->has_killed_reruns = true;
+    }
   };
+  constexpr auto kKind = member::Notification::Kind::kill_reruns;
+  NodeQueries& queries = node.shared_data->node_queries();
   const NodeNumber sequencer = node.runtime.cluster()->map().partitions.front().primary.node;
   const auto timeouts = member::Timeouts::from_ms(node.runtime.values().request_timeout_ms);
   // The sequencer answers only after the run that it may have begun meanwhile.
-  node.shared_data->node_queries().ask(member::Notification::Kind::kill_reruns, {}, {sequencer},
-                                       on_answers, timeouts.request_us);
+  ++kill->open_queries;
+  queries.ask(kKind, {}, {sequencer}, on_answers, timeouts.request_us);
+  std::vector<NodeNumber> others = queries.answering_nodes();
+  std::erase(others, sequencer);
+  if (others.empty() || kill->has_had_target) return;
+  ++kill->open_queries;
+  queries.ask(kKind, {}, others, on_answers);
+}
+
+void choose_target(const member::BusyNodes& busy, RemoteKill& kill) {
+  const std::vector<RemoteScript> running = busy.scripts();
+  if (kill.has_had_target || running.empty()) return;
+  kill.has_had_target = true;
+  kill.target = *std::ranges::max_element(running, {}, [&](const RemoteScript& one) {
+    return std::tuple(Scripts::kill_refusal(one.script, kill.request).empty(),
+                      one.script.is_past_threshold);
+  });
 }
 
 // Returns the reply if the kill has ended. Otherwise sends the kill request once the script has run
 // past busy-reply-threshold.
-std::optional<std::string> advance_kill(member::BusyNodes& busy, const RemoteKill& kill) {
-  if (busy.was_killed(kill.target)) return "+OK\r\n";
+std::optional<std::string> advance_kill(Modules& node, const SharedKill& kill) {
+  member::BusyNodes& busy = node.runtime.cluster()->busy();
+  if (kill->has_killed_reruns) return "+OK\r\n";
+  choose_target(busy, *kill);
+  const std::optional<RemoteScript> target = kill->target;
+  if (!target) {
+    if (kill->open_queries > 0) return std::nullopt;
+    node.runtime.count_error("NOTBUSY");
+    return kill_error(command::errors::kNoScriptRuns);
+  }
+  if (busy.was_killed(*target)) return "+OK\r\n";
   const std::vector<RemoteScript> running = busy.scripts();
-  const auto found = std::ranges::find_if(running, [&](const RemoteScript& one) {
-    return one.node == kill.target.node && one.boot == kill.target.boot &&
-           one.script.number == kill.target.script.number;
+  const auto found = std::ranges::find_if(running, [wanted = *target](const RemoteScript& one) {
+    return one.node == wanted.node && one.boot == wanted.boot &&
+           one.script.number == wanted.script.number;
   });
-  if (found == running.end()) return kill_error(command::errors::kNoScriptRuns);
+  if (found == running.end()) {
+    kill->target.reset();
+    ask_nodes(node, kill);
+    return std::nullopt;
+  }
   if (!found->script.is_past_threshold) return std::nullopt;
-  const std::string_view refusal = Scripts::kill_refusal(found->script, kill.request);
+  const std::string_view refusal = Scripts::kill_refusal(found->script, kill->request);
   if (!refusal.empty()) return kill_error(refusal);
-  busy.kill(kill.target, kill.request.is_forced);
+  busy.kill(*target, kill->request.is_forced);
   return std::nullopt;
 }
 
-void poll_kill(Modules& node, const RemoteKill& kill) {
-  if (node.connections.clients().find(kill.slot.session) == nullptr) return;
-  if (const auto reply = advance_kill(node.runtime.cluster()->busy(), kill)) {
-    if (*reply == kill_error(command::errors::kNoScriptRuns) && can_kill_reruns(node)) {
-      return kill_reruns(node, kill.slot);
-    }
-    return node.connections.replies().fill(kill.slot, std::string_view(*reply));
-  }
-  static_cast<void>(
-      node.runtime.env().timers.schedule(kKillPollUs, [&node, kill] { poll_kill(node, kill); }));
+void poll_kill(Modules& node, const SharedKill& kill, uint64_t after_us) {
+  static_cast<void>(node.runtime.env().timers.schedule(after_us, [&node, kill] {
+    if (node.connections.clients().find(kill->slot.session) == nullptr) return;
+    const std::optional<std::string> reply = advance_kill(node, kill);
+    if (!reply) return poll_kill(node, kill, kKillPollUs);
+    node.connections.replies().fill(kill->slot, std::string_view(*reply));
+  }));
 }
 
 }  // namespace
@@ -104,16 +140,12 @@ void kill_script(NodeContext& context, bool is_function) {
     const std::string_view refusal = node.exec.scripts().kill(request);
     return refusal.empty() ? context.reply().ok() : context.reply().error(refusal);
   }
-  const SlotId slot = node.connections.replies().open_slot(session);
+  const auto kill = std::make_shared<RemoteKill>(
+      RemoteKill{.slot = node.connections.replies().open_slot(session), .request = request});
   node.connections.replies().hold(session);
-  if (running.empty()) return kill_reruns(node, slot);
-  const auto target = std::ranges::max_element(running, {}, [&](const RemoteScript& one) {
-    return std::tuple(Scripts::kill_refusal(one.script, request).empty(),
-                      one.script.is_past_threshold);
-  });
-  const RemoteKill kill{.slot = slot, .target = *target, .request = request};
-  static_cast<void>(
-      node.runtime.env().timers.schedule(0, [&node, kill] { poll_kill(node, kill); }));
+  choose_target(node.runtime.cluster()->busy(), *kill);
+  if (!kill->target) ask_nodes(node, kill);
+  poll_kill(node, kill, 0);
 }
 
 }  // namespace quoris::server
