@@ -100,6 +100,23 @@ class BusyScript(test_tls.TlsTest, ClusterTest):
         self.server(*self.flags(port))
         self.check_http(port)
 
+    def test_monitoring_does_not_wait_for_the_busy_reply_threshold(self):
+        port = steady_port()
+        server = self.server(*self.flags(port), "--busy-reply-threshold", "600000")
+        web, writer = Http(port), Http(port)
+        self.addCleanup(web.connection.close)
+        self.addCleanup(writer.connection.close)
+        with server.client() as runner, concurrent.futures.ThreadPoolExecutor() as pool:
+            runner.send("EVAL", "local began = redis.call('TIME')[1] "
+                        "while redis.call('TIME')[1] - began < 4 do end", 0)
+            wait_until(lambda: b"script is busy" in get(port, "/health/ready")[1], "it is busy")
+            write = pool.submit(writer.ask, "PUT", "/keys/a", "1")
+            self.assertEqual(get(port, "/health/live")[0], 200)
+            self.assertIn(b"# TYPE quoris_", web.ask("GET", "/metrics")[1])
+            self.assertEqual(web.ask("GET", "/admin/status")[0], 200)
+            self.assertIn(b"script is busy", get(port, "/health/ready")[1])
+            self.assertLess(write.result()[0], 300)  # it has waited, and got no BUSY
+
     def test_a_cluster_node_answers(self):
         port = steady_port()
         self.cluster(1, "--bootstrap-expect", "1", *self.flags(port),

@@ -36,6 +36,9 @@ class CommandBatches {
   // leave before the turn ends. REQUIRES: a command runs.
   void serve_while_busy();
 
+  // The same for HTTP health checks, metrics and status only. All other requests keep waiting.
+  void serve_monitoring();
+
  private:
   static constexpr size_t kBatch = 64;
   // Less lets others come sooner beside a deep pipeline, more costs fewer turns for it.
@@ -51,7 +54,8 @@ class CommandBatches {
   void prefetch_elements();
   void execute();
   void finish_reading();
-  void answer_while_busy(Session& session);
+  [[nodiscard]] bool may_answer_while_busy(Session& session) const;
+  void answer_while_busy(Session& session, bool is_in_turn);
 
   Runtime& runtime_;
   Storage& storage_;

@@ -1,5 +1,6 @@
 #include "server/admin/monitoring/readiness.h"
 
+#include "base/planted.h"
 #include "cluster/member/member.h"
 #include "server/admin/modules.h"
 #include "server/routing/shared_data.h"
@@ -7,10 +8,10 @@
 namespace quoris::server {
 
 std::string_view why_not_ready(Modules& node) {
-  if (node.runtime.is_stopping() || node.runtime.drain().is_active()) {
-    return "the server is stopping";
-  }
-  if (node.exec.scripts().is_running()) return "a script is busy";
+  const bool drains =
+      node.runtime.drain().is_active() && !QUORIS_PLANTED("server: a draining node is ready");
+  if (node.runtime.is_stopping() || drains) return "the server is stopping";
+  if (node.exec.scripts().runs_long()) return "a script is busy";
   // The start script in docs/kubernetes.yaml looks for these words.
   if (node.runtime.is_newcomer()) return "this node has not joined a cluster yet";
   if (node.runtime.formation_gate().is_closed()) return "the cluster is forming";

@@ -32,6 +32,10 @@ namespace {
 constexpr uint64_t kBreathNs = kNsPerMs;
 // How often clients are looked at while a script is busy.
 constexpr uint64_t kLookNs = 10 * kNsPerMs;
+// Health checks and metrics are answered once a script has run this long. The node reports that it
+// is not ready after the second time, or after busy-reply-threshold if that is shorter.
+constexpr uint64_t kMonitoringAfterMs = 50;
+constexpr uint64_t kUnreadyAfterMs = 1'000;
 // A speculative script sees keys as absent or outdated, so it may loop for ever. It is ended after
 // this time, or after as long again as it has run before.
 constexpr uint64_t kSpeculationNs = 20 * kNsPerMs;
@@ -292,15 +296,20 @@ void ScriptRun::look_around(uint64_t now_ns) {
     tell_cluster(is_overdue ? std::optional(ran_ms - threshold_ms) : std::nullopt);
   }
   runtime_.breather().breathe();
-  if (!is_overdue || now_ns < next_look_ns_) return;
-  if (next_look_ns_ == 0) {
+  is_long_ = is_overdue || ran_ms >= kUnreadyAfterMs;
+  if ((!is_overdue && ran_ms < kMonitoringAfterMs) || now_ns < next_look_ns_) return;
+  if (is_overdue && !std::exchange(has_warned_, true)) {
     runtime_.log().write(
         LogLevel::warning,
         "a script has been running for {} ms: others are answered BUSY. SCRIPT KILL "
         "ends it if it has written nothing, and SCRIPT KILL FORCE also undoes its writes",
         ran_ms);
   }
-  exec_.command_batches().serve_while_busy();
+  if (is_overdue) {
+    exec_.command_batches().serve_while_busy();
+  } else {
+    exec_.command_batches().serve_monitoring();
+  }
   // Looking at many clients takes its time, too: the script gets nine tenths.
   const uint64_t took_ns = runtime_.env().clock.monotonic_ns() - now_ns;
   next_look_ns_ = now_ns + took_ns + std::max(kLookNs, 9 * took_ns);

@@ -44,6 +44,9 @@ class ScriptRun final : public script::Host {
 
   [[nodiscard]] member::LongScript status() const;
 
+  // Returns true once the script has run for so long that the node is not ready.
+  [[nodiscard]] bool is_long() const { return is_long_; }
+
   // Called every so often while the script stands still under a debugger. False: it is to end.
   [[nodiscard]] bool pause();
 
@@ -85,9 +88,11 @@ class ScriptRun final : public script::Host {
   uint64_t began_ns_;
   uint64_t breathed_ns_;
   int steps_ = kStepsFirst;    // until the next interrupt()
-  uint64_t next_look_ns_ = 0;  // at clients, once the script counts as busy
+  uint64_t next_look_ns_ = 0;  // at clients
   uint64_t speculates_until_ns_ = 0;
   bool is_killed_ = false;
+  bool is_long_ = false;
+  bool has_warned_ = false;
   bool has_told_cluster_ = false;
   bool has_reported_read_ = false;
   bool has_written_ = false;  // what was begun is not stopped by memory or disk

@@ -269,6 +269,8 @@ std::string_view Scripts::busy_error() const {
   return running_function_ ? errors::kBusyFunction : errors::kBusy;
 }
 
+bool Scripts::runs_long() const { return running_ != nullptr && running_->is_long(); }
+
 bool Scripts::pause() { return running_ == nullptr || running_->pause(); }
 
 bool Scripts::is_debugged(const Caller& session, const command::Command& command) {

@@ -63,6 +63,9 @@ class Scripts {
 
   [[nodiscard]] bool is_running() const { return running_ != nullptr; }
 
+  // Returns true if a script has run for so long that the node is not ready.
+  [[nodiscard]] bool runs_long() const;
+
   // That the running script was given. REQUIRES: is_running().
   [[nodiscard]] std::span<const std::string_view> running_keys() const { return running_keys_; }
 
