@@ -94,6 +94,15 @@ std::optional<std::string> encode_pins(const Pins& pins) {
   return encode_fields(stored);
 }
 
+ClusterMap with_pins(ClusterMap map, const Pins& pins) {
+  std::erase_if(map.settings, [](const Setting& setting) { return setting.name == kPinsSetting; });
+  if (std::optional<std::string> value = encode_pins(pins)) {
+    map.settings.push_back({.name = std::string(kPinsSetting), .value = *std::move(value)});
+    std::ranges::sort(map.settings, {}, &Setting::name);
+  }
+  return map;
+}
+
 std::optional<std::vector<NodeNumber>> choose_pinned_replicas(
     const ClusterMap& map, PartitionIndex partition, const std::vector<NodeNumber>& wanted) {
   const Partition& entry = *map.find(partition);

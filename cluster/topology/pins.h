@@ -28,6 +28,9 @@ using Pins = std::map<PartitionIndex, std::vector<NodeNumber>>;
 // Returns the setting's value, or nothing if there are no pins.
 [[nodiscard]] std::optional<std::string> encode_pins(const Pins& pins);
 
+// Returns a copy of the map that has these pins instead of its own.
+[[nodiscard]] ClusterMap with_pins(ClusterMap map, const Pins& pins);
+
 // Returns replicas for a valid pin that include the first of `wanted` and as many of the others as
 // possible, or nothing if there are none. REQUIRES: `wanted` is a non-empty list of members.
 [[nodiscard]] std::optional<std::vector<NodeNumber>> choose_pinned_replicas(

@@ -11,6 +11,7 @@
 #include "cluster/member/contract/timing.h"
 #include "cluster/topology/features.h"
 #include "cluster/topology/operator_settings.h"
+#include "cluster/topology/planner.h"
 
 namespace quoris::data {
 
@@ -79,6 +80,7 @@ bool PinKeeper::delays(Transaction& transaction) {
 void PinKeeper::reset() {
   requests_.clear();
   used_us_.clear();
+  kept_until_us_.clear();
 }
 
 void PinKeeper::tick() {
@@ -115,13 +117,75 @@ void PinKeeper::tick() {
 void PinKeeper::expire(topology::Pins& pins) {
   const uint64_t now_us = context_.now_us();
   std::erase_if(used_us_, [&](const auto& used) { return !pins.contains(used.first); });
-  std::erase_if(pins, [&](const auto& pin) {
-    uint64_t& used_us = used_us_.try_emplace(pin.first, now_us).first->second;
-    if (context_.entry(pin.first)->is_moving()) used_us = now_us;
-    if (now_us <= used_us + pin_ttl_us()) return false;
-    QUORIS_REACHED("data: a pin expires");
-    return !QUORIS_PLANTED("pins: a pin never expires");
-  });
+  std::erase_if(kept_until_us_, [&](const auto& kept) { return !pins.contains(kept.first); });
+  if (topology::moves_under_way(context_.map()) > 0) {
+    next_release_us_ = now_us + member::timing().pin_memory_report_us;
+  }
+  std::vector<PartitionIndex> expired;
+  for (const auto& [partition, replicas] : pins) {
+    uint64_t& used_us = used_us_.try_emplace(partition, now_us).first->second;
+    if (context_.entry(partition)->is_moving()) used_us = now_us;
+    if (now_us > used_us + pin_ttl_us()) expired.push_back(partition);
+  }
+  if (QUORIS_PLANTED("pins: a pin never expires")) return;
+  for (const PartitionIndex partition : expired) {
+    if (release(partition, pins) == Room::enough) QUORIS_REACHED("data: a pin expires");
+  }
+}
+
+PinKeeper::Room PinKeeper::release(PartitionIndex partition, topology::Pins& pins) {
+  const uint64_t now_us = context_.now_us();
+  const auto kept = kept_until_us_.find(partition);
+  if (kept != kept_until_us_.end() && now_us < kept->second) return Room::lacking;
+  topology::Pins others = pins;
+  others.erase(partition);
+  const Room room = room_for_rebalancing(others);
+  if (room == Room::enough) pins = std::move(others);
+  if (room != Room::lacking) return room;
+  if (kept == kept_until_us_.end()) {
+    QUORIS_REACHED("data: a pin is kept for lack of memory");
+    context_.log(
+        fmt::format("Partition {} stays pinned: rebalancing would take a node too close to its "
+                    "maxmemory",
+                    raw(partition)));
+  }
+  kept_until_us_[partition] = now_us + member::timing().pin_memory_report_us;
+  return room;
+}
+
+// The planner restores the balance with any partitions, not only with the one that was pinned.
+PinKeeper::Room PinKeeper::room_for_rebalancing(const topology::Pins& pins) const {
+  const auto may_have_limit = [this](const topology::Member& member) {
+    const std::optional<NodeMemory> memory = context_.parts().memory_of(member.number);
+    return topology::can_take_data(member) && (!memory || memory->limit != 0);
+  };
+  if (std::ranges::none_of(context_.map().members, may_have_limit) ||
+      QUORIS_PLANTED("pins: an expiry ignores maxmemory")) {
+    return Room::enough;
+  }
+  if (context_.now_us() < next_release_us_) return Room::unknown;
+  std::map<NodeNumber, uint64_t> received;
+  for (const auto& move : topology::make_plan(topology::with_pins(context_.map(), pins)).moves) {
+    for (const NodeNumber node : move.replicas) {
+      if (topology::contains(context_.entry(move.partition)->replicas, node)) continue;
+      received[node] += estimated_bytes(move.partition, pins);
+    }
+  }
+  for (const auto& [node, bytes] : received) {
+    if (const Room room = room_at(node, bytes); room != Room::enough) return room;
+  }
+  return Room::enough;
+}
+
+// A partition without a local replica counts as large as the largest local one that has no pin.
+uint64_t PinKeeper::estimated_bytes(PartitionIndex partition, const topology::Pins& pins) const {
+  if (has_local_replica(context_, partition)) return context_.replica_store().memory(partition);
+  uint64_t largest = 0;
+  for (uint16_t i = 0; i < context_.partitions(); ++i) {
+    if (pins.contains(PartitionIndex{i})) continue;
+    largest = std::max<uint64_t>(largest, context_.replica_store().memory(PartitionIndex{i}));
+  }
+  return largest;
 }
 
 // Pinning a partition to its current replicas makes the planner cancel the move.
@@ -155,14 +219,13 @@ PinKeeper::Room PinKeeper::room_at(NodeNumber node, uint64_t bytes) const {
   return context_.now_us() < memory_known_us_ ? Room::unknown : Room::enough;
 }
 
-bool PinKeeper::make_room(topology::Pins& pins) const {
-  if (pins.size() < QUORIS_LIMIT("data: only one pin", kPinsMax, 1)) return true;
-  if (QUORIS_PLANTED("pins: their number has no limit")) return true;
+PinKeeper::Room PinKeeper::make_room(topology::Pins& pins) {
+  if (pins.size() < QUORIS_LIMIT("data: only one pin", kPinsMax, 1)) return Room::enough;
+  if (QUORIS_PLANTED("pins: their number has no limit")) return Room::enough;
   const auto last_use = [this](const auto& pin) { return used_us_.at(pin.first); };
   const auto oldest = std::ranges::min_element(pins, {}, last_use);
-  if (context_.now_us() < last_use(*oldest) + pin_ttl_us() / kPinIdleDivisor) return false;
-  pins.erase(oldest);
-  return true;
+  if (context_.now_us() < last_use(*oldest) + pin_ttl_us() / kPinIdleDivisor) return Room::lacking;
+  return release(oldest->first, pins);
 }
 
 std::string PinKeeper::try_to_pin(PartitionIndex partition, uint64_t bytes, topology::Pins& pins) {
@@ -189,7 +252,8 @@ std::string PinKeeper::try_to_pin(PartitionIndex partition, uint64_t bytes, topo
   // There may be no choice until ordinary rebalancing has dealt with the partition.
   auto replicas = topology::choose_pinned_replicas(map, partition, wanted);
   if (!replicas) return {};
-  if (!pins.contains(partition) && !make_room(pins)) return "too many partitions are pinned";
+  const Room room = pins.contains(partition) ? Room::enough : make_room(pins);
+  if (room != Room::enough) return room == Room::lacking ? "too many partitions are pinned" : "";
   QUORIS_REACHED("data: a partition is pinned");
   context_.log(fmt::format(
       "Partition {} has large values that transactions use: pinning it to the sequencer's nodes",

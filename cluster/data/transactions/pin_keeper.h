@@ -57,14 +57,22 @@ class PinKeeper {
   // Adds the pin if that is possible now. Returns the reason if waiting would not help.
   [[nodiscard]] std::string try_to_pin(PartitionIndex partition, uint64_t bytes,
                                        topology::Pins& pins);
-  // Drops an idle pin if the limit is reached. Returns false if all pins are in use.
-  [[nodiscard]] bool make_room(topology::Pins& pins) const;
+  // Drops an idle pin if the limit is reached.
+  [[nodiscard]] Room make_room(topology::Pins& pins);
+  // Removes the pin if the nodes have room for the rebalancing that would follow.
+  [[nodiscard]] Room release(PartitionIndex partition, topology::Pins& pins);
+  [[nodiscard]] Room room_for_rebalancing(const topology::Pins& pins) const;
+  [[nodiscard]] uint64_t estimated_bytes(PartitionIndex partition,
+                                         const topology::Pins& pins) const;
   [[nodiscard]] Room room_at(NodeNumber node, uint64_t bytes) const;
 
   Context& context_;
   const Partitions& partitions_;
   std::map<PartitionIndex, PinRequest> requests_;
   std::map<PartitionIndex, uint64_t> used_us_;  // of each pin
+  // The pins that stay for lack of memory, and when each is checked again.
+  std::map<PartitionIndex, uint64_t> kept_until_us_;
+  uint64_t next_release_us_ = 0;  // from then on the nodes' memory reports include all moves
   uint64_t next_proposal_us_ = 0;
   uint64_t memory_known_us_ = 0;  // from then on the nodes' memory reports include all pins
 };
