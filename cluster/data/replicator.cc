@@ -374,10 +374,9 @@ void Replicator::on_batch(std::span<const store::Mutation> batch) {
 void Replicator::on_own_change(PartitionIndex partition, std::span<const store::Mutation> batch) {
   if (raw(partition) >= count()) return;  // an internal database, which is not replicated
   invalidations_.note(batch);
-  // Restarting the resync for each rename instead could keep it from ever ending.
   std::optional<store::ExpandedBatch> expanded;
-  if (store::has_rename(batch) && at(partition).replica().resync_sender().resync_count() > 0 &&
-      !QUORIS_PLANTED("data: a resync skips renames")) [[unlikely]] {
+  if (store::has_rename(batch) && at(partition).replica().resync_sender().has_many_renamed())
+      [[unlikely]] {
     QUORIS_REACHED("data: a rename during a resync sends the value");
     batch = expanded.emplace(context_.parts().store, batch).mutations();
   }

@@ -2,7 +2,7 @@
 //
 // A rename is the only mutation that reads one key and writes another. So it is valid only in a
 // store whose keys are all as of the same moment. That doesn't hold while the log is replayed over
-// a snapshot's walk, nor during a resync. Batches for these go through ExpandedBatch.
+// a snapshot's walk, nor during a resync. ExpandedBatch replaces renames by values.
 #pragma once
 
 #include <deque>

@@ -315,12 +315,11 @@ void Replica::change_in_resync(const Change& change, NodeNumber primary) {
   // Little data is left after a flush, so restarting the resync is faster than continuing it.
   if (std::ranges::any_of(*covered, is_flush)) return report_position(primary);
   resync_->count = change.count;
-  // A rename's source may not have arrived. It is sent only if the primary has dropped this resync.
-  if (store::has_rename(*covered)) {
-    if (!QUORIS_PLANTED("data: a resync skips renames")) report_position(primary);
-    return;
+  std::vector<store::Mutation> applicable;
+  for (const store::Mutation& mutation : *covered) {
+    if (!resync_->renamed.note(mutation)) applicable.push_back(mutation);
   }
-  if (!apply_resync_batch(*covered)) fail(primary);
+  if (!apply_resync_batch(applicable)) fail(primary);
 }
 
 // --- resync --------------------------------------------------------------------------------------
@@ -421,6 +420,7 @@ void Replica::on_values(const LeafValues& values, NodeNumber primary) {
   if (!removed || !apply_resync_batch(*removed)) return fail(primary);
   const auto put = replica_store.read(index_, values.batch);
   if (!put || !apply_resync_batch(*put)) return fail(primary);
+  for (const store::Mutation& mutation : *put) resync_->renamed.note(mutation);
   context_.stats().resync_keys_received += put->size();
   if (divergence_ != Divergence::none)
     context_.stats().keys_repaired += removed->size() + put->size();
@@ -556,7 +556,10 @@ void Replica::note_repaired() {
 bool Replica::on_in_sync(const InSync& message, NodeNumber primary) {
   if (!awaits(message.where.epoch, message.request) || installation_ != nullptr) return false;
   const uint64_t count = resync_ != nullptr ? resync_->count : state_.position.count;
-  const bool is_complete = resync_ == nullptr || resync_->covered.is_all();
+  const bool is_complete =
+      resync_ == nullptr ||
+      (resync_->covered.is_all() &&
+       (resync_->renamed.keys().empty() || QUORIS_PLANTED("data: a resync skips renames")));
   if (!message.is_empty && (count != message.state.position.count || !is_complete)) {
     ++request_;
     asked_us_ = 0;

@@ -166,6 +166,7 @@ class Replica {
 
     uint64_t count;  // the number of the last change that was applied or skipped
     Covered covered;
+    RenamedKeys renamed;                    // their values have not arrived
     uint32_t compared = 0;                  // all leaves before this one have been compared
     uint32_t until = 0;                     // the values of all leaves before this one have arrived
     std::unique_ptr<StagedBatches> staged;  // null if data is applied as it arrives

@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "store/renames.h"
+
 namespace quoris::data {
 
 namespace {
@@ -38,6 +40,7 @@ void LeafInParts::on_change(std::span<const store::Mutation> batch) {
                     .value = {}});
     }
     values_.erase(value);
+    if (store::has_rename(batch)) ++renames_;
   }
 }
 
@@ -58,7 +61,7 @@ bool LeafInParts::fill(const Sizes& sizes, LeafValues& values) {
       continue;
     }
     store::ValueParts& value = parts_of(db, *entry);
-    if (value.starts() > kStartsMax) {
+    if (value.starts() > kStartsMax || renames_ > kStartsMax) {
       short_ones.push_back({.db = db, .entry = entry});
       continue;
     }

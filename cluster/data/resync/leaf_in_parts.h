@@ -61,6 +61,7 @@ class LeafInParts {
   std::vector<store::ValueParts> values_;
   std::string batch_;  // the encoded writes of the next message
   EncodedWrites writes_;
+  size_t renames_ = 0;  // that have ended the transfer of a value
   size_t keys_ = 0;
   size_t elements_ = 0;
 };

@@ -32,6 +32,9 @@ constexpr size_t kLookupsPerValue = 30;
 // receiver is too slow, so the resync is abandoned and the receiver requests a new one.
 constexpr size_t kLeafPendingMax = size_t{64} << 20;
 
+// The most renamed values that are left for the end of a resync, where all are sent in one turn.
+constexpr size_t kRenamedKeysMax = 8;
+
 }  // namespace
 
 void ResyncSender::begin_epoch(Epoch epoch) {
@@ -58,15 +61,21 @@ void ResyncSender::forget_changes() {
 }
 
 void ResyncSender::note_change(std::string_view batch) {
-  const auto has_begun = [](const auto& resync) { return resync.second.leaf != nullptr; };
-  if (std::ranges::none_of(resyncs_, has_begun)) [[likely]]
-    return;
   const auto mutations = context_.replica_store().read(index_, batch);
   if (!mutations) return;
-  std::erase_if(resyncs_, [&](const auto& outgoing) {
-    if (!has_begun(outgoing)) return false;
-    outgoing.second.leaf->on_change(*mutations);
-    return outgoing.second.leaf->pending() > kLeafPendingMax;
+  for (auto& [to, resync] : resyncs_) {
+    for (const store::Mutation& mutation : *mutations) resync.renamed.note(mutation);
+    if (resync.leaf != nullptr) resync.leaf->on_change(*mutations);
+  }
+  std::erase_if(resyncs_, [](const auto& outgoing) {
+    return outgoing.second.leaf != nullptr && outgoing.second.leaf->pending() > kLeafPendingMax;
+  });
+}
+
+bool ResyncSender::has_many_renamed() const {
+  return std::ranges::any_of(resyncs_, [](const auto& outgoing) {
+    return outgoing.second.renamed.keys().size() >=
+           QUORIS_LIMIT("data: a resync tracks one renamed key", kRenamedKeysMax, 1);
   });
 }
 
@@ -201,6 +210,7 @@ size_t ResyncSender::work() {
     if (done == 0) continue;
     if (can_rest) context_.scheduler().note_resync_work(done);
     if (resync->second.through == uint32_t{1} << resync->second.bits) {
+      send_renamed(resync->first, resync->second);
       context_.hint_delivery().send_tombstones(resync->first, where(), resync->second.request);
       send_end(resync->first, resync->second.request);
       // Track a large resync until it is installed. Skip a new primary, which won't report that.
@@ -347,6 +357,25 @@ size_t ResyncSender::send_values(NodeNumber to, Resync& resync) {
   resync.differing.pop_front();
   resync.next = 0;
   return lookups;
+}
+
+void ResyncSender::send_renamed(NodeNumber to, const Resync& resync) {
+  if (QUORIS_PLANTED("data: a resync skips renames")) return;
+  for (const auto& [db, key] : resync.renamed.keys()) {
+    const DbIndex number = context_.replica_store().layout().number_of(db);
+    const store::Entry* const entry = context_.replica_store().find(index_, number, key);
+    if (entry == nullptr) continue;  // it was flushed, which restarts the resync
+    QUORIS_REACHED("data: a resync ends with a renamed value");
+    LeafValues values{.where = where(),
+                      .request = resync.request,
+                      .count = state_.position.count,
+                      .removed = {},
+                      .batch = {}};
+    values.until = resync.through;
+    EncodedWrites(values.batch, &context_.parts().outbox.breath())
+        .add(*entry, db, entry->version());
+    context_.peers().send(to, values);
+  }
 }
 
 // Fills one message with values that the receiver lacks.

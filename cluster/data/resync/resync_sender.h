@@ -26,6 +26,7 @@
 #include "cluster/data/context.h"
 #include "cluster/data/resync/leaf_in_parts.h"
 #include "cluster/data/resync/merkle_tree.h"
+#include "cluster/data/resync/renamed_keys.h"
 
 namespace quoris::data {
 
@@ -77,6 +78,10 @@ class ResyncSender {
 
   [[nodiscard]] size_t resync_count() const { return resyncs_.size(); }
 
+  // Returns true if a resync has so many renamed values to send at its end that a further rename
+  // must be replicated as its value.
+  [[nodiscard]] bool has_many_renamed() const;
+
   [[nodiscard]] bool is_sending() const { return !tails_.empty() || !resyncs_.empty(); }
 
   // Does a bounded amount of work. Returns its cost in key lookups, or 0 if there is no work.
@@ -109,6 +114,7 @@ class ResyncSender {
     uint64_t at_us = 0;
     bool descends = false;
     std::deque<MerkleSegment> segments = {};  // hashed subtrees that the receiver may still query
+    RenamedKeys renamed = {};
   };
 
   [[nodiscard]] PartitionEpoch where() const { return {.partition = index_, .epoch = epoch_}; }
@@ -134,6 +140,7 @@ class ResyncSender {
 
   [[nodiscard]] Filled fill_values(Resync& resync, LeafValues& values);
   void note_change(std::string_view batch);
+  void send_renamed(NodeNumber to, const Resync& resync);
   void send_end(NodeNumber to, uint64_t request, bool is_empty = false);
 
   Context& context_;

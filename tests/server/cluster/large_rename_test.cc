@@ -82,8 +82,9 @@ TEST_CASE("large rename: replicas follow it, also one that resyncs meanwhile", "
   REQUIRE(sender.resync_count() == 1);
   const uint64_t before_resync = logged(members.machine(0));
   for (int i = 0; i < 10; ++i) rename(client);
-  CHECK(logged(members.machine(0)) - before_resync > kValueBytes);
-  CHECK(members.run_until([&] { return !waiter.record->received.empty(); }));
+  CHECK(logged(members.machine(0)) - before_resync < kValueBytes);
+  // The resync ends although the renames go on.
+  for (int i = 0; i < 5'000 && waiter.record->received.empty(); ++i) rename(client);
   CHECK(waiter.received() == ":1\r\n");
   members.run(100);
   members.check_replicas();

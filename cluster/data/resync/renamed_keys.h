@@ -1,0 +1,41 @@
+// RenamedKeys: the keys that have got their current value from a rename during a resync.
+//
+// The receiver may lack a rename's source, so it skips the rename and later changes of that value.
+// The sender tracks the same keys, and sends each value once, at the end of the resync. The
+// receiver sees only some of the changes, so its keys are among the sender's.
+// docs/protocol.md, "Resync".
+#pragma once
+
+#include <set>
+#include <string>
+#include <utility>
+
+#include "store/mutation.h"
+
+namespace quoris::data {
+
+class RenamedKeys {
+ public:
+  using Keys = std::set<std::pair<DbIndex, std::string>>;
+
+  // Returns true if the mutation is a rename, or changes a value that came from one.
+  bool note(const store::Mutation& mutation) {
+    if (mutation.kind == store::MutationKind::rename) {
+      keys_.emplace(mutation.db, mutation.key);
+      return true;
+    }
+    if (keys_.empty()) return false;
+    const auto found = keys_.find({mutation.db, std::string(mutation.key)});
+    if (found == keys_.end()) return false;
+    if (store::is_delta(mutation.kind)) return true;
+    keys_.erase(found);
+    return false;
+  }
+
+  [[nodiscard]] const Keys& keys() const { return keys_; }
+
+ private:
+  Keys keys_;
+};
+
+}  // namespace quoris::data
