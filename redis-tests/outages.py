@@ -33,7 +33,6 @@ class Outage:
     """A fault. `near` is the target's zone, target first; `second` and `third` are the others."""
 
     title = ""
-    recovery_s = RECOVERY_S
     sick_count = 1  # how many nodes of `near` are faulty
 
     def __init__(self, cluster):
@@ -137,7 +136,6 @@ class SlowNode(Outage):
 class FlappingNode(SlowNode):
     title = "A node freezes for half of every 5 s"
     frozen_s, running_s = 2.5, 2.5
-    recovery_s = 15.0  # flapping shows only after several failures
 
 
 class IsolatedMaster(Outage):

@@ -25,7 +25,7 @@ class EveryJobRunsOnce(unittest.TestCase):
 
         with outage.injected() as injection:
             if outage.sick:
-                time.sleep(outage.recovery_s)  # errors are allowed for so long
+                time.sleep(outages.RECOVERY_S)  # errors are allowed for so long
             else:
                 injection.result()
             recovered = application.counters()
@@ -33,7 +33,7 @@ class EveryJobRunsOnce(unittest.TestCase):
             added = application.counters("stop")["added"]
             wait(lambda: count("completed") + count("failed") == added, "all jobs are finished")
             # BullMQ files a job as failed if the report of its completion gets an error.
-            self.assertLessEqual(count("failed"), recovered["errors"])
+            self.assertEqual(count("failed"), 0, recovered)
         counters = application.counters()
         self.assertEqual((counters["run"], counters["repeated"]), (added, 0), counters)
         self.assertEqual(counters["errors"], recovered["errors"] if outage.sick else 0, counters)

@@ -139,7 +139,8 @@ class Decider {
   [[nodiscard]] NodeNumber choose_client_master() const {
     const auto declines = [this](NodeNumber node) {
       return (view_.look(node).flags & membership::Notes::kDeclinesPartitions) != 0 ||
-             topology::is_degraded(map_, node);
+             (topology::is_degraded(map_, node) &&
+              !QUORIS_PLANTED("health: a degraded node stays the clients' master"));
     };
     const NodeNumber master = topology::client_master(map_);
     if (!declines(master)) return master;

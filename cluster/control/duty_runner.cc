@@ -116,7 +116,9 @@ bool DutyRunner::run(raft::Raft* raft, const membership::Gossip* gossip) {
       grants_.allow(member.number);
     }
   }
-  if (orders.changes.empty()) orders.changes = health_.judge().verdicts(context_.map);
+  if (orders.changes.empty()) {
+    orders.changes = health_.judge().verdicts(context_.map, context_.self.number);
+  }
   forming_.add_merge(orders.changes);
   forming_.add_end_of_forming(orders.changes, raft->configuration().voters.size());
   bool has_proposed = false;

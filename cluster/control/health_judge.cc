@@ -19,11 +19,18 @@ constexpr uint32_t kFreezePenalty = 2;
 constexpr uint32_t kRestartPenalty = 1;
 constexpr uint32_t kFlappingPenalty = 6;
 
+// A freeze counts double if it is detected within this time after the node's last return.
+constexpr uint64_t kRelapseUs = 5'000'000;
+
 // CPU use in thousandths of a core: an event loop is saturated above the first value, and too idle
 // to be delayed by its own work below the second. Smaller differences than the third are noise.
 constexpr uint64_t kSaturatedPermille = 700;
 constexpr uint64_t kWorkingPermille = 100;
 constexpr uint64_t kNoisePermille = 20;
+
+// Fsyncs that replies do not wait for may be this many times slower. Beyond that they approach the
+// second after which they hold up replies too.
+constexpr uint64_t kUnawaitedSyncFactor = 10;
 
 // REQUIRES: `values` is not empty.
 uint64_t lower_median(std::vector<uint64_t> values) {
@@ -61,6 +68,32 @@ class Comparison {
       return Degradation::none;
     }
     return found->second >= kUnreachableUs ? Degradation::unreachable : Degradation::slow;
+  }
+
+  // Probes do not touch the disk. A member's fsyncs are compared with those of others that write.
+  [[nodiscard]] bool has_slow_disk(NodeNumber member, uint64_t floor_us, uint64_t ratio) const {
+    const auto own = reports_.find(member);
+    if (own == reports_.end() || QUORIS_PLANTED("health: a slow disk is ignored")) return false;
+    const HealthReport& report = *own->second;
+    if (report.sync_us < floor_us * (report.awaits_syncs ? 1 : kUnawaitedSyncFactor)) return false;
+    std::vector<uint64_t> others;
+    for (const auto& [author, other] : reports_) {
+      if (author != member && other->sync_us > 0) others.push_back(other->sync_us);
+    }
+    return others.size() > 1 && report.sync_us >= ratio * lower_median(std::move(others)) &&
+           !is_slowed_by_work(member);
+  }
+
+  // Returns true if both ends report most of the member's links as stuck. A frozen or isolated node
+  // reports nothing, so this needs no time to tell it from a brief stall.
+  [[nodiscard]] bool is_stuck(NodeNumber member) const {
+    const auto own = reports_.find(member);
+    if (own == reports_.end()) return false;
+    const auto stuck = std::ranges::count_if(reports_, [&](const auto& other) {
+      return other.second->link_to(member).round_trip_us == kStuckUs &&
+             own->second->link_to(other.first).round_trip_us == kStuckUs;
+    });
+    return 2 * static_cast<size_t>(stuck) >= reports_.size();
   }
 
  private:
@@ -113,9 +146,17 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
     if (floor_us == 0 || !topology::can_be_primary(map, member.number)) {
       record.symptom = Degradation::none;
       record.evidence_us = record.well_us = 0;
+      record.is_stuck = false;
       continue;
     }
     record.symptom = comparison.symptom(member.number, is_marked ? limit_us / 2 : limit_us);
+    record.is_stuck = record.symptom != Degradation::none && comparison.is_stuck(member.number) &&
+                      !QUORIS_PLANTED("health: a node with stuck links is judged slowly");
+    if (record.symptom == Degradation::none &&
+        comparison.has_slow_disk(member.number, is_marked ? floor_us / 2 : floor_us,
+                                 is_marked ? options_.slow_ratio / 2 : options_.slow_ratio)) {
+      record.symptom = Degradation::slow;
+    }
     if (without_map.contains(member.number)) record.symptom = Degradation::unreachable;
     if (record.symptom == Degradation::none) {
       record.evidence_us -= std::min(record.evidence_us, step_us);
@@ -133,13 +174,18 @@ void HealthJudge::count_failures(const topology::Member& member, Record& record)
   std::erase_if(record.failures, [this](const Failure& failure) {
     return now_us_ > failure.at_us + options_.flap_window_us;
   });
-  if (member.state == topology::MemberState::down) record.was_down = true;
+  if (member.state == topology::MemberState::down && !std::exchange(record.was_down, true)) {
+    record.down_us = now_us_;
+  }
   if (member.state != topology::MemberState::up) return;
   const bool has_restarted = std::exchange(record.boot, member.boot) != member.boot;
   if (!std::exchange(record.was_down, false)) return;
   if (QUORIS_PLANTED("health: a flapping node regains its partitions")) return;
+  const bool is_relapse =
+      !record.failures.empty() && record.down_us < record.failures.back().at_us + kRelapseUs;
+  const uint32_t freeze_penalty = is_relapse ? 2 * kFreezePenalty : kFreezePenalty;
   record.failures.push_back(
-      {.at_us = now_us_, .penalty = has_restarted ? kRestartPenalty : kFreezePenalty});
+      {.at_us = now_us_, .penalty = has_restarted ? kRestartPenalty : freeze_penalty});
 }
 
 void HealthJudge::follow_mark(bool is_marked, uint64_t step_us, Record& record) const {
@@ -174,7 +220,8 @@ HealthJudge::Claim HealthJudge::claim_of(const ClusterMap& map, NodeNumber membe
                                !QUORIS_PLANTED("health: a node stays degraded");
     return {member, has_recovered ? Degradation::none : mark, Priority::recovering};
   }
-  if (record.evidence_us >= options_.confirm_rounds * options_.round_us(map.members.size()) &&
+  const uint64_t confirm_us = options_.confirm_rounds * options_.round_us(map.members.size());
+  if ((record.is_stuck || record.evidence_us >= confirm_us) &&
       !QUORIS_PLANTED("health: a sick node keeps its partitions")) {
     return {member, record.symptom, Priority::newly_sick};
   }
@@ -184,7 +231,8 @@ HealthJudge::Claim HealthJudge::claim_of(const ClusterMap& map, NodeNumber membe
   return {member, Degradation::flapping, Priority::flapping};
 }
 
-std::vector<topology::MapChange> HealthJudge::verdicts(const ClusterMap& map) const {
+std::vector<topology::MapChange> HealthJudge::verdicts(const ClusterMap& map,
+                                                       NodeNumber leader) const {
   std::vector<Claim> claims;
   for (const topology::Member& member : map.members) {
     const Claim claim = claim_of(map, member.number);
@@ -208,16 +256,20 @@ std::vector<topology::MapChange> HealthJudge::verdicts(const ClusterMap& map) co
     if (!has_room || topology::degradation_of(map, claim.member) == claim.reason) continue;
     changes.emplace_back(topology::mark_degraded(claim.member, claim.reason));
   }
-  if (changes.empty()) return failovers(map);
+  if (changes.empty()) return failovers(map, leader);
   return changes;
 }
 
 // A node without a symptom is left to transfer its partitions itself, which loses nothing.
-std::vector<topology::MapChange> HealthJudge::failovers(const ClusterMap& map) const {
+std::vector<topology::MapChange> HealthJudge::failovers(const ClusterMap& map,
+                                                        NodeNumber leader) const {
   std::vector<topology::MapChange> changes;
   if (QUORIS_PLANTED("health: the leader waits for a sick node's transfers")) return changes;
   for (const auto& [member, record] : records_) {
-    if (record.symptom == Degradation::none || record.marked_us < options_.transfer_us) continue;
+    // Stuck links carry no transfer. A leader gives way first: a large entry could block its log.
+    const bool is_due =
+        record.marked_us >= options_.transfer_us || (record.is_stuck && member != leader);
+    if (record.symptom == Degradation::none || !is_due) continue;
     if (!topology::is_degraded(map, member)) continue;
     std::vector<topology::PrimaryStep> steps = topology::fail_over_degraded(map, member);
     if (!steps.empty()) changes.emplace_back(topology::SetPrimaries{.steps = std::move(steps)});

@@ -27,7 +27,8 @@ class HealthJudge {
                const std::set<NodeNumber>& without_map, uint64_t now_us);
 
   // Returns the marks to remove and to set, or else the failovers that are due.
-  [[nodiscard]] std::vector<topology::MapChange> verdicts(const topology::ClusterMap& map) const;
+  [[nodiscard]] std::vector<topology::MapChange> verdicts(
+      const topology::ClusterMap& map, NodeNumber leader = topology::kNoNode) const;
 
  private:
   using Degradation = topology::Degradation;
@@ -44,7 +45,9 @@ class HealthJudge {
     uint64_t marked_us = 0;                   // time since the mark appeared; 0: there is none
     uint64_t hold_us = 0;                     // the `well_us` that removes the mark
     BootNumber boot{0};                       // when the member was last in service
+    bool is_stuck = false;                    // it runs, but most of its data links are stuck
     bool was_down = false;
+    uint64_t down_us = 0;  // when it last went down
     std::deque<Failure> failures;
   };
 
@@ -60,7 +63,8 @@ class HealthJudge {
   void count_failures(const topology::Member& member, Record& record) const;
   void follow_mark(bool is_marked, uint64_t step_us, Record& record) const;
   [[nodiscard]] Claim claim_of(const topology::ClusterMap& map, NodeNumber member) const;
-  [[nodiscard]] std::vector<topology::MapChange> failovers(const topology::ClusterMap& map) const;
+  [[nodiscard]] std::vector<topology::MapChange> failovers(const topology::ClusterMap& map,
+                                                           NodeNumber leader) const;
 
   HealthOptions options_;
   std::map<NodeNumber, Record> records_;

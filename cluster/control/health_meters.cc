@@ -8,6 +8,7 @@ namespace quoris::control {
 namespace {
 
 constexpr size_t kSilentProbes = 3;
+constexpr size_t kStuckProbes = 4;
 constexpr size_t kStalledProbes = kHealthWindow - 2;
 
 // An idle event loop is late by a millisecond or two.
@@ -20,12 +21,14 @@ constexpr size_t kLoadedSamples = kHealthWindow / 4;
 }  // namespace
 
 void LinkMeter::on_probe(uint64_t now_us) {
+  ++idle_probes_;
   probes_.push_back({.sent_us = now_us});
   if (probes_.size() > kHealthWindow) probes_.pop_front();
 }
 
 void LinkMeter::on_echo(uint64_t sent_us, uint64_t now_us) {
   if (sent_us > now_us) return;
+  on_progress();
   for (Probe& probe : probes_) {
     if (probe.sent_us <= sent_us && !probe.answered_us) probe.answered_us = now_us;
   }
@@ -39,6 +42,9 @@ size_t LinkMeter::unanswered() const {
 bool LinkMeter::is_stalled() const { return unanswered() >= kStalledProbes; }
 
 LinkReport LinkMeter::report(NodeNumber peer, uint64_t now_us) const {
+  if (idle_probes_ >= kStuckProbes) {
+    return {.peer = peer, .round_trip_us = kStuckUs, .is_silent = true};
+  }
   if (probes_.empty() || is_stalled()) {
     return {.peer = peer, .round_trip_us = kUnreachableUs, .is_silent = true};
   }

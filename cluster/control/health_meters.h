@@ -21,7 +21,16 @@ class LinkMeter {
   // An echo also answers all earlier probes, which may have been lost with a connection.
   void on_echo(uint64_t sent_us, uint64_t now_us);
 
-  void on_link_down() { probes_.clear(); }
+  // The send queue has become shorter, or a large message has arrived.
+  void on_progress() { idle_probes_ = 0; }
+
+  void on_link_down() {
+    probes_.clear();
+    idle_probes_ = 0;
+  }
+
+  // The number of probes that were sent since the last echo or other progress.
+  [[nodiscard]] size_t idle_probes() const { return idle_probes_; }
 
   // The link is open, but almost a whole window of probes is unanswered.
   [[nodiscard]] bool is_stalled() const;
@@ -37,6 +46,7 @@ class LinkMeter {
   [[nodiscard]] size_t unanswered() const;
 
   std::deque<Probe> probes_;
+  size_t idle_probes_ = 0;
 };
 
 // The load on this node's event loop.

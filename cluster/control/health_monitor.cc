@@ -17,6 +17,7 @@ constexpr uint64_t kReportLifeRounds = 8;
 constexpr uint64_t kPadEveryRounds = 4;
 constexpr uint64_t kWithoutMapRounds = 4;
 constexpr uint64_t kTimelyEchoRounds = 3;
+constexpr uint64_t kBypassRounds = 6;
 
 // Faster links are left out of reports, which keeps the reports of a healthy cluster short.
 constexpr uint32_t kFastLinkUs = 1'000;
@@ -63,19 +64,24 @@ void HealthMonitor::run(const raft::Raft& raft, const membership::Gossip& gossip
   });
   report();
   choose_routes(gossip);
+  // Small probes would not show that large packets are lost. So they fill a packet while this node
+  // has any traffic, and on the link to a member that lacks the map.
+  const bool has_traffic =
+      std::ranges::any_of(peers_, [](const auto& each) { return each.second.message_bytes > 0; });
   for (auto& [member, peer] : peers_) {
-    // A member that lacks the map may be losing large packets, which an idle link would not show.
     const membership::Member* const seen = gossip.find(member);
-    if (seen != nullptr && seen->notes.map_version < raw(context_.map.version)) {
-      peer.message_bytes = std::max(peer.message_bytes, kEthernetFrameBytes);
-    }
-    probe(member, peer);
+    const bool lacks_map = seen != nullptr && seen->notes.map_version < raw(context_.map.version);
+    probe(member, peer, has_traffic || lacks_map ? kEthernetFrameBytes : 0);
   }
   judge_.observe(context_.map, reports_, find_without_map(raft), now);
 }
 
 void HealthMonitor::report() {
   HealthReport own = load_.report();
+  if (round_ <= syncs_.round + kHealthWindow) {
+    own.sync_us = static_cast<uint32_t>(std::min<uint64_t>(syncs_.last_us, kUnreachableUs));
+    own.awaits_syncs = syncs_.are_awaited;
+  }
   bool is_due = round_ % kReportEveryRounds == 0;
   for (auto& [member, peer] : peers_) {
     const bool is_up = links_.is_up(member, bus::LinkKind::data);
@@ -85,6 +91,8 @@ void HealthMonitor::report() {
     const LinkReport link =
         is_unknown ? LinkReport{} : peer.meter.report(member, context_.now_us());
     if (std::exchange(peer.is_silent, link.is_silent) != link.is_silent) is_due = true;
+    const bool is_stuck = link.round_trip_us == kStuckUs;
+    if (std::exchange(peer.is_stuck, is_stuck) != is_stuck) is_due = true;
     if (link.is_silent || link.round_trip_us >= kFastLinkUs) own.links.push_back(link);
   }
   if (is_due) {
@@ -93,12 +101,15 @@ void HealthMonitor::report() {
   reports_[context_.self.number] = std::move(own);
 }
 
-void HealthMonitor::probe(NodeNumber member, Peer& peer) {
+void HealthMonitor::probe(NodeNumber member, Peer& peer, size_t bytes_min) {
   if (!links_.is_up(member, bus::LinkKind::data)) return;
   const size_t queued = links_.queued_bytes(member, bus::LinkKind::data);
-  if (queued < std::exchange(peer.queued_bytes, queued)) peer.drained_round = round_;
+  if (queued < std::exchange(peer.queued_bytes, queued)) {
+    peer.drained_round = round_;
+    peer.meter.on_progress();
+  }
   DataProbe message{.sent_us = context_.now_us()};
-  message.padding.assign(peer.message_bytes, ' ');
+  message.padding.assign(std::max(peer.message_bytes, bytes_min), ' ');
   peer.message_bytes = peer.message_bytes * 7 / 8;
   const bool is_suspect =
       bypassed_.contains(member) ||
@@ -122,7 +133,8 @@ void HealthMonitor::choose_routes(const membership::Gossip& gossip) {
     }
     // A link that is working off a long queue is slow, but does not need to be replaced.
     const bool is_stalled =
-        peer.meter.is_stalled() && round_ > peer.drained_round + kHealthWindow / 2;
+        peer.meter.idle_probes() >= kBypassRounds ||
+        (peer.meter.is_stalled() && round_ > peer.drained_round + kHealthWindow / 2);
     if (!is_stalled && !before.contains(member)) continue;
     if (QUORIS_PLANTED("health: a stalled link is not bypassed")) continue;
     bypassed_.insert(member);
@@ -159,7 +171,15 @@ std::set<NodeNumber> HealthMonitor::find_without_map(const raft::Raft& raft) {
 void HealthMonitor::note_data(NodeNumber from, size_t bytes) {
   const auto peer = peers_.find(from);
   if (peer == peers_.end()) return;
+  if (bytes > kProbePaddingBytes) peer->second.meter.on_progress();
   peer->second.message_bytes = std::clamp(bytes, peer->second.message_bytes, kProbeBytesMax);
+}
+
+void HealthMonitor::note_syncs(uint64_t count, uint64_t last_us, bool are_awaited) {
+  syncs_ = {.count = count,
+            .last_us = last_us,
+            .round = count != syncs_.count ? round_ : syncs_.round,
+            .are_awaited = are_awaited};
 }
 
 bool HealthMonitor::takes(bus::Words words) {

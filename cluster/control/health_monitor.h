@@ -40,6 +40,9 @@ class HealthMonitor {
   // Called for each message of the data path, so that probes can be of a similar size.
   void note_data(NodeNumber from, size_t bytes);
 
+  // Called periodically with the number of the log's fsyncs so far, and the time of the last one.
+  void note_syncs(uint64_t count, uint64_t last_us, bool are_awaited);
+
   [[nodiscard]] const HealthJudge& judge() const { return judge_; }
 
   // The members whose data link delivers nothing, although a third node reaches them.
@@ -56,6 +59,7 @@ class HealthMonitor {
   struct Peer {
     LinkMeter meter;
     bool is_silent = false;
+    bool is_stuck = false;
     size_t message_bytes = 0;    // of its largest recent data message; decays with each round
     size_t queued_bytes = 0;     // on the data link
     uint64_t drained_round = 0;  // when that queue last became shorter
@@ -65,8 +69,15 @@ class HealthMonitor {
     uint64_t match_round = 0;    // when that log last grew or had the whole map
   };
 
+  struct Syncs {
+    uint64_t count = 0;
+    uint64_t last_us = 0;
+    uint64_t round = 0;  // when `count` last grew
+    bool are_awaited = false;
+  };
+
   void report();
-  void probe(NodeNumber member, Peer& peer);
+  void probe(NodeNumber member, Peer& peer, size_t bytes_min);
   void choose_routes(const membership::Gossip& gossip);
   [[nodiscard]] std::set<NodeNumber> find_without_map(const raft::Raft& raft);
   void on_probe(NodeNumber from, DataProbe message);
@@ -80,6 +91,7 @@ class HealthMonitor {
   PeerDirectory& directory_;
   HealthJudge judge_;
   LoadMeter load_;
+  Syncs syncs_;
   std::map<NodeNumber, Peer> peers_;
   HealthReports reports_;
   std::set<NodeNumber> bypassed_;

@@ -14,6 +14,9 @@ namespace quoris::control {
 // The round trip that is reported for a link that is closed or delivers nothing.
 inline constexpr uint32_t kUnreachableUs = 60'000'000;
 
+// The round trip that is reported for an open link on which nothing at all makes progress.
+inline constexpr uint32_t kStuckUs = kUnreachableUs + 1;
+
 struct LinkReport {
   NodeNumber peer{0};
   uint32_t round_trip_us = 0;  // a third of the recent probes took at least this long
@@ -28,6 +31,8 @@ struct HealthReport {
   uint16_t cpu_permille = 0;        // the event loop's use of one core
   bool is_lagging = false;          // the event loop runs its timers late
   bool is_busy = false;             // long commands have blocked the event loop recently
+  uint32_t sync_us = 0;             // how long the last fsync of the log took; 0: none was recent
+  bool awaits_syncs = false;        // replies wait for each fsync
 
   [[nodiscard]] LinkReport link_to(NodeNumber peer) const {
     const auto found = std::ranges::lower_bound(links, peer, {}, &LinkReport::peer);
@@ -35,7 +40,8 @@ struct HealthReport {
   }
 
   static constexpr FieldList<&HealthReport::links, &HealthReport::cpu_permille,
-                             &HealthReport::is_lagging, &HealthReport::is_busy>
+                             &HealthReport::is_lagging, &HealthReport::is_busy,
+                             &HealthReport::sync_us, &HealthReport::awaits_syncs>
       kFields{};
 };
 

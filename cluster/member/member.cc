@@ -195,6 +195,10 @@ void Member::set_load(const NodeLoad& load) {
       {.memory = load.memory, .maxmemory = load.maxmemory, .ops_per_s = load.ops_per_s});
 }
 
+void Member::note_syncs(uint64_t count, uint64_t last_us, bool are_awaited) {
+  control_->health().note_syncs(count, last_us, are_awaited);
+}
+
 void Member::set_behind(LogIndex map_version, uint32_t partitions) {
   control_->set_behind({.map_version = map_version, .partitions = partitions});
 }

@@ -36,7 +36,7 @@ def measure(outage, application):
     begin = time.time()
     with outage.injected() as injection:
         if outage.sick:
-            time.sleep(outage.recovery_s)
+            time.sleep(outages.RECOVERY_S)
             rate = application.jobs_per_s(lambda: time.sleep(WINDOW_S))
         else:
             rate = application.jobs_per_s(injection.result)

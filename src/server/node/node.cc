@@ -235,6 +235,11 @@ void Node::tick() {
     runtime_.cluster()->set_load({.memory = storage_.counted_memory(),
                                   .maxmemory = runtime_.values().maxmemory,
                                   .ops_per_s = stats.ops_rate.per_second()});
+    if (const persistence::AppendLog* const log = storage_.durability().log()) {
+      const persistence::LogFigures figures = log->figures();
+      runtime_.cluster()->note_syncs(figures.syncs, figures.last_sync_us,
+                                     runtime_.values().appendfsync == AppendFsync::always);
+    }
   }
   // Not by the wall clock: where that jumps back, snapshots and the version ceiling would wait.
   const uint64_t now_ns = runtime_.env().clock.monotonic_ns();

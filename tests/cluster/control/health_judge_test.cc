@@ -165,6 +165,7 @@ TEST_CASE("health judge: three failures in a minute are flapping", "[health]") {
   test.freeze(3);
   test.run(60);
   test.freeze(3);
+  test.run(6);
   test.freeze(3);
   CHECK(test.marks() == "...");
   for (int i = 0; i < 5; ++i) {
@@ -172,6 +173,37 @@ TEST_CASE("health judge: three failures in a minute are flapping", "[health]") {
     CHECK(test.after(5) == "..f");
   }
   CHECK(test.after(5) == "...");
+}
+
+TEST_CASE("health judge: two freezes in quick succession are flapping", "[health]") {
+  JudgedCluster test(3);
+  test.freeze(3);
+  CHECK(test.after(2) == "...");
+  test.freeze(3);
+  CHECK(test.marks() == "..f");
+}
+
+TEST_CASE("health judge: a node that confirms its stuck links is replaced at once", "[health]") {
+  JudgedCluster test(3);
+  for (const NodeNumber other : {node(1), node(2)}) {
+    test.reports[other].links[2].round_trip_us = kStuckUs;
+  }
+  CHECK(test.after(1) == "...");
+  for (const size_t other : {0U, 1U}) test.reports[node(3)].links[other].round_trip_us = kStuckUs;
+  CHECK(test.after(1) == "..u");
+  CHECK_FALSE(test.is_primary(3));
+}
+
+TEST_CASE("health judge: a disk is slow only if others are faster and clients wait", "[health]") {
+  JudgedCluster test(3);
+  for (auto& [author, report] : test.reports) report.sync_us = 100'000;
+  test.reports[node(3)].awaits_syncs = true;
+  CHECK(test.after(6) == "...");
+  test.reports[node(1)].sync_us = test.reports[node(2)].sync_us = 2'000;
+  test.reports[node(3)].awaits_syncs = false;
+  CHECK(test.after(6) == "...");
+  test.reports[node(3)].awaits_syncs = true;
+  CHECK(test.after(6) == "..s");
 }
 
 TEST_CASE("health judge: only a minority is degraded, and a sick node comes first", "[health]") {
@@ -210,8 +242,12 @@ TEST_CASE("link meter: unanswered probes make a link silent, slow and then stall
   CHECK_FALSE(probe(2, false).is_silent);
   CHECK(probe(1, false).is_silent);
   CHECK(probe(0, false).round_trip_us == 300);
-  CHECK(probe(1, false).round_trip_us == 250'000);
-  CHECK(probe(6, false).round_trip_us == kUnreachableUs);
+  CHECK(probe(1, false).round_trip_us == kStuckUs);
+  meter.on_progress();
+  CHECK(probe(0, false).round_trip_us == 250'000);
+  CHECK(probe(6, false).round_trip_us == kStuckUs);
+  meter.on_progress();
+  CHECK(probe(0, false).round_trip_us == kUnreachableUs);
   CHECK_FALSE(probe(1, true).is_silent);
   CHECK(probe(8, true).round_trip_us == 300);
 }
