@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/planted.h"
 #include "cluster/topology/features.h"
 #include "cluster/topology/operator_settings.h"
 
@@ -29,6 +30,7 @@ std::string host_domain_name(const ClusterMap& map, const Member& member) {
 std::string domain_name(const ClusterMap& map, const Member& member, DomainKind kind) {
   if (kind == DomainKind::rack) return rack_of(map, member);
   if (kind == DomainKind::host) return host_domain_name(map, member);
+  if (QUORIS_PLANTED("topology: hosts are ignored")) return member.name;
   return rack_of(map, member) + "/" + host_domain_name(map, member);
 }
 

@@ -218,6 +218,7 @@ bool Placement::spread_by_move(size_t partition) {
 
 // Moves a replica, and one of another partition the opposite way, which leaves all loads unchanged.
 bool Placement::spread_by_swap(size_t partition, SwapCursors& cursors) {
+  if (QUORIS_PLANTED("topology: replicas are not swapped")) return false;
   for (const auto& [from, to] : spreading_transfers(partition)) {
     if (!nodes_[from].takes) continue;
     for (size_t& other = cursors[{from, to}]; other < holders_.size(); ++other) {

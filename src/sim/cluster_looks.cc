@@ -9,6 +9,7 @@
 
 #include "cluster/bus/links.h"
 #include "cluster/topology/formation.h"
+#include "cluster/topology/operator_settings.h"
 #include "cluster/topology/planner.h"
 #include "server/routing/shared_data.h"
 
@@ -254,6 +255,11 @@ bool is_fully_connected(World& world) {
     if (!std::ranges::all_of(member->map().members, is_linked)) return false;
   }
   return !had_stalled_link(world, world.now_us());
+}
+
+std::string domain_of(World& world, const topology::ClusterMap& map,
+                      const topology::Member& member) {
+  return world.options().hosts.empty() ? topology::rack_of(map, member) : member.addresses.host;
 }
 
 bool is_healthy(World& world) {

@@ -27,6 +27,10 @@ namespace quoris::sim {
 // The member that the machine's process is in this map; null: none (yet, or any more).
 [[nodiscard]] const topology::Member* member_of(Machine& machine, const topology::ClusterMap& map);
 
+// The member's rack, or else its host if the run has shared hosts.
+[[nodiscard]] std::string domain_of(World& world, const topology::ClusterMap& map,
+                                    const topology::Member& member);
+
 // True if its clock is so near to most others that the cluster surely takes it for right.
 // REQUIRES: the machine is deployed.
 [[nodiscard]] bool has_good_clock(World& world, Machine& machine);

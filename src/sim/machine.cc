@@ -159,6 +159,16 @@ member::StartConfig Machine::start_config(const server::Settings& settings) {
   config.announce_host = options_.address;
   config.client_port = kClientPort;
   config.cluster_port = kClusterPort;
+  if (const std::string& hosts = world_.options().hosts; !hosts.empty()) {
+    config.announce_host = fmt::format("host-{}", hosts[options_.index % hosts.size()]);
+    const auto map_port = [&](uint16_t inner) {
+      const auto outer = static_cast<uint16_t>(inner + 1 + options_.index);
+      world_.network().map_port({.host = config.announce_host, .port = outer}, host_, inner);
+      return outer;
+    };
+    config.client_port = map_port(kClientPort);
+    config.cluster_port = map_port(kClusterPort);
+  }
   const auto kept = control::read_node_file(disk_, kDirectory);
   if (kept && *kept && ((*kept)->is_member() || !(*kept)->contacts.empty())) return config;
   config.cluster_name = kClusterName;

@@ -53,6 +53,7 @@ struct ReplyEvent {
   std::string_view error;  // empty if the command has succeeded
   uint64_t sent_us = 0;
   uint64_t awaited_since_us = 0;  // since when the client has been waiting for this very reply
+  bool may_wait = false;          // see ScriptedClient::allow_long_waits()
 };
 
 // A change of the cluster's map that somebody asks a node for.

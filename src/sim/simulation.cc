@@ -87,6 +87,7 @@ World::Options world_options(const SimOptions& options, uint64_t seed) {
           .partitions = options.partitions,
           .replication_factor = options.replication_factor,
           .racks = options.racks,
+          .hosts = options.hosts,
           .link = options.link,
           .disk_latency_us = options.disk_latency_us};
 }

@@ -63,6 +63,7 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
   // Only the search and scenarios change these.
   std::vector<std::pair<std::string, std::string>> settings;  // of every node; the last one counts
   std::optional<Workload::Weights> weights;                   // instead of `workload`
+  std::string hosts{};  // like `racks`: machines with the same letter announce the same host
   LinkQuality link = World::kUsualLink;
   uint64_t disk_latency_us = World::kUsualDiskUs;
   uint64_t fault_gap_us = FaultDriver::Options().gap_us;

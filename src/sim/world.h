@@ -30,6 +30,7 @@ class World final : private NetworkWatcher {
     uint16_t partitions = 32;
     uint8_t replication_factor = topology::kReplicationFactorDefault;
     std::string racks{};  // see SimOptions
+    std::string hosts{};
     LinkQuality link = kUsualLink;
     uint64_t disk_latency_us = kUsualDiskUs;
   };

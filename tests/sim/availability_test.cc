@@ -50,7 +50,7 @@ SimOptions liveness_options(const std::string& kind) {
 }
 
 TEST_CASE("liveness: the healthy core is served beside each kind of lasting fault", "[sim]") {
-  const std::string kind = GENERATE("flap", "links", "mtu", "rack", "slow");
+  const std::string kind = GENERATE("disk", "flap", "links", "mtu", "pairs", "rack", "slow");
   // The rate is not judged if the seed breaks a link of every core node.
   bool is_judged = false;
   for (uint64_t seed = 1; seed <= 10 && !is_judged; ++seed) {

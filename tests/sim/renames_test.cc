@@ -13,7 +13,7 @@ TEST_CASE("renames: the scenario fails only with a planted bug", "[sim]") {
                   "--partitions", "1", "--faults", "kill", "--time", "12s"});
   uint64_t seed = 1;
   if (kHasPlantedBugs) {
-    options.plant = GENERATE("store: a rename drops the expiry",
+    options.plant = GENERATE("store: a rename drops the expiry", "data: a resync skips renames",
                              "server: a rename is logged during a snapshot");
     INFO(options.plant);
     while (seed <= 40 && run_simulation(options, seed).passed()) ++seed;

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/log_limiter.h"
+#include "base/planted.h"
 #include "cluster/member/replication.h"
 #include "command/table.h"
 #include "server/connection/connections.h"
@@ -128,6 +129,7 @@ void Session::on_closed() {
 }
 
 bool Session::has_unfinished_commands() const {
+  if (QUORIS_PLANTED("server: a hang-up drops the rest of a pipeline")) return false;
   // The commands of a deleted user must not run: its sessions have become the default user's.
   if (awaits_exec && !is_inner && (authenticated || !close_dropping_)) return true;
   if (close_dropping_) return false;

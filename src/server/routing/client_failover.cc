@@ -46,6 +46,7 @@ void ClientFailover::update(bool is_isolated) {
   const bool is_unfit = topology::is_degraded(cluster.map(), cluster.number());
   was_master_ = is_master || (was_master_ && (is_unfit || is_isolated || !cluster.has_lease()));
   Reason reason = was_master_ && !is_master && is_unfit ? Reason::replaced : Reason::none;
+  if (QUORIS_PLANTED("server: a degraded master keeps its clients")) reason = Reason::none;
   if (is_isolated) reason = Reason::isolated;
   updates_ = std::exchange(reason_, reason) == reason ? updates_ + 1 : 0;
   const bool is_due = updates_ == 0 || (is_isolated && updates_ % kUpdatesPerGracePeriod == 0);

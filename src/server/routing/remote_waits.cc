@@ -63,7 +63,7 @@ class RemoteWaits::FirstAttempt final : public Plan {
   Step next(const PlanContext& context, Responses responses) override {
     if (responses.empty()) {
       // Like a blocked client, one that hangs up in the pool's queue pops and runs nothing more.
-      if (session_.is_leaving()) {
+      if (session_.is_leaving() && !QUORIS_PLANTED("server: a worker that has hung up pops")) {
         cancel();
         if (!session_.closing()) session_.close_after_reply();
         return step::Reply{};

@@ -6,8 +6,6 @@
 #include <array>
 
 #include "base/fault_point.h"
-#include "cluster/member/contract/timing.h"
-#include "cluster/topology/pins.h"
 #include "command/errors.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
@@ -57,10 +55,6 @@ void ServiceChecker::on_turn(Machine& machine) {
   const uint64_t now_us = world().now_us();
   if (now_us < next_check_us_) return;
   next_check_us_ = now_us + kCheckUs;
-  const topology::ClusterMap* const map = newest_map(world());
-  if (map != nullptr && map->find_setting(topology::kPinsSetting) != nullptr) {
-    pinning_until_us_ = now_us + member::timing().pin_memory_report_us;
-  }
   if (is_disturbed()) {
     calm_since_us_ = kNever;
   } else if (calm_since_us_ == kNever && now_us > world().forming_until_us() + kCheckUs &&
@@ -75,8 +69,7 @@ void ServiceChecker::on_client_reply(const ReplyEvent& reply) {
   const uint64_t now_us = world().now_us();
   const uint64_t waited_us = now_us - std::max(reply.awaited_since_us, calm_since_us_);
   const bool has_failed = reply.sent_us >= calm_since_us_ && reports_outage(reply.error);
-  const bool has_starved =
-      waited_us > kWaitMaxUs && !may_block(reply.command) && reply.sent_us >= pinning_until_us_;
+  const bool has_starved = waited_us > kWaitMaxUs && !may_block(reply.command) && !reply.may_wait;
   if ((!has_failed && !has_starved) || is_disturbed()) return;
   complain(fmt::format("{} us: {}: {} at node {} gets '{}' after {} us; calm since {} us", now_us,
                        has_failed ? "an error without a fault" : "starvation", reply.command,

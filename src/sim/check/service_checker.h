@@ -40,7 +40,6 @@ class ServiceChecker final : public Checker {
   const Disturbances& disturbances_;
   uint64_t faulty_until_us_;  // the end of the last fault that Disturbances may not know; 0: none
   uint64_t calm_since_us_ = kNever;
-  uint64_t pinning_until_us_ = 0;  // until then a transaction may be waiting for a pin
   uint64_t next_check_us_ = 0;
 };
 

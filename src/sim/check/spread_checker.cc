@@ -14,11 +14,11 @@ namespace quoris::sim {
 namespace {
 
 // How many of the nodes each of their racks has, in ascending order.
-std::vector<size_t> nodes_per_rack(const topology::ClusterMap& map,
+std::vector<size_t> nodes_per_rack(World& world, const topology::ClusterMap& map,
                                    const std::vector<NodeNumber>& nodes) {
   std::map<std::string, size_t> racks;
   for (const NodeNumber node : nodes) {
-    if (const topology::Member* member = map.find(node)) ++racks[rack_of(map, *member)];
+    if (const topology::Member* member = map.find(node)) ++racks[domain_of(world, map, *member)];
   }
   std::vector<size_t> counts;
   counts.reserve(racks.size());
@@ -27,10 +27,10 @@ std::vector<size_t> nodes_per_rack(const topology::ClusterMap& map,
   return counts;
 }
 
-std::string crowded_partition(const topology::ClusterMap& map, size_t racks) {
+std::string crowded_partition(World& world, const topology::ClusterMap& map, size_t racks) {
   for (size_t i = 0; i < map.partitions.size(); ++i) {
     const std::vector<NodeNumber>& replicas = map.partitions[i].replicas;
-    const size_t most = nodes_per_rack(map, replicas).back();
+    const size_t most = nodes_per_rack(world, map, replicas).back();
     if (most <= (replicas.size() + racks - 1) / racks) continue;
     return fmt::format("partition {} has {} of its {} replicas in one of {} racks", i, most,
                        replicas.size(), racks);
@@ -51,17 +51,17 @@ std::string SpreadChecker::violation() {
     members.push_back(member.number);
     are_weights_equal &= weight_of(map, member) == weight_of(map, map.members.front());
   }
-  const std::vector<size_t> sizes = nodes_per_rack(map, members);
+  const std::vector<size_t> sizes = nodes_per_rack(world(), map, members);
   if (sizes.size() < 3) return {};
   const std::vector<NodeNumber>& voters = leader->control()->raft()->configuration().voters;
-  const std::vector<size_t> votes = nodes_per_rack(map, voters);
+  const std::vector<size_t> votes = nodes_per_rack(world(), map, voters);
   if (map.replication_wanted < 5 && !votes.empty() && 2 * votes.back() >= voters.size()) {
     return fmt::format("one of {} racks has {} of the {} voters", sizes.size(), votes.back(),
                        voters.size());
   }
   const bool is_symmetric = are_weights_equal && sizes.back() <= sizes.front() + 1;
   if (!is_symmetric || !topology::spreads_replicas(map)) return {};
-  return crowded_partition(map, sizes.size());
+  return crowded_partition(world(), map, sizes.size());
 }
 
 void SpreadChecker::on_rest() {

@@ -3,6 +3,8 @@
 //  - No rack holds half of the voters, if three voters suffice for the replication factor.
 //  - With spread-replicas, equal weights, and racks that differ by at most one node, no rack holds
 //    more than its even part of a partition's replicas.
+//
+// In a run with shared hosts, the hosts take the place of the racks.
 #pragma once
 
 #include <string>

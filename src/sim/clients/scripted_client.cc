@@ -156,7 +156,8 @@ void ScriptedClient::report(std::string_view error) {
                          .command = open.names[open.replies.size()],
                          .error = error,
                          .sent_us = open.sent_us,
-                         .awaited_since_us = std::max(open.sent_us, progress_us_)};
+                         .awaited_since_us = std::max(open.sent_us, progress_us_),
+                         .may_wait = may_wait_};
   progress_us_ = world_.now_us();
   for (Observer* observer : world_.observers()) observer->on_client_reply(event);
 }

@@ -76,6 +76,9 @@ class ScriptedClient final : private ConnectHandler {
   // The client exceeds a limit on purpose, so a closed connection is not reported to observers.
   void expect_disconnects() { expects_disconnects_ = true; }
 
+  // True: the docs allow the client's requests to take long, so they do not count as starving.
+  void allow_long_waits(bool may_wait) { may_wait_ = may_wait; }
+
   // Commands that begin every later connection, such as CONSISTENCY. If one of them fails, the
   // client closes the connection.
   void set_setup(std::vector<Words> commands) { setup_ = std::move(commands); }
@@ -134,6 +137,7 @@ class ScriptedClient final : private ConnectHandler {
   std::unique_ptr<Stream> stream_;
   bool is_connected_ = false;
   bool expects_disconnects_ = false;
+  bool may_wait_ = false;
   bool is_reading_ = true;
   uint64_t progress_us_ = 0;  // when a reply last arrived, or reading resumed
   uint64_t connection_ = 1;

@@ -230,6 +230,10 @@ void SimNetwork::note(const SimSocket& end, std::string_view what) {
 
 std::unique_ptr<Stream> SimNetwork::connect(HostId from, const HostPort& to,
                                             ConnectHandler& handler) {
+  if (const auto mapped = mapped_ports_.find({to.host, to.port}); mapped != mapped_ports_.end()) {
+    const auto [inner, port] = mapped->second;
+    return connect(from, {.host = host(inner).address, .port = port}, handler);
+  }
   const uint64_t id = next_connection_++;
   const auto named = names_.find(to.host);
   const bool is_known = named != names_.end();

@@ -103,6 +103,11 @@ class SimNetwork {
   // `address` as peers and CLIENT LIST show it. REQUIRES: `loop` outlives this.
   HostId add_host(std::string address, SimLoop& loop);
 
+  // Connections to `outer` reach that port of the host, so that several hosts can share a name.
+  void map_port(const HostPort& outer, HostId id, uint16_t port) {
+    mapped_ports_[{outer.host, outer.port}] = {id, port};
+  }
+
   [[nodiscard]] const std::string& address(HostId host) const {
     return hosts_[index_of(host)]->address;
   }
@@ -219,6 +224,7 @@ class SimNetwork {
   LinkQuality default_quality_;
   std::vector<std::unique_ptr<Host>> hosts_;
   std::map<std::string, HostId> names_;
+  std::map<std::pair<std::string, uint16_t>, std::pair<HostId, uint16_t>> mapped_ports_;
   std::map<std::pair<HostId, HostId>, Link> links_;
   std::map<uint64_t, Connection> connections_;
   uint64_t next_connection_ = 1;

@@ -6,7 +6,6 @@
 #include <array>
 
 #include "base/units.h"
-#include "cluster/topology/operator_settings.h"
 #include "sim/cluster_looks.h"
 
 namespace quoris::sim {
@@ -22,8 +21,9 @@ LinkQuality with_wrong_mtu(LinkQuality quality) {
 
 void LastingFault::begin(Kind kind, uint64_t delay_us) {
   const bool is_matrix = kind == Kind::links && rng_.chance(700);
-  choose_sick(kind == Kind::rack || rng_.chance(300), !is_matrix);
   disturbances_.add_network(world_.now_us(), until_us_, {});
+  if (kind == Kind::pairs) return break_pairs(delay_us);
+  choose_sick(kind == Kind::rack || rng_.chance(300), !is_matrix);
   for (const size_t node : sick_) disturbances_.add(node, world_.now_us(), until_us_);
   if (is_matrix) return break_matrix();
   constexpr std::array kOutages = {FaultKind::kill, FaultKind::pause, FaultKind::partition};
@@ -46,6 +46,11 @@ void LastingFault::begin(Kind kind, uint64_t delay_us) {
       case Kind::rack:
         report(how, node, fmt::format("is lost ({})", name_of(how)));
         break;
+      case Kind::disk:
+        slow_down_disk(node, delay_us + rng_.below(2 * kUsPerSecond));
+        break;
+      case Kind::pairs:
+        break;
     }
   }
   if (kind == Kind::flap) flap(how);
@@ -53,8 +58,9 @@ void LastingFault::begin(Kind kind, uint64_t delay_us) {
 }
 
 bool LastingFault::may_need_relay(size_t node) const {
-  return std::ranges::any_of(
-      matrix_, [node](const auto& link) { return link.first == node || link.second == node; });
+  return delays_map_ || std::ranges::any_of(matrix_, [node](const auto& link) {
+           return link.first == node || link.second == node;
+         });
 }
 
 // --- the core ------------------------------------------------------------------------------------
@@ -104,7 +110,7 @@ void LastingFault::choose_sick(bool prefers_rack, bool counts_replicas) {
                                  world_.random_node(rng_)};
   const size_t first = candidates[rng_.below(candidates.size())];
   const auto rack_of = [&](size_t node) {
-    return topology::rack_of(map, *member_of(world_.machine(node), map));
+    return domain_of(world_, map, *member_of(world_.machine(node), map));
   };
   sick_ = {first};
   for (const size_t node : shuffled_nodes()) {
@@ -135,6 +141,26 @@ void LastingFault::break_matrix() {
         break_link(node, other);
       }
     }
+  }
+}
+
+void LastingFault::break_pairs(uint64_t delay_us) {
+  const std::vector<size_t> order = shuffled_nodes();
+  if (order.size() < 4 || rng_.chance(500)) {
+    const bool is_slow = rng_.chance(500);
+    LinkQuality quality = world_.options().link;
+    if (is_slow) quality.latency_us += delay_us;
+    matrix_.insert(std::minmax(order[0], order[1]));
+    delays_map_ = is_slow && order[0] == leader_of(world_)->index();
+    report(FaultKind::slow_link, order[0],
+           fmt::format("{} node {}", is_slow ? "has a slow link to" : "loses large packets to",
+                       order[1] + 1));
+    return set_link(order[0], order[1], is_slow ? quality : with_wrong_mtu(quality));
+  }
+  for (size_t i = 0; i < order.size(); i += 2) {
+    const size_t other = order[(i + 1) % order.size()];
+    matrix_.insert(std::minmax(order[i], other));
+    break_link(order[i], other);
   }
 }
 
@@ -182,6 +208,12 @@ void LastingFault::slow_down(size_t node, uint64_t delay_us) {
       report(FaultKind::slow_link, node, fmt::format("is delayed by {} us", delay_us));
   }
   set_links(node, quality);
+}
+
+void LastingFault::slow_down_disk(size_t node, uint64_t delay_us) {
+  report(FaultKind::slow_disk, node, fmt::format("needs {} us for each disk job", delay_us));
+  world_.machine(node).slow_disk_down(delay_us);
+  schedule(until_us_, [this, node] { world_.machine(node).slow_disk_down(0); });
 }
 
 // The process runs for a tenth of the time, as under a CPU quota.

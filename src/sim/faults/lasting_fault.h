@@ -26,9 +26,11 @@ class LastingFault {
     mtu,    // all links of the sick nodes lose large packets
     slow,   // the sick nodes are delayed, lose packets, or are short of bandwidth or CPU
     flap,   // the sick nodes are frozen, killed or isolated again and again
-    rack,   // a whole rack is killed or isolated; without racks, any minority
+    rack,   // a whole rack or host is killed or isolated; without those, any minority
+    disk,   // the sick nodes have slow disks
+    pairs,  // no node is sick: one link is slow or loses large packets, or each node lacks a link
   };
-  static constexpr uint64_t kKinds = 5;
+  static constexpr uint64_t kKinds = 7;
 
   // Larger packets are lost on a link with a wrong MTU.
   static constexpr size_t kMtuBytes = 1'400;
@@ -43,7 +45,9 @@ class LastingFault {
 
   [[nodiscard]] bool is_in_core(size_t node) const { return !sick_.contains(node); }
 
-  // Returns true if the node may need a relay to reach a primary, which takes longer.
+  [[nodiscard]] size_t sick_count() const { return sick_.size(); }
+
+  // Returns true if the node has a bad link, so that it may take longer to reach a primary.
   [[nodiscard]] bool may_need_relay(size_t node) const;
 
   [[nodiscard]] const std::string& description() const { return description_; }
@@ -58,9 +62,11 @@ class LastingFault {
   void choose_sick(bool prefers_rack, bool counts_replicas);
 
   void break_matrix();
+  void break_pairs(uint64_t delay_us);
   void break_most_links(size_t node);
   void break_link(size_t a, size_t b);
   void slow_down(size_t node, uint64_t delay_us);
+  void slow_down_disk(size_t node, uint64_t delay_us);
   void throttle(size_t node, uint64_t stall_us);
   void flap(FaultKind how);
   void take_out(FaultKind how, uint64_t to_us);
@@ -77,6 +83,8 @@ class LastingFault {
   SimRng rng_ = world_.rng_for("lasting fault");
   Nodes sick_;
   std::set<std::pair<size_t, size_t>> matrix_;  // broken links, the lower node first
+  // A node gets each new map late, and holds the frames of all nodes until it has their map.
+  bool delays_map_ = false;
   std::string description_;
 };
 

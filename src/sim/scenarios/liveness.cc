@@ -13,6 +13,7 @@
 
 #include "base/fault_point.h"
 #include "base/units.h"
+#include "sim/cluster_looks.h"
 #include "sim/faults/lasting_fault.h"
 #include "sim/scenarios/outage_scenario.h"
 
@@ -44,6 +45,8 @@ class LivenessScenario final : public OutageScenario {
   static constexpr uint64_t kPipelinePauseMaxUs = 400'000;
   static constexpr uint64_t kProbePauseMeanUs = 40'000;
   static constexpr uint64_t kProbeKeys = 16;
+  static constexpr uint64_t kSlowUnawaitedSyncUs = 600'000;
+  static constexpr size_t kLeaderChangesMax = 1;
 
   using Latencies = std::vector<uint64_t>;
 
@@ -67,7 +70,29 @@ class LivenessScenario final : public OutageScenario {
     began_us_ = world().now_us();
     std::ranges::sort(before_);
     slow_us_ = 2 * before_[before_.size() * 9 / 10] + 30 * kUsPerMs;
-    play([this] { fault_.begin(kind_, 2 * slow_us_); });
+    uint64_t delay_us = 2 * slow_us_;
+    // Nodes judge a disk by its log's fsyncs: not at all without them, and leniently if no reply
+    // waits for them.
+    const server::AppendFsync policy = context().options.appendfsync;
+    if (kind_ == LastingFault::Kind::disk && policy == server::AppendFsync::no) {
+      kind_ = LastingFault::Kind::slow;
+    } else if (kind_ == LastingFault::Kind::disk && policy == server::AppendFsync::everysec) {
+      delay_us = std::max(delay_us, kSlowUnawaitedSyncUs);
+    }
+    play([this, delay_us] { fault_.begin(kind_, delay_us); });
+    world().queue().schedule(kRecoveryUs, [this] { watch_leader(nullptr, 0); });
+  }
+
+  // Clients hardly notice a transfer of leadership, so it is checked directly that those end.
+  void watch_leader(const Machine* last, size_t changes) {
+    if (world().now_us() >= ends_us_ || !is_only_fault()) return;
+    const Machine* const leader = leader_of(world());
+    if (leader != nullptr && last != nullptr && leader != last && ++changes > kLeaderChangesMax) {
+      return complain("leadership keeps changing; " + describe_outage());
+    }
+    world().queue().schedule(kWatchUs, [this, seen = leader != nullptr ? leader : last, changes] {
+      watch_leader(seen, changes);
+    });
   }
 
   // One request at a time, on keys that no transaction locks. Some values exceed a packet.
@@ -99,7 +124,10 @@ class LivenessScenario final : public OutageScenario {
 
   [[nodiscard]] bool may_fail(const Reply& reply) const override {
     if (reply.ended_us < began_us_) return reply.sent_us < formed_us_;
-    return !fault_.is_in_core(reply.node) || reply.sent_us < began_us_ + kRecoveryUs;
+    if (!fault_.is_in_core(reply.node)) return true;
+    // A node that loses large packets is replaced before a transaction times out.
+    const bool is_prompt = kind_ == LastingFault::Kind::mtu && fault_.sick_count() == 1;
+    return !is_prompt && reply.sent_us < began_us_ + kRecoveryUs;
   }
 
   [[nodiscard]] std::string describe_outage() const override {
@@ -142,6 +170,9 @@ void configure_liveness(SimRng& rng, SimOptions& options) {
   if (!options.is_given("nodes") && options.nodes < 5 && rng.chance(400)) {
     options.nodes = rng.between(5, 6);
   }
+  if (!options.is_given("racks") && options.nodes >= 5 && rng.chance(300)) {
+    for (size_t i = 0; i < options.nodes; ++i) options.hosts += static_cast<char>('a' + i / 2);
+  }
   if (!options.is_given("time")) options.time_us = 30 * kUsPerSecond;
   OutageScenario::configure(rng, options);
 }
@@ -164,13 +195,17 @@ constexpr ScenarioRow liveness_row(std::string_view name, std::string_view help,
 }  // namespace
 
 extern constexpr ScenarioRow kLivenessScenario = liveness_row<>(
-    "liveness", "a fault stays on: a healthy majority serves without errors or delay", 60);
+    "liveness", "a fault stays on: a healthy majority serves without errors or delay", 80);
+extern constexpr ScenarioRow kLivenessDiskScenario =
+    liveness_row<LastingFault::Kind::disk>("liveness-disk", "the same, with slow disks");
 extern constexpr ScenarioRow kLivenessFlapScenario =
     liveness_row<LastingFault::Kind::flap>("liveness-flap", "the same, with flapping nodes");
 extern constexpr ScenarioRow kLivenessLinksScenario =
     liveness_row<LastingFault::Kind::links>("liveness-links", "the same, with broken links");
 extern constexpr ScenarioRow kLivenessMtuScenario =
     liveness_row<LastingFault::Kind::mtu>("liveness-mtu", "the same, with loss of large packets");
+extern constexpr ScenarioRow kLivenessPairsScenario = liveness_row<LastingFault::Kind::pairs>(
+    "liveness-pairs", "the same, with bad links between healthy nodes");
 extern constexpr ScenarioRow kLivenessRackScenario =
     liveness_row<LastingFault::Kind::rack>("liveness-rack", "the same, with the loss of a rack");
 extern constexpr ScenarioRow kLivenessSlowScenario =

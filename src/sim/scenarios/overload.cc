@@ -12,50 +12,11 @@
 #include "base/units.h"
 #include "server/routing/shared_data.h"
 #include "sim/cluster_looks.h"
-#include "sim/scenarios/client_scenario.h"
+#include "sim/scenarios/availability/fault_free_scenario.h"
 
 namespace quoris::sim {
 
 namespace {
-
-// Begins its workload when all nodes have joined and no partition moves.
-class FaultFreeScenario : public ClientScenario {
- public:
-  using ClientScenario::ClientScenario;
-
-  void start() final {
-    world().queue().schedule(kUsPerSecond, [this] {
-      if (is_finished()) return;
-      settled_seconds_ = is_settled() ? settled_seconds_ + 1 : 0;
-      return settled_seconds_ < 2 ? start() : begin();
-    });
-  }
-
- protected:
-  virtual void begin() = 0;
-
-  // Complains only once, and not about a run to which `--faults` has added faults.
-  void fail(std::string_view text) {
-    if (!complaints().empty() || !context().options.fault_kinds.empty()) return;
-    complain(fmt::format("{} us: {}", world().now_us(), text));
-  }
-
-  void expect_ok(const Reply& reply) {
-    if (reply.is_ok()) return;
-    fail(fmt::format("'{}' without a fault ({})", reply.value.text, describe(reply)));
-  }
-
- private:
-  [[nodiscard]] bool is_settled() {
-    for (size_t i = 0; i < context().options.nodes; ++i) {
-      server::Node* const node = world().machine(i).node();
-      if (node == nullptr || node->runtime().formation_gate().is_closed()) return false;
-    }
-    return is_healthy(world());
-  }
-
-  unsigned settled_seconds_ = 0;
-};
 
 // All requests increment one counter, so commands wait for the locks of transactions.
 class OverloadScenario final : public FaultFreeScenario {
@@ -79,6 +40,7 @@ class OverloadScenario final : public FaultFreeScenario {
   static constexpr const char* kTimedKey =
       "redis.call('GET', table.concat(redis.call('TIME'))) return redis.call('INCR', KEYS[1])";
   static constexpr uint64_t kLightLatencyMaxUs = kUsPerSecond;
+  static constexpr uint64_t kLightBatchesMax = 16;
   // With a tiny window a client may have 16 commands open.
   static constexpr size_t kTinyShare = 16;
   static constexpr size_t kInputBytesMax = 6 * server::Session::kReadPerTurnMax;
@@ -142,10 +104,24 @@ class OverloadScenario final : public FaultFreeScenario {
     client.send(commands, done, context().options.time_us);
   }
 
+  [[nodiscard]] uint64_t count_batches() {
+    uint64_t batches = 0;
+    for (size_t i = 0; i < world().nodes(); ++i) {
+      const data::Replicator* const replicator = replicator_of(world().machine(i));
+      if (replicator != nullptr) batches += replicator->transaction_stats().batches;
+    }
+    return batches;
+  }
+
   void send_light(ScriptedClient& client) {
     std::vector<Words> commands;
-    add(commands, draw_up_to(client.rng(), Kind::timed_key));
-    client.send(commands, [this, &client](const Replies& replies) {
+    const Kind kind = draw_up_to(client.rng(), Kind::timed_key);
+    add(commands, kind);
+    client.send(commands, [this, &client, kind, before = count_batches()](const Replies& replies) {
+      // The limit in time is too generous to show that the sequencer serves connections in turn.
+      if (kind >= Kind::transaction && count_batches() > before + kLightBatchesMax) {
+        fail(fmt::format("a light client waits for {} batches", count_batches() - before));
+      }
       for (const Reply& reply : replies) expect_ok(reply);
       if (replies.back().ended_us > replies.back().sent_us + kLightLatencyMaxUs) {
         fail("a light client starves: " + describe(replies.back()));
@@ -266,16 +242,6 @@ class LargeRenamesScenario final : public FaultFreeScenario {
     });
   }
 };
-
-// Round trips take long enough for queues to form, and a second is long enough for many of them.
-void configure_fault_free(SimRng& rng, SimOptions& options) {
-  if (!options.is_given("faults")) options.fault_kinds.clear();
-  if (!options.is_given("partitions")) options.partitions = rng.chance(500) ? 8 : 16;
-  options.has_fault_points = false;
-  options.link.latency_us = rng.between(500, 2'000);
-  options.link.jitter_us = options.link.latency_us / 4;
-  options.disk_latency_us = rng.between(200, 1'000);
-}
 
 }  // namespace
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/cluster_looks.h"
 #include "sim/scenarios/client_scenario.h"
 #include "sim/search/swarm.h"
 
@@ -89,6 +90,23 @@ class RenamesScenario final : public ClientScenario {
 
   static void save_sometimes(ScriptedClient& writer) {
     if (writer.rng().chance(30)) writer.send({{"BGSAVE"}}, [](const Replies& /*replies*/) {});
+  }
+
+  // The next rename would fail on a replica without the list, and the resync would hide that.
+  void on_turn(Machine& machine) override {
+    const data::Replicator* const replicator = replicator_of(machine);
+    if (replicator == nullptr || !complaints().empty()) return;
+    const PartitionIndex partition =
+        topology::partition_of(topology::slot_of(name_of_list(0)), context().options.partitions);
+    const data::Replica& replica = replicator->partition(partition).replica();
+    store::Keyspace& keyspace = machine.node()->storage().store().db(DbIndex{raw(partition)});
+    if (!replica.is_in_sync() || keyspace.size() == 0) return;
+    for (size_t i = 0; i < kNames; ++i) {
+      if (keyspace.find(keyspace.hashed(name_of_list(i))) != nullptr) return;
+    }
+    complain_unless_partial(
+        name_of_list(0), period_,
+        fmt::format("{} us: {} is in sync without the list", world().now_us(), machine.name()));
   }
 
   [[nodiscard]] std::string violation_in(const Replies& replies) const {

@@ -12,24 +12,31 @@ extern const ScenarioRow kBankScenario;
 extern const ScenarioRow kBatchedReadsScenario;
 extern const ScenarioRow kBootstrapScenario;
 extern const ScenarioRow kDamagedValuesScenario;
+extern const ScenarioRow kDegradedNodesScenario;
 extern const ScenarioRow kEvictionScenario;
 extern const ScenarioRow kFailoverScenario;
 extern const ScenarioRow kFlushesScenario;
 extern const ScenarioRow kFullNodeScenario;
+extern const ScenarioRow kHangUpsScenario;
 extern const ScenarioRow kIdempotentProducersScenario;
+extern const ScenarioRow kKeyChainScenario;
 extern const ScenarioRow kLargeRenamesScenario;
 extern const ScenarioRow kLivenessScenario;
+extern const ScenarioRow kLivenessDiskScenario;
 extern const ScenarioRow kLivenessFlapScenario;
 extern const ScenarioRow kLivenessLinksScenario;
 extern const ScenarioRow kLivenessMtuScenario;
+extern const ScenarioRow kLivenessPairsScenario;
 extern const ScenarioRow kLivenessRackScenario;
 extern const ScenarioRow kLivenessSlowScenario;
 extern const ScenarioRow kLongScriptsScenario;
 extern const ScenarioRow kMinReplicasScenario;
 extern const ScenarioRow kMixedLevelsScenario;
+extern const ScenarioRow kNewRacksScenario;
 extern const ScenarioRow kOutOfMemoryScenario;
 extern const ScenarioRow kOverloadScenario;
 extern const ScenarioRow kOwnKeysScenario;
+extern const ScenarioRow kPinExpiryScenario;
 extern const ScenarioRow kPipelinesScenario;
 extern const ScenarioRow kQueuesScenario;
 extern const ScenarioRow kQuickRestartsScenario;
@@ -37,6 +44,7 @@ extern const ScenarioRow kReadyNodesScenario;
 extern const ScenarioRow kRenamesScenario;
 extern const ScenarioRow kRenewedTtlsScenario;
 extern const ScenarioRow kReplicaofScenario;
+extern const ScenarioRow kRollingRestartScenario;
 extern const ScenarioRow kSecondFounderScenario;
 extern const ScenarioRow kShortLivedKeysScenario;
 extern const ScenarioRow kSlowReadersScenario;
@@ -63,24 +71,31 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kBatchedReadsScenario,          //
       &kBootstrapScenario,             //
       &kDamagedValuesScenario,         //
+      &kDegradedNodesScenario,         //
       &kEvictionScenario,              //
       &kFailoverScenario,              //
       &kFlushesScenario,               //
       &kFullNodeScenario,              //
+      &kHangUpsScenario,               //
       &kIdempotentProducersScenario,   //
+      &kKeyChainScenario,              //
       &kLargeRenamesScenario,          //
       &kLivenessScenario,              //
+      &kLivenessDiskScenario,          //
       &kLivenessFlapScenario,          //
       &kLivenessLinksScenario,         //
       &kLivenessMtuScenario,           //
+      &kLivenessPairsScenario,         //
       &kLivenessRackScenario,          //
       &kLivenessSlowScenario,          //
       &kLongScriptsScenario,           //
       &kMinReplicasScenario,           //
       &kMixedLevelsScenario,           //
+      &kNewRacksScenario,              //
       &kOutOfMemoryScenario,           //
       &kOverloadScenario,              //
       &kOwnKeysScenario,               //
+      &kPinExpiryScenario,             //
       &kPipelinesScenario,             //
       &kQueuesScenario,                //
       &kQuickRestartsScenario,         //
@@ -88,6 +103,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kRenamesScenario,               //
       &kRenewedTtlsScenario,           //
       &kReplicaofScenario,             //
+      &kRollingRestartScenario,        //
       &kSecondFounderScenario,         //
       &kShortLivedKeysScenario,        //
       &kSlowReadersScenario,           //

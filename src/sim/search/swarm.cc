@@ -93,6 +93,7 @@ void Swarm::draw_cluster() {
 // The first nodes often share a rack, as when a cluster is started rack by rack.
 void Swarm::draw_racks() {
   SimRng draws = rng("racks");
+  if (!options_.hosts.empty()) return;
   if (!is_open("racks") || !options_.racks.empty() || options_.nodes < 4 || draws.chance(500))
     return;
   const auto racks = pick<uint64_t>(rng("number of racks"), {{2, 15}, {3, 75}, {4, 10}});
@@ -239,6 +240,7 @@ std::string describe_options(const SimOptions& drawn) {
       drawn.scenarios.empty() ? "none" : fmt::format("{}", fmt::join(drawn.scenarios, ",")),
       drawn.link.latency_us, drawn.disk_latency_us, drawn.has_fault_points ? "on" : "off");
   if (!drawn.racks.empty()) text += fmt::format(", racks {}", drawn.racks);
+  if (!drawn.hosts.empty()) text += fmt::format(", hosts {}", drawn.hosts);
   if (drawn.database != 0) text += fmt::format(", database {}", drawn.database);
   for (const auto& [name, value] : drawn.settings) text += fmt::format(", {} {}", name, value);
   for (const auto& [name, us] : drawn.durations) text += fmt::format(", {} {}", name, us);

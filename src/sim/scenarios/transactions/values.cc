@@ -159,10 +159,12 @@ class RemoteValuesScenario final : public ClientScenario {
         round->reruns_before = count_reruns();
         if (round->kind == Kind::damage) shorten_at_primary(round->keys[0]);
         const auto done = [this, &client, round](const Replies& results) {
+          client.allow_long_waits(false);
           round->period.add(results.back());
           check(*round, results);
           end_round(client, *round);
         };
+        client.allow_long_waits(round->kind == Kind::queue);  // no other round needs a pin
         // After a power cut only the client's timeout ends a connection.
         const bool has_faults = !context().options.fault_kinds.empty();
         client.send(round->requests, done, has_faults ? ScriptedClient::kTimeoutUs : kPatienceUs);
@@ -266,7 +268,7 @@ class RemoteValuesScenario final : public ClientScenario {
   [[nodiscard]] bool has_expiring_pins() const {
     const topology::ClusterMap* const map = newest_map(context().world);
     return QUORIS_LIMIT("data: pins expire soon", false, true) && map != nullptr &&
-           !topology::valid_pins(*map).empty();
+           !topology::valid_pins(*map).empty() && !keeps_pins_;
   }
 
   void on_node_log(Machine& /*machine*/, LogLevel /*level*/, std::string_view line) override {
@@ -274,6 +276,8 @@ class RemoteValuesScenario final : public ClientScenario {
       constexpr std::string_view kPrefix = "Partition ";
       refused_partitions_.insert(
           std::stoul(std::string(line.substr(line.find(kPrefix) + kPrefix.size()))));
+    } else if (line.find("stays pinned") != line.npos) {
+      keeps_pins_ = true;
     } else if (line.find("writes of a committed transaction are lost") != line.npos) {
       QUORIS_REACHED("sim: a committed mutation does not fit a damaged value");
       loss_reported_us_ = world().now_us();
@@ -316,6 +320,7 @@ class RemoteValuesScenario final : public ClientScenario {
   size_t rounds_ = 0;
   uint64_t active_us_ = 0;
   uint64_t loss_reported_us_ = 0;
+  bool keeps_pins_ = false;  // for lack of memory
   std::set<size_t> refused_partitions_;
   LogIndex checked_{0};
 };

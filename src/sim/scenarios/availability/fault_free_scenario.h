@@ -1,0 +1,75 @@
+// FaultFreeScenario: the base of scenarios that run without drawn faults, and demand exact results.
+#pragma once
+
+#include <fmt/format.h>
+
+#include <string_view>
+#include <utility>
+
+#include "base/units.h"
+#include "sim/cluster_looks.h"
+#include "sim/scenarios/client_scenario.h"
+
+namespace quoris::sim {
+
+// Begins its workload when all nodes have joined and no partition moves.
+class FaultFreeScenario : public ClientScenario {
+ public:
+  using ClientScenario::ClientScenario;
+
+  void start() final {
+    world().queue().schedule(kUsPerSecond, [this] {
+      if (is_finished()) return;
+      settled_seconds_ = is_settled() ? settled_seconds_ + 1 : 0;
+      return settled_seconds_ < 2 ? start() : begin();
+    });
+  }
+
+ protected:
+  virtual void begin() = 0;
+
+  // Complains only once, and not about a run to which `--faults` has added faults.
+  void fail(std::string_view text) {
+    if (!complaints().empty() || !context().options.fault_kinds.empty()) return;
+    complain(fmt::format("{} us: {}", world().now_us(), text));
+  }
+
+  // Runs `step` after exactly this time.
+  void after(uint64_t delay_us, Step step) { world().queue().schedule(delay_us, std::move(step)); }
+
+  void expect_ok(const Reply& reply) {
+    if (reply.is_ok()) return;
+    fail(fmt::format("'{}' without a fault ({})", reply.value.text, describe(reply)));
+  }
+
+ private:
+  [[nodiscard]] bool is_settled() {
+    for (size_t i = 0; i < context().options.nodes; ++i) {
+      server::Node* const node = world().machine(i).node();
+      if (node == nullptr || node->runtime().formation_gate().is_closed()) return false;
+    }
+    return is_healthy(world());
+  }
+
+  unsigned settled_seconds_ = 0;
+};
+
+// Round trips take long enough for queues to form, and a second is long enough for many of them.
+inline void configure_fault_free(SimRng& rng, SimOptions& options) {
+  if (!options.is_given("faults")) options.fault_kinds.clear();
+  if (!options.is_given("partitions")) options.partitions = rng.chance(500) ? 8 : 16;
+  options.has_fault_points = false;
+  options.link.latency_us = rng.between(500, 2'000);
+  options.link.jitter_us = options.link.latency_us / 4;
+  options.disk_latency_us = rng.between(200, 1'000);
+}
+
+// Also fixes the cluster's size and the run's length, unless the command line has.
+inline void configure_fault_free(SimRng& rng, SimOptions& options, size_t nodes, uint64_t seconds) {
+  configure_fault_free(rng, options);
+  if (!options.is_given("nodes")) options.nodes = nodes;
+  if (!options.is_given("replication-factor")) options.replication_factor = 3;
+  if (!options.is_given("time")) options.time_us = seconds * kUsPerSecond;
+}
+
+}  // namespace quoris::sim
