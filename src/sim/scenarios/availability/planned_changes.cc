@@ -1,7 +1,7 @@
 // Scenarios in which an operator changes a healthy cluster, and no client gets an error.
 //
-// `rolling-restart` restarts nodes behind a load balancer. `new-racks` assigns racks to the nodes of
-// a running cluster, while clients send transactions at ALL.
+// `rolling-restart` restarts nodes behind a load balancer. `new-racks` assigns racks to the nodes
+// of a running cluster, while clients send transactions at ALL.
 #include <fmt/format.h>
 
 #include <string>
