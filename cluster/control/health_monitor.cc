@@ -71,7 +71,9 @@ void HealthMonitor::run(const raft::Raft& raft, const membership::Gossip& gossip
   for (auto& [member, peer] : peers_) {
     const membership::Member* const seen = gossip.find(member);
     const bool lacks_map = seen != nullptr && seen->notes.map_version < raw(context_.map.version);
-    probe(member, peer, has_traffic || lacks_map ? kEthernetFrameBytes : 0);
+    // Padding would add to the backlog of a link that is short of bandwidth.
+    const bool is_padded = lacks_map || (has_traffic && !peer.is_silent);
+    probe(member, peer, is_padded ? kEthernetFrameBytes : 0);
   }
   judge_.observe(context_.map, reports_, find_without_map(raft), now);
 }
