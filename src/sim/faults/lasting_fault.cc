@@ -197,6 +197,8 @@ void LastingFault::slow_down(size_t node, uint64_t delay_us) {
     case 1:
       quality.bytes_per_second = 4 * kMtuBytes * kUsPerSecond / delay_us;
       report(FaultKind::slow_link, node, fmt::format("has {} bytes/s", quality.bytes_per_second));
+      // Packets that are in flight when the fault ends still arrive at the low rate.
+      disturbances_.add(node, until_us_, until_us_ + 5 * kUsPerSecond);
       break;
     case 2:
       quality.loss_permille = rng_.between(100, 300);
