@@ -29,6 +29,7 @@ constexpr size_t kProbePaddingBytes = 10'000;
 // to this size. Larger probes detect milder shortages, but add to them.
 constexpr size_t kProbeBytesMax = 4'096;
 constexpr size_t kEthernetFrameBytes = 1'500;
+constexpr uint32_t kPaddedRoundTripMaxUs = 50'000;
 
 }  // namespace
 
@@ -72,7 +73,9 @@ void HealthMonitor::run(const raft::Raft& raft, const membership::Gossip& gossip
     const membership::Member* const seen = gossip.find(member);
     const bool lacks_map = seen != nullptr && seen->notes.map_version < raw(context_.map.version);
     // Padding would add to the backlog of a link that is short of bandwidth.
-    const bool is_padded = lacks_map || (has_traffic && !peer.is_silent);
+    const LinkReport link = reports_[context_.self.number].link_to(member);
+    const bool is_fast = !link.is_silent && link.round_trip_us < kPaddedRoundTripMaxUs;
+    const bool is_padded = lacks_map || (has_traffic && is_fast);
     probe(member, peer, is_padded ? kEthernetFrameBytes : 0);
   }
   judge_.observe(context_.map, reports_, find_without_map(raft), now);
