@@ -206,7 +206,7 @@ uint64_t Batch::searched_us() const {
 }
 
 bool Batch::stop_reruns() {
-  if (runs_ <= kEagerRunsMax) return false;
+  if (runs_ <= kEagerRunsMax || QUORIS_PLANTED("overload: reruns have no limit")) return false;
   Transaction& first = requests_.front();
   if (requests_.size() > 1 && searched_us() > member::timing().shared_key_search_us) {
     first.runs_alone = true;

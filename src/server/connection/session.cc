@@ -130,6 +130,7 @@ void Session::on_closed() {
 }
 
 bool Session::has_unfinished_commands() const {
+  if (QUORIS_PLANTED("server: a hang-up drops the rest of a pipeline")) return false;
   // The commands of a deleted user must not run: its sessions have become the default user's.
   const bool has_local_work = awaits_exec || held_messages > 0;
   if (has_local_work && !is_inner && (authenticated || !close_dropping_)) return true;

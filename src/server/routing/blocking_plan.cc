@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/field_codec.h"
+#include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/replication.h"
 #include "server/connection/connections.h"
@@ -62,7 +63,8 @@ Step BlockingPlan::next(const PlanContext& context, Responses responses) {
     return retry(context, wait, are_all_absent(responses));
   }
   // Like a blocked client, one that hangs up before its attempt has run runs nothing more.
-  if (session_.is_leaving() && (responses.empty() || responses.front().outcome != Outcome::done)) {
+  if (session_.is_leaving() && (responses.empty() || responses.front().outcome != Outcome::done) &&
+      !QUORIS_PLANTED("server: a worker that has hung up pops")) {
     cancel();
     if (!session_.closing()) session_.close_after_reply();
     return step::Reply{responses.empty() ? "" : responses.front().reply};

@@ -54,6 +54,7 @@ void ClientFailover::update(bool is_isolated) {
   // A drill lasts until the role returns, or until this node has a reason of its own.
   const bool is_drill = is_new_drill || reason_ == Reason::drill;
   if (is_drill && !is_master && reason == Reason::none) reason = Reason::drill;
+  if (QUORIS_PLANTED("server: a degraded master keeps its clients")) reason = Reason::none;
   if (is_isolated) reason = Reason::isolated;
   updates_ = std::exchange(reason_, reason) == reason && !is_new_drill ? updates_ + 1 : 0;
   const bool is_due = updates_ == 0 || (is_isolated && updates_ % kUpdatesPerGracePeriod == 0);

@@ -33,4 +33,20 @@ bool FaultFreeScenario::is_settled() {
   return is_healthy(world());
 }
 
+void configure_fault_free(SimRng& rng, SimOptions& options) {
+  if (!options.is_given("faults")) options.fault_kinds.clear();
+  if (!options.is_given("partitions")) options.partitions = rng.chance(500) ? 8 : 16;
+  options.has_fault_points = false;
+  options.link.latency_us = rng.between(500, 2'000);
+  options.link.jitter_us = options.link.latency_us / 4;
+  options.disk_latency_us = rng.between(200, 1'000);
+}
+
+void configure_fault_free(SimRng& rng, SimOptions& options, size_t nodes, uint64_t seconds) {
+  configure_fault_free(rng, options);
+  if (!options.is_given("nodes")) options.nodes = nodes;
+  if (!options.is_given("replication-factor")) options.replication_factor = 3;
+  if (!options.is_given("time")) options.time_us = seconds * kUsPerSecond;
+}
+
 }  // namespace quoris::sim
