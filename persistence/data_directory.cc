@@ -4,6 +4,7 @@
 #include <array>
 
 #include "persistence/paths.h"
+#include "persistence/restore_files.h"
 #include "persistence/segment.h"
 
 namespace quoris::persistence {
@@ -17,6 +18,7 @@ constexpr auto kOurPrefixes =
     std::to_array<std::string_view>({"log-", "snapshot-", "raft-", "quoris."});
 
 bool is_leftover(std::string_view name) {
+  if (name == kCopiedName) return true;  // the log goes on from here
   if (!name.ends_with(kTemporarySuffix)) return false;
   for (const std::string_view prefix : kOurPrefixes) {
     if (name.starts_with(prefix)) return true;
@@ -56,6 +58,11 @@ Status DataDirectory::load(Rng& rng) {
   Result<Manifest> manifest = read_manifest(disk_, path_);
   if (!manifest) return manifest.error();
   manifest_ = std::move(manifest).value();
+  // A cluster member writes its own small files before recovery begins.
+  if (!has_room_to_start(disk_, path_, 0)) {
+    Result<LogFiles> files = find_log_files(disk_, path_);
+    if (files) remove_retained_files(disk_, manifest_, files.value());
+  }
   const auto written = disk_.open(join(path_, kManifestName), Disk::Open::read);
   if (!written && written.error().code != Errc::not_found) return written.error();
   if (!written) {

@@ -9,7 +9,7 @@
 #include "base/planted.h"
 #include "persistence/cut_tail.h"
 #include "persistence/paths.h"
-#include "persistence/retained_files.h"
+#include "persistence/restore_files.h"
 #include "persistence/time_marks.h"
 
 namespace quoris::persistence {
@@ -23,9 +23,6 @@ constexpr size_t kGroup = 32;
 
 // No entry takes fewer bytes in a snapshot: what a head says is believed up to that.
 constexpr uint64_t kEntryBytesMin = 4;
-
-// The free space that a start needs for its small files.
-constexpr uint64_t kSmallFilesBytes = uint64_t{1} << 20;
 
 // Bytes of a key that a message shows.
 constexpr size_t kKeyShown = 100;
@@ -278,19 +275,9 @@ Status Recovery::end_log() {
 
 // Files that are kept only for a restore must not prevent a start.
 void Recovery::make_room() {
-  LogFiles& files = report_.files;
-  const Result<uint64_t> available = disk_.free_bytes(options_.directory);
-  if (!available || *available >= bytes_past(files, report_.log.synced) + kSmallFilesBytes) return;
-  std::vector<std::string> snapshots;
-  for (const RestorePoint& point : options_.manifest.restore_points) {
-    if (point.snapshot.name.empty() || is_current(point, options_.manifest)) continue;
-    snapshots.push_back(point.snapshot.name);
-  }
-  std::vector<LogRange> segments = files.ranges();
-  segments.resize(files.count_before(options_.manifest.log_begin));
-  if (snapshots.empty() && segments.empty()) return;
-  static_cast<void>(remove_files(disk_, options_.directory, snapshots, segments));
-  files.chain.erase(files.chain.begin(), files.chain.begin() + std::ssize(segments));
+  const uint64_t copied_bytes = bytes_past(report_.files, report_.log.synced);
+  if (has_room_to_start(disk_, options_.directory, copied_bytes)) return;
+  remove_retained_files(disk_, options_.manifest, report_.files);
 }
 
 // A torn tail is cut, and what is left is durable.

@@ -11,6 +11,14 @@ namespace {
 // snapshot's space each; with fewer, the log is kept for longer than asked.
 constexpr int64_t kPointsPerRetention = 4;
 
+// A point is cheap if the log since the previous one is this many times its size. Such points stay,
+// so that a size limit shortens the history in steps, instead of ending it.
+constexpr uint64_t kCheapLogFactor = 8;
+
+bool is_cheap(const RestorePoint& point, const RestorePoint& previous) {
+  return distance(previous.snapshot.begin, point.snapshot.begin) >= kCheapLogFactor * point.bytes;
+}
+
 // The log that is written between two snapshots of a small data set.
 constexpr uint64_t kTightBytes = uint64_t{32} << 20;
 
@@ -71,7 +79,7 @@ bool RetainedFiles::is_outdated(size_t index, const Limits& limits) const {
   if (point.is_current || is_pinned(point, limits)) return false;
   if (point.is_closed || limits.retention_ms == 0 || index + 1 == points_.size()) return true;
   if (points_[index + 1].time_ms <= limits.now_ms - limits.retention_ms) return true;
-  return index > 0 && !points_[index - 1].is_closed &&
+  return index > 0 && !points_[index - 1].is_closed && !is_cheap(point, points_[index - 1]) &&
          point.time_ms < points_[index - 1].time_ms + limits.retention_ms / kPointsPerRetention;
 }
 
@@ -117,7 +125,14 @@ bool RetainedFiles::free_some(const Limits& limits, Removal& removal) {
   const auto is_spare = [&](size_t index) {
     return !points_[index].is_current && !is_pinned(points_[index], limits);
   };
-  for (size_t i = points_.size(); i-- > 0;) {
+  for (size_t i = points_.size(); i-- > 1;) {
+    if (!is_spare(i) || (is_cheap(points_[i], points_[i - 1]) && points_.size() <= kPointsMax)) {
+      continue;
+    }
+    drop_point(i, removal);
+    return true;
+  }
+  for (size_t i = 0; i < points_.size(); ++i) {
     if (!is_spare(i)) continue;
     drop_point(i, removal);
     return true;

@@ -5,7 +5,7 @@
 // *pinned* while a flush that followed it is within the retention time.
 //
 // To free space, these go in order:
-//   1. retained points between others, which shortens no history;
+//   1. costly points between others, which shortens no history;
 //   2. the oldest point that is not pinned;
 //   3. the log between a pinned point's flush and the next point, which *closes* the pinned point;
 //   4. the oldest pinned point.

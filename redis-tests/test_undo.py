@@ -223,6 +223,15 @@ class ThreeNodes(UndoTest):
             self.check_restores(wanted, *copies, "--before-flush")
             self.restore(*copies, "--before-flush", "--to", self.first.address, "--replace")
 
+    def test_a_flush_that_looks_like_a_swap_is_not_skipped(self):
+        with self.first.client() as client:
+            client.call("FLUSHALL")
+            client.call("SET", "newer", 1)
+            client.pipeline([("MULTI",), ("FLUSHDB",), ("SELECT", 1), ("FLUSHDB",),
+                             ("SET", "seeded", 1), ("EXEC",)])
+            client.call("WAITCONVERGED", 30_000)
+        self.refused("flushed or swapped", *self.copies(), "--before-flush", *self.to)
+
     def test_a_replica_that_missed_the_moment_is_no_source_and_no_witness(self):
         _, second, third = self.nodes.nodes
         third.terminate()

@@ -18,6 +18,7 @@
 #include "cluster/topology/slot.h"
 #include "persistence/mutation_codec.h"
 #include "persistence/paths.h"
+#include "persistence/restore_files.h"
 #include "rdb/payload.h"
 
 namespace quoris::restore {
@@ -28,9 +29,6 @@ using persistence::Recovery;
 
 // What the setting `databases` allows; empty ones cost next to nothing.
 constexpr size_t kDatabasesMax = std::numeric_limits<uint16_t>::max();
-
-// Written by scripts/backup: milliseconds since 1970, and a newline.
-constexpr std::string_view kCopiedName = "quoris.copied";
 
 // Returns nothing if there is no such file.
 Result<std::optional<std::string>> read_file(Disk& disk, const std::string& path) {
@@ -96,7 +94,7 @@ Status Backup::read_small_files() {
 }
 
 Status Backup::read_copy_time() {
-  const auto read = read_file(disk_, persistence::join(directory_, kCopiedName));
+  const auto read = read_file(disk_, persistence::join(directory_, persistence::kCopiedName));
   if (!read) return read.error();
   const std::string text = read->value_or("");
   copied_ms_ = parse_int64(std::string_view(text).substr(0, text.find('\n'))).value_or(0);

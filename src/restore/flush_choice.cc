@@ -16,14 +16,17 @@ namespace {
 constexpr int64_t kSpreadMsMax = 40'000;
 
 // A cluster logs SWAPDB as a flush of two databases with new writes of their keys. Otherwise
-// only a transaction flushes exactly two.
-void drop_swaps(std::vector<FlushPart>& parts) {
+// only a transaction flushes exactly two. Returns the parts of transactions that may be either.
+std::vector<FlushPart> drop_swaps(std::vector<FlushPart>& parts) {
   std::set<store::Version> swaps;
+  std::vector<FlushPart> ambiguous;
   for (const FlushPart& part : parts) {
-    if (part.databases.size() == 2 && (part.has_writes || part.batch == BatchId{0}))
-      swaps.insert(part.id);
+    if (part.databases.size() != 2 || !(part.has_writes || part.batch == BatchId{0})) continue;
+    swaps.insert(part.id);
+    if (part.batch != BatchId{0}) ambiguous.push_back(part);
   }
   std::erase_if(parts, [&](const FlushPart& part) { return swaps.contains(part.id); });
+  return ambiguous;
 }
 
 // Sorts the newest first. Of the replicas' copies of a part, the one with the earliest time stays.
@@ -58,8 +61,16 @@ size_t count_last_flush(const std::vector<FlushPart>& parts) {
 
 Result<ChosenFlush> choose_flush(std::vector<FlushPart> parts, uint16_t partitions,
                                  const FlushFilter& filter) {
-  if (partitions > 0) drop_swaps(parts);
+  std::vector<FlushPart> ambiguous = partitions > 0 ? drop_swaps(parts) : std::vector<FlushPart>();
   sort_and_filter(parts, filter);
+  sort_and_filter(ambiguous, filter);
+  if (!ambiguous.empty() && (parts.empty() || ambiguous.front().version > parts.front().version)) {
+    return Error{Errc::invalid_argument,
+                 fmt::format("the transaction at {} flushed or swapped two databases, and the log "
+                             "doesn't say which. Use --until with an earlier time; add "
+                             "--before-flush only if it was a swap",
+                             format_time(ambiguous.front().time_ms))};
+  }
   if (parts.empty()) return Error{Errc::not_found, "the logs hold no such flush"};
   const size_t count = count_last_flush(parts);
   const FlushPart& first = parts[count - 1];

@@ -85,6 +85,15 @@ TEST_CASE("retention: a busy node keeps a flush within the disk sizing", "[reten
   CHECK(machine.files().earliest_ms() > machine.flushed_ms);
 }
 
+TEST_CASE("retention: at its size limit the history shrinks in steps", "[retention]") {
+  Machine machine;
+  machine.write(110);
+  for (int i = 0; i < 12; ++i) {
+    machine.write(5);
+    CHECK(machine.files().bytes() > 0);
+  }
+}
+
 TEST_CASE("retention: it gives way before the disk is full", "[retention]") {
   Machine machine;
   machine.flush();
