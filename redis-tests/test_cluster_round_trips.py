@@ -1,5 +1,6 @@
 """What transactions and SCAN cost in round trips between nodes, and blocking pops on slow links."""
 
+import socket
 import time
 
 from cluster import text
@@ -58,23 +59,26 @@ class BlockingPops(SharedCluster):
         self.assertEqual([text(worker.read().plain()) for worker in workers[:2]],
                          [[high, "urgent"], [low, "routine"]])
 
-    def test_a_delayed_pop_is_cancelled_as_soon_as_its_client_hangs_up(self):
-        def is_cancelled_soon():
-            sequencer = self.nodes.sequencer()
-            queue = self.key_at(self.entrance)
-            sequencer.hold()
-            try:
-                began = time.monotonic()
-                with self.entrance.client() as worker:
-                    worker.send("BRPOP", queue, self.b, 0)
-                    self.wait_for("replication", "open_requests", 1)
-                self.wait_for("replication", "open_requests", 0)
-                took_s = time.monotonic() - began
-                self.client.call("RPUSH", queue, "job")
-            finally:
-                sequencer.release()
-            self.assertEqual(run_multi(self.client, ("LLEN", queue), ("LLEN", self.b)).plain(),
-                             [1, 0])
-            return took_s < 0.45
+    def test_a_delayed_pop_is_cancelled_when_its_client_hangs_up(self):
+        sequencer = self.nodes.sequencer()
+        queue = self.key_at(self.entrance)
+        sequencer.hold()
+        try:
+            with self.entrance.client() as worker:
+                worker.send("BRPOP", queue, self.b, 0)
+                self.wait_for("replication", "open_requests", 1)
+            self.wait_for("replication", "open_requests", 0)
+            self.client.call("RPUSH", queue, "job")
+        finally:
+            sequencer.release()
+        self.assertEqual(run_multi(self.client, ("LLEN", queue), ("LLEN", self.b)).plain(), [1, 0])
 
-        wait_until(is_cancelled_soon, "a pop is cancelled within its first half second")
+    def test_a_client_that_only_ends_its_input_gets_its_element(self):
+        queue = self.key_at(self.third)
+        self.client.call("RPUSH", queue, "job")
+        self.third.call("FAULT", "DELAY", 80, "TO", self.entrance.name)
+        self.addCleanup(self.third.call, "FAULT", "CLEAR")
+        worker = self.connect(self.entrance)
+        worker.send("BLPOP", queue, 0)
+        worker.socket.shutdown(socket.SHUT_WR)
+        self.assertEqual(text(worker.read().plain()), [queue, "job"])

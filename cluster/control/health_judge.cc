@@ -146,11 +146,14 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
     if (floor_us == 0 || !topology::can_be_primary(map, member.number)) {
       record.symptom = Degradation::none;
       record.evidence_us = record.well_us = 0;
-      record.is_stuck = false;
+      record.is_stuck = record.seems_stuck = false;
       continue;
     }
     record.symptom = comparison.symptom(member.number, is_marked ? limit_us / 2 : limit_us);
-    record.is_stuck = record.symptom != Degradation::none && comparison.is_stuck(member.number) &&
+    // A report from a brief stall arrives late, and is replaced before the next round.
+    const bool seems_stuck =
+        record.symptom != Degradation::none && comparison.is_stuck(member.number);
+    record.is_stuck = std::exchange(record.seems_stuck, seems_stuck) && seems_stuck &&
                       !QUORIS_PLANTED("health: a node with stuck links is judged slowly");
     if (record.symptom == Degradation::none &&
         comparison.has_slow_disk(member.number, is_marked ? floor_us / 2 : floor_us,

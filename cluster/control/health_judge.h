@@ -46,6 +46,7 @@ class HealthJudge {
     uint64_t hold_us = 0;                     // the `well_us` that removes the mark
     BootNumber boot{0};                       // when the member was last in service
     bool is_stuck = false;                    // it runs, but most of its data links are stuck
+    bool seems_stuck = false;                 // the same, in the last round alone
     bool was_down = false;
     uint64_t down_us = 0;  // when it last went down
     std::deque<Failure> failures;

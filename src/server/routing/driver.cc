@@ -380,7 +380,7 @@ void Driver::await_writes(const RunPtr& run, Session& session) {
 void Driver::send_pop(const RunPtr& run, Session& session, Request&& request) {
   if (!request.command.is_read) {
     if (run->is_slot_open) request.command.order.rank = run->rank;
-    cancel_on_hang_up(run, request.command.partition, member::timing().tick_us, true);
+    cancel_on_hang_up(run, request.command.partition, 0);
   }
   submit(session, std::move(request), [this, run](Outcome outcome, std::string&& reply) {
     runtime_.env().timers.cancel(std::exchange(run->hang_up_check, TimerId{0}));
@@ -389,20 +389,20 @@ void Driver::send_pop(const RunPtr& run, Session& session, Request&& request) {
   });
 }
 
-void Driver::cancel_on_hang_up(const RunPtr& run, PartitionIndex partition, uint64_t delay_us,
-                               bool is_first) {
-  run->hang_up_check = runtime_.env().timers.schedule(delay_us, [this, run, partition, is_first] {
-    Session* const session = connections_.clients().find(run->slot.session);
-    uint64_t next_us = member::timing().tick_us;
-    const bool is_leaving = session != nullptr && session->is_leaving();
-    if (is_first && is_leaving && run->is_slot_open && !session->reader().commands().empty()) {
-      // The client has sent a pipeline and left at once. The commands behind the pop should run.
-      next_us = member::timing().pending_notice_interval_us;
-    } else if (session == nullptr || (is_leaving && session->open_slots() <= 1)) {
+void Driver::cancel_on_hang_up(const RunPtr& run, PartitionIndex partition, uint64_t waited_us) {
+  const uint64_t tick_us = member::timing().tick_us;
+  const auto check = [this, run, partition, age_us = waited_us + tick_us] {
+    const Session* const session = connections_.clients().find(run->slot.session);
+    // A client that has only ended its input may still read, as `nc -N` does. So its first attempt
+    // is cancelled only if it is delayed. A session that this node closes still gets its reply.
+    const bool is_new = run->is_slot_open && age_us < member::timing().pending_notice_interval_us;
+    if (session == nullptr || session->closes_now() ||
+        (session->is_leaving() && !session->closing() && !is_new && session->open_slots() <= 1)) {
       requests().give_up_lane(partition, raw(run->slot.session));
     }
-    cancel_on_hang_up(run, partition, next_us, false);
-  });
+    cancel_on_hang_up(run, partition, age_us);
+  };
+  run->hang_up_check = runtime_.env().timers.schedule(tick_us, check);
 }
 
 void Driver::ask_fsync(const RunPtr& run, uint64_t timeout_us) {

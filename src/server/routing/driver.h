@@ -92,8 +92,7 @@ class Driver {
   void send_split_read(const RunPtr& run, Session& session, step::SendSplitRead read);
   void await_writes(const RunPtr& run, Session& session);
   void send_pop(const RunPtr& run, Session& session, Request&& request);
-  void cancel_on_hang_up(const RunPtr& run, PartitionIndex partition, uint64_t delay_us,
-                         bool is_first);
+  void cancel_on_hang_up(const RunPtr& run, PartitionIndex partition, uint64_t waited_us);
   void ask_fsync(const RunPtr& run, uint64_t timeout_us);
   void resume(const RunPtr& run, Responses responses);
   void finish(Run& run, std::string_view reply);

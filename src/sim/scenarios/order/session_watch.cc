@@ -1,13 +1,17 @@
 #include "sim/scenarios/order/session_watch.h"
 
+#include "cluster/member/member.h"
 #include "server/connection/connections.h"
 
 namespace quoris::sim {
 
 bool SessionWatch::has_ended(const Reply& reply) const {
   Machine& machine = world_.machine(reply.node);
-  return machine.node() == nullptr || machine.lives() != reply.life ||
-         machine.node()->runtime().is_sealed();
+  if (machine.node() == nullptr || machine.lives() != reply.life) return true;
+  const server::Runtime& runtime = machine.node()->runtime();
+  if (runtime.is_sealed() || runtime.cluster() == nullptr) return true;
+  const topology::Member* const self = runtime.cluster()->map().find(runtime.cluster()->number());
+  return self == nullptr || self->departs;
 }
 
 const server::Session* SessionWatch::find(const Reply& reply, std::string_view name) const {

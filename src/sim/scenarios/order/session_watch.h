@@ -20,7 +20,7 @@ class SessionWatch final : public Observer {
  public:
   explicit SessionWatch(World& world) : world_(world) { world.add_observer(*this); }
 
-  // Returns true if the process that sent `reply` has ended.
+  // Returns true if the process that sent `reply` has ended, or may close clients to leave.
   [[nodiscard]] bool has_ended(const Reply& reply) const;
 
   // Returns the session of that name in the process that sent `reply`, or null.
