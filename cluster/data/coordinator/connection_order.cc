@@ -125,8 +125,12 @@ void ConnectionOrder::join_transactions(Connection& connection) const {
   Entry* const end = connection.entries.end();
   Entry* first = end;
   for (; first != connection.entries.begin() && first[-1].work.kind != Work::transaction; --first) {
-    const bool is_too_many = static_cast<size_t>(end - first) == kJoinedMax;
-    if (is_too_many || first[-1].state != State::held || !may_be_sequenced(first[-1].work)) return;
+    const Entry& one = first[-1];
+    // A script stays with its primary, so that this node learns whether it needs other partitions.
+    if (static_cast<size_t>(end - first) == kJoinedMax || one.state != State::held ||
+        one.work.kind == Work::script || !may_be_sequenced(one.work)) {
+      return;
+    }
   }
   if (first == end || first == connection.entries.begin()) return;
   QUORIS_REACHED("data: requests between transactions join them");
