@@ -323,8 +323,8 @@ class Words(CollectionWords, ValueWords):
             Command([b"HELLO", self.pick([b"2", b"3", b"4", b"abc", b"0"]), *self.some(
                 [b"SETNAME", self.pick([b"me", b"", b"a b", b"x\n"])],
                 [b"AUTH", b"default", self.pick([PASSWORD, b"wrong"])], [b"AUTH", b"x"])],
-                    "approx", 10 ** 9),
-            Command([b"HELLO"], "approx", 10 ** 9), Command([b"RESET"]),
+                    "approx", 2 ** 53),
+            Command([b"HELLO"], "approx", 2 ** 53), Command([b"RESET"]),
             Command([b"AUTH", self.pick([PASSWORD, b"wrong", b""])]),
             Command([b"AUTH", self.pick([b"default", b"nobody"]), self.pick([PASSWORD, b""])]),
             Command([b"QUIT"]) if self.chance(30) else Command([b"PING"])])

@@ -18,7 +18,7 @@ from transcript import CaseFile, Player
 
 # Differences that every cluster has: its mode, replicas, and a log that can't be turned off.
 EXPECTED = re.compile(
-    r"^line \d+: .*(\bWAIT(AOF)? |appendonly|no-cluster|cluster-enable|MYSHARDID)"
+    r"^line \d+: .*(\bWAIT(AOF)? |appendonly|no-cluster|cluster-enable|MYSHARDID|ACL SAVE)"
     r"|\n +quoris .*mode\\r\\n\$7\\r\\ncluster")
 
 # These files and sections depend on the node that runs a command. With one partition they are

@@ -174,7 +174,7 @@ class OneNode(UndoTest):
             if number == 40:
                 lost = moment()
         for _ in range(2):
-            self.client.call("SAVE")
+            wait_until(lambda: not self.client.ask("SAVE").is_error, "no other snapshot runs", 30)
         self.crash()
         copy = self.copy()
         self.assertGreater(float(earliest(self.client)), float(lost))
@@ -218,7 +218,7 @@ class ThreeNodes(UndoTest):
                 client.pipeline([*flush, ("SET", "later", 1), ("SWAPDB", 0, 1)])
             for node in self.nodes.nodes * 3:
                 with node.client() as client:
-                    client.call("SAVE")
+                    wait_until(lambda: not client.ask("SAVE").is_error, "no snapshot runs", 30)
             copies = self.copies()
             self.check_restores(wanted, *copies, "--before-flush")
             self.restore(*copies, "--before-flush", "--to", self.first.address, "--replace")

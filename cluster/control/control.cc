@@ -323,6 +323,9 @@ void Control::dispatch(const bus::Sender& from, const Message& message) {
   } else {
     static_assert(kIsIn<Message, raft::Message>);
     const NodeNumber node = peers_.number_of(from);
+    constexpr bool kIsFromLeader =
+        std::same_as<Message, raft::Heartbeat> || std::same_as<Message, raft::Append>;
+    if (kIsFromLeader && health_.judge().shuns(node)) return;
     // Request the lease in the same packet that answers the heartbeat.
     if (std::same_as<Message, raft::Heartbeat>) leases_.renew_soon();
     if (raft_ != nullptr && node != topology::kNoNode) raft_->step(now_us(), node, message);

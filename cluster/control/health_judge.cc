@@ -145,7 +145,7 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
     follow_mark(is_marked, step_us, record);
     if (floor_us == 0 || !topology::can_be_primary(map, member.number)) {
       record.symptom = Degradation::none;
-      record.evidence_us = record.well_us = 0;
+      record.evidence_us = record.well_us = record.sick_us = 0;
       record.is_stuck = record.seems_stuck = false;
       continue;
     }
@@ -169,7 +169,19 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
           std::min(record.evidence_us + step_us, options_.confirm_rounds * round_us);
       record.well_us = 0;
     }
+    const bool is_sick =
+        record.sick_us > 0 || record.evidence_us == options_.confirm_rounds * round_us;
+    record.sick_us = is_sick && record.evidence_us > 0 ? record.sick_us + step_us : 0;
   }
+}
+
+bool HealthJudge::shuns(NodeNumber member) const {
+  const auto found = records_.find(member);
+  if (found == records_.end() || QUORIS_PLANTED("health: a degraded node stays the leader")) {
+    return false;
+  }
+  const uint64_t sick_us = found->second.sick_us;
+  return sick_us > options_.abdication_us && sick_us <= options_.abdication_us + options_.shun_us;
 }
 
 // A failure is counted when the member returns, because only then is a restart known.

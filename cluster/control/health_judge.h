@@ -30,6 +30,10 @@ class HealthJudge {
   [[nodiscard]] std::vector<topology::MapChange> verdicts(
       const topology::ClusterMap& map, NodeNumber leader = topology::kNoNode) const;
 
+  // Returns true if followers should ignore this member as their leader. A leader that is short of
+  // bandwidth can neither commit its own mark nor transfer its role in time.
+  [[nodiscard]] bool shuns(NodeNumber member) const;
+
  private:
   using Degradation = topology::Degradation;
 
@@ -41,6 +45,7 @@ class HealthJudge {
   struct Record {
     Degradation symptom = Degradation::none;  // in the last round
     uint64_t evidence_us = 0;                 // rises with a symptom and falls without one
+    uint64_t sick_us = 0;                     // time since the evidence became sufficient
     uint64_t well_us = 0;                     // time in service without a symptom
     uint64_t marked_us = 0;                   // time since the mark appeared; 0: there is none
     uint64_t hold_us = 0;                     // the `well_us` that removes the mark

@@ -23,6 +23,12 @@ struct HealthOptions {
   // failover is certain to complete, but may lose writes at ONE.
   uint64_t transfer_us = 1'500'000;
 
+  // A sick leader has `abdication_us` to hand its role over. Then its followers ignore it for
+  // `shun_us`, which must hold several elections. Longer would prolong the time without a leader
+  // if no other node can be elected.
+  uint64_t abdication_us = 750'000;
+  uint64_t shun_us = 3'000'000;
+
   // A degraded node must be well for `hold_us`. The time doubles with each relapse, and is reset
   // after twice the maximum without a symptom. Longer holds leave primaries unbalanced for longer.
   uint64_t hold_us = 10'000'000;

@@ -194,6 +194,20 @@ TEST_CASE("health judge: a node that confirms its stuck links is replaced at onc
   CHECK_FALSE(test.is_primary(3));
 }
 
+TEST_CASE("health judge: a sick node is shunned as leader, but only for a while", "[health]") {
+  JudgedCluster test(3);
+  for (const NodeNumber other : {node(1), node(2)}) {
+    test.reports[other].links[2].round_trip_us = kUnreachableUs;
+  }
+  test.run(4);
+  CHECK_FALSE(test.judge.shuns(node(3)));
+  test.run(2);
+  CHECK(test.judge.shuns(node(3)));
+  CHECK_FALSE(test.judge.shuns(node(1)));
+  test.run(3);
+  CHECK_FALSE(test.judge.shuns(node(3)));
+}
+
 TEST_CASE("health judge: a disk is slow only if others are faster and clients wait", "[health]") {
   JudgedCluster test(3);
   for (auto& [author, report] : test.reports) report.sync_us = 100'000;
