@@ -140,6 +140,7 @@ class ThreeNodes(ToolTest):
     def test_transactions_are_whole_and_users_and_settings_come_on_request(self):
         self.first.call("ACL", "SETUSER", "ann", "on", ">word", "~a'b\"", "+get", "(~c* +set)")
         self.first.call("CONFIG", "SET", "rebalance-rate", 7)
+        self.first.call("CLUSTER", "CONFIG", "SET", "hz", 23)
         with Bank(self.nodes.nodes) as bank:
             bank.wait_for_transfers()
             acknowledged = list(bank.acknowledged)
@@ -152,6 +153,8 @@ class ThreeNodes(ToolTest):
             self.restore(self.backup, "--to", url(target), "--users", "--settings")
             self.assertEqual(call(target, "ACL", "LIST"), call(self.first, "ACL", "LIST"))
             self.assertIn(b"7", call(target, "CONFIG", "GET", "rebalance-rate"))
+            self.assertIn(b"23", call(target, "CONFIG", "GET", "hz"))
+        self.assertIn(b"23", call(target, "CLUSTER", "CONFIG", "GET", "hz"))
         call(self.target, "ACL", "SETUSER", "ann", "~later")
         self.restore(self.backup, *self.to, "--users", "--replace")
         self.assertNotIn(b"~later", call(self.target, "ACL", "LIST")[0])

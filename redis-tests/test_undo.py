@@ -223,6 +223,20 @@ class ThreeNodes(UndoTest):
             self.check_restores(wanted, *copies, "--before-flush")
             self.restore(*copies, "--before-flush", "--to", self.first.address, "--replace")
 
+    def test_a_moment_between_close_flushes_gets_a_warning(self):
+        with self.first.client() as client:
+            before = moment(CLUSTER_GAP_S)
+            # The warning needs both flushes within a second, which a busy machine may miss.
+            moments = []
+            for _ in range(5):
+                client.call("FLUSHALL")
+                moments.append(moment(0.05))
+            client.call("FLUSHALL")
+        moment(CLUSTER_GAP_S)
+        restore = (*self.copies(), "--dry-run", "--until")
+        self.assertNotIn("only part", self.restore(*restore, before))
+        self.assertIn("only part", "".join(self.restore(*restore, at) for at in moments))
+
     def test_a_flush_that_looks_like_a_swap_is_not_skipped(self):
         with self.first.client() as client:
             client.call("FLUSHALL")

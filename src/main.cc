@@ -271,12 +271,9 @@ int run_backup(tools::BackupOptions& options, Disk& disk, const Edge& edge) {
   if (is_streamed && isatty(STDOUT_FILENO) != 0) {
     return fail({Errc::invalid_argument, "backup: redirect standard output to a file or a pipe"});
   }
-  // A backup fits a cluster of any shape, so it has no settings of the topology.
   std::vector<std::string_view> settings;
   for (const server::SettingRow& row : server::setting_rows()) {
-    const bool is_topology =
-        row.is_fixed() || row.name == "bootstrap-expect" || row.name == "spread-replicas";
-    if (row.has(server::in_map) && !is_topology) settings.push_back(row.name);
+    if (row.has(server::in_map) && !row.is_fixed()) settings.push_back(row.name);
   }
   const auto output = [](std::string_view bytes) {
     return net::write_all(STDOUT_FILENO, bytes, "standard output");

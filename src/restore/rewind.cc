@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <optional>
 #include <set>
 #include <string>
@@ -48,6 +49,7 @@ class Rewinder {
     if (Status proven = partitions_ == 0 ? check_node() : check_cluster(); !proven) {
       return proven.error();
     }
+    if (!options_.is_before_flush) warn_of_split_flush();
     rewound_.late_prepares.resize(partitions_);
     for (const Timeline& timeline : timelines_) {
       for (size_t i = 0; i < partitions_; ++i) {
@@ -261,6 +263,23 @@ class Rewinder {
     }
     print_("THE RESTORE MAY LACK WRITES: " + what);
     return ok();
+  }
+
+  // The time at which a flush was logged is likely to lie between its parts.
+  void warn_of_split_flush() const {
+    constexpr int64_t kNearMs = 1000;
+    bool has_earlier = false;
+    bool has_later = false;
+    for (const Timeline& timeline : timelines_) {
+      for (const FlushPart& part : timeline.flushes) {
+        if (std::abs(part.time_ms - rewound_.time_ms) > kNearMs) continue;
+        (part.time_ms <= rewound_.time_ms ? has_earlier : has_later) = true;
+      }
+    }
+    if (partitions_ == 0 || !has_earlier || !has_later) return;
+    print_(
+        "WARNING: partitions were flushed just before and just after that moment, so the restore "
+        "may hold only part of the data. To undo a flush, use --before-flush");
   }
 
   // A node that began without data after the moment had no hints at the moment.

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 
 #include "resp/refusals.h"
 #include "tools/replies.h"
@@ -32,6 +33,15 @@ Status write_user(restore::Target& server, std::string_view line, const resp::Va
   return Error{Errc::invalid_argument, fmt::format("ACL SETUSER {}: {}", name, reply->text)};
 }
 
+// Returns the settings from `CLUSTER CONFIG SET` as names and values; none for a standalone node.
+Result<resp::Value> read_cluster_config(restore::Target& server) {
+  Result<resp::Value> reply = server.call({"CLUSTER", "CONFIG", "GET", "*"});
+  if (reply && resp::error_in(*reply).starts_with("NOPERM")) {
+    return Error{Errc::invalid_argument, "CLUSTER CONFIG GET: " + reply->text};
+  }
+  return reply;
+}
+
 }  // namespace
 
 Status read_libraries(restore::Target& server, Manifest& manifest) {
@@ -48,20 +58,36 @@ Status read_users_and_settings(restore::Target& server, std::span<const std::str
   const Result<resp::Value> users = server.query({"ACL", "LIST"});
   if (!users) return users.error();
   for (const resp::Value& user : users->items) manifest.users.push_back(user.text);
+  const Result<resp::Value> config = read_cluster_config(server);
+  if (!config) return config.error();
+  std::map<std::string, std::string> values;
+  for (size_t i = 0; i + 1 < config->items.size(); i += 2) {
+    values[config->items[i].text] = config->items[i + 1].text;
+  }
   for (const std::string_view name : settings) {
     const Result<resp::Value> reply = server.query({"CONFIG", "GET", name});
     if (!reply) return reply.error();
-    if (reply->items.empty()) continue;
-    manifest.settings.push_back(fmt::format("{} {}", name, field_of(*reply, name).text));
+    if (!reply->items.empty()) values[std::string(name)] = field_of(*reply, name).text;
+  }
+  // A backup fits a cluster of any shape, so it has no settings of the topology.
+  values.erase("bootstrap-expect");
+  values.erase("spread-replicas");
+  for (const auto& [name, value] : values) {
+    manifest.settings.push_back(fmt::format("{} {}", name, value));
   }
   return ok();
 }
 
 Status write_settings(restore::Target& server, const Manifest& manifest) {
+  const Result<resp::Value> config = read_cluster_config(server);
+  if (!config) return config.error();
+  const bool is_cluster = resp::error_in(*config).empty();
   for (std::string_view value : manifest.settings) {
     const std::string_view name = take_word(value);
-    if (const auto reply = server.query({"CONFIG", "SET", name, value}); !reply)
-      return reply.error();
+    const Result<resp::Value> reply = is_cluster
+                                          ? server.query({"CLUSTER", "CONFIG", "SET", name, value})
+                                          : server.query({"CONFIG", "SET", name, value});
+    if (!reply) return reply.error();
   }
   return ok();
 }

@@ -192,6 +192,8 @@ void LastingFault::slow_down(size_t node, uint64_t delay_us) {
   LinkQuality quality = world_.options().link;
   switch (rng_.below(4)) {
     case 0:
+      // A peer waits for half a stall on average, and tolerates waits up to `degraded-latency`.
+      delay_us = std::max<uint64_t>(delay_us, 150 * kUsPerMs);
       report(FaultKind::pause, node, fmt::format("stalls for {} us at a time", delay_us));
       return throttle(node, delay_us);
     case 1:
