@@ -35,9 +35,10 @@ void sort_and_filter(std::vector<FlushPart>& parts, const FlushFilter& filter) {
     return std::tie(other.version, one.partition, one.time_ms) <
            std::tie(one.version, other.partition, other.time_ms);
   });
-  const auto copies = std::ranges::unique(
-      parts, {}, [](const FlushPart& part) { return std::pair(part.version, part.partition); });
-  parts.erase(copies.begin(), copies.end());
+  const auto is_copy = [](const FlushPart& one, const FlushPart& other) {
+    return one.version == other.version && one.partition == other.partition;
+  };
+  parts.erase(std::unique(parts.begin(), parts.end(), is_copy), parts.end());
   const auto is_wanted = [&](DbIndex db) { return filter.databases.contains(db); };
   std::erase_if(parts, [&](const FlushPart& part) {
     if (filter.until_ms && part.time_ms > *filter.until_ms) return true;

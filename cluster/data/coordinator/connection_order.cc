@@ -91,9 +91,9 @@ void ConnectionOrder::submit(Command&& command, Ended&& ended) {
     QUORIS_REACHED("data: a strict request becomes a transaction");
     work = {.kind = Work::transaction};
   }
-  append(connection, {.work = work,
-                      .command = std::make_unique<Command>(std::move(command)),
-                      .ended = std::move(ended)});
+  Entry held{.work = work, .ended = std::move(ended)};
+  held.command = std::make_unique<Command>(std::move(command));
+  append(connection, std::move(held));
 }
 
 void ConnectionOrder::add_started(Command& command) {
