@@ -87,10 +87,12 @@ TEST_CASE("retention: a busy node keeps a flush within the disk sizing", "[reten
 
 TEST_CASE("retention: at its size limit the history shrinks in steps", "[retention]") {
   Machine machine;
-  machine.write(110);
-  for (int i = 0; i < 12; ++i) {
-    machine.write(5);
-    CHECK(machine.files().bytes() > 0);
+  REQUIRE(machine.ask({"CONFIG", "SET", "restore-retention-size", "10m"}) == "+OK\r\n");
+  for (int i = 0; i < 20; ++i) {
+    machine.write(2);
+    machine.save();
+    CHECK(machine.files().bytes() <= 10 * kMegabyte);
+    if (i >= 8) CHECK(machine.files().bytes() > 5 * kMegabyte);
   }
 }
 

@@ -147,7 +147,7 @@ TEST_CASE("waits: when the first one leaves, the next one is served at once", "[
     bench.waiter.connect(0);
     bench.run(10 * kUsPerMs);
     const std::string id =
-        std::to_string(std::stoi(bench.ask(bench.waiter, "CLIENT ID").substr(1)));
+        std::to_string(std::stoll(bench.ask(bench.waiter, "CLIENT ID").substr(1)));
     REQUIRE(bench.ask(bench.waiter, fmt::format("BLPOP {} {} 0", other, key)).empty());
     REQUIRE(bench.ask(bench.second, "BLPOP " + key + " 0").empty());
     bench.elsewhere.send(

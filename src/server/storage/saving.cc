@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/replication.h"
 #include "command/errors.h"
@@ -70,6 +71,8 @@ void Saving::begin_with(const Manifest& manifest, const persistence::Recovery::R
 
 void Saving::ensure_restore_point() {
   if (!durability_.retention().files().points().empty()) return;
+  // Writing the manifest would sync the directory, and hide this bug.
+  if (QUORIS_PLANTED("persistence: a segment's directory is not synced")) return;
   ManifestSnapshot start{.name = {}, .begin = manifest_.log_begin, .end = manifest_.log_begin};
   if (!manifest_.snapshots.empty()) start = manifest_.snapshots.front();
   Manifest changed = manifest_;

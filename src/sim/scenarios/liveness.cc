@@ -79,6 +79,7 @@ class LivenessScenario final : public OutageScenario {
     } else if (kind_ == LastingFault::Kind::disk && policy == server::AppendFsync::everysec) {
       delay_us = std::max(delay_us, kSlowUnawaitedSyncUs);
     }
+    first_leader_ = leader_of(world());
     play([this, delay_us] { fault_.begin(kind_, delay_us); });
     world().queue().schedule(kRecoveryUs, [this] { watch_leader(nullptr, 0); });
   }
@@ -125,8 +126,10 @@ class LivenessScenario final : public OutageScenario {
   [[nodiscard]] bool may_fail(const Reply& reply) const override {
     if (reply.ended_us < began_us_) return reply.sent_us < formed_us_;
     if (!fault_.is_in_core(reply.node)) return true;
-    // A node that loses large packets is replaced before a transaction times out.
-    const bool is_prompt = kind_ == LastingFault::Kind::mtu && fault_.sick_count() == 1;
+    // A node that loses large packets is replaced before a transaction times out. A leader takes
+    // longer, because a large Raft entry may block the link that carries its reports.
+    const bool is_prompt = kind_ == LastingFault::Kind::mtu && fault_.sick_count() == 1 &&
+                           first_leader_ != nullptr && fault_.is_in_core(first_leader_->index());
     return !is_prompt && reply.sent_us < began_us_ + kRecoveryUs;
   }
 
@@ -160,9 +163,10 @@ class LivenessScenario final : public OutageScenario {
   LastingFault fault_;
   uint64_t formed_us_ = kNotYet;
   uint64_t began_us_ = kNotYet;
-  uint64_t slow_us_ = 0;  // a reply that takes longer is slow
-  Latencies before_;      // in the healthy cluster
-  Latencies after_;       // in the core, once the cluster has had time to recover
+  const Machine* first_leader_ = nullptr;  // when the fault began
+  uint64_t slow_us_ = 0;                   // a reply that takes longer is slow
+  Latencies before_;                       // in the healthy cluster
+  Latencies after_;                        // in the core, once the cluster has had time to recover
 };
 
 void configure_liveness(SimRng& rng, SimOptions& options) {

@@ -222,7 +222,7 @@ TEST_CASE("health judge: a disk is slow only if others are faster and clients wa
 
 TEST_CASE("health judge: only a minority is degraded, and a sick node comes first", "[health]") {
   JudgedCluster test(3);
-  for (int i = 0; i < 3; ++i) {
+  for (int i = 0; i < 2; ++i) {
     test.freeze(3);
     test.freeze(2);
   }

@@ -146,6 +146,7 @@ TEST_CASE("buffers: a publisher waits for a slow link, but not long for a frozen
   SmallBuffers members;
   DurableMachine::Client subscriber = members.machine(1).connect();
   REQUIRE_FALSE(members.machine(1).at_once(subscriber, {"SUBSCRIBE", "news"}).empty());
+  members.run(1'000);  // the other nodes learn of the subscriber
   const std::string pipeline = times_over(
       kMessages, TestClient::request_of({"PUBLISH", "news", std::string(kLargeValue, 'm')}));
   std::string_view input = pipeline;
@@ -159,7 +160,7 @@ TEST_CASE("buffers: a publisher waits for a slow link, but not long for a frozen
     return subscriber.record->received.size() > kMessages * kLargeValue;
   }));
   CHECK(members.now_ms() - began_ms < 1'500);
-  CHECK(publisher.received() == times_over(kMessages, ":0\r\n"));
+  CHECK(publisher.received() == times_over(kMessages, ":1\r\n"));
 }
 
 TEST_CASE("access clocks: a key stays hot while its primaries restart in turn", "[server]") {
