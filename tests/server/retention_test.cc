@@ -87,12 +87,12 @@ TEST_CASE("retention: a busy node keeps a flush within the disk sizing", "[reten
 
 TEST_CASE("retention: at its size limit the history shrinks in steps", "[retention]") {
   Machine machine;
-  REQUIRE(machine.ask({"CONFIG", "SET", "restore-retention-size", "10m"}) == "+OK\r\n");
+  REQUIRE(machine.ask({"CONFIG", "SET", "restore-retention-size", "60m"}) == "+OK\r\n");
   for (int i = 0; i < 20; ++i) {
-    machine.write(2);
+    machine.write(8);
     machine.save();
-    CHECK(machine.files().bytes() <= 10 * kMegabyte);
-    if (i >= 8) CHECK(machine.files().bytes() > 5 * kMegabyte);
+    CHECK(machine.files().bytes() <= 60 * kMegabyte);
+    if (i >= 8) CHECK(machine.files().bytes() > 25 * kMegabyte);
   }
 }
 
