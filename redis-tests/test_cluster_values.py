@@ -148,6 +148,13 @@ class Pins(FiveNodes):
         self.client.send("BRPOP", "urgent", *keys, 1)
         return self.client.read(MOVE_S).raw
 
+    def set_maxmemory(self, size):
+        self.sequencer.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", size)
+        # The timer that samples this rate also reports the node's memory limit.
+        rate = self.sequencer.info("stats")["instantaneous_output_kbps"]
+        wait_until(lambda: self.sequencer.info("stats")["instantaneous_output_kbps"] != rate,
+                   "the limit is reported")
+
     def test_a_queue_above_the_limit_moves_to_the_nodes_of_partition_0(self):
         queue, before = self.remote_list(2 * MIB), self.counter("borrowed_bytes")
         self.assertIn(b"last", self.pop(queue))
@@ -170,13 +177,8 @@ class Pins(FiveNodes):
         queue = self.remote_list(8 * MIB)
         memory = self.sequencer.info("memory")
         used = int(memory["used_memory"]) - int(memory["mem_not_counted_for_evict"])
-        self.addCleanup(self.sequencer.call, "CONFIG", "SET", "maxmemory", 0)
-        self.sequencer.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru",
-                            "maxmemory", used + 7 * MIB)
-        # The timer that samples this rate also reports the node's memory limit.
-        rate = self.sequencer.info("stats")["instantaneous_output_kbps"]
-        wait_until(lambda: self.sequencer.info("stats")["instantaneous_output_kbps"] != rate,
-                   "the limit is reported")
+        self.addCleanup(self.set_maxmemory, 0)
+        self.set_maxmemory(used + 7 * MIB)
         self.assertRegex(self.pop(queue), TOO_LARGE)
         self.assertNotIn(self.sequencer.name, self.replicas(queue))
         self.assertEqual({node.info("stats")["evicted_keys"] for node in self.nodes.up}, {"0"})
