@@ -74,6 +74,9 @@ class Busy(ThreeNodes):
         watcher = self.begin("WATCH", untouched)
         self.assertRegex(watcher.read().raw, b"^-BUSY")
         self.assertRegex(self.third.reply("FUNCTION", "KILL"), "^-BUSY")
+        # The withdrawal takes a few busy notices. Before it, a kill would let the INCR run.
+        later_s = self.busy.cpu_s() + 0.4
+        self.three.wait(lambda: self.busy.cpu_s() > later_s, "the script goes on", DOWN_S)
         self.assertEqual(self.third.reply("SCRIPT", "KILL"), "+OK\r\n")
         self.assertRegex(caller.read().raw, b"^-ERR Script killed")
         self.assertRegex(caller.read().raw, b"^-BUSY")

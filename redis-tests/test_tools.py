@@ -141,6 +141,7 @@ class ThreeNodes(ToolTest):
         self.first.call("ACL", "SETUSER", "ann", "on", ">word", "~a'b\"", "+get", "(~c* +set)")
         self.first.call("CONFIG", "SET", "rebalance-rate", 7)
         self.first.call("CLUSTER", "CONFIG", "SET", "hz", 23)
+        self.first.call("CONFIG", "SET", "rack", "source")
         with Bank(self.nodes.nodes) as bank:
             bank.wait_for_transfers()
             acknowledged = list(bank.acknowledged)
@@ -154,6 +155,7 @@ class ThreeNodes(ToolTest):
             self.assertEqual(call(target, "ACL", "LIST"), call(self.first, "ACL", "LIST"))
             self.assertIn(b"7", call(target, "CONFIG", "GET", "rebalance-rate"))
             self.assertIn(b"23", call(target, "CONFIG", "GET", "hz"))
+            self.assertNotIn(b"source", call(target, "CONFIG", "GET", "rack"))
         self.assertIn(b"23", call(target, "CLUSTER", "CONFIG", "GET", "hz"))
         call(self.target, "ACL", "SETUSER", "ann", "~later")
         self.restore(self.backup, *self.to, "--users", "--replace")
