@@ -80,7 +80,7 @@ class RetainedFiles {
   // The time from which the history has no gap.
   [[nodiscard]] std::optional<int64_t> earliest_ms() const;
 
-  // Of the files that no start needs.
+  // Returns the size of the files that are kept only for restores.
   [[nodiscard]] uint64_t bytes() const;
 
  private:

@@ -11,10 +11,10 @@ namespace quoris::data {
 
 namespace {
 
-// Of a larger batch of mutations only the first key is prefetched.
+// If a batch of mutations is larger than this, only its first key is prefetched.
 constexpr size_t kDecodedBytesMax = 1024;
 
-// Of a lock request with more keys only these are prefetched.
+// At most this many keys of a lock request are prefetched.
 constexpr uint64_t kLockedKeysMax = 8;
 
 bool skip_numbers(FieldReader& reader, int count) {
