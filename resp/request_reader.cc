@@ -487,6 +487,7 @@ void RequestReader::drop(size_t count) {
   Work& work = *work_;
   QUORIS_ASSERT(count <= work.commands.size() - work.first_command);
   work.first_command += count;
+  dropped_ += count;
   if (work.idle()) {
     release();
     return;

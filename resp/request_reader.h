@@ -85,6 +85,9 @@ class RequestReader {
   // REQUIRES: count <= commands().size().
   void drop(size_t count);
 
+  // Returns how many commands have been dropped in all.
+  [[nodiscard]] uint64_t dropped() const { return dropped_; }
+
   // True when an unauthenticated client sent more than it may behind a command that was not
   // executed yet, and that may be its AUTH. Once commands() are executed and dropped, call
   // commit(0, limits): it parses on, or finds the protocol error.
@@ -111,6 +114,7 @@ class RequestReader {
   void release() noexcept;
 
   Work* work_ = nullptr;
+  uint64_t dropped_ = 0;
   std::string error_;
 };
 

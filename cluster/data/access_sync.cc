@@ -1,6 +1,7 @@
 #include "cluster/data/access_sync.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/planted.h"
 #include "base/units.h"
@@ -21,9 +22,39 @@ constexpr size_t kScannedOfMessage = 256;
 // access time of its last write.
 constexpr size_t kSyncedKeyBytesMax = 4'096;
 
+// Beyond this many bytes of clocks in one tick, local reads leave it to a scan to find their keys.
+constexpr size_t kReadBytesOfTick = size_t{2} << 20;
+
 }  // namespace
 
+void AccessSync::note_read(PartitionIndex partition, DbIndex database, std::string_view key,
+                           uint32_t access) {
+  if (QUORIS_PLANTED("reads: the primary never hears of local reads")) return;
+  if (partitions_[raw(partition)]->is_led_here() || key.size() > kSyncedKeyBytesMax) return;
+  if (read_bytes_ > kReadBytesOfTick) return note_used(partition);
+  read_bytes_ += sizeof(KeyUsage) + key.size();
+  const store::AccessPolicy& policy = store_.access();
+  const bool is_lfu = policy.mode == store::AccessMode::lfu;
+  AccessClocks& clocks = reads_[raw(partition)];
+  if (clocks.database != database || clocks.is_lfu != is_lfu) send_to_primary(clocks);
+  clocks.partition = partition;
+  clocks.is_lfu = is_lfu;
+  clocks.database = database;
+  clocks.keys.push_back(
+      {.key = std::string(key), .usage = store::usage_of(policy, access, context_.now_ms())});
+}
+
+void AccessSync::send_to_primary(AccessClocks& clocks) {
+  if (clocks.keys.empty()) return;
+  const NodeNumber primary = partitions_[raw(clocks.partition)]->entry().primary.node;
+  if (can_send_to(primary)) context_.peers().send(primary, clocks);
+  clocks.keys = std::vector<KeyUsage>();
+}
+
 void AccessSync::tick() {
+  if (std::exchange(read_bytes_, 0) > 0) {
+    for (AccessClocks& clocks : reads_) send_to_primary(clocks);
+  }
   spent_ = 0;
   if (store_.access().guides_eviction &&
       context_.now_us() >= planned_us_ + member::timing().access_scan_interval_us) {
@@ -130,6 +161,8 @@ bool AccessSync::on_clocks(const AccessClocks& clocks) {
   if (raw(clocks.partition) >= scans_.size()) return false;
   const store::AccessPolicy& policy = store_.access();
   if (clocks.is_lfu != (policy.mode == store::AccessMode::lfu)) return true;
+  // The other replicas learn these clocks from the primary's next scan.
+  if (partitions_[raw(clocks.partition)]->is_led_here()) note_used(clocks.partition);
   const int64_t now_ms = context_.now_ms();
   for (const KeyUsage& one : clocks.keys) {
     store::Entry* const entry =

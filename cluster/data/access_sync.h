@@ -1,11 +1,12 @@
 // AccessSync: tells replicas how recently or how often keys were used, so that the next primary
 // evicts the same cold keys as this one would.
 //
-// Reads change a key's LRU or LFU clock at the primary only. The primary scans its partitions in
-// the background and sends the clocks of the keys that were used since the last scan, or all clocks
-// if a replica is new. Replicas send all theirs to a new primary process. The receiver keeps the
-// hotter of the two clocks. So the messages need no order and no epoch, and a scan goes on after
-// its partition was handed over.
+// A read changes a key's LRU or LFU clock only where it runs. A replica sends the clocks that its
+// reads have changed to the primary, at each tick. The primary scans its partitions in the
+// background and sends the clocks of the keys that were used since the last scan, or all clocks if a
+// replica is new. Replicas send all theirs to a new primary process. The receiver keeps the hotter
+// of the two clocks. So the messages need no order and no epoch, and a scan goes on after its
+// partition was handed over.
 //
 // Costs nothing unless `maxmemory-policy` is an LRU or LFU policy, and then costs one memory write
 // per command.
@@ -15,6 +16,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <string_view>
 #include <vector>
 
 #include "cluster/data/context.h"
@@ -26,10 +28,13 @@ namespace quoris::data {
 class AccessSync {
  public:
   AccessSync(Context& context, store::Store& store, const Partitions& partitions, uint16_t count)
-      : context_(context), store_(store), partitions_(partitions), scans_(count) {}
+      : context_(context), store_(store), partitions_(partitions), scans_(count), reads_(count) {}
 
   // Notes that a command runs in the partition.
   void note_used(PartitionIndex partition) { scans_[raw(partition)].is_used = true; }
+
+  // Notes that a local read has changed a key's clock to `access`.
+  void note_read(PartitionIndex partition, DbIndex database, std::string_view key, uint32_t access);
 
   // Moves the partition to the front of the scan queue. Used when the partition is about to get
   // another primary, because this process may exit soon afterwards.
@@ -63,11 +68,14 @@ class AccessSync {
   // Scans and sends until the budget of this tick is spent.
   void work();
   [[nodiscard]] bool scan_some(PartitionIndex partition);
+  void send_to_primary(AccessClocks& clocks);
 
   Context& context_;
   store::Store& store_;
   const Partitions& partitions_;
   std::vector<Scan> scans_;
+  std::vector<AccessClocks> reads_;  // by partition: what local reads have changed in this tick
+  size_t read_bytes_ = 0;
   std::deque<PartitionIndex> running_;
   uint64_t planned_us_ = 0;
   size_t spent_ = 0;  // keys scanned since the last tick

@@ -224,6 +224,9 @@ class Context {
 
   [[nodiscard]] ReadRounds& rounds() { return rounds_; }
 
+  // Returns the nodes that have lately read from their own replicas. LocalReads keeps the list.
+  [[nodiscard]] std::vector<NodeNumber>& readers() { return readers_; }
+
   [[nodiscard]] LogProgress& log_progress() { return log_progress_; }
 
   [[nodiscard]] Backlog& backlog() { return backlog_; }
@@ -266,6 +269,7 @@ class Context {
   Peers peers_{parts_};
   BusyWatch busy_{parts_, map_, peers_};
   ReadRounds rounds_;
+  std::vector<NodeNumber> readers_;
   LogProgress log_progress_;
   Backlog backlog_;
   ResyncScheduler scheduler_;

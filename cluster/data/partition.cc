@@ -19,17 +19,31 @@ bool Partition::is_replica() const {
 bool Partition::is_stable() const {
   const uint64_t count = replica_.state().position.count;
   if (is_primary_) return is_led_here() && leadership_->progress().is_on_quorum(count);
-  // Only with up to three replicas, and outside a move, are two logs a quorum.
-  const bool are_two_enough =
-      entry_.replicas.size() <= 3 || QUORIS_PLANTED("transactions: two logs are a quorum of five");
-  if (!are_two_enough || entry_.is_moving() || !is_replica() || !replica_.is_at(count))
-    return false;
-  const Peers::Peer* const primary = context_.peers().find(entry_.primary.node);
-  if (primary == nullptr || primary->pipe.has_gap()) return false;
+  if (!can_be_stable() || !follows_primary()) return false;
+  if (!replica_.is_in_sync()) return QUORIS_PLANTED("reads: a replica that is out of sync is read");
   return (replica_.acknowledged() >= count ||
           QUORIS_PLANTED("transactions: a replica is stable before its own log")) &&
          (primary_acknowledged_ >= count ||
           QUORIS_PLANTED("transactions: a replica is stable before the primary's log"));
+}
+
+// Only with up to three replicas, and outside a move, are two logs a quorum.
+bool Partition::can_be_stable() const {
+  const bool are_two_enough =
+      entry_.replicas.size() <= 3 || QUORIS_PLANTED("transactions: two logs are a quorum of five");
+  const bool is_settled =
+      !entry_.is_moving() || QUORIS_PLANTED("reads: a replica is stable during a move");
+  return are_two_enough && is_settled && is_replica();
+}
+
+bool Partition::follows_primary() const {
+  const bool is_in_sync =
+      replica_.is_at(replica_.state().position.count) && !replica_.is_resyncing();
+  if (!is_in_sync && !QUORIS_PLANTED("reads: a replica that is out of sync is read")) return false;
+  // A restarted primary has lost the changes that it had queued.
+  const Peers::Peer* const primary = context_.peers().find(entry_.primary.node);
+  return primary != nullptr && primary->boot == entry_.primary.boot &&
+         (!primary->pipe.has_gap() || QUORIS_PLANTED("reads: dropped changes are not noticed"));
 }
 
 // --- epochs -------------------------------------------------------------------------------------
@@ -55,7 +69,9 @@ void Partition::enter(const topology::Partition& entry, BootNumber boot) {
   entry_ = entry;
   is_primary_ = entry.primary.node == context_.self() && entry.primary.boot == boot;
   acknowledged_.reset();
-  primary_acknowledged_.reset();
+  if (!QUORIS_PLANTED("reads: a primary's acknowledgement outlives its epoch")) {
+    primary_acknowledged_.reset();
+  }
   replica_.leave_stream(entry.epoch);
   const bool is_newer = entry.epoch > replica_.synced();
   if (!is_replica() && (is_newer || QUORIS_PLANTED("data: an old entry costs a copy"))) {
@@ -177,14 +193,23 @@ void Partition::acknowledge() {
   share_acknowledgement(own);
 }
 
-// Only the sequencer asks whether a replica is stable, and only about a prepare record. Telling all
-// replicas of all changes would make every write pay for it.
+// Only nodes that read ask whether their replicas are stable, and the sequencer about a prepare
+// record. Telling all replicas of all changes would make every write pay for it.
 void Partition::share_acknowledgement(const Acknowledged& own) {
-  if (!leadership_->participant().is_prepared()) return;
-  const NodeNumber sequencer = context_.entry(kSequencerPartition)->primary.node;
-  if (sequencer != context_.self() && topology::contains(entry_.replicas, sequencer)) {
-    context_.peers().acknowledge(sequencer, own);
+  const bool is_prepared = leadership_->participant().is_prepared();
+  if (context_.readers().empty() && !is_prepared) return;
+  for (const NodeNumber node : entry_.replicas) {
+    const bool is_wanted =
+        topology::contains(context_.readers(), node) ||
+        (is_prepared && node == context_.entry(kSequencerPartition)->primary.node);
+    if (is_wanted && node != context_.self()) context_.peers().acknowledge(node, own);
   }
+}
+
+void Partition::repeat_acknowledgement(NodeNumber to) {
+  if (leadership_ == nullptr || !acknowledged_ || !topology::contains(entry_.replicas, to)) return;
+  context_.peers().acknowledge(
+      to, {.where = {.partition = index_, .epoch = entry_.epoch}, .count = *acknowledged_});
 }
 
 void Partition::on_own_change(std::span<const store::Mutation> mutations, std::string_view batch) {

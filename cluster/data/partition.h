@@ -54,6 +54,10 @@ class Partition {
   // replica has all changes that the primary's later messages have followed. docs/protocol.md,
   // "Changes".
   [[nodiscard]] bool is_stable() const;
+  // These are the conditions of is_stable() for a replica that is not the primary: those of the
+  // map, and those of the change stream. The rest is about the two logs.
+  [[nodiscard]] bool can_be_stable() const;
+  [[nodiscard]] bool follows_primary() const;
 
   // Returns this node's Leadership, even during the takeover, or null if it is not the primary.
   [[nodiscard]] const Leadership* primary_role() const { return leadership_.get(); }
@@ -95,6 +99,9 @@ class Partition {
   size_t work();
   // Acknowledges logged changes, and releases the replies that may now be sent.
   void end_turn(uint64_t now_us);
+
+  // Tells a node that has begun to read from its replicas what this primary has logged.
+  void repeat_acknowledgement(NodeNumber to);
 
   // Replicates a batch that a command, expiry or eviction made here. REQUIRES: is_led_here().
   void on_own_change(std::span<const store::Mutation> mutations, std::string_view batch);

@@ -117,6 +117,7 @@ bool Replicator::may_batch_reads() const {
 
 void Replicator::forget_process(NodeNumber node) {
   context_.rounds().on_restart(node);
+  local_reads_.on_restart(node);
   admission_.drop_requests_of(node);
   batched_reads_.drop_replies_to(node);
   remote_eviction_.on_restart(node);
@@ -148,6 +149,7 @@ void Replicator::on_map(const topology::ClusterMap& map) {
     if (member.number != context_.self()) note_boot(member.number, member.boot);
   }
   enter_epochs();
+  local_reads_.on_map();
   resume_waiting();
   receive_all();
 }
@@ -268,10 +270,12 @@ bool Replicator::on(NodeNumber from, Message& message, Item& item) {
     if (raw(message.partition) > count()) return false;
     admission_.on_floor(from, message);
   } else if constexpr (std::is_same_v<Message, MapCheckRequest>) {
+    if (message.round != 0) local_reads_.on_map_check(from);
     context_.peers().send(from,
                           MapCheckReply{.round = message.round, .map = context_.map().version});
   } else if constexpr (std::is_same_v<Message, MapCheckReply>) {
     context_.rounds().on_confirmation(from, message, context_.touched());
+    local_reads_.on_confirmation(from, message.round);
   } else if constexpr (std::is_same_v<Message, NewestVersion>) {
     if (message.version > raw(kVersionMax)) return false;
     if (QUORIS_PLANTED("data: a clock doesn't pass what it hears")) return true;
@@ -426,6 +430,7 @@ void Replicator::tick() {
   batched_reads_.tick();
   sequencer_.tick();
   coordinator_.tick();
+  local_reads_.tick();
   if (is_new_second) order_.prune();
   access_sync_.tick();
   run_next_anti_entropy();
@@ -520,13 +525,19 @@ void Replicator::on_turn_end() {
   }
   order_.advance();
   invalidations_.end_turn();
-  Peers& peers = context_.peers();
-  if (const std::optional<MapCheckRequest> question = context_.rounds().close()) {
-    for (const topology::Member& member : context_.map().members) {
-      if (peers.is_linked(member.number)) peers.send(member.number, *question);
-    }
+  send_map_check(now_us);
+  if (context_.is_open()) context_.peers().flush(context_.map().version);
+}
+
+void Replicator::send_map_check(uint64_t now_us) {
+  const std::optional<MapCheckRequest> question = context_.rounds().close();
+  if (!question) return;
+  local_reads_.on_round_sent(question->round);
+  for (const topology::Member& member : context_.map().members) {
+    if (!context_.peers().is_linked(member.number)) continue;
+    context_.peers().send(member.number, *question);
+    local_reads_.on_asked(member.number, now_us);
   }
-  if (context_.is_open()) peers.flush(context_.map().version);
 }
 
 }  // namespace quoris::data

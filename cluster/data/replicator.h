@@ -18,6 +18,7 @@
 
 #include "cluster/data/access_sync.h"
 #include "cluster/data/coordinator/forwarder.h"
+#include "cluster/data/coordinator/local_reads.h"
 #include "cluster/data/hints/hint_delivery.h"
 #include "cluster/data/partition.h"
 #include "cluster/data/remote_eviction.h"
@@ -90,6 +91,12 @@ class Replicator final : public store::BatchListener {
   [[nodiscard]] const Prefetcher& prefetcher() const { return prefetcher_; }
 
   [[nodiscard]] ConnectionOrder& connection_order() { return order_; }
+
+  [[nodiscard]] LocalReads& local_reads() { return local_reads_; }
+
+  [[nodiscard]] AccessSync& access_sync() { return access_sync_; }
+
+  [[nodiscard]] bool has_unlogged_changes() { return context_.log_progress().has_fresh_changes(); }
 
   [[nodiscard]] Records& records() { return context_.records(); }
 
@@ -203,6 +210,7 @@ class Replicator final : public store::BatchListener {
   void on_own_change(PartitionIndex partition, std::span<const store::Mutation> batch);
   void run_next_anti_entropy();
   void handle_own_messages();
+  void send_map_check(uint64_t now_us);
 
   Partitions partitions_;
   Context context_;
@@ -217,6 +225,7 @@ class Replicator final : public store::BatchListener {
   Coordinator coordinator_{forwarder_, member::sequencer_of(context_.partitions())};
   Scrub scrub_{context_, partitions_};
   AccessSync access_sync_;
+  LocalReads local_reads_{context_, partitions_, order_, coordinator_, access_sync_};
   Prefetcher prefetcher_{context_, partitions_};
   Peers::Receiver receiver_;
 

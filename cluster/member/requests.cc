@@ -87,6 +87,31 @@ void Requests::settle_later(Command&& command, const LocalRun& run, Ended&& ende
   replicator_.settle_later(std::move(command), run, std::move(ended));
 }
 
+// --- reads from this node's replicas -------------------------------------------------------------
+
+ReadRole Requests::read_role(PartitionIndex partition) const {
+  return replicator_.local_reads().role(partition);
+}
+
+ReadBarrier Requests::open_barrier() { return replicator_.local_reads().open_barrier(); }
+
+ReadDecision Requests::check_read(const LocalRead& read, const ReadBarrier* barrier) {
+  return replicator_.local_reads().check(read, barrier);
+}
+
+bool Requests::is_barrier_pending(PartitionIndex partition, uint64_t round) const {
+  return replicator_.local_reads().is_pending(partition, round);
+}
+
+uint64_t Requests::barrier_events() const { return replicator_.local_reads().events(); }
+
+bool Requests::has_unlogged_changes() const { return replicator_.has_unlogged_changes(); }
+
+void Requests::note_access(PartitionIndex partition, DbIndex number, std::string_view key,
+                           uint32_t access) {
+  replicator_.access_sync().note_read(partition, number, key, access);
+}
+
 // --- transactions across partitions --------------------------------------------------------------
 
 bool Requests::is_redirected(uint64_t script) const {

@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "base/ids.h"
+#include "cluster/member/contract/local_read.h"
 #include "cluster/member/contract/request.h"
 #include "cluster/member/contract/transactions.h"
 
@@ -85,6 +86,22 @@ class Requests {
   // if the original reply is still valid, or the new reply if the command ran again after a
   // failover. A command without `content` is never run again.
   void settle_later(Command&& command, const LocalRun& run, Ended&& ended);
+
+  // --- reads from this node's replicas -----------------------------------------------------------
+  [[nodiscard]] ReadRole read_role(PartitionIndex partition) const;
+  // Opens a barrier for the commands that have arrived. Its map check leaves when the turn ends.
+  [[nodiscard]] ReadBarrier open_barrier();
+  // Returns whether the read may run here. Without a barrier, `waits` means that one is worth
+  // opening. After `ready`, the read must run before anything else does.
+  [[nodiscard]] ReadDecision check_read(const LocalRead& read, const ReadBarrier* barrier);
+  // Returns true while reads of the partition should go on waiting for the barrier of this round.
+  [[nodiscard]] bool is_barrier_pending(PartitionIndex partition, uint64_t round) const;
+  // Counts the events that may have changed the answers of is_barrier_pending().
+  [[nodiscard]] uint64_t barrier_events() const;
+  // Returns true if a replica has a change that only the end of the turn will write to the log.
+  [[nodiscard]] bool has_unlogged_changes() const;
+  // Tells the primary that a local read has changed the key's LRU or LFU clock to `access`.
+  void note_access(PartitionIndex partition, DbIndex number, std::string_view key, uint32_t access);
 
   // --- transactions across partitions ------------------------------------------------------------
   // These are about scripts that have needed another partition; see Command::script.

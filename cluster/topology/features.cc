@@ -42,6 +42,7 @@ Release first_release_with(Feature feature) {
     case Feature::shared_tables:
     case Feature::client_queries:
     case Feature::write_positions:
+    case Feature::local_reads:
       break;
   }
   return {.major_number = 0, .minor_number = 3};

@@ -28,6 +28,7 @@ enum class Feature : uint8_t {
   shared_tables,       // nodes exchange their subscriber counts and loaded scripts
   client_queries,      // queries for INFO keyspace, CLIENT UNBLOCK and CLIENT KILL ID
   write_positions,     // a primary reports the position of a write at ONE, for WAIT
+  local_reads,         // primaries tell the replicas that read what they have logged
 };
 
 // Is set, for good, once a member has stored a rename mutation. Releases before 0.3.0 cannot

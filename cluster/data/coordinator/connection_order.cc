@@ -262,7 +262,8 @@ bool ConnectionOrder::is_unsettled(PartitionIndex partition) const {
 
 bool ConnectionOrder::must_follow(const OrderedWork& work, PartitionIndex partition,
                                   const Unsettled& unsettled) const {
-  if (work.kind > Work::message || !is_unsettled(partition)) return false;
+  const bool may_follow = work.kind <= Work::message || work.kind == Work::local_read;
+  if (!may_follow || !is_unsettled(partition)) return false;
   // Within one lane, a cancellation or a hint is sent ahead of the next request.
   if (work.kind == Work::transaction) return partition != sequencer();
   if (work.is_for_partition() && work.partition == partition) return false;

@@ -39,6 +39,7 @@ constexpr auto kTable = std::to_array<Row>({
     {Work::command, kCommands, kCommands},
     {Work::local_command, kCommands | set_of(Work::transaction, Work::message), kAll},
     {Work::local_data, kAll, kAll},
+    {Work::local_read, kCommands | set_of(Work::transaction, Work::script), kAll},
     {Work::publish, kCommands | set_of(Work::transaction, Work::message), kAll},
     {Work::hint, set_of(Work::transaction), kAll},
 });
@@ -98,7 +99,8 @@ void OpenWork::add(const OrderedWork& work, bool is_held) {
 bool OpenWork::has(Work kind) const { return (kinds_ & set_of(kind)) != 0; }
 
 bool OpenWork::is_slot_held(const OrderedWork& work) const {
-  if (held_ == nullptr || (!work.is_for_partition() && work.kind != Work::hint)) return false;
+  constexpr uint32_t kInPartition = kToPartitions | set_of(Work::local_read, Work::hint);
+  if (held_ == nullptr || (set_of(work.kind) & kInPartition) == 0) return false;
   if (QUORIS_PLANTED("order: a request overtakes a held write in its slot")) return false;
   if (!work.order.slot) return held_->partitions.test(raw(work.partition));
   return held_->slots.test(raw(*work.order.slot)) ||

@@ -39,6 +39,9 @@ class Leadership {
   // Returns true once the takeover is complete and requests are served.
   [[nodiscard]] bool is_active() const { return is_active_; }
 
+  // Returns false during the takeover, and while a transfer pauses requests.
+  [[nodiscard]] bool is_serving() const { return queue_.is_open(); }
+
   // Returns true if no request, read repair or move is pending, so tick() has nothing to do.
   [[nodiscard]] bool is_at_rest() const {
     return queue_.is_open() && queue_.is_idle() && gate_.empty() && read_repair_.is_idle() &&

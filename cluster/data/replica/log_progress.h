@@ -31,6 +31,9 @@ class LogProgress {
     fresh.back().count = std::max(fresh.back().count, count);
   }
 
+  // Returns true if a replica has a change that this turn has yet to append to the log.
+  [[nodiscard]] bool has_fresh_changes() const { return !changes_.fresh.empty(); }
+
   // Returns the bytes that may still be appended before the log has to catch up.
   [[nodiscard]] uint64_t room() const { return journal_.room(); }
 

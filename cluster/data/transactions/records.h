@@ -61,6 +61,12 @@ class Records {
   };
 
   [[nodiscard]] Summary summary(PartitionIndex partition) const;
+
+  // Returns Summary::is_prepared without reading the record.
+  [[nodiscard]] bool is_prepared(PartitionIndex partition) const {
+    return prepared_at_[raw(partition)] != 0;
+  }
+
   [[nodiscard]] PartitionRecord read(PartitionIndex partition) const;
   // Returns PrepareRecord::mutations, or "". The view is valid until the record changes.
   [[nodiscard]] std::string_view prepared_mutations(PartitionIndex partition) const;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/fault_point.h"
 #include "base/field_codec.h"
 
 namespace quoris::data {
@@ -111,11 +112,12 @@ void Peers::hold(NodeNumber from, Frame frame) {
   // Drop held frames that this one repeats: after a reconnect the peer resends unacknowledged data.
   while (!peer.held.empty() && peer.held.back().first >= frame.first) peer.held.pop_back();
   peer.held.push_back(std::move(frame));
+  if (QUORIS_FAULT_POINT("data: one peer's frames are handled late")) peer.is_delayed = true;
 }
 
 void Peers::receive(NodeNumber from, LogIndex map, const Receiver& receiver) {
   Peer& peer = at(from);
-  while (!peer.held.empty() && peer.held.front().map <= map) {
+  while (!peer.held.empty() && peer.held.front().map <= map && !peer.is_delayed) {
     const bool is_long = parts_.store.breath().total() > work_before_turn_ + kStoreWorkOfTurn;
     if (peer.received_bytes > kPeerBytesOfTurn || (is_long && peer.received_bytes > 0)) {
       has_work_ = true;
@@ -141,6 +143,7 @@ void Peers::receive_all(LogIndex map, const Receiver& receiver) {
 void Peers::tick() {
   has_ticked_ = true;
   for (auto& [node, peer] : peers_) {
+    peer.is_delayed = false;
     if (peer.is_up && peer.pipe.is_idle()) peer.alive_us = parts_.now_us();
   }
 }

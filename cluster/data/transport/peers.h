@@ -30,6 +30,7 @@ class Peers {
     bool is_up = false;
     bool is_heard = false;  // a frame from the peer's current process has arrived
     bool is_after_first_release = false;
+    bool is_delayed = false;    // a fault point holds its frames until the next tick
     bool is_malformed = false;  // the peer has sent a malformed frame
     uint64_t told_newest = 0;   // the newest write version sent to the peer
     uint64_t alive_us = 0;      // when the peer was last heard, or was up with nothing outstanding

@@ -26,6 +26,7 @@ enum class Work : uint8_t {
   command,        // the routing of a data command
   local_command,  // a command that runs on the client's node
   local_data,     // a local command that uses keys or functions, such as MIGRATE and SAVE
+  local_read,     // a read that runs on the client's node, on its replica of a partition
   publish,        // a local command that publishes a message
   hint,
 };
@@ -45,7 +46,7 @@ struct Order {
   uint64_t key = 0;               // a hash of its only key and its database; else 0
 };
 
-// One piece of a connection's work. Only requests, scripts and hints have a partition.
+// One piece of a connection's work. Requests, scripts, local reads and hints have a partition.
 struct OrderedWork {
   Work kind = Work::request;
   PartitionIndex partition{0};

@@ -33,6 +33,12 @@ struct Timing {
   // Replicas are asked for a read only if its primary has been silent for this long. A primary that
   // is merely slow answers by itself.
   uint64_t read_silence_us = 80'000;
+  // Reads stop waiting for a peer's answer to a barrier after `read_silence_us` plus twice the
+  // peer's last round trip, which counts up to this time.
+  uint64_t barrier_round_trip_max_us = 250'000;
+  // A primary tells a replica what it has logged for one or two periods after that node's last map
+  // check. With a shorter period, it repeats the positions of all partitions more often.
+  uint64_t reader_period_us = 1'000'000;
 
   // --- the primary -------------------------------------------------------------------------------
   // How long a request at ALL waits for a replica that is out of sync or unreachable. A longer wait

@@ -40,20 +40,25 @@ bool Session::has_backlog() const {
       awaits_replicas || (last_command != nullptr && last_command->has(command::blocking));
   const bool awaits_pop =
       (awaits_requests || output_.is_on_hold) && may_block && reader_.buffered() < kReadPerTurnMax;
-  return progress.is_behind ||
+  return progress.is_behind || (awaits_barrier && fills_its_share(reader_.buffered())) ||
          ((progress.is_paused || output_.is_full || awaits_requests) && !awaits_pop);
 }
 
 // The more clients there are, the less each may read ahead of the commands that have run.
-bool Session::has_read_its_share() const {
+bool Session::fills_its_share(size_t bytes) const {
   constexpr size_t kReadAheadOfAll = size_t{16} << 20;
-  return read_this_turn_ >= kReadPerTurnMax ||
-         (read_this_turn_ * connections_.clients().count() >= kReadAheadOfAll &&
-          !reader_.commands().empty());
+  return bytes >= kReadPerTurnMax ||
+         (bytes * connections_.clients().count() >= kReadAheadOfAll && !reader_.commands().empty());
+}
+
+void Session::drop_read_barriers() {
+  if (read_barriers_ == nullptr || QUORIS_PLANTED("reads: a barrier outlives a transaction"))
+    return;
+  read_barriers_->clear(input_end());
 }
 
 std::span<char> Session::read_buffer() {
-  if (closing_ || has_backlog() || has_read_its_share()) {
+  if (closing_ || has_backlog() || fills_its_share(read_this_turn_)) {
     reading_stopped_ = true;
     connections_.replies().mark(*this);
     return {};
@@ -119,7 +124,8 @@ bool Session::on_end() {
 // As Redis does, a command that waits for others is given up when the client ends its input: most
 // have left altogether then.
 bool Session::is_through() const {
-  return input_ended_ && !progress.is_ready && !(blocked_ && blocked_->is_for_work);
+  return input_ended_ && !progress.is_ready && !awaits_barrier &&
+         !(blocked_ && blocked_->is_for_work);
 }
 
 void Session::on_drained() { over_soft_limit_since_s = 0; }

@@ -30,6 +30,7 @@
 #include "resp/request_reader.h"
 #include "server/connection/awaiting_replies.h"
 #include "server/connection/client_tracking.h"
+#include "server/connection/read_barriers.h"
 #include "server/connection/reply_queue.h"
 #include "server/connection/subscriptions.h"
 #include "server/connection/transaction.h"
@@ -188,6 +189,7 @@ class Session final : public StreamHandler, public Caller {
 
   // The session's command begins to wait. REQUIRES: it is not blocked.
   Blocked& begin_wait() {
+    drop_read_barriers();
     blocked_ = std::make_unique<Blocked>();
     return *blocked_;
   }
@@ -230,6 +232,7 @@ class Session final : public StreamHandler, public Caller {
   uint32_t open_writes = 0;
   uint32_t held_messages = 0;
   bool awaits_requests = false;  // its next command waits for the order of its connection
+  bool awaits_barrier = false;   // its next command is a read that waits for a barrier
   bool strict_order = false;     // CONSISTENCY ORDER STRICT
 
   Progress progress;
@@ -269,6 +272,19 @@ class Session final : public StreamHandler, public Caller {
 
   [[nodiscard]] resp::RequestReader& reader() { return reader_; }
 
+  // These return the numbers of the command that runs next, and of the first that has not arrived.
+  [[nodiscard]] uint64_t next_command() const { return reader_.dropped() + progress.executed; }
+
+  [[nodiscard]] uint64_t input_end() const { return reader_.dropped() + reader_.commands().size(); }
+
+  [[nodiscard]] ReadBarriers& read_barriers() {
+    if (read_barriers_ == nullptr) read_barriers_ = std::make_unique<ReadBarriers>();
+    return *read_barriers_;
+  }
+
+  // Call it when the session starts work whose effects its later reads must see in any partition.
+  void drop_read_barriers();
+
   // Parses what was left until it was known whether the client's AUTH succeeds.
   void parse_on() { parse(0); }
 
@@ -307,7 +323,7 @@ class Session final : public StreamHandler, public Caller {
 
   // The session's commands have to wait.
   [[nodiscard]] bool is_waiting() const {
-    return postponed_ || awaits_requests || output_.is_full || is_blocked();
+    return postponed_ || awaits_requests || awaits_barrier || output_.is_full || is_blocked();
   }
 
   // --- subscriptions (kept by PubSub) -----------------------------------------------------------
@@ -356,7 +372,8 @@ class Session final : public StreamHandler, public Caller {
 
   // Returns true if commands of earlier turns have to run or end before more is read.
   [[nodiscard]] bool has_backlog() const;
-  [[nodiscard]] bool has_read_its_share() const;
+  // Returns true if this many bytes are all that the session may read ahead of its commands.
+  [[nodiscard]] bool fills_its_share(size_t bytes) const;
 
   // Its input has ended, and all of it was executed that is going to be.
   [[nodiscard]] bool is_through() const;
@@ -372,6 +389,7 @@ class Session final : public StreamHandler, public Caller {
   std::unique_ptr<Blocked> blocked_;
   std::unique_ptr<Subscriptions> subscriptions_;
   std::unique_ptr<ClientTracking> tracking_;
+  std::unique_ptr<ReadBarriers> read_barriers_;
   size_t read_this_turn_ = 0;
   // The stream's, when has_progressed() was last asked.
   size_t last_unsent_ = 0;

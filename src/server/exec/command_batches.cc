@@ -58,7 +58,7 @@ void CommandBatches::prefetch_keys() {
     if (planned.key.argument == 0) continue;
     if (routing == nullptr) {
       local_.push_back(&planned);
-    } else if (routing->prefetch_if_local(planned.key.db)) {
+    } else if (routing->prefetch_if_local(*planned.command, planned.key.db)) {
       local_.push_back(&planned);
       store::prefetch_range(&store.db(planned.key.db));
     }
@@ -140,6 +140,7 @@ void CommandBatches::finish_reading() {
         (session->output().is_full || session->awaits_requests) && !reader.commands().empty() &&
         !QUORIS_PLANTED("overload: the input of a paused client piles up");
     if (session->has_stopped_reading()) connections_.replies().mark(*session);  // it may go on now
+    if (session->awaits_barrier) exec_.routing()->cover_input(*session);
     if (session->closing() || session->is_waiting()) continue;
     // What was parsed while nobody knew whether its AUTH would succeed goes on now.
     if (reader.stalled()) session->parse_on();

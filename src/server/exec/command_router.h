@@ -18,8 +18,9 @@ class Session;
 
 // What became of a command.
 enum class Routed : uint8_t {
-  here,  // it is not about shared data: this node runs it
-  away,  // its reply comes by itself, or an error was written
+  here,   // it is not about shared data: this node runs it
+  away,   // its reply comes by itself, or an error was written
+  later,  // nothing was done: the session waits for a read barrier, and the command comes again
 };
 
 class CommandRouter {
@@ -35,9 +36,12 @@ class CommandRouter {
   // paused until they have ended. `command` is null if it is unknown.
   [[nodiscard]] virtual bool holds_back(Session& session, const command::Command* command) = 0;
 
-  // Returns true if this node is the primary for a planned key. The next finish_prefetching() then
-  // prefetches the partition's state.
-  [[nodiscard]] virtual bool prefetch_if_local(DbIndex db) = 0;
+  // Called after a turn's commands for a session that still waits for a read barrier.
+  virtual void cover_input(Session& session) = 0;
+
+  // Returns true if the command will probably run on this node, where its key is in `db`. The next
+  // finish_prefetching() then prefetches the partition's state.
+  [[nodiscard]] virtual bool prefetch_if_local(const command::Command& command, DbIndex db) = 0;
   virtual void finish_prefetching() = 0;
 
   // Returns true if the command has keys in several slots, and the session can't use transactions

@@ -253,7 +253,12 @@ bool Dispatcher::run(const Planned& planned) {
       queue(session, command, planned.arguments, reply);
     } else {
       const ReplyBehindMessages order(connections_.replies(), session);
-      if (route(session, command, planned.arguments, planned.key, reply) == Routed::here) {
+      const Routed routed = route(session, command, planned.arguments, planned.key, reply);
+      if (routed == Routed::later) {
+        session.has_counted_next = true;
+        return false;
+      }
+      if (routed == Routed::here) {
         run_batch(session, [&] { call(session, command, planned.arguments, planned.key, reply); });
       }
       if (Backpressure* const backpressure = connections_.backpressure()) {
@@ -343,6 +348,12 @@ void Dispatcher::run_for(Caller& caller, const command::Command& command,
     return refuse(&command, reply, errors::kCopyingSource);
   run_at_primary(caller, [&] { call(caller, command, arguments, key, reply); });
   if (exec_.waiting().has_ready()) exec_.waiting().serve();
+}
+
+void Dispatcher::read_for(Caller& caller, const command::Command& command,
+                          std::span<const std::string_view> arguments, resp::ReplyWriter& reply,
+                          PlannedKey key) {
+  run_batch(caller, [&] { call(caller, command, arguments, key, reply); });
 }
 
 void Dispatcher::run_for(Caller& caller, const Transaction& transaction, const WatchedKeys& watched,

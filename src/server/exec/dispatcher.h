@@ -68,7 +68,7 @@ class Dispatcher {
   void plan(Planned& planned);
 
   // Runs one request of a client: gates, MULTI queue, call. Returns false if the command must
-  // wait (CLIENT PAUSE): it was not touched and comes again.
+  // wait (CLIENT PAUSE, a read barrier): it was not touched and comes again.
   [[nodiscard]] bool execute(const Planned& planned);
 
   // As execute(), while a script holds the loop: all but a few commands are refused. REQUIRES: a
@@ -89,7 +89,13 @@ class Dispatcher {
                std::span<const std::string_view> arguments, resp::ReplyWriter& reply,
                PlannedKey key = {});
 
-  // As above, for EXEC: the queue runs if no key of `watched` has changed.
+  // Like run_for(), for a read on a stable replica. It evicts nothing, because that would be a
+  // change that no quorum has yet.
+  void read_for(Caller& caller, const command::Command& command,
+                std::span<const std::string_view> arguments, resp::ReplyWriter& reply,
+                PlannedKey key);
+
+  // As run_for(), for EXEC: the queue runs if no key of `watched` has changed.
   void run_for(Caller& caller, const Transaction& transaction, const WatchedKeys& watched,
                resp::ReplyWriter& reply, std::vector<size_t>* ends = nullptr);
 

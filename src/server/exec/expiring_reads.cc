@@ -11,12 +11,13 @@ namespace {
 // The most calls of Writer::expire() for one key. Each call removes a few dozen fields.
 constexpr int kFieldExpiryRoundsMax = 32;
 
-bool has_expired_fields(const store::Entry& entry, int64_t now_ms) {
-  return entry.has_field_times() &&
-         store::HashView(entry, now_ms).size() < store::HashView(entry).size();
-}
-
 }  // namespace
+
+bool has_expired_data(const store::Entry& entry, int64_t now_ms) {
+  return entry.is_expired(now_ms) ||
+         (entry.has_field_times() &&
+          store::HashView(entry, now_ms).size() < store::HashView(entry).size());
+}
 
 bool meets_expired(store::Keyspace& keyspace, const command::Command& command,
                    std::span<const std::string_view> arguments, int64_t now_ms) {
@@ -24,8 +25,7 @@ bool meets_expired(store::Keyspace& keyspace, const command::Command& command,
   return keys && std::ranges::any_of(*keys, [&](const command::FoundKey& key) {
            const store::Entry* const entry =
                keyspace.find(keyspace.hashed(arguments[key.position]));
-           return entry != nullptr &&
-                  (entry->is_expired(now_ms) || has_expired_fields(*entry, now_ms));
+           return entry != nullptr && has_expired_data(*entry, now_ms);
          });
 }
 

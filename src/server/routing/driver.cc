@@ -271,6 +271,7 @@ struct Driver::Run {
 
 void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms,
                  WriteRank rank) {
+  session.drop_read_barriers();
   const auto run = std::make_shared<Run>(Run{.plan = std::move(plan),
                                              .slot = connections_.replies().open_slot(session),
                                              .levels = session.consistency,

@@ -53,6 +53,18 @@ bool are_in_one_slot(std::span<const command::FoundKey> keys, Router::Arguments 
 
 }  // namespace
 
+Router::Router(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec,
+               SharedData& shared, member::Replication& replication)
+    : runtime_(runtime),
+      storage_(storage),
+      exec_(exec),
+      replication_(replication),
+      shared_(shared),
+      driver_(runtime, connections, exec, shared),
+      waits_(runtime, connections, exec, shared, *this),
+      hinted_handoff_(runtime, storage, driver_, exec, replication),
+      reader_({runtime, storage, connections, exec, replication, driver_, shared.tracer()}) {}
+
 bool Router::holds_back(Session& session, const command::Command* command) {
   Work work = work_of(session, command);
   if (work == Work::publish && may_hold_message(session)) work = Work::command;
@@ -98,7 +110,9 @@ Routed Router::route(Session& session, const command::Command& command, Argument
     return Routed::away;
   }
   if (is_publish(command)) return route_message(session, command, arguments);
-  if (spec.handler == nullptr) return Routed::here;
+  if (spec.has(command::traces) && !session.in_multi()) [[unlikely]]
+    reader_.prepare_trace(session, arguments);
+  if (spec.handler == nullptr) return session.awaits_barrier ? Routed::later : Routed::here;
   if (spec.routing == Routing::node_local) return Routed::here;
   if (session.drops_output() && only_replies(command)) [[unlikely]]
     return Routed::away;
@@ -117,7 +131,7 @@ Routed Router::route(Session& session, const command::Command& command, Argument
   } else if (route_data(session, command, arguments, key, reply) && exec_.tracking().is_on()) {
     exec_.tracking().note_sent(session, command, arguments);
   }
-  return Routed::away;
+  return session.awaits_barrier ? Routed::later : Routed::away;
 }
 
 Routed Router::route_exec(Session& session, resp::ReplyWriter& reply) {
@@ -164,6 +178,7 @@ bool Router::route_data(Session& session, const command::Command& command, Argum
   if (split != command::Split::none && partitions() > 1 &&
       !is_atomic(session, command, arguments) &&
       !(routes_itself && split == command::Split::by_key)) {
+    if (read_locally(session, command, arguments, key, reply)) return false;
     scatter(session, command, arguments, reply);
     return true;
   }
@@ -173,6 +188,8 @@ bool Router::route_data(Session& session, const command::Command& command, Argum
   const std::optional<PartitionIndex> partition =
       is_planned ? PartitionIndex{raw(key.db)} : partition_of(session, command, arguments, reply);
   if (!partition) return false;
+  if (*partition != sequencer() && read_locally(session, command, arguments, key, reply))
+    return false;
   if (command.spec->has(command::blocking)) {
     driver_.run(session,
                 std::make_unique<BlockingPlan>(waits_, session, *partition, command, arguments), {},
@@ -180,6 +197,10 @@ bool Router::route_data(Session& session, const command::Command& command, Argum
     return true;
   }
   const member::OrderedWork work = request_work(session, *partition, command, arguments, key);
+  // These are transactions, or may become some.
+  if (*partition == sequencer() || work.kind == Work::script || session.strict_order) {
+    session.drop_read_barriers();
+  }
   if (*partition != sequencer() && run_in_place(session, work, command, arguments, key, reply))
     return false;
   if (Scripts::is_debugged(session, command)) {
@@ -191,6 +212,14 @@ bool Router::route_data(Session& session, const command::Command& command, Argum
   }
   forward(session, work, command, arguments);
   return true;
+}
+
+bool Router::read_locally(Session& session, const command::Command& command, Arguments arguments,
+                          PlannedKey key, resp::ReplyWriter& reply) {
+  if (!command.has(command::readonly)) return false;
+  if (reader_.read(session, command, arguments, key, reply)) return true;
+  ++primary_reads_;
+  return false;
 }
 
 bool Router::may_batch(const Session& session, const command::Command& command) {
@@ -295,8 +324,9 @@ void Router::scatter(Session& session, const command::Command& command, Argument
   if (plan != nullptr) driver_.run(session, std::move(plan), {}, rank_of(session, command));
 }
 
-bool Router::prefetch_if_local(DbIndex db) {
+bool Router::prefetch_if_local(const command::Command& command, DbIndex db) {
   const PartitionIndex partition{raw(db)};
+  if (reader_.may_read(command, partition)) return true;
   if (!replication_.requests().is_primary(partition)) return false;
   prefetched_.push_back(partition);
   return true;

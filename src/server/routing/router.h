@@ -1,7 +1,7 @@
 // Router: decides from a command's entry in the command table how the command reaches its data.
 //
-// A command becomes a hint, runs in place if this node is its primary, is forwarded as one request,
-// or gets a Plan. Later commands of the connection go on meanwhile, as far as the coordinator's
+// A command becomes a hint, reads the local replica, runs in place if this node is its primary, is
+// forwarded as one request, or gets a Plan. Later commands of the connection go on meanwhile, as far as the coordinator's
 // order table allows. A command with keys in several slots is split if it can be,
 // and otherwise goes to the sequencer, which runs transactions across partitions.
 #pragma once
@@ -20,6 +20,7 @@
 #include "server/routing/driver.h"
 #include "server/routing/hinted_handoff.h"
 #include "server/routing/remote_waits.h"
+#include "server/routing/replica_reader.h"
 #include "server/routing/scatter_plans.h"
 
 namespace quoris::server {
@@ -29,15 +30,7 @@ class Router final : public CommandRouter {
   using Arguments = std::span<const std::string_view>;
 
   Router(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec,
-         SharedData& shared, member::Replication& replication)
-      : runtime_(runtime),
-        storage_(storage),
-        exec_(exec),
-        replication_(replication),
-        shared_(shared),
-        driver_(runtime, connections, exec, shared),
-        waits_(runtime, connections, exec, shared, *this),
-        hinted_handoff_(runtime, storage, driver_, exec, replication) {}
+         SharedData& shared, member::Replication& replication);
 
   [[nodiscard]] Routed route(Session& session, const command::Command& command, Arguments arguments,
                              PlannedKey key, resp::ReplyWriter& reply) override;
@@ -47,7 +40,10 @@ class Router final : public CommandRouter {
                                       Arguments arguments) override;
 
   [[nodiscard]] bool holds_back(Session& session, const command::Command* command) override;
-  [[nodiscard]] bool prefetch_if_local(DbIndex db) override;
+
+  void cover_input(Session& session) override { reader_.cover_input(session); }
+
+  [[nodiscard]] bool prefetch_if_local(const command::Command& command, DbIndex db) override;
   void finish_prefetching() override;
 
   // Forwards DEBUG OBJECT to the key's primary.
@@ -62,7 +58,14 @@ class Router final : public CommandRouter {
 
   [[nodiscard]] const Driver& driver() const { return driver_; }
 
+  [[nodiscard]] bool has_work() const { return driver_.has_work() || reader_.has_work(); }
+
   [[nodiscard]] RemoteWaits& waits() { return waits_; }
+
+  [[nodiscard]] ReplicaReader& reader() { return reader_; }
+
+  // Counts the reads of this node's clients that went to their primaries as requests.
+  [[nodiscard]] uint64_t primary_reads() const { return primary_reads_; }
 
  private:
   [[nodiscard]] Routed route_exec(Session& session, resp::ReplyWriter& reply);
@@ -73,6 +76,9 @@ class Router final : public CommandRouter {
   // Routes a data command. Returns true if it was sent, false if it ran here or was refused.
   [[nodiscard]] bool route_data(Session& session, const command::Command& command,
                                 Arguments arguments, PlannedKey key, resp::ReplyWriter& reply);
+  // Returns true if the command has read the local replica, or waits for a barrier to do so.
+  [[nodiscard]] bool read_locally(Session& session, const command::Command& command,
+                                  Arguments arguments, PlannedKey key, resp::ReplyWriter& reply);
   void scatter(Session& session, const command::Command& command, Arguments arguments,
                resp::ReplyWriter& reply);
   [[nodiscard]] bool may_batch(const Session& session, const command::Command& command);
@@ -141,6 +147,8 @@ class Router final : public CommandRouter {
   Driver driver_;
   RemoteWaits waits_;
   HintedHandoff hinted_handoff_;
+  ReplicaReader reader_;
+  uint64_t primary_reads_ = 0;
 };
 
 }  // namespace quoris::server

@@ -70,6 +70,7 @@ void SharedData::receive(ClusterObserver& observer) {
   observer.refresh();
   isolation_.check();
   router_.driver().begin_turn();
+  router_.reader().wake_sessions();
   backpressure_.begin_commands();
 }
 

@@ -66,7 +66,7 @@ class SharedData final : private member::Journal {
 
   // Returns true if the node's next turn has something to do.
   [[nodiscard]] bool has_work() const {
-    return replication_.has_work() || router_.driver().has_work() || key_merge_.has_events() ||
+    return replication_.has_work() || router_.has_work() || key_merge_.has_events() ||
            subscribers_.has_changes() || scripts_.has_changes();
   }
 

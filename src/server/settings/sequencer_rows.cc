@@ -25,6 +25,12 @@ constexpr SettingRow kTransactionSettingRows[] = {
      .help = "`yes`: new connections get exactly the order and atomicity of one Redis. Their "
              "pipelines and multi-key commands then run on one node (the sequencer). A user's rule "
              "`strict-order=` and `CONSISTENCY ORDER` override it."},
+    {.name = "replica-reads",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis,
+     .kind = YesNo{&V::replica_reads},
+     .help = "`yes`: this node answers reads from its own replicas, after a round trip that keeps "
+             "them linearizable. `no`: it sends all reads to their primaries."},
     {.name = "request-timeout",
      .group = SettingGroup::cluster,
      .flags = not_in_redis,

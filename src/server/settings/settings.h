@@ -172,6 +172,7 @@ struct SettingValues {
   uint64_t transaction_size_limit = 256 * kMiB;
   AtomicCommands atomic_multi_key_commands = AtomicCommands::writes;
   bool strict_order = false;
+  bool replica_reads = true;
   uint64_t script_undo_limit = 64 * kMiB;  // 0: scripts are never undone
   bool lazyfree_lazy_user_del = false;
   bool lazyfree_lazy_user_flush = false;

@@ -10,11 +10,15 @@
 //  - A command without effect is answered at QUORUM or above only if a majority has received
 //    something since it ran, and knew no later epoch when it ran. At STRONG a lease will do.
 //  - What an agreement read shows is in the logs of a majority, of the new replicas too.
+//  - A local read shows only what a majority has logged. It shows all that any reply at QUORUM or
+//    above, or any local read, had shown before its barrier, and all that its node's agreement
+//    reads have shown.
 //  - Replicas agree that a key is absent only if they have seen the same writes of it.
 //  - A request that asks for QUORUM or above is answered only with what a majority has logged in
 //    the answering epoch, also if the answer is the result of an earlier attempt.
 //  - -UNCERTAIN is final. Such a write does not run in an epoch in which a later request of its
-//    coordinator has run. An agreement read follows it only when its fate is settled.
+//    coordinator has run. An agreement read or a local read follows it only when its fate is
+//    settled.
 //  - The result table of a primary never denies a request that has just changed its partition.
 //  - Once a request has run again without a lookup, no retry asks for its earlier run in place.
 //  - When a move ends, a majority of the new replicas has logged all that was answered.
@@ -101,6 +105,7 @@ class ReplicationChecker final : public Checker, private data::Watcher {
     std::map<uint64_t, uint32_t> reruns;  // the attempt that ran again without a lookup
     uint64_t last_handled = 0;            // the highest id that a primary has begun to handle
     std::pair<Epoch, uint64_t> newest{};  // the epoch and id of the last one that took effect
+    data::Position agreed;                // the highest that an agreement read has shown
   };
 
   struct State {
@@ -111,6 +116,8 @@ class ReplicationChecker final : public Checker, private data::Watcher {
     std::optional<data::Position> promised;
     data::Position promised_by_all;
     data::Position answered;  // the same at any level
+    // The steps at which replies first showed a position, ascending in both, and bounded.
+    std::deque<std::pair<uint64_t, data::Position>> shown;
     // The newest epoch that has served requests, and its primary's mark at that time.
     Epoch epoch{0};
     topology::Primary primary;
@@ -160,6 +167,10 @@ class ReplicationChecker final : public Checker, private data::Watcher {
   void on_agreement(const data::Coordinator& coordinator, const data::OpenRequest& read,
                     const topology::Partition& entry, NodeNumber last,
                     const data::Position& position_of_last) override;
+  void on_local_read(const data::Coordinator& coordinator, PartitionIndex index,
+                     const topology::Partition& entry, const data::Position& position,
+                     uint64_t barrier) override;
+  void note_shown(PartitionIndex index, const data::Position& position);
   void on_move_complete(PartitionIndex index, const topology::Partition& entry) override;
   void note_lease(Machine& machine);
   [[nodiscard]] bool has_lease(NodeNumber node);
@@ -173,7 +184,8 @@ class ReplicationChecker final : public Checker, private data::Watcher {
                     uint64_t last_id) override;
   void check_result(const data::Origin& origin, const data::Request& request);
   void check_lookup(const data::Origin& origin, const data::Request& request, Requests& requests);
-  void check_finality(const data::Coordinator& coordinator, const data::OpenRequest& read,
+  // `read_id` is the read's place among its coordinator's requests.
+  void check_finality(const Requests& requests, PartitionIndex index, uint64_t read_id,
                       const topology::Partition& entry);
   void note_writes(Machine& machine, std::span<const store::Mutation> batch);
   void check_absence(const data::OpenRequest& read, const data::Position& low,

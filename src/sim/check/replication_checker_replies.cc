@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "base/units.h"
-#include "cluster/data/coordinator/lanes.h"
+#include "cluster/data/coordinator/coordinator.h"
 #include "cluster/topology/stranded_moves.h"
 #include "sim/check/replication_checker.h"
 #include "sim/cluster_looks.h"
@@ -16,6 +16,9 @@ namespace {
 
 // A primary reads its clock once for many replies, and each of them takes simulated time.
 constexpr uint64_t kReleaseUs = 10'000;
+
+// A local read whose barrier is older than this many changes is compared with none of them.
+constexpr size_t kShownMax = 64;
 
 }  // namespace
 
@@ -64,6 +67,8 @@ void ReplicationChecker::on_reply(PartitionIndex index, const topology::Partitio
   losses_.note_reply(index, entry);
   State& state = states_[raw(index)];
   state.answered = std::max(state.answered, {.synced = entry.epoch, .count = reply.count});
+  if (reply.level >= Level::quorum)
+    note_shown(index, {.synced = entry.epoch, .count = reply.count});
   if (reply.read == 0 || reply.level < Level::quorum) return;
   // A node can vouch for the epoch only if it was asked after the read, and knew no later one then.
   const auto can_vouch = [&](NodeNumber node) {
@@ -94,12 +99,48 @@ void ReplicationChecker::on_agreement(const data::Coordinator& coordinator,
   if (raw(index) >= states_.size() || has_second_founder()) return;
   const data::Position position = read.agreement->position(last);
   if (listener_ != nullptr) listener_->on_agreement(index, position_of_last);
-  check_finality(coordinator, read, entry);
+  if (Requests* const requests = requests_of(coordinator, index)) {
+    requests->newest = std::max(requests->newest, {entry.epoch, read.id});
+    requests->agreed = std::max(requests->agreed, std::min(position, position_of_last));
+    check_finality(*requests, index, read.id, entry);
+  }
   check_absence(read, position, position_of_last);
   const bool has_old = is_on_majority(index, entry.replicas, position);
   if (has_old && (!entry.is_moving() || is_on_majority(index, entry.future, position))) return;
   complain_of(index, fmt::format("an agreement read shows {}, but no majority of the {} has it",
                                  position_text(position), has_old ? "new replicas" : "logs"));
+}
+
+void ReplicationChecker::note_shown(PartitionIndex index, const data::Position& position) {
+  auto& shown = states_[raw(index)].shown;
+  if (!shown.empty() && position <= shown.back().second) return;
+  shown.emplace_back(++step_, position);
+  if (shown.size() > kShownMax) shown.pop_front();
+}
+
+void ReplicationChecker::on_local_read(const data::Coordinator& coordinator, PartitionIndex index,
+                                       const topology::Partition& entry,
+                                       const data::Position& position, uint64_t barrier) {
+  if (raw(index) >= states_.size() || has_second_founder()) return;
+  losses_.note_reply(index, entry);
+  if (!is_on_majority(index, entry.replicas, position) ||
+      (entry.is_moving() && !is_on_majority(index, entry.future, position))) {
+    complain_of(index, "a local read shows " + position_text(position) + ", which no quorum has");
+  }
+  data::Position due;
+  if (const Requests* const requests = requests_of(coordinator, index)) {
+    check_finality(*requests, index, coordinator.last_id() + 1, entry);
+    due = requests->agreed;
+  }
+  for (const auto& [step, shown] : states_[raw(index)].shown) {
+    if (step < barrier) due = std::max(due, shown);
+  }
+  // Replicas that the operator has given up may go on among themselves.
+  if (position < due && (position.synced == due.synced || losses_.of(index).empty())) {
+    complain_of(index, fmt::format("a local read shows {}, but an earlier reply has shown {}",
+                                   position_text(position), position_text(due)));
+  }
+  note_shown(index, position);
 }
 
 void ReplicationChecker::on_move_complete(PartitionIndex index, const topology::Partition& entry) {

@@ -144,25 +144,21 @@ void ReplicationChecker::on_run(const data::Origin& origin, const data::Request&
                           request.id, raw(origin.node), newest_id));
 }
 
-void ReplicationChecker::check_finality(const data::Coordinator& coordinator,
-                                        const data::OpenRequest& read,
-                                        const topology::Partition& entry) {
-  const PartitionIndex index = read.command.partition;
-  Requests* const requests = requests_of(coordinator, index);
-  if (requests == nullptr) return;
-  requests->newest = std::max(requests->newest, {entry.epoch, read.id});
-  for (const auto& [id, failure] : requests->uncertain) {
-    if (read.id <= failure.last_id || failure.epoch != entry.epoch) continue;
+void ReplicationChecker::check_finality(const Requests& requests, PartitionIndex index,
+                                        uint64_t read_id, const topology::Partition& entry) {
+  for (const auto& [id, failure] : requests.uncertain) {
+    if (read_id <= failure.last_id || failure.epoch != entry.epoch) continue;
     // Until the primary has got past it, the write may be on its way or waiting.
-    const bool may_still_run = requests->last_handled <= failure.last_id;
-    const auto change = requests->changes.find(id);
-    const bool may_be_lost = change != requests->changes.end() &&
+    const bool may_still_run = requests.last_handled <= failure.last_id;
+    const auto change = requests.changes.find(id);
+    const bool may_be_lost = change != requests.changes.end() &&
                              change->second.synced == entry.epoch &&
                              !is_on_majority(index, entry.replicas, change->second);
     if (!may_still_run && !may_be_lost) continue;
-    complain_of(index,
-                fmt::format("an agreement read follows the uncertain request {}, which may {}", id,
-                            may_be_lost ? "survive or not" : "still run"));
+    complain_of(
+        index,
+        fmt::format("a read without the primary follows the uncertain request {}, which may {}", id,
+                    may_be_lost ? "survive or not" : "still run"));
   }
 }
 

@@ -29,6 +29,7 @@ extern const ScenarioRow kLivenessMtuScenario;
 extern const ScenarioRow kLivenessPairsScenario;
 extern const ScenarioRow kLivenessRackScenario;
 extern const ScenarioRow kLivenessSlowScenario;
+extern const ScenarioRow kLocalReadsScenario;
 extern const ScenarioRow kLongScriptsScenario;
 extern const ScenarioRow kMinReplicasScenario;
 extern const ScenarioRow kMixedLevelsScenario;
@@ -95,6 +96,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kLivenessPairsScenario,         //
       &kLivenessRackScenario,          //
       &kLivenessSlowScenario,          //
+      &kLocalReadsScenario,            //
       &kLongScriptsScenario,           //
       &kMinReplicasScenario,           //
       &kMixedLevelsScenario,           //

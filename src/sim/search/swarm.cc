@@ -123,6 +123,7 @@ void Swarm::draw_settings() {
   if (draws.chance(400)) set("repl-backlog-size", log_uniform(draws, 16'384, 262'144));
   if (draws.chance(300)) set("repair-interval", draws.between(1, 5));
   if (draws.chance(300)) set("consistency", "strong");
+  if (draws.chance(150)) set("replica-reads", "no");
   found_as_shipped(options_);
   SimRng timing = rng("timing");
   if (timing.chance(300)) draw_timing(timing, options_);

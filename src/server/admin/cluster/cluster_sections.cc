@@ -169,6 +169,8 @@ void write_replica_info(Modules& node, InfoWriter& out) {
   out.add("repairs", total.repairs);
   out.add("read_repairs", total.read_repairs);
   out.add("keys_repaired", total.keys_repaired);
+  out.add("local_replica_reads", node.shared_data->router().reader().reads());
+  out.add("primary_reads", node.shared_data->router().primary_reads());
   out.add(Aliased{"replica_quorum_reads", "copies_reads_agreed"}, shown.reads_agreed);
   out.add(Aliased{"replication_memory", "copies_memory"}, shown.memory);
   out.add("request_retries", shown.retries);

@@ -140,10 +140,14 @@ std::vector<std::string> lines_of(const std::vector<TraceStep>& steps) {
 }
 
 std::vector<std::string> lines_of(std::vector<TracePart> parts, NodeNumber self,
-                                  const NameOfNode& name_of, uint64_t ended_us) {
+                                  const NameOfNode& name_of, uint64_t ended_us,
+                                  std::optional<uint64_t> barrier_us) {
   const std::string here = name_of(self);
   std::vector<TraceLine> lines = {{.at_us = 0, .node = here, .what = "request received"}};
-  if (parts.empty()) {
+  if (barrier_us) {
+    lines.push_back({.at_us = *barrier_us, .node = here, .what = "read barrier confirmed"});
+    lines.push_back({.at_us = ended_us, .node = here, .what = "answered from the local replica"});
+  } else if (parts.empty()) {
     lines.push_back({.at_us = ended_us, .node = here, .what = "answered by this node"});
   }
   if (parts.size() == 2 && parts[1].follows_redirect) split_round_trips(parts[0], parts[1]);

@@ -76,8 +76,10 @@ struct TracePart {
 [[nodiscard]] std::vector<std::string> lines_of(const std::vector<TraceStep>& steps);
 
 // Formats the trace of a cluster request, showing only the slowest parts if there are many. `self`
-// is the requesting node. A request without parts was answered there, at `ended_us`.
+// is the requesting node. A request without parts was answered there, at `ended_us`. If it
+// has read the local replica, `barrier_us` is the end of its wait.
 [[nodiscard]] std::vector<std::string> lines_of(std::vector<TracePart> parts, NodeNumber self,
-                                                const NameOfNode& name_of, uint64_t ended_us);
+                                                const NameOfNode& name_of, uint64_t ended_us,
+                                                std::optional<uint64_t> barrier_us = {});
 
 }  // namespace quoris::server

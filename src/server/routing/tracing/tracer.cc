@@ -68,6 +68,12 @@ member::Ended Tracer::sent(member::Command& request, member::Ended ended) {
   };
 }
 
+void Tracer::note_local_read(uint64_t began_ns) {
+  Trace& trace = traces_.at(current_);
+  trace.came_ns = std::min(trace.came_ns, began_ns);
+  trace.barrier_us = since(trace);
+}
+
 void Tracer::note_back(uint64_t number, size_t part) {
   const auto found = traces_.find(number);
   if (found == traces_.end()) return;
@@ -146,7 +152,8 @@ void Tracer::answer_if_complete(uint64_t number) {
     const topology::Member* const member = map.find(node);
     return member == nullptr ? std::to_string(raw(node)) : member->name;
   };
-  answer(trace, lines_of(trace.parts, runtime_.cluster()->number(), name_of, trace.ended_us));
+  answer(trace, lines_of(trace.parts, runtime_.cluster()->number(), name_of, trace.ended_us,
+                         trace.barrier_us));
   traces_.erase(number);
 }
 

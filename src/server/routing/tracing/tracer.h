@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -49,6 +50,9 @@ class Tracer {
   // the callback to use instead of `ended`.
   [[nodiscard]] member::Ended sent(member::Command& request, member::Ended ended);
 
+  // Records that the request reads the local replica, after a barrier that began at `began_ns`.
+  void note_local_read(uint64_t began_ns);
+
   // Keeps the current trace open until release(), for a plan that sends requests in later turns.
   // Returns the trace's number, or 0 if there is none.
   [[nodiscard]] uint64_t hold();
@@ -68,8 +72,9 @@ class Tracer {
     SlotId slot;
     resp::Protocol protocol = resp::Protocol::resp2;
     uint64_t came_ns = 0;
-    uint64_t ended_us = 0;  // when end() was called
-    uint64_t run = 0;       // the run number; only on a standalone node
+    uint64_t ended_us = 0;               // when end() was called
+    uint64_t run = 0;                    // the run number; only on a standalone node
+    std::optional<uint64_t> barrier_us;  // when a local read had its barrier
     bool has_slot = false;
     bool is_late = false;  // the wait for reports has timed out
     size_t open = 0;       // parts without a reply, and holds

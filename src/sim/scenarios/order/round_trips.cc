@@ -72,7 +72,11 @@ class RoundTripsScenario final : public FaultFreeScenario {
 
   [[nodiscard]] static std::vector<Row> make_rows() {
     const Words set = {"SET", "string:#", "v"};
-    return {{"100 SET", 3, 100, {set}},
+    const Words mget = {"MGET", set[1], set[1], set[1], set[1], set[1]};
+    return {{"GET", 1.1, 1, {{"GET", set[1]}}},
+            {"MGET of five keys", 1.1, 1, {mget}},
+            {"50 x (MGET of two keys, SET)", 12, 50, {{"MGET", set[1], set[1]}, set}},
+            {"100 SET", 3, 100, {set}},
             {"MULTI of two keys", 4.5, 1, {{"MULTI"}, set, set, {"EXEC"}}},
             {"a script that finds a key", 4.5, 1, {{"EVAL", kFindsKey, "1", "pointer:#"}}},
             {"50 x (SET, PUBLISH)", 5, 50, {set, {"PUBLISH", "channel", "v"}}},
@@ -151,7 +155,7 @@ void configure_round_trips(SimRng& /*rng*/, SimOptions& options) {
   if (!options.is_given("replication-factor")) options.replication_factor = 3;
   if (!options.is_given("partitions")) options.partitions = 512;
   if (!options.is_given("appendfsync")) options.appendfsync = server::AppendFsync::everysec;
-  if (!options.is_given("time")) options.time_us = 45 * kUsPerSecond;
+  if (!options.is_given("time")) options.time_us = 55 * kUsPerSecond;
   options.settings = {{"bootstrap-expect", "0"}, {"auto-aof-rewrite-min-size", "64mb"}};
   options.durations.clear();
   options.has_fault_points = options.has_tiny_limits = false;

@@ -1,0 +1,208 @@
+#include "cluster/data/coordinator/local_reads.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/fault_point.h"
+#include "base/planted.h"
+#include "cluster/data/hints/hint_delivery.h"
+#include "cluster/data/partition.h"
+#include "cluster/data/watcher.h"
+#include "cluster/member/contract/timing.h"
+#include "cluster/topology/features.h"
+
+namespace quoris::data {
+
+// --- reads --------------------------------------------------------------------------------------
+
+ReadBarrier LocalReads::open_barrier() {
+  Watcher* const watcher = Watcher::installed;
+  return {.round = context_.rounds().join(),
+          .committed = context_.records().newest_committed(),
+          .agreements = coordinator_.agreed(),
+          .watched = watcher == nullptr ? 0 : watcher->on_read(context_.self())};
+}
+
+ReadDecision LocalReads::check(const LocalRead& read, const ReadBarrier* barrier) {
+  const Partition& partition = *partitions_[raw(read.partition)];
+  if (!is_possible(read, partition)) return ReadDecision::declined;
+  if (barrier == nullptr) return barrier_state(partition, kNextRound);
+  // The other replicas may have shown this connection newer data than the local one has.
+  if (barrier->agreements != coordinator_.agreed() &&
+      !QUORIS_PLANTED("reads: a barrier outlives an agreement read")) {
+    return ReadDecision::declined;
+  }
+  const ReadDecision state = barrier_state(partition, barrier->round);
+  if (state != ReadDecision::ready) return state;
+  if (!partition.is_stable()) return ReadDecision::declined;
+  // A newer batch may not even be prepared in the replica of another of the read's partitions.
+  if (read.is_split && context_.records().newest_committed() > barrier->committed &&
+      context_.records().summary(read.partition).applied > barrier->committed &&
+      !QUORIS_PLANTED("reads: a split read ignores batches that are newer than its barrier")) {
+    QUORIS_REACHED("data: a local split read meets a newer batch");
+    return ReadDecision::declined;
+  }
+  if (role(read.partition) == ReadRole::primary) access_sync_.note_used(read.partition);
+  context_.scheduler().note_command();
+  if (Watcher::installed != nullptr) [[unlikely]] {
+    Watcher::installed->on_local_read(coordinator_, read.partition, partition.entry(),
+                                      partition.replica().state().position, barrier->watched);
+  }
+  return ReadDecision::ready;
+}
+
+bool LocalReads::is_possible(const LocalRead& read, const Partition& partition) {
+  if (role(read.partition) == ReadRole::primary) {
+    // The reply of a request waits for the same round, and for the open writes meanwhile.
+    if (!partition.is_stable() || !partition.leadership().is_serving()) return false;
+  } else if (role(read.partition) == ReadRole::none || !partition.follows_primary() ||
+             partition.replica().has_scrub_mismatch()) {
+    return false;
+  }
+  // A prepared batch may have been answered already, and the replica lacks its writes.
+  if (context_.records().is_prepared(read.partition) &&
+      !QUORIS_PLANTED("reads: a replica with a prepare record is read")) {
+    return false;
+  }
+  if (context_.busy().is_any_busy() && context_.is_blocked(read.partition, Level::quorum)) {
+    return false;
+  }
+  return !may_miss_own_write(read) && !QUORIS_FAULT_POINT("data: a read skips its local replica");
+}
+
+bool LocalReads::may_miss_own_write(const LocalRead& read) {
+  if (context_.hint_delivery().hints().size() > 0 &&
+      !QUORIS_PLANTED("reads: a local read overtakes a hint")) {
+    return true;
+  }
+  if (coordinator_.is_unsettled(read.partition) &&
+      !QUORIS_PLANTED("reads: a local read follows an uncertain write")) {
+    return true;
+  }
+  if (coordinator_.open() > 0 &&
+      coordinator_.has_open_command(read.partition, read.connection, false) &&
+      !QUORIS_PLANTED("reads: a local read overtakes its lane")) {
+    return true;
+  }
+  return !order_.may_start(read.connection, {.kind = Work::local_read,
+                                             .partition = read.partition,
+                                             .order = {.is_strict = read.is_strict}});
+}
+
+// --- barriers -----------------------------------------------------------------------------------
+
+bool LocalReads::is_pending(PartitionIndex index, uint64_t round) const {
+  return role(index) != ReadRole::none &&
+         barrier_state(*partitions_[raw(index)], round) == ReadDecision::waits;
+}
+
+ReadDecision LocalReads::barrier_state(const Partition& partition, uint64_t round) const {
+  const topology::Partition& entry = partition.entry();
+  const NodeNumber self = context_.self();
+  const auto confirms = [&](NodeNumber node) { return node == self || has_confirmed(node, round); };
+  if (entry.primary.node != self) {
+    // The primary and this node are a majority, because a stable replica is one of at most three.
+    if (has_confirmed(entry.primary.node, round)) return ReadDecision::ready;
+    if (QUORIS_PLANTED("reads: any majority confirms a barrier") &&
+        is_majority(entry.replicas, confirms)) {
+      return ReadDecision::ready;
+    }
+    return will_confirm(entry.primary.node, round) ? ReadDecision::waits : ReadDecision::declined;
+  }
+  if (!partition.is_led_here()) return ReadDecision::declined;
+  if (round != kNextRound && (partition.leadership().progress().is_confirmed(round) ||
+                              QUORIS_PLANTED("reads: a primary confirms its own barrier"))) {
+    return ReadDecision::ready;
+  }
+  const auto may_confirm = [&](NodeNumber node) {
+    return confirms(node) || will_confirm(node, round);
+  };
+  return is_majority(entry.replicas, may_confirm) ? ReadDecision::waits : ReadDecision::declined;
+}
+
+bool LocalReads::has_confirmed(NodeNumber node, uint64_t round) const {
+  return context_.rounds().has_confirmed(node, round, context_.map().version);
+}
+
+bool LocalReads::will_confirm(NodeNumber node, uint64_t round) const {
+  if (!context_.peers().is_linked(node)) return false;
+  const auto found = checks_.find(node);
+  const Checks checks = found == checks_.end() ? Checks() : found->second;
+  return !checks.is_late && (round > last_sent_round_ || checks.asked >= round);
+}
+
+void LocalReads::on_asked(NodeNumber node, uint64_t now_us) {
+  Checks& checks = checks_[node];
+  checks.asked = last_sent_round_;
+  if (checks.timed != 0) return;
+  checks.timed = last_sent_round_;
+  checks.timed_since_us = now_us;
+}
+
+void LocalReads::on_confirmation(NodeNumber node, uint64_t round) {
+  ++events_;
+  Checks& checks = checks_[node];
+  if (checks.timed == 0 || round < checks.timed) return;
+  const uint64_t now_us = context_.now_us();
+  checks.round_trip_us =
+      std::min(now_us - checks.timed_since_us, member::timing().barrier_round_trip_max_us);
+  checks.timed = checks.asked > round ? checks.asked : 0;
+  checks.timed_since_us = now_us;
+  checks.is_late = false;
+}
+
+// --- events -------------------------------------------------------------------------------------
+
+void LocalReads::on_map() {
+  const topology::ClusterMap& map = context_.map();
+  const bool is_supported = topology::supports(map, topology::Feature::local_reads);
+  for (size_t i = 0; i < roles_.size(); ++i) {
+    const Partition& partition = *partitions_[i];
+    const topology::Partition& entry = partition.entry();
+    roles_[i] = ReadRole::none;
+    // The only replica of a partition answers a request at once.
+    if (!is_supported || entry.replicas.size() < 2) continue;
+    if (entry.primary.node == context_.self()) {
+      if (!entry.is_moving()) roles_[i] = ReadRole::primary;
+    } else if (partition.can_be_stable()) {
+      roles_[i] = ReadRole::replica;
+    }
+  }
+  ++events_;
+}
+
+// A node that has not read lately gets no acknowledgements, so that writes alone don't pay for them.
+void LocalReads::on_map_check(NodeNumber node) {
+  if (topology::contains(recent_readers_, node)) return;
+  const topology::Member* const member = context_.map().find(node);
+  if (member == nullptr || !topology::supports(*member, topology::Feature::local_reads)) return;
+  recent_readers_.push_back(node);
+  if (topology::contains(context_.readers(), node)) return;
+  context_.readers().push_back(node);
+  for (const auto& partition : partitions_) partition->repeat_acknowledgement(node);
+  context_.peers().send_acknowledgements();
+}
+
+void LocalReads::on_restart(NodeNumber node) {
+  checks_.erase(node);
+  std::erase(recent_readers_, node);
+  std::erase(context_.readers(), node);
+  ++events_;
+}
+
+void LocalReads::tick() {
+  const member::Timing& timing = member::timing();
+  const uint64_t now_us = context_.now_us();
+  // The limit grows with the last round trip. Otherwise overload or a long link would send all
+  // reads to their primaries, which is slower still.
+  for (auto& [node, checks] : checks_) {
+    const uint64_t limit_us = timing.read_silence_us + 2 * checks.round_trip_us;
+    checks.is_late = checks.timed != 0 && now_us > checks.timed_since_us + limit_us;
+  }
+  ++events_;
+  if (now_us < period_began_us_ + timing.reader_period_us) return;
+  period_began_us_ = now_us;
+  context_.readers() = std::exchange(recent_readers_, {});
+}
+
+}  // namespace quoris::data

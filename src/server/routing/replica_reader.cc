@@ -1,0 +1,255 @@
+#include "server/routing/replica_reader.h"
+
+#include <algorithm>
+
+#include "base/fault_point.h"
+#include "base/planted.h"
+#include "cluster/member/replication.h"
+#include "server/connection/connections.h"
+#include "server/exec/exec.h"
+#include "server/exec/expiring_reads.h"
+#include "server/routing/command_order.h"
+#include "server/routing/driver.h"
+#include "server/routing/tracing/tracer.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+
+using member::ReadDecision;
+using member::ReadRole;
+
+namespace {
+
+// A key that expires within this time is left to the primary, whose clock may be slightly ahead.
+constexpr int64_t kExpiryMarginMs = 100;
+
+// Returns true if replicas with equal data could give replies that don't fit together: SCAN cursors,
+// times and encodings, or the orders of HKEYS and HVALS. TOUCH is meant for the primary's clocks.
+bool depends_on_node(const command::Command& command) {
+  const std::string_view name = command.full_name;
+  return std::ranges::count(command.spec->tips, "nondeterministic_output") != 0 ||
+         name == "hkeys" || name == "hvals" || name == "touch" || name == "memory|usage";
+}
+
+}  // namespace
+
+// --- which reads --------------------------------------------------------------------------------
+
+bool ReplicaReader::is_suitable(const command::Command& command) {
+  if (command.index >= is_suitable_.size()) [[unlikely]]
+    is_suitable_.resize(command.index + 1);
+  std::optional<bool>& known = is_suitable_[command.index];
+  if (!known) [[unlikely]] {
+    const command::CommandSpec& spec = *command.spec;
+    known = command.has(command::readonly) && !command.may_change_data() &&
+            !command.has(command::blocking | command::noscript) && spec.handler != nullptr &&
+            command::takes_keys(command) && !reads_unnamed_keys(command) &&
+            !depends_on_node(command);
+  }
+  return *known;
+}
+
+bool ReplicaReader::is_suitable(const Session& session) const {
+  // Only the primary sends invalidations, compares replicas, or knows how far REPLICAOF has got.
+  const bool is_tracking = session.tracking() != nullptr && session.tracking()->is_on;
+  return !is_tracking && session.consistency.read != Level::all && !session.is_source &&
+         !parts_.runtime.upstream().is_active();
+}
+
+bool ReplicaReader::may_read(const command::Command& command, PartitionIndex partition) {
+  return parts_.runtime.values().replica_reads && is_suitable(command) &&
+         parts_.replication.requests().read_role(partition) != ReadRole::none;
+}
+
+bool ReplicaReader::find_keys(const command::Command& command, Arguments arguments,
+                              PlannedKey key) {
+  keys_.clear();
+  is_split_ = false;
+  is_led_here_ = true;
+  const auto add = [&](uint32_t position) {
+    const bool is_planned = position == key.argument;
+    const PartitionIndex partition{
+        raw(is_planned ? key.db : parts_.runtime.database_of(arguments[position]))};
+    const ReadRole role = parts_.replication.requests().read_role(partition);
+    is_led_here_ = is_led_here_ && role == ReadRole::primary;
+    is_split_ = is_split_ || (!keys_.empty() && keys_.front().partition != partition);
+    keys_.push_back({.name = arguments[position], .partition = partition});
+    if (is_planned) keys_.back().hash = key.hash;
+    return role != ReadRole::none;
+  };
+  if (has_one_key(command)) return add(static_cast<uint32_t>(command.first_key));
+  const auto found = command::find_keys(command, arguments);
+  return found && !found->empty() &&
+         std::ranges::all_of(*found, add, &command::FoundKey::position) &&
+         (!is_split_ || command.spec->split == command::Split::by_key);
+}
+
+// --- barriers -----------------------------------------------------------------------------------
+
+const ReadBarriers::Entry* ReplicaReader::prepare(Session& session, const command::Command& command,
+                                                  Arguments arguments, PlannedKey key) {
+  if (!parts_.runtime.values().replica_reads || !is_suitable(command) || !is_suitable(session) ||
+      !find_keys(command, arguments, key)) {
+    return nullptr;
+  }
+  // A primary answers the other levels without a round trip.
+  if (is_led_here_ && session.consistency.read != Level::quorum) return nullptr;
+  ReadBarriers& barriers = session.read_barriers();
+  const uint64_t number = session.next_command();
+  const ReadBarriers::Entry* entry = barriers.find(number);
+  if (entry == nullptr && !is_worth_a_barrier(session)) return nullptr;
+  // With an earlier barrier, a read could show an older state than a read before it has shown.
+  if (entry != nullptr && session.strict_order && entry->opener != number &&
+      !QUORIS_PLANTED("reads: strict reads share a barrier")) {
+    return nullptr;
+  }
+  if (barriers.follows_split_read(number) && command.spec->split != command::Split::by_key &&
+      !QUORIS_PLANTED("reads: a read shares the barrier of a split read before it")) {
+    return nullptr;
+  }
+  member::LocalRead read{
+      .connection = raw(session.id()), .is_strict = session.strict_order, .is_split = is_split_};
+  std::optional<PartitionIndex> pending;
+  for (const Key& one : keys_) {
+    read.partition = one.partition;
+    const ReadDecision decision = parts_.replication.requests().check_read(
+        read, entry == nullptr ? nullptr : &entry->barrier);
+    if (decision == ReadDecision::declined) return nullptr;
+    if (decision == ReadDecision::waits) pending = one.partition;
+    if (!is_split_) break;
+  }
+  if (!pending) return entry;
+  // A command inside another one (CONSISTENCY ONE GET k) can't wait.
+  if (parts_.storage.outbox().is_open()) return nullptr;
+  if (entry == nullptr) open_barrier(session);
+  session.awaits_barrier = true;
+  waiters_.push_back({.session = session.id(),
+                      .partition = *pending,
+                      .round = barriers.find(number)->barrier.round});
+  return nullptr;
+}
+
+// A barrier delays the connection's later commands by a round trip, which a request does not.
+bool ReplicaReader::is_worth_a_barrier(Session& session) const {
+  if (is_split_) return true;  // as requests, its parts would hold the connection too
+  const uint64_t number = session.next_command();
+  // Otherwise each read between the transactions of a pipeline would add a round trip.
+  if (session.read_barriers().was_held(number)) return false;
+  // At the primary, one request costs the same round trip as a barrier.
+  if (session.input_end() == number + 1) return !is_led_here_;
+  if (session.strict_order) return QUORIS_PLANTED("reads: strict reads share a barrier");
+  // In one partition, all reads behind a write become requests anyway.
+  if (parts_.runtime.partitions() > 1 || !has_buffered_write(session)) return true;
+  session.drop_read_barriers();
+  return false;
+}
+
+bool ReplicaReader::has_buffered_write(Session& session) const {
+  const resp::RequestReader& reader = session.reader();
+  const auto writes = [&](const resp::RequestReader::Command& buffered) {
+    const command::Command* const command =
+        parts_.runtime.commands().find(reader.arguments(buffered).front());
+    return command != nullptr && command->may_change_data();
+  };
+  return std::ranges::any_of(reader.commands().subspan(session.progress.executed), writes);
+}
+
+void ReplicaReader::open_barrier(Session& session) {
+  const uint64_t ahead = QUORIS_PLANTED("reads: a barrier covers later input") ? 1 : 0;
+  session.read_barriers().add({.barrier = parts_.replication.requests().open_barrier(),
+                               .opener = session.next_command(),
+                               .end = session.input_end() + ahead,
+                               .began_ns = parts_.runtime.turn_began_ns()});
+}
+
+void ReplicaReader::cover_input(Session& session) {
+  if (session.read_barriers().has_room_for(session.input_end())) open_barrier(session);
+}
+
+void ReplicaReader::prepare_trace(Session& session, Arguments arguments) {
+  Planned inner{.session = &session, .arguments = arguments.subspan(1)};
+  parts_.exec.dispatcher().plan(inner);
+  if (inner.command == nullptr || !inner.command->arity_fits(inner.arguments.size())) return;
+  static_cast<void>(prepare(session, *inner.command, inner.arguments, inner.key));
+}
+
+bool ReplicaReader::has_work() const {
+  return !waiters_.empty() && parts_.replication.requests().barrier_events() != seen_events_;
+}
+
+void ReplicaReader::wake_sessions() {
+  if (!has_work()) return;
+  member::Requests& requests = parts_.replication.requests();
+  seen_events_ = requests.barrier_events();
+  Clients& clients = parts_.connections.clients();
+  const size_t woken = std::erase_if(waiters_, [&](const Waiter& waiter) {
+    if (requests.is_barrier_pending(waiter.partition, waiter.round)) return false;
+    if (Session* const session = clients.find(waiter.session)) {
+      session->awaits_barrier = false;
+      clients.wake(*session);
+    }
+    return true;
+  });
+  // The changes that came with the confirmation must be logged, or their replicas are not stable.
+  if (woken > 0 && requests.has_unlogged_changes()) parts_.storage.outbox().end_turn();
+}
+
+// --- running ------------------------------------------------------------------------------------
+
+bool ReplicaReader::read(Session& session, const command::Command& command, Arguments arguments,
+                         PlannedKey key, resp::ReplyWriter& reply) {
+  const ReadBarriers::Entry* const entry = prepare(session, command, arguments, key);
+  if (entry == nullptr) return session.awaits_barrier;
+  if (!look_up_keys(session.db)) return false;
+  QUORIS_REACHED(is_led_here_ ? "server: a primary reads behind a barrier"
+                              : "server: a replica reads behind a barrier");
+  if (parts_.tracer.is_between()) [[unlikely]]
+    parts_.tracer.note_local_read(entry->began_ns);
+  run(session, command, arguments, key, reply);
+  if (is_split_) session.read_barriers().note_split_read();
+  ++reads_;
+  parts_.driver.count(asked_at(session.consistency, false), member::Outcome::done,
+                      parts_.exec.dispatcher().clock_ns() - entry->began_ns);
+  return true;
+}
+
+bool ReplicaReader::look_up_keys(DbIndex database) {
+  store::Store& store = parts_.storage.store();
+  const store::PartitionLayout layout = parts_.runtime.layout();
+  const bool needs_clocks = store.access().guides_eviction && !is_led_here_;
+  const int64_t soon_ms = parts_.runtime.data_time_ms() + kExpiryMarginMs;
+  keyspaces_.clear();
+  for (Key& key : keys_) {
+    keyspaces_.push_back(layout.keyspace(key.partition, database));
+    store::Keyspace& keyspace = store.db(keyspaces_.back());
+    if (!keyspace.has_times() && !needs_clocks) continue;
+    const store::Entry* const entry =
+        keyspace.find(key.hash ? store::HashedKey{.bytes = key.name, .hash = *key.hash}
+                               : keyspace.hashed(key.name));
+    if (entry == nullptr) continue;
+    if (has_expired_data(*entry, soon_ms) &&
+        !QUORIS_PLANTED("reads: a local read decides on expiry")) {
+      return false;
+    }
+    if (!needs_clocks) continue;
+    key.entry = entry;
+    key.access = entry->access();
+  }
+  return true;
+}
+
+void ReplicaReader::run(Session& session, const command::Command& command, Arguments arguments,
+                        PlannedKey key, resp::ReplyWriter& reply) {
+  LocalCaller caller(session, keyspaces_.front());
+  caller.keeps_expired = true;
+  if (is_split_) caller.databases = keyspaces_;
+  parts_.exec.dispatcher().read_for(caller, command, arguments, reply, key);
+  for (const Key& one : keys_) {
+    if (one.entry == nullptr || one.entry->access() == one.access) continue;
+    parts_.replication.requests().note_access(one.partition, session.db, one.name,
+                                              one.entry->access());
+  }
+}
+
+}  // namespace quoris::server

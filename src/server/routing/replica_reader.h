@@ -1,0 +1,124 @@
+// ReplicaReader: runs reads on this node's own replicas, behind a read barrier.
+//
+// A read without a confirmed barrier pauses its connection and stays in the input buffer, so no
+// later command can overtake it. One barrier covers all the input that had arrived when it was
+// opened, and all barriers of an event loop turn share one message per peer. A read that is
+// declined becomes a request to the primary, like a write.
+//
+// This class chooses the commands and keeps each connection's barriers. The data path decides what
+// is safe (member::Requests::check_read()). docs/protocol.md, "Local reads".
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "command/table.h"
+#include "resp/reply_writer.h"
+#include "server/connection/read_barriers.h"
+#include "server/exec/planned_key.h"
+
+namespace quoris::member {
+class Replication;
+}
+
+namespace quoris::store {
+class Entry;
+}
+
+namespace quoris::server {
+
+class Connections;
+class Driver;
+class Exec;
+class Runtime;
+class Session;
+class Storage;
+class Tracer;
+
+class ReplicaReader {
+ public:
+  using Arguments = std::span<const std::string_view>;
+
+  struct Parts {
+    Runtime& runtime;
+    Storage& storage;
+    Connections& connections;
+    Exec& exec;
+    member::Replication& replication;
+    Driver& driver;
+    Tracer& tracer;
+  };
+
+  explicit ReplicaReader(const Parts& parts) : parts_(parts) {}
+
+  // Runs the command, or makes the session wait for a barrier (Session::awaits_barrier). Returns
+  // false if it did neither. REQUIRES: the keys are in one slot, or the command may be split.
+  [[nodiscard]] bool read(Session& session, const command::Command& command, Arguments arguments,
+                          PlannedKey key, resp::ReplyWriter& reply);
+
+  // Makes the session wait for the barrier of the command inside TRACE, which can't wait itself.
+  void prepare_trace(Session& session, Arguments arguments);
+
+  // Opens a barrier for the input that has arrived while the session waits for an earlier one.
+  void cover_input(Session& session);
+
+  // Returns true if wake_sessions() may find a session to wake.
+  [[nodiscard]] bool has_work() const;
+  // Wakes the sessions whose barriers are confirmed or overdue. REQUIRES: no command runs.
+  void wake_sessions();
+
+  // Returns true if the command may run on the local replica of the partition.
+  [[nodiscard]] bool may_read(const command::Command& command, PartitionIndex partition);
+
+  // Counts the reads that ran on this node's replica behind a barrier.
+  [[nodiscard]] uint64_t reads() const { return reads_; }
+
+ private:
+  struct Key {
+    std::string_view name;
+    PartitionIndex partition{0};
+    std::optional<uint64_t> hash = {};
+    const store::Entry* entry = nullptr;  // set by look_up_keys(), if the access clock is needed
+    uint32_t access = 0;                  // its clock before the read
+  };
+
+  struct Waiter {
+    SessionId session{0};
+    PartitionIndex partition{0};
+    uint64_t round = 0;
+  };
+
+  [[nodiscard]] bool is_suitable(const command::Command& command);
+  [[nodiscard]] bool is_suitable(const Session& session) const;
+  // Fills `keys_`. Returns false if a key has no local replica that can be read.
+  [[nodiscard]] bool find_keys(const command::Command& command, Arguments arguments,
+                               PlannedKey key);
+  // Returns the confirmed barrier of the session's next command, or null. The session may be paused.
+  [[nodiscard]] const ReadBarriers::Entry* prepare(Session& session,
+                                                   const command::Command& command,
+                                                   Arguments arguments, PlannedKey key);
+  [[nodiscard]] bool is_worth_a_barrier(Session& session) const;
+  [[nodiscard]] bool has_buffered_write(Session& session) const;
+  void open_barrier(Session& session);
+  // Returns false if a key or one of its fields is about to expire, which only the primary decides.
+  [[nodiscard]] bool look_up_keys(DbIndex database);
+  void run(Session& session, const command::Command& command, Arguments arguments, PlannedKey key,
+           resp::ReplyWriter& reply);
+
+  Parts parts_;
+  std::vector<std::optional<bool>> is_suitable_;  // by Command::index
+  std::vector<Waiter> waiters_;
+  uint64_t seen_events_ = 0;
+  uint64_t reads_ = 0;
+
+  // --- the command at hand
+  std::vector<Key> keys_;
+  std::vector<DbIndex> keyspaces_;
+  bool is_split_ = false;    // its keys are in several partitions
+  bool is_led_here_ = true;  // this node is the primary of all its keys
+};
+
+}  // namespace quoris::server
