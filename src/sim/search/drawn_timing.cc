@@ -29,6 +29,8 @@ constexpr std::array kDurationRows = {
     QUORIS_DURATION(retry_delay_us),
     QUORIS_DURATION(failover_wait_us),
     QUORIS_DURATION(read_silence_us),
+    QUORIS_DURATION(barrier_round_trip_max_us),
+    QUORIS_DURATION(reader_period_us),
     QUORIS_DURATION(missing_replica_wait_us),
     QUORIS_DURATION(rejoin_grace_us),
     QUORIS_DURATION(ack_timeout_us),
