@@ -19,8 +19,12 @@ bool Partition::is_replica() const {
 bool Partition::is_stable() const {
   const uint64_t count = replica_.state().position.count;
   if (is_primary_) return is_led_here() && leadership_->progress().is_on_quorum(count);
-  if (!can_be_stable() || !follows_primary()) return false;
+  return can_be_stable() && follows_primary() && is_on_both_logs();
+}
+
+bool Partition::is_on_both_logs() const {
   if (!replica_.is_in_sync()) return QUORIS_PLANTED("reads: a replica that is out of sync is read");
+  const uint64_t count = replica_.state().position.count;
   return (replica_.acknowledged() >= count ||
           QUORIS_PLANTED("transactions: a replica is stable before its own log")) &&
          (primary_acknowledged_ >= count ||

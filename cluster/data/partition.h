@@ -55,9 +55,10 @@ class Partition {
   // "Changes".
   [[nodiscard]] bool is_stable() const;
   // These are the conditions of is_stable() for a replica that is not the primary: those of the
-  // map, and those of the change stream. The rest is about the two logs.
+  // map, of the change stream, and of the two logs.
   [[nodiscard]] bool can_be_stable() const;
   [[nodiscard]] bool follows_primary() const;
+  [[nodiscard]] bool is_on_both_logs() const;
 
   // Returns this node's Leadership, even during the takeover, or null if it is not the primary.
   [[nodiscard]] const Leadership* primary_role() const { return leadership_.get(); }

@@ -93,6 +93,12 @@ ReadRole Requests::read_role(PartitionIndex partition) const {
   return replicator_.local_reads().role(partition);
 }
 
+bool Requests::prefetch_read(PartitionIndex partition) const {
+  if (read_role(partition) == ReadRole::none) return false;
+  replicator_.local_reads().prefetch(partition);
+  return true;
+}
+
 ReadBarrier Requests::open_barrier() { return replicator_.local_reads().open_barrier(); }
 
 ReadDecision Requests::check_read(const LocalRead& read, const ReadBarrier* barrier) {

@@ -89,6 +89,8 @@ class Requests {
 
   // --- reads from this node's replicas -----------------------------------------------------------
   [[nodiscard]] ReadRole read_role(PartitionIndex partition) const;
+  // Prefetches what check_read() will touch, and returns true, unless the role is `none`.
+  [[nodiscard]] bool prefetch_read(PartitionIndex partition) const;
   // Opens a barrier for the commands that have arrived. Its map check leaves when the turn ends.
   [[nodiscard]] ReadBarrier open_barrier();
   // Returns whether the read may run here. Without a barrier, `waits` means that one is worth

@@ -33,8 +33,12 @@ ReadDecision LocalReads::check(const LocalRead& read, const ReadBarrier* barrier
     return ReadDecision::declined;
   }
   const ReadDecision state = barrier_state(partition, barrier->round);
+  if (state == ReadDecision::declined) QUORIS_REACHED("data: a read gives up its barrier");
   if (state != ReadDecision::ready) return state;
-  if (!partition.is_stable()) return ReadDecision::declined;
+  if (role(read.partition) == ReadRole::replica && !partition.is_on_both_logs()) {
+    QUORIS_REACHED("data: a replica is not stable after a barrier");
+    return ReadDecision::declined;
+  }
   // A newer batch may not even be prepared in the replica of another of the read's partitions.
   if (read.is_split && context_.records().newest_committed() > barrier->committed &&
       context_.records().summary(read.partition).applied > barrier->committed &&
@@ -62,6 +66,7 @@ bool LocalReads::is_possible(const LocalRead& read, const Partition& partition) 
   // A prepared batch may have been answered already, and the replica lacks its writes.
   if (context_.records().is_prepared(read.partition) &&
       !QUORIS_PLANTED("reads: a replica with a prepare record is read")) {
+    QUORIS_REACHED("data: a local read meets a prepare record");
     return false;
   }
   if (context_.busy().is_any_busy() && context_.is_blocked(read.partition, Level::quorum)) {
@@ -82,6 +87,7 @@ bool LocalReads::may_miss_own_write(const LocalRead& read) {
   if (coordinator_.open() > 0 &&
       coordinator_.has_open_command(read.partition, read.connection, false) &&
       !QUORIS_PLANTED("reads: a local read overtakes its lane")) {
+    QUORIS_REACHED("data: a read follows its lane to the primary");
     return true;
   }
   return !order_.may_start(read.connection, {.kind = Work::local_read,
@@ -97,6 +103,7 @@ bool LocalReads::is_pending(PartitionIndex index, uint64_t round) const {
 }
 
 ReadDecision LocalReads::barrier_state(const Partition& partition, uint64_t round) const {
+  if (round <= confirmed_by_all_) return ReadDecision::ready;
   const topology::Partition& entry = partition.entry();
   const NodeNumber self = context_.self();
   const auto confirms = [&](NodeNumber node) { return node == self || has_confirmed(node, round); };
@@ -141,6 +148,12 @@ void LocalReads::on_asked(NodeNumber node, uint64_t now_us) {
 
 void LocalReads::on_confirmation(NodeNumber node, uint64_t round) {
   ++events_;
+  const auto confirms = [&](const topology::Member& member) {
+    return member.number == context_.self() || has_confirmed(member.number, round);
+  };
+  if (round > confirmed_by_all_ && std::ranges::all_of(context_.map().members, confirms)) {
+    confirmed_by_all_ = round;
+  }
   Checks& checks = checks_[node];
   if (checks.timed == 0 || round < checks.timed) return;
   const uint64_t now_us = context_.now_us();
@@ -168,6 +181,7 @@ void LocalReads::on_map() {
       roles_[i] = ReadRole::replica;
     }
   }
+  confirmed_by_all_ = 0;
   ++events_;
 }
 
@@ -185,6 +199,7 @@ void LocalReads::on_map_check(NodeNumber node) {
 
 void LocalReads::on_restart(NodeNumber node) {
   checks_.erase(node);
+  confirmed_by_all_ = 0;
   std::erase(recent_readers_, node);
   std::erase(context_.readers(), node);
   ++events_;

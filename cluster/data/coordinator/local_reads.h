@@ -39,6 +39,8 @@ class LocalReads {
   // --- the server
   [[nodiscard]] ReadRole role(PartitionIndex index) const { return roles_[raw(index)]; }
 
+  void prefetch(PartitionIndex index) const { partitions_[raw(index)]->prefetch(0); }
+
   [[nodiscard]] ReadBarrier open_barrier();
   [[nodiscard]] ReadDecision check(const LocalRead& read, const ReadBarrier* barrier);
   [[nodiscard]] bool is_pending(PartitionIndex index, uint64_t round) const;
@@ -87,6 +89,7 @@ class LocalReads {
   std::vector<ReadRole> roles_;
   std::map<NodeNumber, Checks> checks_;
   uint64_t last_sent_round_ = 0;
+  uint64_t confirmed_by_all_ = 0;  // a round that every member of this map has answered
   uint64_t events_ = 0;
   std::vector<NodeNumber> recent_readers_;  // those that have sent a map check in this period
   uint64_t period_began_us_ = 0;

@@ -31,13 +31,19 @@ void CommandBatches::run() {
 
 bool CommandBatches::gather() {
   batch_.clear();
+  CommandRouter* const routing = exec_.routing();
   while (batch_.size() < kBatch && position_ < ready_.size()) {
     Session& session = *ready_[position_];
     const resp::RequestReader& reader = session.reader();
     const std::span<const resp::RequestReader::Command> commands = reader.commands();
     uint32_t& planned = session.progress.planned;
-    const bool may_run =
-        !session.closing() && !session.is_waiting() && session.progress.ran_ns < share_ns_;
+    const auto can_run = [&] {
+      return !session.closing() && !session.is_waiting() && session.progress.ran_ns < share_ns_;
+    };
+    if (routing != nullptr && planned == 0 && commands.size() > 1 && can_run()) {
+      routing->look_ahead(session, reader.arguments(commands.front()));
+    }
+    const bool may_run = can_run();
     while (may_run && planned < commands.size() && batch_.size() < kBatch) {
       batch_.push_back({.session = &session, .arguments = reader.arguments(commands[planned++])});
     }

@@ -36,6 +36,10 @@ class CommandRouter {
   // paused until they have ended. `command` is null if it is unknown.
   [[nodiscard]] virtual bool holds_back(Session& session, const command::Command* command) = 0;
 
+  // May make the session wait for the read barrier of its next command, which has these arguments.
+  // That saves planning the pipeline twice. REQUIRES: none of its commands is planned.
+  virtual void look_ahead(Session& session, std::span<const std::string_view> arguments) = 0;
+
   // Called after a turn's commands for a session that still waits for a read barrier.
   virtual void cover_input(Session& session) = 0;
 

@@ -57,9 +57,9 @@ bool ReplicaReader::is_suitable(const Session& session) const {
          !parts_.runtime.upstream().is_active();
 }
 
-bool ReplicaReader::may_read(const command::Command& command, PartitionIndex partition) {
+bool ReplicaReader::prefetch(const command::Command& command, PartitionIndex partition) {
   return parts_.runtime.values().replica_reads && is_suitable(command) &&
-         parts_.replication.requests().read_role(partition) != ReadRole::none;
+         parts_.replication.requests().prefetch_read(partition);
 }
 
 bool ReplicaReader::find_keys(const command::Command& command, Arguments arguments,
@@ -167,11 +167,11 @@ void ReplicaReader::cover_input(Session& session) {
   if (session.read_barriers().has_room_for(session.input_end())) open_barrier(session);
 }
 
-void ReplicaReader::prepare_trace(Session& session, Arguments arguments) {
-  Planned inner{.session = &session, .arguments = arguments.subspan(1)};
-  parts_.exec.dispatcher().plan(inner);
-  if (inner.command == nullptr || !inner.command->arity_fits(inner.arguments.size())) return;
-  static_cast<void>(prepare(session, *inner.command, inner.arguments, inner.key));
+void ReplicaReader::look_ahead(Session& session, Arguments arguments) {
+  Planned next{.session = &session, .arguments = arguments};
+  parts_.exec.dispatcher().plan(next);
+  if (next.command == nullptr || !next.command->arity_fits(arguments.size())) return;
+  static_cast<void>(prepare(session, *next.command, arguments, next.key));
 }
 
 bool ReplicaReader::has_work() const {

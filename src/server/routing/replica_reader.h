@@ -59,8 +59,8 @@ class ReplicaReader {
   [[nodiscard]] bool read(Session& session, const command::Command& command, Arguments arguments,
                           PlannedKey key, resp::ReplyWriter& reply);
 
-  // Makes the session wait for the barrier of the command inside TRACE, which can't wait itself.
-  void prepare_trace(Session& session, Arguments arguments);
+  // Makes the session wait if the command would have to, without running the command.
+  void look_ahead(Session& session, Arguments arguments);
 
   // Opens a barrier for the input that has arrived while the session waits for an earlier one.
   void cover_input(Session& session);
@@ -70,8 +70,8 @@ class ReplicaReader {
   // Wakes the sessions whose barriers are confirmed or overdue. REQUIRES: no command runs.
   void wake_sessions();
 
-  // Returns true if the command may run on the local replica of the partition.
-  [[nodiscard]] bool may_read(const command::Command& command, PartitionIndex partition);
+  // Returns true if the command may run on the local replica, and prefetches the replica's state.
+  [[nodiscard]] bool prefetch(const command::Command& command, PartitionIndex partition);
 
   // Counts the reads that ran on this node's replica behind a barrier.
   [[nodiscard]] uint64_t reads() const { return reads_; }

@@ -110,8 +110,9 @@ Routed Router::route(Session& session, const command::Command& command, Argument
     return Routed::away;
   }
   if (is_publish(command)) return route_message(session, command, arguments);
+  // The command inside TRACE can't wait by itself.
   if (spec.has(command::traces) && !session.in_multi()) [[unlikely]]
-    reader_.prepare_trace(session, arguments);
+    reader_.look_ahead(session, arguments.subspan(1));
   if (spec.handler == nullptr) return session.awaits_barrier ? Routed::later : Routed::here;
   if (spec.routing == Routing::node_local) return Routed::here;
   if (session.drops_output() && only_replies(command)) [[unlikely]]
@@ -324,9 +325,20 @@ void Router::scatter(Session& session, const command::Command& command, Argument
   if (plan != nullptr) driver_.run(session, std::move(plan), {}, rank_of(session, command));
 }
 
+void Router::look_ahead(Session& session, Arguments arguments) {
+  // A connection that has just read is likely to read again.
+  if (session.last_command == nullptr || !session.last_command->has(command::readonly) ||
+      !session.authenticated || session.in_multi() || session.drops_output()) {
+    return;
+  }
+  if (session.read_barriers().find(session.next_command()) == nullptr) {
+    reader_.look_ahead(session, arguments);
+  }
+}
+
 bool Router::prefetch_if_local(const command::Command& command, DbIndex db) {
   const PartitionIndex partition{raw(db)};
-  if (reader_.may_read(command, partition)) return true;
+  if (reader_.prefetch(command, partition)) return true;
   if (!replication_.requests().is_primary(partition)) return false;
   prefetched_.push_back(partition);
   return true;

@@ -41,6 +41,8 @@ class Router final : public CommandRouter {
 
   [[nodiscard]] bool holds_back(Session& session, const command::Command* command) override;
 
+  void look_ahead(Session& session, Arguments arguments) override;
+
   void cover_input(Session& session) override { reader_.cover_input(session); }
 
   [[nodiscard]] bool prefetch_if_local(const command::Command& command, DbIndex db) override;
