@@ -224,7 +224,7 @@ class Context {
 
   [[nodiscard]] ReadRounds& rounds() { return rounds_; }
 
-  // Returns the nodes that have lately read from their own replicas. LocalReads keeps the list.
+  // Returns the nodes that have lately read from their own replicas, sorted. LocalReads sets them.
   [[nodiscard]] std::vector<NodeNumber>& readers() { return readers_; }
 
   [[nodiscard]] LogProgress& log_progress() { return log_progress_; }

@@ -190,9 +190,10 @@ void LocalReads::on_map_check(NodeNumber node) {
   if (topology::contains(recent_readers_, node)) return;
   const topology::Member* const member = context_.map().find(node);
   if (member == nullptr || !topology::supports(*member, topology::Feature::local_reads)) return;
-  recent_readers_.push_back(node);
-  if (topology::contains(context_.readers(), node)) return;
-  context_.readers().push_back(node);
+  recent_readers_.insert(std::ranges::lower_bound(recent_readers_, node), node);
+  std::vector<NodeNumber>& readers = context_.readers();
+  if (topology::contains(readers, node)) return;
+  readers.insert(std::ranges::lower_bound(readers, node), node);
   for (const auto& partition : partitions_) partition->repeat_acknowledgement(node);
   context_.peers().send_acknowledgements();
 }
