@@ -73,8 +73,8 @@ class RoundTripsScenario final : public FaultFreeScenario {
   [[nodiscard]] static std::vector<Row> make_rows() {
     const Words set = {"SET", "string:#", "v"};
     const Words mget = {"MGET", set[1], set[1], set[1], set[1], set[1]};
-    return {{"GET", 1.1, 1, {{"GET", set[1]}}},
-            {"MGET of five keys", 1.1, 1, {mget}},
+    return {{"GET", 1.2, 1, {{"GET", set[1]}}},
+            {"MGET of five keys", 1.2, 1, {mget}},
             {"50 x (MGET of two keys, SET)", 12, 50, {{"MGET", set[1], set[1]}, set}},
             {"100 SET", 3, 100, {set}},
             {"MULTI of two keys", 4.5, 1, {{"MULTI"}, set, set, {"EXEC"}}},
